@@ -16,8 +16,8 @@ from zkbridge.launcher import readiness
 settings.register_profile("zooscope", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("zooscope")
 
-# Each xdist worker has its own port range, followed by an equal range for the commands that it starts. Otherwise a
-# worker could take the port of a server that another worker has just killed.
+# Each xdist worker has its own port range, followed by an equally large range for the commands that it starts. With a
+# shared range, a worker could take the port of a server that another worker has just killed.
 PORTS_PER_WORKER = 1_000
 
 # The tests in each of these directories share a demo, so they must run in one worker.
@@ -47,7 +47,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
-    """Schedule tests that share servers together: those of one file, or of one of `SHARED_DEMO_DIRS`."""
+    """Run tests that share servers in the same worker: the tests of one file, or of one of `SHARED_DEMO_DIRS`."""
     from xdist.scheduler import LoadScopeScheduling
 
     class SharedServerScheduling(LoadScopeScheduling):

@@ -188,7 +188,7 @@ def get_depth(module: str, layers: tuple[str, ...]) -> int:
 @pytest.mark.parametrize(
     ("package", "layers"), [("zkbridge", BRIDGE_LAYERS), ("dashboard", WEB_LAYERS)], ids=["bridge", "web"]
 )
-def test_no_module_imports_from_a_higher_layer(package: str, layers: tuple[str, ...]) -> None:
+def test_modules_import_only_from_their_own_or_lower_layers(package: str, layers: tuple[str, ...]) -> None:
     violations = [
         (module, imported)
         for module, imported in find_imports([package], [package])
@@ -207,7 +207,7 @@ def test_web_process_imports_only_the_protocol_and_ipc() -> None:
     ]
 
 
-def test_only_the_commands_that_run_a_lab_import_it() -> None:
+def test_lab_is_imported_only_by_the_commands_that_run_it() -> None:
     importers = {module for module, _ in find_imports(["dashboard"], ["zkbridge.lab"])}
     assert importers == {f"dashboard.management.commands.{name}" for name in ("bridge", "demo", "scenario")}
 
@@ -216,7 +216,7 @@ def test_bridge_does_not_import_django() -> None:
     assert not find_imports(["zkbridge"], ["django", "channels", "daphne", "dashboard", "ninja"])
 
 
-def test_io_free_modules_import_no_io() -> None:
+def test_io_free_modules_do_not_import_io_libraries() -> None:
     assert not find_imports(IO_FREE, IO_MODULES)
 
 

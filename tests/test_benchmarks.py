@@ -44,6 +44,7 @@ def test_summarize_rejects_duplicate_metric_names() -> None:
 
 
 def fake_part(closed_parts: list[str], name: str, error: Exception | type[BaseException] | None = None) -> Rounds:
+    """Yield the rounds of a benchmark part. Raise ``error``, if given, in the second round."""
     number = 0
     try:
         while True:
@@ -68,10 +69,8 @@ def test_failed_part_keeps_completed_rounds_and_later_parts_run() -> None:
     closed_parts: list[str] = []
     interrupted, summaries, failures = run_with_failing_part(closed_parts, ValueError("no server"))
     assert not interrupted and failures == {"bad": "ValueError: no server"}
-    assert [(summary.name, summary.rounds) for summary in summaries] == [("bad", 1), ("good", 3)] and closed_parts == [
-        "bad",
-        "good",
-    ]
+    assert [(summary.name, summary.rounds) for summary in summaries] == [("bad", 1), ("good", 3)]
+    assert closed_parts == ["bad", "good"]
 
 
 def test_interrupt_closes_current_part_and_skips_later_parts() -> None:

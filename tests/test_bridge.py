@@ -1,4 +1,4 @@
-"""The assembly of the bridge, with and without the lab."""
+"""Test how the bridge is assembled from its features, with and without the lab."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def config(tmp_path: Path) -> BridgeConfig:
     return BridgeConfig("demo", tmp_path / "socket", ConnectionConfig(parse_connect_string("host")))
 
 
-def test_serve_loads_no_lab_module(tmp_path: Path) -> None:
+def test_serve_does_not_import_the_lab(tmp_path: Path) -> None:
     environment = os.environ | {"DJANGO_SETTINGS_MODULE": "dashboard.settings", "ZOOSCOPE_HOME": str(tmp_path)}
     result = subprocess.run(
         [sys.executable, "-c", LIST_LAB_MODULES], cwd=ROOT, env=environment, capture_output=True, text=True, timeout=60

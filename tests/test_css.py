@@ -1,4 +1,4 @@
-"""Checks that the style sheets have a header, no unused rules and no undefined names."""
+"""Check that each style sheet starts with a comment, and has no unused classes or undefined custom properties."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Topic invalidation across all features, and the ``status`` and ``changes`` topics."""
+"""Test the assembled features: when topics are invalidated, and what the ``status`` and ``changes`` topics report."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from zkbridge.model.observations import SessionStatus, format_hex, parse_hex
 from zkbridge.model.text import format_count, format_duration, format_ordinal, sanitize_name, shorten_name
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.znode import Znode
-from zkbridge.overview import summary as story
+from zkbridge.overview import summary as summary_module
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.topics import TOPIC_PARAMETERS, InvalidTopicError, parse_topic
 
@@ -29,13 +29,11 @@ TOPICS = [name for name in TOPIC_PARAMETERS if name != "search"]
 
 
 def get_required_query(name: str) -> str:
-    return (
-        "?path=%2F"
-        if "path" in TOPIC_PARAMETERS[name]
-        else "?id=0x200000000001000"
-        if "id" in TOPIC_PARAMETERS[name]
-        else ""
-    )
+    if "path" in TOPIC_PARAMETERS[name]:
+        return "?path=%2F"
+    if "id" in TOPIC_PARAMETERS[name]:
+        return "?id=0x200000000001000"
+    return ""
 
 
 def test_every_topic_can_be_serialized() -> None:
@@ -108,7 +106,7 @@ def test_reloading_the_tree_invalidates_all_paths_and_groups() -> None:
     assert all(new > old for old, new in zip(before, after, strict=True))
 
 
-def test_node_record_invalidates_the_rows_of_its_znodes() -> None:
+def test_node_report_invalidates_the_rows_of_its_znodes() -> None:
     cluster = SimulatedCluster(lab=True)
     cluster.put("/election/c_0000000000", owner=0x77)
     before = get_stamp(cluster, "children?path=%2Felection")
@@ -150,16 +148,14 @@ def test_status_follows_the_session_while_there_is_a_quorum() -> None:
 
 
 def test_status_shows_storage_problem_unless_the_session_has_one() -> None:
-    cluster, full = (
-        SimulatedCluster(lab=False),
-        Problem("not-recorded", "Changes are not being recorded: no space left on device."),
-    )
+    cluster = SimulatedCluster(lab=False)
+    disk_full = Problem("not-recorded", "Changes are not being recorded: no space left on device.")
     before = get_stamp(cluster, "status")
-    cluster.features.ensemble.set_storage_problem("changes", full)
-    assert cluster.value("status").problem == full and get_stamp(cluster, "status") > before
-    worse = Problem("restored", "The ensemble has lost changes.")
-    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, problem=worse), cluster.now)
-    assert cluster.value("status").problem == worse
+    cluster.features.ensemble.set_storage_problem("changes", disk_full)
+    assert cluster.value("status").problem == disk_full and get_stamp(cluster, "status") > before
+    session_problem = Problem("restored", "The ensemble has lost changes.")
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, problem=session_problem), cluster.now)
+    assert cluster.value("status").problem == session_problem
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     cluster.features.ensemble.set_storage_problem("changes", None)
     assert cluster.value("status").problem is None
@@ -169,11 +165,11 @@ def test_no_quorum_requires_both_a_lost_session_and_failed_probes() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.probe(s1="", s2="", s3="looking")
     assert cluster.value("status").state == "live"
-    lost = cluster.now
+    lost_at = cluster.now
     cluster.advance(500)
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     status = cluster.value("status")
-    assert (status.state, status.since) == ("no-quorum", lost + 500)
+    assert (status.state, status.since) == ("no-quorum", lost_at + 500)
     assert status.problem is not None
     assert status.problem.message == "The ensemble has no quorum: it needs 2 of 3, has 1."
     cluster.probe(s2="leader", s1="follower", s3="follower")
@@ -188,7 +184,9 @@ def test_no_quorum_requires_both_a_lost_session_and_failed_probes() -> None:
         (Problem("no-quorum", "The server is up but has no quorum."), "no-quorum"),
     ],
 )
-def test_no_quorum_before_the_first_connection_requires_a_diagnosis(problem: Problem | None, state: str) -> None:
+def test_no_quorum_is_reported_before_the_first_connection_only_if_a_server_confirms_it(
+    problem: Problem | None, state: str
+) -> None:
     cluster = SimulatedCluster(lab=False, live=False)
     cluster.modes = {"1": "looking", "2": "", "3": ""}
     cluster.probe()
@@ -233,11 +231,11 @@ def test_outdated_probes_do_not_report_quorum_loss() -> None:
         (10_920_000, "3 h 2 min"),
     ],
 )
-def test_durations(ms: float, expected: str) -> None:
+def test_format_duration_rounds_to_a_suitable_unit(ms: float, expected: str) -> None:
     assert format_duration(ms) == expected
 
 
-def test_ordinals_and_counts() -> None:
+def test_ordinals_and_counts_are_formatted() -> None:
     numbers = (1, 2, 3, 4, 11, 12, 13, 21, 112)
     assert [format_ordinal(n) for n in numbers] == ["1st", "2nd", "3rd", "4th", "11th", "12th", "13th", "21st", "112th"]
     assert (format_count(1, "server"), format_count(12_345, "child", "children")) == ("1 server", "12,345 children")
@@ -255,37 +253,37 @@ def test_untrusted_names_are_sanitized() -> None:
 
 
 def test_changes_show_authors_from_the_transaction_stream() -> None:
-    """This includes deletions, for which a watch reveals only an upper bound of the zxid."""
+    """Deletions are attributed too, although a watch reveals only an upper bound of their zxid."""
     cluster = SimulatedCluster()
     cluster.put("/a", b"1")
     cluster.put("/a", b"2")
-    written = parse_hex(cluster.value("changes").changes["2"].zxid)
-    cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, written + 5, is_zxid_certain=False))
+    write_zxid = parse_hex(cluster.value("changes").changes["2"].zxid)
+    cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, write_zxid + 5, is_zxid_certain=False))
 
     def read_authors() -> list[tuple[str, bool, str]]:
-        return [(change.zxid, change.certain, change.session) for change in cluster.value("changes").changes.values()][
-            1:
-        ]
+        changes = list(cluster.value("changes").changes.values())[1:]  # Skip the creation of /a.
+        return [(change.zxid, change.certain, change.session) for change in changes]
 
     def send_transaction(zxid: int, kind: Literal["data", "deleted"], session: int) -> None:
         cluster.inputs.transactions.send([Transaction(zxid, 0, session, (Write(kind, "/app/a"),))], "/app", cluster.now)
 
-    send_transaction(written, "data", 0x100000000000001)
-    send_transaction(written + 2, "deleted", 0x200000000000002)
-    unsure = (format_hex(written + 5), False, "")
-    assert read_authors() == [(format_hex(written), True, "0x100000000000001"), unsure], "there may be a later one"
-    send_transaction(written + 6, "data", 3)
-    assert read_authors()[1] == (format_hex(written + 2), True, "0x200000000000002")
-    cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, written + 7))
-    send_transaction(written + 7, "deleted", 0)
-    assert read_authors()[2] == (format_hex(written + 7), True, ""), "the server deleted it when its TTL expired"
-    cluster.inputs.transactions.send([TransactionGap(written + 7, written + 20)], "/app", cluster.now)
-    cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, written + 15, is_zxid_certain=False))
-    assert read_authors()[3] == (format_hex(written + 15), False, ""), "a deletion in a gap has no known author"
+    send_transaction(write_zxid, "data", 0x100000000000001)
+    send_transaction(write_zxid + 2, "deleted", 0x200000000000002)
+    unattributed = (format_hex(write_zxid + 5), False, "")
+    # The deletion stays unattributed until the stream passes its upper bound, because a later one could follow.
+    assert read_authors() == [(format_hex(write_zxid), True, "0x100000000000001"), unattributed]
+    send_transaction(write_zxid + 6, "data", 3)
+    assert read_authors()[1] == (format_hex(write_zxid + 2), True, "0x200000000000002")
+    cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, write_zxid + 7))
+    send_transaction(write_zxid + 7, "deleted", 0)
+    assert read_authors()[2] == (format_hex(write_zxid + 7), True, ""), "the server deleted it when its TTL expired"
+    cluster.inputs.transactions.send([TransactionGap(write_zxid + 7, write_zxid + 20)], "/app", cluster.now)
+    cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, write_zxid + 15, is_zxid_certain=False))
+    assert read_authors()[3] == (format_hex(write_zxid + 15), False, ""), "a deletion in a gap has no known author"
 
 
 def test_changes_topic_lists_writes_from_before_the_bridge_started() -> None:
-    """Otherwise the table of changes would stay empty for days on a quiet ensemble."""
+    """Without these writes, the list of changes would stay empty for days on a quiet ensemble."""
     cluster = SimulatedCluster(live=False)
     for path in ("/old", "/new"):
         cluster.put(path, notify=False)
@@ -303,7 +301,7 @@ def test_changes_topic_lists_writes_from_before_the_bridge_started() -> None:
     assert cluster.value("changes").earlier == []
 
 
-def test_precise_diagnosis_is_not_replaced_by_failed_probes() -> None:
+def test_specific_session_problem_is_not_replaced_by_failed_probes() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.probe()
     expired = Problem("certificate-expired", "The certificate has expired.")
@@ -316,12 +314,12 @@ def test_burst_of_locks_renders_only_the_retained_summary_entries(monkeypatch: p
     cluster = SimulatedCluster(lab=False)
     cluster.advance(60_000)
     rendered = set()
-    monkeypatch.setattr(story.SummaryBuilder, "_render", lambda self, chain, now: rendered.add(chain.id))
+    monkeypatch.setattr(summary_module.SummaryBuilder, "_render", lambda self, chain, now: rendered.add(chain.id))
     cluster.notify_changes(
         [cluster.put(f"/locks/{number}/lock-0000000001", owner=0x77, notify=False) for number in range(300)]
     )
     cluster.advance(1_000)
-    assert 0 < len(rendered) <= story.MAX_ENTRIES + 1
+    assert 0 < len(rendered) <= summary_module.MAX_ENTRIES + 1
 
 
 def test_burst_of_writes_does_not_scan_all_groups_for_each_write() -> None:
@@ -333,7 +331,7 @@ def test_burst_of_writes_does_not_scan_all_groups_for_each_write() -> None:
     cluster.advance(5_000)
     with mock.patch.object(
         EventCorrelator, "get_application", autospec=True, side_effect=EventCorrelator.get_application
-    ) as system:
+    ) as get_application:
         cluster.notify_changes([cluster.put(f"/w/{number}", notify=False) for number in range(100)])
         cluster.advance(1_000)
-    assert system.call_count < 2_000
+    assert get_application.call_count < 2_000

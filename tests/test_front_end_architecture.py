@@ -18,6 +18,7 @@ ON_DEMAND_FEATURES = {"lab", "classroom"}
 # The code that connects `ON_DEMAND_FEATURES` to the application. It is also loaded on demand.
 LAB_GLUE_DIR = Path("app/lab")
 
+# Matches a static import or re-export, or a dynamic import(), of a relative path.
 IMPORT_PATTERN = re.compile(
     r"""(?:^(?:import|export)\s+(?P<type_only>type\s)?(?:[^;"]*?\sfrom\s+)?|(?P<dynamic>import\())"(?P<target>\.[^"]*)\"""",
     re.MULTILINE,
@@ -74,7 +75,7 @@ def test_features_are_imported_only_through_their_index(imports: list[Import]) -
     ]
 
 
-def test_shared_modules_import_no_feature(imports: list[Import]) -> None:
+def test_shared_modules_do_not_import_features(imports: list[Import]) -> None:
     assert not [
         edge
         for edge in imports

@@ -16,6 +16,5 @@ def test_report_marks_targets_that_pass_only_with_timeout_scale(monkeypatch: pyt
         latency_targets.assert_within("too slow", 1.6, 0.5)
     assert [measurement.is_met for measurement in latency_targets.measurements] == [True, False, False]
     assert str(latency_targets.measurements[0]) == "quick: 0.400 s of 0.5 s"
-    assert "MISSED" in str(latency_targets.measurements[1]) and "ZOOSCOPE_TIMEOUT_SCALE=3" in str(
-        latency_targets.measurements[1]
-    )
+    slow_report = str(latency_targets.measurements[1])
+    assert "MISSED" in slow_report and "ZOOSCOPE_TIMEOUT_SCALE=3" in slow_report

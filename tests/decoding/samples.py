@@ -43,7 +43,7 @@ STORM = gzip.compress(
 )
 
 
-# By name: the bytes, the expected layers, and a part of the expected text.
+# Maps each sample's name to (data, expected layers, a substring of the expected text).
 SAMPLES: dict[str, tuple[bytes, list[str], str]] = {
     "json": (PLAIN, ["json"], '  "name": "worker-3",\n  "ports": [\n    8080,'),
     "json numbers": (b"[1.10, 1e3, 12345678901234567890123]", ["json"], "1.10,\n  1e3,\n  12345678901234567890123"),

@@ -1,11 +1,10 @@
-"""No input makes a decoder raise, or exceed its limits on output and time."""
+"""Test that decoders handle malformed and hostile input without crashing or exceeding their size and time limits."""
 
 from __future__ import annotations
 
 import gzip
 import os
 import random
-import re
 import struct
 import time
 import zlib
@@ -29,9 +28,9 @@ from dashboard.decoding.interface import (
 from dashboard.decoding.layers import Decoded, LayeredDecoder
 from tests.decoding.samples import SAMPLES
 
-SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
+TIMEOUT_SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
 
-# About five times what an idle machine needs.
+# The CPU time limit for one hostile input. It is about five times what an idle machine needs.
 MAX_BOMB_CPU_SECONDS = 1.0
 
 
@@ -43,19 +42,19 @@ def assert_within_bounds(data: bytes, result: Decoded) -> None:
     assert result.choices and result.choices[-1].name == "raw"
 
 
-hostile = st.binary(max_size=200) | st.builds(
+hostile_bytes = st.binary(max_size=200) | st.builds(
     lambda start, rest: start + rest,
     st.sampled_from((*MAGIC_NUMBERS, b"{", b"<a", b"a: ", b"\x9f", b"\xdf", b"%41%", b"AAAA")),
     st.binary(max_size=100),
 )
 
 
-@given(hostile)
+@given(hostile_bytes)
 def test_auto_detection_handles_arbitrary_bytes(data: bytes) -> None:
     assert_within_bounds(data, LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode())
 
 
-@given(hostile, st.sampled_from(BUILTIN_DECODERS))
+@given(hostile_bytes, st.sampled_from(BUILTIN_DECODERS))
 def test_every_decoder_handles_arbitrary_bytes(data: bytes, decoder: Decoder) -> None:
     assert 0 <= decoder.detect(data, "/a") <= 1
     try:
@@ -77,12 +76,10 @@ def test_corrupted_samples_stay_within_bounds(sample: str, rng: random.Random) -
     assert_within_bounds(bytes(data), LayeredDecoder(BUILTIN_DECODERS, bytes(data), "/a").decode())
 
 
-def test_text_is_not_lost() -> None:
-    """Short text must be shown in full, whichever format is detected."""
+def test_short_text_is_shown_in_full_whichever_format_is_detected() -> None:
     for data in (b"plain words", b"a=b", b"x: y", b"[not json", b"<not xml", b"1234", b"ABCDEFGHIJKLMNOP"):
-        assert "".join((LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode().text or "").split()) == "".join(
-            data.decode().split()
-        )
+        text = LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode().text or ""
+        assert "".join(text.split()) == "".join(data.decode().split())
 
 
 def yaml_alias_bomb() -> bytes:
@@ -97,7 +94,7 @@ def billion_laughs() -> bytes:
     return f'<?xml version="1.0"?><!DOCTYPE l [<!ENTITY l0 "ha">{entities}]><l>&l29;</l>'.encode()
 
 
-def java_chain() -> bytes:
+def java_superclass_chain() -> bytes:
     """Return a stream with a very long superclass chain, built from references so that it is not nested."""
 
     def descriptor(n: int) -> bytes:
@@ -109,63 +106,62 @@ def java_chain() -> bytes:
 
 
 BOMB_SIZE = 200_000
-# Inputs that maximize time, depth or output. The first word of each name is the targeted decoder.
+# Inputs that maximize time, depth or output. Each name has the form "DECODER: description".
 BOMBS = {
-    "gzip": gzip.compress(bytes(100 * BOMB_SIZE)),
-    "gzip of gzips": gzip.compress(gzip.compress(gzip.compress(bytes(100 * BOMB_SIZE)))),
-    "gzip, many": gzip.compress(b"") * (BOMB_SIZE // 20),
-    "zlib": zlib.compress(bytes(100 * BOMB_SIZE)),
-    "snappy": bytes(cramjam.snappy.compress_raw(bytes(20 * BOMB_SIZE))),
-    "snappy in frames": bytes(cramjam.snappy.compress(bytes(20 * BOMB_SIZE))),
-    "snappy, false length": b"\xff\xff\xff\xff\x0f" + bytes(100),
-    "yaml, aliases": yaml_alias_bomb(),
-    "yaml, nested": b"[" * BOMB_SIZE,
-    "yaml, nested by indentation": b"\n".join(b" " * n + b"a:" for n in range(600)),
-    "yaml, keys": b"? " * (BOMB_SIZE // 2),
-    "yaml, dashes": b"- " * (BOMB_SIZE // 2),
-    "json, nested": b"[" * BOMB_SIZE,
-    "json, nested and closed": b"[" * (BOMB_SIZE // 2) + b"]" * (BOMB_SIZE // 2),
-    "json, numbers": b"[" + b"1," * (BOMB_SIZE // 2) + b"1]",
-    "json, one number": b"[" + b"9" * BOMB_SIZE + b"]",
-    "json, quotes": b'{"' + b'\\"' * (BOMB_SIZE // 2),
-    "msgpack, nested": b"\x91" * BOMB_SIZE,
-    "msgpack, false length": b"\xdd\xff\xff\xff\xff" + bytes(100),
-    "msgpack, many": b"\xdd" + struct.pack(">I", BOMB_SIZE) + b"\xc0" * BOMB_SIZE,
-    "msgpack, maps": b"\xdc\xff\xff" + b"\x80" * 65_535,
-    "cbor, nested": b"\x81" * BOMB_SIZE,
-    "cbor, nested tags": b"\xc1" * BOMB_SIZE,
-    "cbor, false length": b"\x9b\x00\x00\x00\xff\xff\xff\xff\xff" + bytes(100),
-    "cbor, endless": b"\x9f" * BOMB_SIZE,
-    "cbor, huge number": b"\xc5\x82\x1b" + b"\x7f" * 8 + b"\x01",
-    "xml, entities": billion_laughs(),
-    "xml, nested": b"<a>" * (BOMB_SIZE // 3),
-    "xml, nested and closed": b"<a>" * (BOMB_SIZE // 7) + b"</a>" * (BOMB_SIZE // 7),
-    "xml, wide": b"<r>" + b"<a/>" * (BOMB_SIZE // 4) + b"</r>",
-    "xml, attributes": b"<a " + b" ".join(b"a%d='1'" % n for n in range(BOMB_SIZE // 11)) + b"/>",
-    "base64": b"QUFB" * (BOMB_SIZE // 4),
-    "hex": b"41" * (BOMB_SIZE // 2),
-    "url": b"%25" * (BOMB_SIZE // 3),
-    "url, a query": b"a://b?" + b"a&" * (BOMB_SIZE // 2),
-    "java, nested": b"\xac\xed\x00\x05" + b"\x73" * BOMB_SIZE,
-    "java, chains": java_chain(),
-    "properties": b"a=\\\n" * (BOMB_SIZE // 4),
-    "text": b" " * BOMB_SIZE,
+    "gzip: zeros": gzip.compress(bytes(100 * BOMB_SIZE)),
+    "gzip: three nested layers": gzip.compress(gzip.compress(gzip.compress(bytes(100 * BOMB_SIZE)))),
+    "gzip: many empty members": gzip.compress(b"") * (BOMB_SIZE // 20),
+    "zlib: zeros": zlib.compress(bytes(100 * BOMB_SIZE)),
+    "snappy: raw block of zeros": bytes(cramjam.snappy.compress_raw(bytes(20 * BOMB_SIZE))),
+    "snappy: framed zeros": bytes(cramjam.snappy.compress(bytes(20 * BOMB_SIZE))),
+    "snappy: oversized declared length": b"\xff\xff\xff\xff\x0f" + bytes(100),
+    "yaml: exponential aliases": yaml_alias_bomb(),
+    "yaml: unclosed nested lists": b"[" * BOMB_SIZE,
+    "yaml: deep indentation": b"\n".join(b" " * n + b"a:" for n in range(600)),
+    "yaml: nested explicit keys": b"? " * (BOMB_SIZE // 2),
+    "yaml: nested block sequences": b"- " * (BOMB_SIZE // 2),
+    "json: unclosed nested arrays": b"[" * BOMB_SIZE,
+    "json: closed nested arrays": b"[" * (BOMB_SIZE // 2) + b"]" * (BOMB_SIZE // 2),
+    "json: many numbers": b"[" + b"1," * (BOMB_SIZE // 2) + b"1]",
+    "json: one huge number": b"[" + b"9" * BOMB_SIZE + b"]",
+    "json: many escaped quotes": b'{"' + b'\\"' * (BOMB_SIZE // 2),
+    "msgpack: nested arrays": b"\x91" * BOMB_SIZE,
+    "msgpack: oversized declared length": b"\xdd\xff\xff\xff\xff" + bytes(100),
+    "msgpack: many nil values": b"\xdd" + struct.pack(">I", BOMB_SIZE) + b"\xc0" * BOMB_SIZE,
+    "msgpack: many empty maps": b"\xdc\xff\xff" + b"\x80" * 65_535,
+    "cbor: nested arrays": b"\x81" * BOMB_SIZE,
+    "cbor: nested tags": b"\xc1" * BOMB_SIZE,
+    "cbor: oversized declared length": b"\x9b\x00\x00\x00\xff\xff\xff\xff\xff" + bytes(100),
+    "cbor: unterminated indefinite-length arrays": b"\x9f" * BOMB_SIZE,
+    "cbor: bigfloat with a huge exponent": b"\xc5\x82\x1b" + b"\x7f" * 8 + b"\x01",
+    "xml: exponential entities": billion_laughs(),
+    "xml: unclosed nested elements": b"<a>" * (BOMB_SIZE // 3),
+    "xml: closed nested elements": b"<a>" * (BOMB_SIZE // 7) + b"</a>" * (BOMB_SIZE // 7),
+    "xml: many sibling elements": b"<r>" + b"<a/>" * (BOMB_SIZE // 4) + b"</r>",
+    "xml: many attributes": b"<a " + b" ".join(b"a%d='1'" % n for n in range(BOMB_SIZE // 11)) + b"/>",
+    "base64: long input": b"QUFB" * (BOMB_SIZE // 4),
+    "hex: long input": b"41" * (BOMB_SIZE // 2),
+    "url: many percent escapes": b"%25" * (BOMB_SIZE // 3),
+    "url: many query parameters": b"a://b?" + b"a&" * (BOMB_SIZE // 2),
+    "java: nested objects": b"\xac\xed\x00\x05" + b"\x73" * BOMB_SIZE,
+    "java: long superclass chain": java_superclass_chain(),
+    "properties: many continuation lines": b"a=\\\n" * (BOMB_SIZE // 4),
+    "text: only spaces": b" " * BOMB_SIZE,
 }
 
 
 @pytest.mark.parametrize("bomb", BOMBS)
-@pytest.mark.parametrize("is_explicit", [False, True], ids=["auto", "explicit"])
+@pytest.mark.parametrize("is_explicit", [False, True], ids=["detected decoder", "chosen decoder"])
 def test_bombs_stay_within_time_and_size_limits(bomb: str, is_explicit: bool) -> None:
     data = BOMBS[bomb]
+    decoder_name = bomb.partition(":")[0] if is_explicit else "auto"
     started_at = time.process_time()
-    assert_within_bounds(
-        data, LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode(re.split("[ ,]", bomb)[0] if is_explicit else "auto")
-    )
-    assert time.process_time() - started_at < MAX_BOMB_CPU_SECONDS * SCALE
+    assert_within_bounds(data, LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode(decoder_name))
+    assert time.process_time() - started_at < MAX_BOMB_CPU_SECONDS * TIMEOUT_SCALE
 
 
 def test_truncation_is_reported() -> None:
-    result = LayeredDecoder(BUILTIN_DECODERS, BOMBS["gzip"], "/a").decode()
+    result = LayeredDecoder(BUILTIN_DECODERS, BOMBS["gzip: zeros"], "/a").decode()
     assert result.truncated and "Only the first 1,000,000 bytes" in result.warning
 
 

@@ -1,4 +1,4 @@
-"""Text encodings other than UTF-8."""
+"""Test the decoding and guessing of text encodings other than UTF-8."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def test_unambiguous_encodings_are_guessed_correctly() -> None:
 def test_binary_data_is_rejected_by_every_encoding() -> None:
     for data in (b"\x00\xff\x13", bytes(range(256)), b"\x08\x96\x01\x12\x07testing"):
         assert decode(data).guess is None
-        for encoding in ENCODINGS[2:]:
+        for encoding in ENCODINGS[2:]:  # Skip the two UTF-16 encodings, in which almost any bytes are valid.
             result = decode(data, encoding.name)
             assert result.hex == data.hex() and encoding.label in result.warning
 

@@ -33,7 +33,7 @@ def test_format_is_detected(sample: str) -> None:
 
 
 @pytest.mark.parametrize("sample", [name for name, (_, layers, _) in SAMPLES.items() if layers == ["json"]])
-def test_json_keeps_its_tokens(sample: str) -> None:
+def test_json_formatting_changes_only_whitespace(sample: str) -> None:
     data = SAMPLES[sample][0]
     text = decode(data).text or ""
     assert "".join(text.split()) == "".join(data.decode().split()) and json.loads(text) == json.loads(data)

@@ -200,7 +200,9 @@ async def test_failing_plugin_is_named_with_the_error_type(
     await short_timeout_service.stop()
 
 
-async def test_plugin_output_does_not_corrupt_the_protocol(install: InstallPlugins, decoders: DecodingService) -> None:
+async def test_plugin_printing_to_stdout_does_not_corrupt_the_protocol(
+    install: InstallPlugins, decoders: DecodingService
+) -> None:
     install(BROKEN_PLUGINS, loud="Prints")
     assert (await decoders.decode(PLAIN, "/a")).text == "printed"
 
@@ -235,7 +237,7 @@ async def test_web_process_does_not_import_plugins(install: InstallPlugins, deco
 
 
 async def test_example_from_the_guide_works(install: InstallPlugins, decoders: DecodingService) -> None:
-    """The protobuf modules are replaced by stubs with the same interface."""
+    """Run the guide's example plugin, with the protobuf modules replaced by stubs that have the same interface."""
     code = re.findall(r"```python\n(.*?)```", GUIDE, re.DOTALL)[0]
     [(name, attribute)] = re.findall(r'^([\w-]+) = "acme_zooscope:(\w+)"$', GUIDE, re.MULTILINE)
     stubs = """
@@ -269,7 +271,7 @@ module("acme.registry_pb2", Instance=Instance)
     assert layer_names(await decoders.decode(PLAIN, "/other")) == ["json"]
 
 
-async def test_canceled_requests_leave_no_workers(
+async def test_canceled_requests_do_not_leak_worker_processes(
     install: InstallPlugins, short_timeout_service: DecodingService
 ) -> None:
     install(BROKEN_PLUGINS, bad="Hangs")

@@ -42,8 +42,15 @@ class FakeZnode(msgspec.Struct):
     mtime_ms: int = 0
 
 
+def _split_path(path: str) -> list[str]:
+    return [segment for segment in path.split("/") if segment]
+
+
 class FakeTree:
-    """A fake hub. Tests simulate concurrent clients with ``before_batch``, and faults with the other callbacks."""
+    """A fake of the hub that jobs call, backed by an in-memory tree.
+
+    Tests simulate concurrent clients with ``before_batch``, and faults with ``loses_result`` and ``is_denied``.
+    """
 
     def __init__(self, *paths: str, page_size: int = 4) -> None:
         self.nodes: dict[str, FakeZnode] = {
@@ -83,7 +90,7 @@ class FakeTree:
         """Return ``root`` and its descendants, parents first."""
         prefix = "/" if root == "/" else f"{root}/"
         paths = [path for path in self.nodes if path == root or path.startswith(prefix)]
-        return sorted(paths, key=lambda path: [part for part in path.split("/") if part])
+        return sorted(paths, key=_split_path)
 
     def contents(self, root: str) -> dict[str, tuple[bytes | None, str, list[AclEntry]]]:
         znodes = {path[len(root) :]: self.nodes[path] for path in self.list_subtree(root)}
@@ -145,16 +152,11 @@ class FakeTree:
         if request.children_first:
             paths.reverse()
         if request.after:
-            cursor = [part for part in request.after.split("/") if part]
-            paths = [
-                path
-                for path in paths
-                if (
-                    [part for part in path.split("/") if part] < cursor
-                    if request.children_first
-                    else [part for part in path.split("/") if part] > cursor
-                )
-            ]
+            cursor = _split_path(request.after)
+            if request.children_first:
+                paths = [path for path in paths if _split_path(path) < cursor]
+            else:
+                paths = [path for path in paths if _split_path(path) > cursor]
         size = min(request.znodes, self.page_size)
         page = paths[:size]
         entries = [self._entry(path, request) for path in page]

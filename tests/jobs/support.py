@@ -43,6 +43,7 @@ def make_copy(
 
 
 async def failure_code(job: Any) -> str:
+    """Await a job that must fail, and return its problem code."""
     with pytest.raises(JobFailedError) as error:
         await job
     return error.value.problem.code

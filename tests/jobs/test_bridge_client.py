@@ -1,4 +1,4 @@
-"""The bridge client of jobs."""
+"""Test the client through which jobs call the bridge."""
 
 from __future__ import annotations
 

@@ -88,8 +88,9 @@ async def test_conflicts_fail_or_are_skipped_or_overwritten() -> None:
     assert tree.nodes["/copy/e"].data == b"mine" and "/copy/b/c" in tree.nodes
     outcome = await make_copy(tree, existing="overwrite").run()
     assert outcome.message.startswith("Copied 2 of 2 znodes")
-    assert {k: v for k, v in tree.contents("/copy").items() if k != "/extra"} == tree.contents("/a")
-    assert "/copy/extra" in tree.nodes, "what only the target has is not touched"
+    copied = {path: znode for path, znode in tree.contents("/copy").items() if path != "/extra"}
+    assert copied == tree.contents("/a")
+    assert "/copy/extra" in tree.nodes, "znodes that exist only at the destination must be kept"
 
 
 async def test_overwrite_fails_if_target_changes_concurrently() -> None:

@@ -43,8 +43,7 @@ async def test_recursive_delete_aborts_if_children_keep_appearing() -> None:
     tree.before_batch = lambda ops: tree.add(f"/a/b/n{next(numbers)}")
     job = Deletion(make_context(tree), "/a", 10_000)
     assert await failure_code(job.run()) == "not-empty"
-    root_remains = tree.batches and "/a" in tree.nodes
-    assert root_remains
+    assert tree.batches and "/a" in tree.nodes
     assert job.deleted_count > 0
     assert job.format_progress().startswith(f"Deleted {job.deleted_count:,} of ")
 

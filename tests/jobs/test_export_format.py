@@ -54,10 +54,10 @@ def encode(items: Iterable[ZnodeItem], header: Header = HEADER) -> bytes:
 
 
 def decode(text: bytes) -> list[ZnodeItem]:
-    return list(ExportReader(text.splitlines(keepends=True) if b"\r" not in text else split(text)))
+    return list(ExportReader(text.splitlines(keepends=True) if b"\r" not in text else split_lines(text)))
 
 
-def split(text: bytes) -> list[bytes]:
+def split_lines(text: bytes) -> list[bytes]:
     return [line + b"\n" for line in text.split(b"\n")[:-1]]
 
 
@@ -71,7 +71,7 @@ def get_error(text: bytes) -> str:
 def test_export_round_trips(subtree: list[ZnodeItem]) -> None:
     text = encode(subtree)
     assert text.count(b"\n") == len(subtree) + 2, "one line per znode, plus the header and the trailer"
-    reader = ExportReader(split(text))
+    reader = ExportReader(split_lines(text))
     assert reader.header == HEADER
     assert list(reader) == subtree
 
@@ -82,7 +82,7 @@ def test_truncated_or_modified_file_is_rejected(subtree: list[ZnodeItem], data: 
     cut = data.draw(st.integers(0, len(text) - 2))
     with pytest.raises(InvalidExportError):
         decode(text[:cut])
-    lines = split(text)
+    lines = split_lines(text)
     del lines[data.draw(st.integers(0, len(lines) - 1))]
     with pytest.raises(InvalidExportError):
         decode(b"".join(lines))

@@ -1,4 +1,4 @@
-"""Filtered deletes: what is selected, and what happens if the tree changes after the dry run."""
+"""Test filtered deletes: which znodes are selected, and what happens if the tree changes after the dry run."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ async def test_keeps_most_recently_created_under_each_parent() -> None:
     assert list_remaining(tree) == ["a", "a/2", "a/4", "b", "b/1", "c", "c/0", "c/1"]
 
 
-async def test_recent_znodes_count_among_the_newest() -> None:
+async def test_recent_znodes_count_toward_keep_newest() -> None:
     tree = make_tree("1", "2", "3")
     tree.add("/q/4", mtime_ms=ago(10))
     job = await run_dry(tree, older_than_seconds=60, keep_newest=2)
@@ -80,7 +80,7 @@ async def test_recent_znodes_count_among_the_newest() -> None:
     assert list_remaining(tree) == ["3", "4"]
 
 
-async def test_age_is_that_of_the_last_write_in_the_subtree() -> None:
+async def test_age_is_measured_from_the_last_write_in_the_subtree() -> None:
     tree = make_tree("old/child")
     tree.add("/q/active/child", mtime_ms=ago(10))
     await (await run_dry(tree, older_than_seconds=60, recursive=True)).run()
@@ -134,7 +134,7 @@ async def test_skips_what_changed_or_appeared_after_the_dry_run() -> None:
     assert list_remaining(tree) == expected
 
 
-async def test_new_znodes_do_not_displace_the_newest_of_the_dry_run() -> None:
+async def test_znodes_created_after_the_dry_run_do_not_count_toward_keep_newest() -> None:
     tree = make_tree("1", "2", "3")
     job = await run_dry(tree, keep_newest=2)
     tree.add("/q/0")
@@ -220,7 +220,9 @@ async def test_dry_run_is_invalid_after_the_zxid_has_decreased() -> None:
     assert tree.batches == []
 
 
-async def test_descendants_of_a_missing_value_are_not_restorable(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_descendants_are_not_restorable_if_the_history_lacks_their_ancestors_value(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     tree = make_tree("a/child", "b/child")
 
     async def iterate_past_pages(client: BridgeClient, root: str, before: str) -> AsyncIterator[Any]:

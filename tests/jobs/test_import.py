@@ -19,7 +19,7 @@ async def test_import_restores_exported_subtree() -> None:
     assert outcome.message == "Imported 8 of 8 znodes to /a." and tree.contents("/a") == before
 
 
-async def test_format_1_data_matches_both_null_and_empty() -> None:
+async def test_absent_data_in_format_1_matches_both_null_and_empty_data() -> None:
     tree = FakeTree(*SMALL_TREE)
     text = b"""{"zooscope":"export","format":1,"path":"/a","acl":false}
 {"path":""}

@@ -52,7 +52,7 @@ async def test_move_falls_back_to_batches_if_transaction_is_too_large() -> None:
     assert tree.contents("/moved") == before and tree.list_subtree("/a") == []
 
 
-async def test_concurrent_write_is_not_lost(move_mode: str) -> None:
+async def test_concurrent_write_fails_the_move_and_is_preserved(move_mode: str) -> None:
     tree = FakeTree(*SMALL_TREE)
 
     def interfere(ops: list[Operation]) -> None:

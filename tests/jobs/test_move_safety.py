@@ -82,7 +82,8 @@ def test_move_never_loses_data(
     for path, original in before.items():
         if path == "/from" or path.startswith("/from/"):
             is_at_source = path in tree.nodes and tree.nodes[path].data == original.data
-            assert is_at_source or has_identical_copy(tree, f"/to{path[5:]}", original, transfer_rules), path
+            destination_path = "/to" + path.removeprefix("/from")
+            assert is_at_source or has_identical_copy(tree, destination_path, original, transfer_rules), path
         elif path not in tree.nodes:
             raise AssertionError(f"{path} was deleted but is not in the source subtree")
         elif transfer_rules.existing != "overwrite":

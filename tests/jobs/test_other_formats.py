@@ -147,8 +147,8 @@ HEADER = b'{"zooscope":"export","format":2,"path":"/a"}\n{"path":""}\n'
 TRAILER = b'{"end":true,"znodes":%d}\n'
 
 
-def nested(levels: int) -> Any:
-    return zoonavigator_node("a" * 100, "", *([nested(levels - 1)] if levels else []))
+def build_nested_tree(levels: int) -> Any:
+    return zoonavigator_node("a" * 100, "", *([build_nested_tree(levels - 1)] if levels else []))
 
 
 @pytest.mark.parametrize(
@@ -158,10 +158,10 @@ def nested(levels: int) -> Any:
         b"".join(b"/%d%s=x=1\n" % (number, DEEP_PATH) for number in range(9)),
         b"%s=x=1\n" % (DEEP_PATH * 100),
         b"/%s=x=1\n" % (b"a" * 2_000_000),
-        json.dumps([nested(150)]).encode(),
+        json.dumps([build_nested_tree(150)]).encode(),
         gzip.compress(HEADER + b'{"path":"%s"}\n' % (DEEP_PATH[1:] * 500)),
     ],
-    ids=["deep", "many deep", "too deep", "long", "nested", "gzipped"],
+    ids=["deep path", "many deep paths", "extremely deep path", "long name", "deep JSON", "gzipped deep path"],
 )
 async def test_small_file_cannot_exhaust_memory(text: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each ancestor of a deep znode has its own path, so one 8 kB path implies 16 MB of paths."""

@@ -1,4 +1,4 @@
-"""Jobs warn when they set back a parent's sequence counter."""
+"""Test that jobs warn if the destination's sequence counter would be lower than the source's."""
 
 from __future__ import annotations
 
@@ -22,7 +22,8 @@ def add_queue(tree: FakeTree, path: str, numbers: Iterable[int], counter: int, *
     return tree
 
 
-def resets(outcome: Outcome) -> list[tuple[Any, ...]]:
+def list_resets(outcome: Outcome) -> list[tuple[Any, ...]]:
+    """Return the reported counter resets as (path, next, highest, breaks_order) tuples."""
     return [tuple(reset.values()) for reset in outcome.report.get("counter_resets", [])]
 
 
@@ -35,7 +36,7 @@ async def test_job_names_the_affected_parent(job: str) -> None:
         outcome = await make_import(tree, await export_subtree(tree, "/a"), "/copy").run()
     else:
         outcome = await make_copy(tree, dry_run=job == "dry run").run()
-    assert resets(outcome) == [("/copy/q", 3, 49, True)]
+    assert list_resets(outcome) == [("/copy/q", 3, 49, True)]
     assert "not preserved for /copy/q. New sequential children can sort before" in outcome.message
 
 
@@ -48,32 +49,34 @@ async def test_job_names_the_affected_parent(job: str) -> None:
         ((), 9, "persistent", [("/copy", 0, 8, False)]),
         (range(3), 3, "ephemeral", [("/copy", 0, 2, False)]),
     ],
-    ids=["complete", "one consumed", "newest deleted", "drained", "lock holders skipped"],
+    ids=["no gaps", "oldest child deleted", "newest children deleted", "all children deleted", "ephemeral children"],
 )
 async def test_warning_distinguishes_broken_order_from_reused_numbers(
     numbers: Iterable[int], counter: int, kind: str, expected: list[Any]
 ) -> None:
     tree = add_queue(FakeTree(), "/a", numbers, counter, kind=kind)
-    assert resets(await make_copy(tree).run()) == expected
+    assert list_resets(await make_copy(tree).run()) == expected
 
 
 @pytest.mark.parametrize(("counter", "expected"), [(49, []), (5, [("/q", 6, 49, True)])])
 async def test_copy_of_one_child_uses_the_counter_of_the_existing_parent(counter: int, expected: list[Any]) -> None:
     tree = add_queue(add_queue(FakeTree(), "/a", [49], 50), "/q", (), counter)
-    assert resets(await make_copy(tree, "/q/e-0000000049", source="/a/e-0000000049", dry_run=True).run()) == expected
-    assert resets(await make_copy(tree, "/q", dry_run=True).run()) == expected
+    assert (
+        list_resets(await make_copy(tree, "/q/e-0000000049", source="/a/e-0000000049", dry_run=True).run()) == expected
+    )
+    assert list_resets(await make_copy(tree, "/q", dry_run=True).run()) == expected
 
 
-async def test_list_is_bounded_and_starts_with_broken_order() -> None:
+async def test_list_of_resets_is_limited_and_starts_with_those_that_break_the_order() -> None:
     tree = FakeTree()
     for number in range(30):
         add_queue(tree, f"/a/drained-{number}", (), 5)
     outcome = await make_copy(add_queue(tree, "/a/z", [7], 8), dry_run=True).run()
-    assert len(resets(outcome)) == MAX_LISTED and resets(outcome)[0][0] == "/copy/z"
+    assert len(list_resets(outcome)) == MAX_LISTED and list_resets(outcome)[0][0] == "/copy/z"
     assert outcome.report["counter_reset_count"] == 31 and "and 28 more" in outcome.message
 
 
 async def test_import_warns_about_a_drained_queue() -> None:
     tree = add_queue(FakeTree(), "/a/q", (), 9)
     outcome = await make_import(tree, await export_subtree(tree, "/a"), "/copy").run()
-    assert resets(outcome) == [("/copy/q", 0, 8, False)]
+    assert list_resets(outcome) == [("/copy/q", 0, 8, False)]

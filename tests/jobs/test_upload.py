@@ -38,6 +38,7 @@ async def upload(tree: FakeTree, content: bytes, root: str = "/c", directory: st
 
 
 async def approve(tree: FakeTree, content: bytes) -> DryRun:
+    """Do a dry run that deletes extra znodes, and return it for use as the ``approved`` argument."""
     report = (await upload(tree, content, delete_extra=True, dry_run=True)).report
     assert tree.batches == []
     return DryRun(int(report["zxid"], 16), 0, report["counts"]["delete"])
@@ -71,7 +72,7 @@ async def test_download_omits_and_lists_unsafe_names(name: str) -> None:
     assert f"/{name}: no valid file name" in files[OMITTED_FILE].decode()
 
 
-async def test_delete_extra_keeps_what_a_download_cannot_carry() -> None:
+async def test_delete_extra_keeps_znodes_that_a_zip_cannot_contain() -> None:
     tree = FakeTree("/c/.dot", "/c/file", "/c/dir/a\\b", "/c/dir/file")
     tree.add("/c/dir/live", kind="ephemeral", owner=SESSION)
     tree.add("/c/secret", b"secret", unreadable=True)
@@ -130,7 +131,9 @@ async def test_delete_extra_rejects_zip_without_files() -> None:
 
 
 @pytest.mark.parametrize(("directory", "has_warning"), [("", True), ("conf", False)])
-async def test_dry_run_warns_about_wrongly_rooted_zip(directory: str, has_warning: bool) -> None:
+async def test_dry_run_warns_if_the_zip_has_nothing_in_common_with_the_destination(
+    directory: str, has_warning: bool
+) -> None:
     content = make_zip({"conf/file": b""})
     outcome = await upload(FakeTree("/c/file", "/c/old"), content, "/c", directory, delete_extra=True, dry_run=True)
     assert ("nothing in common with /c" in outcome.message) == has_warning
@@ -150,7 +153,7 @@ async def test_delete_extra_keeps_znode_that_was_recreated_during_the_writes() -
     assert "/c/lock" in tree.nodes
 
 
-async def test_more_extras_than_in_the_dry_run_fail_before_any_write() -> None:
+async def test_upload_fails_before_writing_if_it_would_delete_more_than_the_dry_run() -> None:
     tree = FakeTree()
     tree.add("/c/secret", unreadable=True)
     content = make_zip({"file": b"new"})
@@ -199,6 +202,7 @@ def zip_with(name: str | zipfile.ZipInfo, data: bytes = b"x") -> bytes:
 
 
 def patch_last_entry(content: bytes, offset: int, value: int) -> bytes:
+    """Overwrite the field at ``offset`` in the central directory header of the zip's last entry."""
     patched = bytearray(content)
     struct.pack_into("<H" if offset == FLAGS_OFFSET else "<I", patched, content.rindex(b"PK\1\2") + offset, value)
     return bytes(patched)

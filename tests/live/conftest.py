@@ -1,3 +1,5 @@
+"""Fixtures that provide a fake bridge and a hub that connects to it."""
+
 from __future__ import annotations
 
 import tempfile

@@ -116,7 +116,7 @@ async def test_failover_is_invisible_to_browsers(
 async def test_all_hubs_choose_the_bridge_that_has_been_responsive_longest(
     directory: Path, authority: CertificateAuthority
 ) -> None:
-    """The hubs agree even if one starts after the first bridge has restarted, and after the chosen bridge pauses."""
+    """The hubs must agree even if one starts after a bridge has restarted, or if the chosen bridge pauses."""
     ports = free_ports(2)
     bridges = issue_credentials(authority)
     first, second = [await start_bridge(directory, f"run-{port}", bridges, port) for port in ports]
@@ -126,15 +126,15 @@ async def test_all_hubs_choose_the_bridge_that_has_been_responsive_longest(
         return [hub.run_id for hub in hubs] == [run, run]
 
     hubs[0].start()
-    await until("the first one is used", lambda: hubs[0].run_id == f"run-{ports[0]}")
+    await until("the first bridge is used", lambda: hubs[0].run_id == f"run-{ports[0]}")
     await first.close()
-    await until("the second one is used", lambda: hubs[0].run_id == f"run-{ports[1]}")
-    first = await start_bridge(directory, "again", bridges, ports[0])
+    await until("the second bridge is used", lambda: hubs[0].run_id == f"run-{ports[1]}")
+    first = await start_bridge(directory, "restarted", bridges, ports[0])
     hubs[1].start()
-    await until("all use the second one", lambda: all_use(f"run-{ports[1]}"))
+    await until("all hubs use the second bridge", lambda: all_use(f"run-{ports[1]}"))
     second._last_tick_ms -= HEARTBEAT_TIMEOUT_SECONDS * 1000 + 1  # Simulate a paused process.
     second.tick()
-    await until("all use the first one", lambda: all_use("again"))
+    await until("all hubs use the first bridge", lambda: all_use("restarted"))
     for hub in hubs:
         await hub.stop()
     for server in (first, second):
@@ -196,7 +196,7 @@ async def test_standby_bridge_failure_is_reported(
 async def test_hub_skips_bridges_that_accept_connections_but_hang(
     directory: Path, authority: CertificateAuthority
 ) -> None:
-    """If only hanging bridges remain, the bridge state is down."""
+    """Once only hanging bridges remain, the hub must report the bridge state as down."""
     ports = free_ports(3)
     bridges = issue_credentials(authority)
 
@@ -223,7 +223,7 @@ async def test_hub_skips_bridges_that_accept_connections_but_hang(
         ("other-ca", "certificate verification failed", ""),
     ],
 )
-async def test_client_without_valid_certificate_receives_nothing(
+async def test_client_without_valid_certificate_is_rejected(
     directory: Path,
     authority: CertificateAuthority,
     caplog: pytest.LogCaptureFixture,
@@ -231,7 +231,7 @@ async def test_client_without_valid_certificate_receives_nothing(
     web_message: str,
     bridge_message: str,
 ) -> None:
-    """The side that rejects the connection logs the reason."""
+    """The rejected side receives no data, and the reason is logged."""
     server_module._log_rejection.cache_clear()
     (port,) = free_ports(1)
     server = await start_bridge(directory, "run", issue_credentials(authority), port)

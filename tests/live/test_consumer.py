@@ -51,7 +51,7 @@ async def test_revoking_read_access_closes_socket(live_socket: LiveSocket) -> No
     assert await live_socket.receive_close_code() == CLOSE_FORBIDDEN
 
 
-async def test_security_topic_needs_its_permission_for_as_long_as_it_is_subscribed(
+async def test_security_topic_is_denied_without_permission_and_canceled_when_it_is_revoked(
     live_socket: LiveSocket, bridge: FakeBridge
 ) -> None:
     async def expect_denial() -> None:
@@ -137,7 +137,7 @@ async def test_topic_frames_reach_browser(live_socket: LiveSocket, bridge: FakeB
         "*",
     ],
 )
-async def test_foreign_origin_is_rejected_first(hub: Hub, origin: str | None) -> None:
+async def test_foreign_origin_is_rejected_before_joining_the_hub(hub: Hub, origin: str | None) -> None:
     socket = LiveSocket(hub, await sign_in(), origin=origin)
     assert (await socket.connect())[0]
     assert "ZOOSCOPE_ORIGINS" in (await socket.receive_frame())["problem"]["hint"]
@@ -157,7 +157,7 @@ async def test_foreign_origin_is_rejected_first(hub: Hub, origin: str | None) ->
     ],
 )
 def test_origin_with_other_port_must_match_host_header(origin: str, host: str, is_allowed: bool) -> None:
-    """An SSH tunnel or a port mapping changes the port."""
+    """The port can differ from the allowed origin's, because an SSH tunnel or a port mapping changes it."""
     assert is_allowed_origin(origin, host, [ORIGIN]) is is_allowed
 
 
@@ -263,7 +263,7 @@ async def test_frame_flood_closes_socket(live_socket: LiveSocket, bridge: FakeBr
 
 
 async def test_deleting_session_closes_socket(live_socket: LiveSocket, hub: Hub) -> None:
-    """This simulates a sign-out in another web process."""
+    """Deleting the session from the database simulates a sign-out in another web process."""
     await live_socket.receive_frame()
     await sync_to_async(Session.objects.all().delete)()
     assert (await live_socket.receive_frame())["problem"]["code"] == "not-authenticated"

@@ -423,7 +423,9 @@ async def test_fetch_topics_returns_values_and_unsubscribes_later(bridge: FakeBr
     await until("the hub unsubscribes", lambda: {"status", "ensemble"} <= set(bridge.unsubscribed))
 
 
-async def test_fetch_topics_returns_partial_result_on_timeout_and_nothing_if_down(bridge: FakeBridge, hub: Hub) -> None:
+async def test_fetch_topics_returns_partial_result_on_timeout_and_empty_result_if_down(
+    bridge: FakeBridge, hub: Hub
+) -> None:
     await wait_until_up(hub)
     fetch_task = asyncio.create_task(hub.fetch_topics(("status", "ensemble"), 0.5))
     await until("the bridge receives the subscription", lambda: "status" in bridge.subscribed)
@@ -451,7 +453,7 @@ async def test_frames_and_calls_are_counted(bridge: FakeBridge, hub: Hub) -> Non
 
 
 async def test_greedy_user_cannot_exhaust_topics(bridge: FakeBridge, hub: Hub) -> None:
-    """Topics without parameters are always served. Any other topic evicts one from the user who has the most."""
+    """Topics without parameters are always served. At capacity, other topics evict one of the greediest user's."""
     hub._topic_slots = FairPool(100, max_per_user=100)
     await wait_until_up(hub)
     greedy = [FakeBrowser() for _ in range(3)]
@@ -503,7 +505,7 @@ async def test_user_with_most_connections_is_evicted_at_capacity(bridge: FakeBri
 
 
 async def test_one_user_cannot_occupy_all_call_slots(bridge: FakeBridge, hub: Hub) -> None:
-    """The excess calls wait in the hub's queue."""
+    """The user's excess calls wait in the hub's queue, while other users' calls still run."""
     bridge.handle_call = lambda call: Result(call.id, {}) if call.actor != "greedy" else None
     await wait_until_up(hub)
     call_tasks = [asyncio.create_task(hub.call("znode.read", {}, "greedy")) for _ in range(90)]

@@ -97,22 +97,22 @@ def all_show(browsers: list[FakeBrowser], number: int) -> bool:
 async def test_each_change_is_published_once_for_all_web_processes(deployment: RedisDeployment) -> None:
     browsers = await deployment.open()
     await wait_for_redis_delivery(deployment)
-    sent = count_published_deltas(deployment)
+    delta_count = count_published_deltas(deployment)
     for number in range(1, 6):
         deployment.put(number)
         await until("both have the value", lambda number=number: all_show(browsers, number))
-    assert sent == [5]
+    assert delta_count == [5]
     texts = [[text for text in browser.texts if '"delta"' in text][-5:] for browser in browsers]
     assert len(texts[0]) == 5 and texts[0] == texts[1]
 
 
-async def test_lost_message_is_recovered_without_later_message(deployment: RedisDeployment) -> None:
+async def test_lost_message_is_recovered_even_if_no_further_change_follows(deployment: RedisDeployment) -> None:
     browsers = await deployment.open()
     await wait_for_redis_delivery(deployment)
-    lost = count_published_deltas(deployment, drop=True)
+    dropped_count = count_published_deltas(deployment, drop=True)
     deployment.put(7)
     await until("both recover the value", lambda: all_show(browsers, 7))
-    assert lost == [1]
+    assert dropped_count == [1]
     assert deployment.redis_hub_count == 2
 
 

@@ -1,4 +1,4 @@
-"""Tests for fair sharing: no user can lock others out of limited capacity, from any address."""
+"""Test fair sharing of limited capacity: no user can lock out others, even with many logins or from their address."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def test_greedy_user_does_not_starve_300_users_at_one_address(address: str) -> N
     assert all(pool.count_held(student) == 9 for student in students)
 
 
-def test_address_with_many_logins_yields_to_other_addresses() -> None:
+def test_address_with_many_logins_is_evicted_in_favor_of_other_addresses() -> None:
     pool = FairPool[str](100, max_per_user=100)
     fill(pool, *(Claimant(f"again-{n}", OTHER_ADDRESS) for n in range(75)))
     students = [Claimant(f"student-{n}", LOCAL_ADDRESS) for n in range(37)]
@@ -88,7 +88,7 @@ def test_trim_evicts_slots_above_lowered_user_limit() -> None:
     assert pool.trim() == [] and pool.acquire("more", ann) is None
 
 
-def test_greedy_login_yields_to_other_login_of_same_claimant() -> None:
+def test_greedy_login_is_evicted_in_favor_of_another_login_with_the_same_name() -> None:
     pool = FairPool[str](1_000, max_per_user=400)
     greedy, student = (Claimant("viewer-0a1b2c", LOCAL_ADDRESS, login=name) for name in ("greedy", "student"))
     fill(pool, greedy, slots_each=400)
@@ -162,7 +162,7 @@ def create_viewers(count: int, start_seconds: float, per_second: float) -> list[
     ]
 
 
-def test_repeated_logins_do_not_take_the_topics_of_students_at_the_same_address() -> None:
+def test_repeated_logins_do_not_evict_the_topics_of_students_at_the_same_address() -> None:
     """The repeated logins request more topics than the pool allows. Each student needs two topics."""
     pool = FairPool[tuple[str, int, int]](4_000, max_per_user=400)
     repeat_logins = create_viewers(2_000, 0, 100)

@@ -20,12 +20,12 @@ async def test_bridge_must_enforce_the_configured_paths(
     bridge.redacted = list(redacted)
     hub = Hub(Cluster("here", socket=str(bridge.path), hidden=("/a/secret",), redacted=("/b",)))
     hub.start()
-    page = FakeBrowser()
+    browser = FakeBrowser()
     try:
         assert await hub.wait_for_bridge_state(5) == state
-        hub.join(page.connection)
-        await until("hello arrives", lambda: page.get_frames("hello"))
-        assert not {"hidden", "redacted"} & page.get_frames("hello")[0].keys()
+        hub.join(browser.connection)
+        await until("hello arrives", lambda: browser.get_frames("hello"))
+        assert not {"hidden", "redacted"} & browser.get_frames("hello")[0].keys()
     finally:
-        page.task.cancel()
+        browser.task.cancel()
         await hub.stop()

@@ -1,4 +1,4 @@
-"""Tests that prefix matching cannot be bypassed with another spelling of a path."""
+"""Test that prefix matching cannot be bypassed by writing a path in another way."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The dispatcher enforces the command table before a handler runs."""
+"""Test that the dispatcher enforces the command table before it runs a handler."""
 
 from __future__ import annotations
 

@@ -192,7 +192,7 @@ async def test_calls_are_limited_and_do_not_block_topics(harness: ServerHarness,
 async def test_oversized_response_becomes_a_problem(
     harness: ServerHarness, path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Otherwise the hub would close the connection, and all its viewers would lose their topics."""
+    """If the response were sent, the hub would close the connection, and all its viewers would lose their topics."""
     monkeypatch.setattr("zkbridge.runtime.writer.MAX_BRIDGE_FRAME_BYTES", 10)
     async with await connect(path) as hub:
         await hub.send(msgspec.json.encode(Call(1, "node.add", {}, "ann")), text=True)
@@ -202,7 +202,7 @@ async def test_oversized_response_becomes_a_problem(
 async def test_oversized_topic_does_not_affect_other_topics(
     harness: ServerHarness, path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Otherwise the hub would reconnect in a loop, and no viewer would receive anything."""
+    """If the frame were sent, the hub would reconnect in a loop, and no viewer would receive anything."""
     monkeypatch.setattr("zkbridge.runtime.writer.MAX_BRIDGE_FRAME_BYTES", 400)
     harness.source.put("ensemble", a=1)
     async with await connect(path) as hub:
@@ -233,7 +233,7 @@ async def test_call_continues_after_its_hub_disconnects(harness: ServerHarness, 
     await until("the call has finished", lambda: not harness.server._calls)
 
 
-async def test_slow_hub_gets_fewer_frames_and_delays_no_other_hub(harness: ServerHarness, path: Path) -> None:
+async def test_slow_hub_gets_fewer_frames_and_does_not_delay_other_hubs(harness: ServerHarness, path: Path) -> None:
     slow = await connect(path)
     fast = await connect(path)
     for hub in (slow, fast):

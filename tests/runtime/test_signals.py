@@ -1,4 +1,4 @@
-"""The order of receivers, their isolation, and the invalidation of topics."""
+"""Test signals: the order of receivers, the handling of their exceptions, and the invalidation of topics."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Snapshots, deltas, rate limiting, epochs and fair scheduling."""
+"""Test which frames a hub receives: snapshots, deltas, rate limiting, epochs and fair scheduling."""
 
 from __future__ import annotations
 
@@ -125,7 +125,7 @@ def test_second_subscribe_sends_a_fresh_snapshot(source: FakeTopicSource) -> Non
     assert isinstance(second, Snapshot) and second.seq > first.seq
 
 
-def test_hubs_share_one_computation_at_different_rates(source: FakeTopicSource) -> None:
+def test_fast_and_slow_hubs_share_each_computed_value(source: FakeTopicSource) -> None:
     cache = TopicCache(source)
     fast = HubSubscriptions(cache)
     slow = HubSubscriptions(cache)
@@ -249,7 +249,7 @@ def test_resubscribing_changes_the_priority(source: FakeTopicSource) -> None:
     assert len(subscriptions.step(2000, 1)[0]) == 1
 
 
-def test_values_are_freed_with_the_last_hub(source: FakeTopicSource) -> None:
+def test_cached_value_is_freed_when_the_last_hub_unsubscribes(source: FakeTopicSource) -> None:
     cache = TopicCache(source)
     first_hub = HubSubscriptions(cache)
     second_hub = HubSubscriptions(cache)

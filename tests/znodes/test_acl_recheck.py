@@ -1,4 +1,4 @@
-"""Topics are withheld until their znodes have been reread, and are rechecked while they have subscribers."""
+"""Test that topics are withheld until their znodes have been reread, and are rechecked while they have subscribers."""
 
 from __future__ import annotations
 

@@ -35,7 +35,7 @@ def test_rows_include_kind_owner_and_leader() -> None:
     assert (second.owner_name, second.is_leader, second.change) == ("node-2", False, "created")
 
 
-def test_sort_orders() -> None:
+def test_children_can_be_sorted_by_name_number_age_and_size() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/p/b_0000000002", b"xx")
     cluster.put("/p/a_0000000010", b"x")
@@ -46,7 +46,7 @@ def test_sort_orders() -> None:
     assert children_of(cluster, path="/p", order="size").order == ["c", "b_0000000002", "a_0000000010"]
 
 
-def test_offset_limit_and_filter() -> None:
+def test_offset_limit_and_filter_select_the_children() -> None:
     cluster = SimulatedCluster(lab=False)
     for number in range(30):
         cluster.put(f"/p/n{number:02d}")
@@ -111,7 +111,7 @@ def test_invalid_parameter_is_named_in_the_error(query: str) -> None:
 @given(
     st.sampled_from(ORDERS),
     st.sampled_from(["", "1", "a"]),
-    st.lists(st.tuples(st.sampled_from(["put", "delete", "look"]), st.integers(0, 12)), max_size=40),
+    st.lists(st.tuples(st.sampled_from(["put", "delete", "compare"]), st.integers(0, 12)), max_size=40),
 )
 def test_incrementally_updated_list_equals_a_rebuilt_one(
     order: str, name_filter: str, steps: list[tuple[str, int]]
@@ -127,7 +127,7 @@ def test_incrementally_updated_list_equals_a_rebuilt_one(
             tree.apply({f"/{name}": None})
         cache.invalidate("/", name)
         incremental = cache.get("/", order, name_filter)
-        if step == "look":
+        if step == "compare":
             assert incremental.window(0, 100) == SortedChildren(tree, "/", order, name_filter).window(0, 100)
     rebuilt = SortedChildren(tree, "/", order, name_filter)
     assert cache.get("/", order, name_filter).window(0, 100) == rebuilt.window(0, 100)

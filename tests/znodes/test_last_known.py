@@ -1,4 +1,4 @@
-"""Reads during an outage return complete values and recorded ACLs, or say that they are missing."""
+"""Test reads during an outage: they return complete values and recorded ACLs, or report them as missing."""
 
 from __future__ import annotations
 
@@ -41,19 +41,20 @@ CLIENT: Any = SimpleNamespace(
 )
 
 
-def large(czxid: int, mzxid: int = 0, aversion: int = 0, data: bytes = VALUE[:PREVIEW_BYTES]) -> bytes:
+def pack_large(czxid: int, mzxid: int = 0, aversion: int = 0, data: bytes = VALUE[:PREVIEW_BYTES]) -> bytes:
+    """Pack a znode whose value is larger than the preview that the mirror holds."""
     return pack(Znode(czxid, mzxid or czxid, aversion=aversion, data_length=len(VALUE), data=data))
 
 
 @pytest.fixture
 def tree() -> Tree:
     children = {
-        "recorded": large(1, aversion=1),
-        "rewritten": large(2, mzxid=20),
-        "recreated": large(21),
-        "new-acl": large(4, aversion=1),
-        "redacted": large(5, data=b""),
-        "unreadable": large(6, data=b""),
+        "recorded": pack_large(1, aversion=1),
+        "rewritten": pack_large(2, mzxid=20),
+        "recreated": pack_large(21),
+        "new-acl": pack_large(4, aversion=1),
+        "redacted": pack_large(5, data=b""),
+        "unreadable": pack_large(6, data=b""),
         "small": pack(Znode(22, 22, data_length=2, data=b"ok")),
     }
     tree = Tree()
@@ -102,7 +103,7 @@ async def test_history_is_used_only_where_it_matches_the_mirror(tree: Tree, last
     assert ({hit.path for hit in results.hits}, results.partial_count) == ({"/recorded", "/new-acl"}, 2)
 
 
-async def test_read_never_returns_a_truncated_value_or_a_guess(tree: Tree) -> None:
+async def test_read_reports_missing_data_instead_of_truncating_or_guessing(tree: Tree) -> None:
     without_history = LastKnownState(tree, HIDDEN, lambda: STALE_SINCE)
     contents = await without_history.read("/recorded", STALE_SINCE)
     assert (contents.data, contents.missing_reason, contents.acl) == (b"", "not-cached", None)

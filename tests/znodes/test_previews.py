@@ -1,4 +1,4 @@
-"""Loading znode data beyond the prefix that the mirror holds."""
+"""Test the loading of znode data beyond the first bytes, which are all that the mirror holds."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_outdated_cached_data_is_not_published() -> None:
     assert published_preview(loader) == (b64encode(b"abcd").decode(), 4) and requested_paths == ["/a"]
 
 
-def test_data_newer_than_the_mirror_waits_for_the_mirror() -> None:
+def test_data_newer_than_the_mirror_is_withheld_until_the_mirror_catches_up() -> None:
     source, loader, requested_paths = make_loader()
     loader.store("/a", 2, b"abcdefghij")
     assert published_preview(loader)[1] == 4 and requested_paths == []

@@ -1,4 +1,4 @@
-"""Incremental search agrees with a naive search, and its results follow changes to the tree."""
+"""Test that incremental search agrees with a naive search, and that its results follow changes to the tree."""
 
 from __future__ import annotations
 
@@ -116,7 +116,8 @@ def test_regex_search_matches_naive_search(tree: Tree, target: SearchTarget, tex
         with pytest.raises(re.error):
             re.compile(text)
         return
-    # In RE2, \b is ASCII-only, and neither '.' nor [^a] matches invalid UTF-8.
+    # Translate the pattern for Python's engine. In RE2, \b is ASCII-only, and neither '.' nor [^a] matches invalid
+    # UTF-8.
     pattern = re.compile(
         text.replace("\\z", "\\Z")
         .replace("\\b", "(?a:\\b)")
@@ -410,7 +411,7 @@ def test_released_search_stops() -> None:
     assert not harness.step() and harness.searches.stamp(topic("n")) == 0
 
 
-def test_invalid_search_leaves_no_work() -> None:
+def test_invalid_search_schedules_no_work() -> None:
     harness = SearchHarness(flat_tree())
     with pytest.raises(InvalidTopicError):
         harness.value("(", mode="regex")
@@ -418,7 +419,7 @@ def test_invalid_search_leaves_no_work() -> None:
     assert not harness.step()
 
 
-def test_slow_searches_yield_to_new_ones() -> None:
+def test_new_search_runs_before_slow_ones() -> None:
     harness = SearchHarness(flat_tree())
     slow = [f"n{n:04}" for n in range(60)]
     for q in slow:
@@ -497,7 +498,7 @@ def test_slow_regex_is_matched_against_few_znodes_per_step() -> None:
 
 
 def test_step_covers_fewer_znodes_if_their_data_is_large() -> None:
-    """``--preview-bytes`` can make the data large. The step must shrink even directly after many small znodes."""
+    """With a high ``--preview-bytes``, a step must shrink at once, even if it follows many small znodes."""
     tree = build_tree({f"/a/{n:05}": b"" for n in range(5_000)} | {f"/b/{n:03}": b"x" * 65_536 for n in range(200)})
     scan = Scan(tree, Query("y", "data"))
     steps: list[int] = []

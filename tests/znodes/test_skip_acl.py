@@ -1,4 +1,4 @@
-"""The write that tests whether servers enforce ACLs."""
+"""Test the write with which the bridge detects servers that skip ACL checks."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class SkipAclClient(CommandClient):
 
 
 @pytest.mark.parametrize("allow_changes", [True, False])
-async def test_concurrent_reads_send_one_probe_and_none_in_read_only_mode(allow_changes: bool) -> None:
+async def test_concurrent_reads_share_one_test_write_which_requires_allow_changes(allow_changes: bool) -> None:
     client = SkipAclClient(Session(parse_connect_string("host"), float), lambda: Status("live", 0, "tested", 1), float)
     znodes = ZnodeCommands(client, allow_changes=allow_changes)
     results = await asyncio.gather(*(znodes.read(ReadZnode(path="/a")) for _ in range(10)))

@@ -26,7 +26,7 @@ def build_tree(paths: set[str]) -> Tree:
     return tree
 
 
-def without_pauses(items: object) -> list[str]:
+def drop_none(items: object) -> list[str]:
     return [path for path in items if path is not None]  # type: ignore[attr-defined]
 
 
@@ -40,7 +40,7 @@ def test_child_names_are_sorted_and_resume_after_any_name(leaf_paths: set[str], 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(subtree_order, "CACHE_THRESHOLD_CHILDREN", 1)
         patch.setattr(subtree_order, "SORT_RUN_SIZE", run_size)
-        child_names = without_pauses(SubtreeOrder(tree).child_names("/", after))
+        child_names = drop_none(SubtreeOrder(tree).child_names("/", after))
     assert child_names == sorted(name for name in tree.children("/") if name > after)
 
 
@@ -48,8 +48,8 @@ def test_child_names_are_sorted_and_resume_after_any_name(leaf_paths: set[str], 
 def test_parents_first_is_sorted_and_children_first_is_its_reverse(leaf_paths: set[str], root: str) -> None:
     tree = build_tree(leaf_paths | {root})
     order = SubtreeOrder(tree)
-    assert without_pauses(order.parents_first(root)) == sorted_paths(tree, root)
-    assert without_pauses(order.children_first(root)) == sorted_paths(tree, root)[::-1]
+    assert drop_none(order.parents_first(root)) == sorted_paths(tree, root)
+    assert drop_none(order.children_first(root)) == sorted_paths(tree, root)[::-1]
 
 
 @given(st.sets(paths, max_size=30), paths | st.just("/"), st.data())
@@ -62,11 +62,11 @@ def test_traversal_resumes_after_any_path_even_a_missing_one(
     )
     order = SubtreeOrder(tree)
     expected = sorted_paths(tree, root)
-    assert without_pauses(order.parents_first(root, after)) == [
+    assert drop_none(order.parents_first(root, after)) == [
         path for path in expected if path_sort_key(path) > path_sort_key(after)
     ]
     before = [path for path in expected if path_sort_key(path) < path_sort_key(after)]
-    assert without_pauses(order.children_first(root, after)) == before[::-1]
+    assert drop_none(order.children_first(root, after)) == before[::-1]
 
 
 def test_large_parent_is_sorted_in_runs_and_cached(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -76,13 +76,13 @@ def test_large_parent_is_sorted_in_runs_and_cached(monkeypatch: pytest.MonkeyPat
     order = SubtreeOrder(tree)
     items = list(order.parents_first("/a"))
     assert items.count(None) == 15
-    assert without_pauses(items) == sorted_paths(tree, "/a")
-    assert without_pauses(order.parents_first("/a", "/a/41")) == [f"/a/{number}" for number in range(42, 100)]
-    assert without_pauses(order.children_first("/a", "/a/03")) == ["/a/02", "/a/01", "/a/00", "/a"]
-    assert None not in list(order.parents_first("/a", "/a/50")), "the next page sorted it again"
+    assert drop_none(items) == sorted_paths(tree, "/a")
+    assert drop_none(order.parents_first("/a", "/a/41")) == [f"/a/{number}" for number in range(42, 100)]
+    assert drop_none(order.children_first("/a", "/a/03")) == ["/a/02", "/a/01", "/a/00", "/a"]
+    assert None not in list(order.parents_first("/a", "/a/50")), "the next page must reuse the sorted names"
     tree.apply({"/a": Znode(czxid=1, pzxid=9), "/a/500": Znode(czxid=9)})
     items = list(order.parents_first("/a", "/a/50"))
-    assert None in items and without_pauses(items)[0] == "/a/500"
+    assert None in items and drop_none(items)[0] == "/a/500"
 
 
 def test_znode_created_ahead_of_the_cursor_is_visited() -> None:
@@ -90,9 +90,9 @@ def test_znode_created_ahead_of_the_cursor_is_visited() -> None:
     walk = SubtreeOrder(tree).parents_first("/a")
     assert [next(walk), next(walk)] == ["/a", "/a/b"]
     tree.apply({"/a/d/x": Znode(czxid=2), "/a/b": None})
-    assert without_pauses(walk) == ["/a/d", "/a/d/x"]
+    assert drop_none(walk) == ["/a/d", "/a/d/x"]
 
 
 def test_missing_subtree_yields_nothing() -> None:
     order = SubtreeOrder(build_tree({"/a/c"}))
-    assert without_pauses(order.parents_first("/a/b")) == without_pauses(order.children_first("/a/b")) == []
+    assert drop_none(order.parents_first("/a/b")) == drop_none(order.children_first("/a/b")) == []

@@ -113,14 +113,14 @@ class ZooKeeperModel:
         return CurrentState(self.stat(change.path), self.acls.get(change.path), parent, ancestor)
 
 
-X = "/p/x"
+TARGET = "/p/x"
 data = st.sampled_from([b"", b"a", b"b"])
 versions = st.integers(-1, 3)
 kinds = st.sampled_from(["persistent", "ephemeral", "container"])
 acls = st.sampled_from([READ_ONLY_ACL, [AclEntry("world", "anyone", "cdrwa")], [AclEntry("auth", "", "r")]])
 
 
-def changes(paths: tuple[str, ...] = (X,)) -> st.SearchStrategy[Change]:
+def changes(paths: tuple[str, ...] = (TARGET,)) -> st.SearchStrategy[Change]:
     path = st.sampled_from(paths)
     return st.one_of(
         st.builds(CreateZnode, path, data, kinds),
@@ -131,7 +131,7 @@ def changes(paths: tuple[str, ...] = (X,)) -> st.SearchStrategy[Change]:
     )
 
 
-other_writes = st.lists(changes(("/p", X, "/p/y", "/p/s0000000001")), max_size=5)
+other_writes = st.lists(changes(("/p", TARGET, "/p/y", "/p/s0000000001")), max_size=5)
 
 
 def is_indistinguishable(our_write: Change, other_write: Change) -> bool:
@@ -142,7 +142,7 @@ def is_indistinguishable(our_write: Change, other_write: Change) -> bool:
 
 
 @given(changes(), other_writes, other_writes, st.booleans(), other_writes)
-@example(CreateZnode(X), [], [], True, [DeleteZnode(X, -1), CreateZnode(X, kind="ephemeral")])
+@example(CreateZnode(TARGET), [], [], True, [DeleteZnode(TARGET, -1), CreateZnode(TARGET, kind="ephemeral")])
 def test_verdict_is_never_wrong(
     our_write: Change, before: list[Change], concurrent: list[Change], delivered: bool, after: list[Change]
 ) -> None:
@@ -168,7 +168,7 @@ def test_verdict_is_never_wrong(
 def test_verdict_is_determined_without_concurrent_writers(
     our_write: Change, before: list[Change], delivered: bool
 ) -> None:
-    """The exceptions are 'auth' ACLs, which cannot be compared, and deletes of ephemeral znodes."""
+    """Without other writers, the verdict is undetermined only for 'auth' ACLs and for deletes of ephemeral znodes."""
     model = ZooKeeperModel()
     for other_write in before:
         model.apply(other_write)
@@ -185,7 +185,7 @@ def test_verdict_is_determined_without_concurrent_writers(
 
 
 def verdict_after(our_write: Change, *steps: Any, before: tuple[Change, ...] = ()) -> str:
-    """Return the verdict after ``steps``, in which the string 'ours' stands for the write in question."""
+    """Return the verdict on ``our_write`` after ``steps``. The step 'ours' applies ``our_write`` itself."""
     model = ZooKeeperModel()
     for step in before:
         assert model.apply(step)
@@ -195,8 +195,8 @@ def verdict_after(our_write: Change, *steps: Any, before: tuple[Change, ...] = (
     return determine_outcome(our_write, baseline, model.current_state(our_write, baseline)).verdict
 
 
-CREATE = CreateZnode(X, b"a")
-SET = SetData(X, b"b", 0)
+CREATE = CreateZnode(TARGET, b"a")
+SET = SetData(TARGET, b"b", 0)
 CREATE_SEQUENTIAL = CreateZnode("/p/s", b"a", "ephemeral", True)
 
 
@@ -205,38 +205,43 @@ CREATE_SEQUENTIAL = CreateZnode("/p/s", b"a", "ephemeral", True)
     [
         (SET, (CREATE,), ("ours",), "applied"),
         (SET, (CREATE,), (), "not-applied"),
-        (SET, (CREATE,), (SetData(X, b"c", 0),), "not-applied"),
-        (SET, (CREATE,), ("ours", SetData(X, b"c", -1)), "undetermined"),
-        (SET, (CREATE,), ("ours", DeleteZnode(X, -1)), "undetermined"),
-        (SET, (CREATE,), (DeleteZnode(X, -1), CREATE), "undetermined"),
-        (SET, (CREATE, SetData(X, b"b", 0)), (), "not-applied"),
+        (SET, (CREATE,), (SetData(TARGET, b"c", 0),), "not-applied"),
+        (SET, (CREATE,), ("ours", SetData(TARGET, b"c", -1)), "undetermined"),
+        (SET, (CREATE,), ("ours", DeleteZnode(TARGET, -1)), "undetermined"),
+        (SET, (CREATE,), (DeleteZnode(TARGET, -1), CREATE), "undetermined"),
+        (SET, (CREATE, SetData(TARGET, b"b", 0)), (), "not-applied"),
         (SET, (), (), "not-applied"),
-        (SetData(X, b"b", -1), (CREATE,), ("ours",), "applied"),
-        (SetData(X, b"b", -1), (CREATE,), (SetData(X, b"c", -1), "ours"), "undetermined"),
-        (DeleteZnode(X, 0), (CREATE,), ("ours",), "applied"),
-        (DeleteZnode(X, 0), (CREATE,), (), "not-applied"),
-        (DeleteZnode(X, 0), (CREATE,), ("ours", CREATE), "applied"),
-        (DeleteZnode(X, 0), (CREATE, SetData(X, b"c", 0)), (DeleteZnode(X, -1),), "not-applied"),
-        (DeleteZnode(X, 0), (CreateZnode(X, b"", "ephemeral"),), ("ours",), "undetermined"),
-        (DeleteZnode(X, 0), (), (), "not-applied"),
-        (DeleteZnode(X, 0), (CREATE, SetData(X, b"c", 0)), (DeleteZnode(X, -1), CREATE, "ours"), "undetermined"),
-        (SetData(X, b"b", 2), (CREATE,), (SetData(X, b"c", 0), SetData(X, b"b", 1)), "not-applied"),
+        (SetData(TARGET, b"b", -1), (CREATE,), ("ours",), "applied"),
+        (SetData(TARGET, b"b", -1), (CREATE,), (SetData(TARGET, b"c", -1), "ours"), "undetermined"),
+        (DeleteZnode(TARGET, 0), (CREATE,), ("ours",), "applied"),
+        (DeleteZnode(TARGET, 0), (CREATE,), (), "not-applied"),
+        (DeleteZnode(TARGET, 0), (CREATE,), ("ours", CREATE), "applied"),
+        (DeleteZnode(TARGET, 0), (CREATE, SetData(TARGET, b"c", 0)), (DeleteZnode(TARGET, -1),), "not-applied"),
+        (DeleteZnode(TARGET, 0), (CreateZnode(TARGET, b"", "ephemeral"),), ("ours",), "undetermined"),
+        (DeleteZnode(TARGET, 0), (), (), "not-applied"),
+        (
+            DeleteZnode(TARGET, 0),
+            (CREATE, SetData(TARGET, b"c", 0)),
+            (DeleteZnode(TARGET, -1), CREATE, "ours"),
+            "undetermined",
+        ),
+        (SetData(TARGET, b"b", 2), (CREATE,), (SetData(TARGET, b"c", 0), SetData(TARGET, b"b", 1)), "not-applied"),
         (
             CREATE,
             (DeleteZnode("/p", -1),),
-            (CreateZnode("/p"), "ours", DeleteZnode(X, 0), DeleteZnode("/p", -1)),
+            (CreateZnode("/p"), "ours", DeleteZnode(TARGET, 0), DeleteZnode("/p", -1)),
             "undetermined",
         ),
         (CREATE, (), ("ours",), "applied"),
         (CREATE, (), (), "not-applied"),
         (CREATE, (CREATE,), (), "not-applied"),
-        (CREATE, (), (CreateZnode(X, b"c"),), "not-applied"),
-        (CREATE, (), (CreateZnode(X, b"a", "ephemeral"),), "not-applied"),
-        (CREATE, (), ("ours", SetData(X, b"c", 0)), "undetermined"),
-        (CREATE, (), ("ours", DeleteZnode(X, 0)), "undetermined"),
+        (CREATE, (), (CreateZnode(TARGET, b"c"),), "not-applied"),
+        (CREATE, (), (CreateZnode(TARGET, b"a", "ephemeral"),), "not-applied"),
+        (CREATE, (), ("ours", SetData(TARGET, b"c", 0)), "undetermined"),
+        (CREATE, (), ("ours", DeleteZnode(TARGET, 0)), "undetermined"),
         (CREATE, (), (CreateZnode("/p/y"),), "undetermined"),
-        (CreateZnode(X, b"a", "ephemeral"), (), (CreateZnode(X, b"a", "ephemeral"),), "not-applied"),
-        (CreateZnode(X, b"a", "ephemeral"), (), ("ours",), "applied"),
+        (CreateZnode(TARGET, b"a", "ephemeral"), (), (CreateZnode(TARGET, b"a", "ephemeral"),), "not-applied"),
+        (CreateZnode(TARGET, b"a", "ephemeral"), (), ("ours",), "applied"),
         (CREATE_SEQUENTIAL, (), ("ours",), "applied"),
         (CREATE_SEQUENTIAL, (), (), "not-applied"),
         (CREATE_SEQUENTIAL, (), (CREATE_SEQUENTIAL, "ours", CREATE_SEQUENTIAL), "applied"),
@@ -257,12 +262,12 @@ CREATE_SEQUENTIAL = CreateZnode("/p/s", b"a", "ephemeral", True)
         (CREATE_SEQUENTIAL, (DeleteZnode("/p", -1),), (), "not-applied"),
         (CREATE, (DeleteZnode("/p", -1),), (), "not-applied"),
         (CREATE, (DeleteZnode("/p", -1),), (CreateZnode("/p"), "ours"), "applied"),
-        (SetAcl(X, READ_ONLY_ACL, 0), (CREATE,), ("ours",), "applied"),
-        (SetAcl(X, READ_ONLY_ACL, 0), (CREATE,), (), "not-applied"),
-        (SetAcl(X, READ_ONLY_ACL, 0), (CREATE,), (SetAcl(X, [*OPEN_ACL], 0),), "not-applied"),
-        (SetAcl(X, READ_ONLY_ACL, 0), (CREATE,), ("ours", SetAcl(X, [*OPEN_ACL], 1)), "undetermined"),
-        (SetAcl(X, READ_ONLY_ACL, -1), (CREATE, SetAcl(X, READ_ONLY_ACL, 0)), ("ours",), "applied"),
-        (SetAcl(X, [AclEntry("auth", "", "r")], 0), (CREATE,), ("ours",), "undetermined"),
+        (SetAcl(TARGET, READ_ONLY_ACL, 0), (CREATE,), ("ours",), "applied"),
+        (SetAcl(TARGET, READ_ONLY_ACL, 0), (CREATE,), (), "not-applied"),
+        (SetAcl(TARGET, READ_ONLY_ACL, 0), (CREATE,), (SetAcl(TARGET, [*OPEN_ACL], 0),), "not-applied"),
+        (SetAcl(TARGET, READ_ONLY_ACL, 0), (CREATE,), ("ours", SetAcl(TARGET, [*OPEN_ACL], 1)), "undetermined"),
+        (SetAcl(TARGET, READ_ONLY_ACL, -1), (CREATE, SetAcl(TARGET, READ_ONLY_ACL, 0)), ("ours",), "applied"),
+        (SetAcl(TARGET, [AclEntry("auth", "", "r")], 0), (CREATE,), ("ours",), "undetermined"),
     ],
 )
 def test_verdict_for_specific_histories(
@@ -282,7 +287,7 @@ def test_verdict_is_undetermined_if_data_or_acl_is_unreadable() -> None:
         state, znode=msgspec.structs.replace(state.znode, is_unreadable=True, data=b"")
     )
     assert determine_outcome(SET, baseline, unreadable).verdict == "undetermined"
-    acl = SetAcl(X, READ_ONLY_ACL, 0)
+    acl = SetAcl(TARGET, READ_ONLY_ACL, 0)
     baseline = model.baseline(acl)
     model.apply(acl)
     without_acl = msgspec.structs.replace(model.current_state(acl, baseline), acl=None)

@@ -52,6 +52,7 @@ class Commands:
         return await self._dispatcher.execute(method, msgspec.to_builtins(params))
 
     async def refusal(self, method: str, **params: Any) -> Problem:
+        """Run a command that must fail, and return its problem."""
         with pytest.raises(CommandError) as raised:
             await self.call(method, **params)
         return raised.value.problem

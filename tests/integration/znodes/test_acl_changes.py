@@ -1,6 +1,6 @@
 """Znodes that become unreadable disappear from the UI, although ACL changes fire no watch.
 
-The tree is so large that the mirror's periodic self-check would take minutes to notice.
+The tree is so large that the mirror's periodic self-check would take minutes to notice the changes.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Marked names and values in hidden, redacted and protected znodes appear in no read path and in no file."""
+"""Test that restricted znodes never leak.
+
+Unique marker strings are planted in the names and values of hidden, redacted and protected znodes. No topic, API
+response or history file may contain them.
+"""
 
 from __future__ import annotations
 
@@ -71,7 +75,8 @@ ACL_MARKER = PROTECTED.marker("acl")
 MARKED_ACL = [*BOB_ONLY_ACL, make_digest_acl(ACL_MARKER, "password", all=True)]
 MARKER_TITLES = {area.marker(kind): f"{kind} in {area.root}" for area in AREAS for kind in (*EVERYTHING, "acl")}
 
-# Endpoints that need a lab, an application or a browser session. Their error responses are still searched.
+# Endpoints that always fail here, because they need a lab, an application or a browser session. Their error responses
+# are still searched for markers.
 NEVER_SUCCEEDS = {"/api/phones", "/api/sessions/{id}", "/audit", "/", "/api/tokens", "/api/applications/table"}
 
 
@@ -122,6 +127,7 @@ class Deployment:
         self.timestamps_ms.append(timestamp_ms)
 
     def plant(self, area: Area, *, protected: bool = False) -> None:
+        """Create the area's znodes, which contain its markers."""
         client = self.clients[area]
         client.create(area.root, area.marker("value").encode(), acl=MARKED_ACL if protected else None)
         client.create(area.child, area.marker("value").encode(), acl=MARKED_ACL if protected else None)
@@ -138,7 +144,7 @@ class Deployment:
         client.get(area.child, watch=lambda event: None)
         client.create(f"/public/{area.title}-", ephemeral=True, sequence=True)
 
-    def notice_acls(self, *paths: str) -> None:
+    def wait_until_unreadable(self, *paths: str) -> None:
         """Wait until Zooscope knows that these znodes are unreadable. No watch event reports that."""
         for path in paths:
             wait_for(f"{path} is unreadable", lambda: '"unreadable": 0' not in self.get(f"/api/subtree?path={path}"))  # noqa: B023
@@ -176,7 +182,7 @@ class Deployment:
         for endpoint in ("/api/history/sessions", "/api/watches", "/api/audit", "/api/audit.csv", "/api/audit.json"):
             urls[endpoint].append(endpoint)
         outputs, failed = await asyncio.to_thread(canary.read_endpoints, self.stack.origin, self.token, urls)
-        assert not failed - NEVER_SUCCEEDS, "these endpoints need other arguments, or they are not searched"
+        assert not failed - NEVER_SUCCEEDS, "these endpoints need valid arguments to be searched for markers"
         return outputs | await canary.read_topics(self.user, topics)
 
 
@@ -205,7 +211,7 @@ def assert_absent(markers: set[str], outputs: canary.Outputs) -> None:
 
 
 def assert_present(marker: str, outputs: canary.Outputs, *prefixes: str) -> None:
-    """Assert that the marker is found where it is allowed, which proves that the search itself works."""
+    """Assert that the marker appears in the outputs named by ``prefixes``, which proves that the search works."""
     sources = {source.partition("?")[0] for source in canary.find_markers([marker], outputs).get(marker, [])}
     assert sources >= set(prefixes), f"{MARKER_TITLES[marker]} is missing from {set(prefixes) - sources}"
 
@@ -222,7 +228,7 @@ def assert_readable(area: Area, outputs: canary.Outputs) -> None:
 @pytest.mark.thorough
 @pytest.mark.ensemble
 @pytest.mark.timeout(300 * TIMEOUT_SCALE)
-async def test_restricted_markers_appear_nowhere(deployment: Deployment) -> None:
+async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     clients = deployment.clients
     for area in AREAS:
         if area is not PROTECTED_AT_RUNTIME:
@@ -261,7 +267,7 @@ async def test_restricted_markers_appear_nowhere(deployment: Deployment) -> None
     paths += [f"{leaves.election}/lock-0000000000"]
     for path in paths:
         clients[OPEN].set_acls(path, MARKED_ACL)
-    deployment.notice_acls(*paths)
+    deployment.wait_until_unreadable(*paths)
     deployment.exercise(PROTECTED_LATER)
     clients[OPEN].delete(PROTECTED_THEN_DELETED.root, recursive=True)
     clients[OPEN].create(PROTECTED_THEN_DELETED.root)  # Reusing the path must not lift the protection.

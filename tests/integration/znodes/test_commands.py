@@ -297,7 +297,7 @@ async def test_ttl_error_names_the_required_server_setting(tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("state", ["connecting", "stale", "read-only", "no-quorum"])
-async def test_nothing_is_sent_unless_the_session_is_live(
+async def test_write_is_not_sent_unless_the_session_is_live(
     bridge: Bridge, monkeypatch: pytest.MonkeyPatch, state: str
 ) -> None:
     status = Status(state, 0, "tested", 1, server="127.0.0.1:1")  # type: ignore[arg-type]

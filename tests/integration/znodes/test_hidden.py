@@ -1,4 +1,4 @@
-"""No WebSocket frame or API response reveals hidden znodes or redacted data."""
+"""Test that WebSocket frames and API responses omit hidden znodes and redacted data."""
 
 from __future__ import annotations
 
@@ -63,7 +63,9 @@ def get_with_token(stack: Stack, token: str, url: str) -> tuple[int, str]:
             return error.code, error.read().decode()
 
 
-async def test_hidden_and_redacted_content_reaches_not_even_an_admin(stack: Stack, ensemble: RunningEnsemble) -> None:
+async def test_hidden_and_redacted_content_is_withheld_even_from_admins(
+    stack: Stack, ensemble: RunningEnsemble
+) -> None:
     admin = SignedInUser(stack.links["operator"])
     stack.manage("users", "role", "operator", "admin")
     scopes = [argument for name in PERMISSIONS for argument in ("--scope", name)]
@@ -134,5 +136,6 @@ async def test_hidden_and_redacted_content_reaches_not_even_an_admin(stack: Stac
             assert json.loads(body)["znodes"] == 2, body
 
             frames = [json.dumps(frame) for frame in page.frames]
-            for text in (HIDDEN_MARKER, REDACTED_MARKER, "aHVzaD", "b3BlbnNlc2FtZ"):  # the last two in Base64
+            # The last two strings are the beginnings of the two markers in base64.
+            for text in (HIDDEN_MARKER, REDACTED_MARKER, "aHVzaD", "b3BlbnNlc2FtZ"):
                 assert not [frame for frame in frames if text in frame], text

@@ -56,7 +56,7 @@ def run_stack(hosts: str) -> Iterator[tuple[Stack, SignedInUser]]:
 
 @pytest.fixture(scope="module")
 def shared(shared_ensemble: RunningEnsemble) -> Iterator[tuple[Stack, SignedInUser]]:
-    """A stack for tests that do not disrupt it."""
+    """A stack that is shared by the tests that do not disrupt it."""
     yield from run_stack(shared_ensemble.hosts)
 
 

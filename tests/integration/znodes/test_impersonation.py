@@ -52,7 +52,7 @@ def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
 
 
 def acl_with(*entries: ACL) -> list[ACL]:
-    """Return ``entries`` plus one for Bob, who clears the tree after the test."""
+    """Return ``entries`` plus an entry for Bob, whose credentials are used to clear the tree after the test."""
     return [*entries, make_digest_acl(*BOB_CREDENTIALS.split(":"), all=True)]
 
 

@@ -1,4 +1,4 @@
-"""Zooscope must not send a write that a server accepts but cannot read back."""
+"""Test that Zooscope refuses writes that a server would accept, but could not read back after a restart."""
 
 from __future__ import annotations
 
@@ -42,7 +42,8 @@ def restart(ensemble: RunningEnsemble) -> None:
     ensemble.wait_until_serving()
 
 
-# The sessions on the shared ensemble stay below the servers' real limit of 2 MiB, so a failure cannot destroy it.
+# The sessions on the shared ensemble stay below the servers' real limit of 2 MiB, so that a failing test cannot corrupt
+# that ensemble.
 
 
 async def test_expire_refuses_large_session_until_its_ephemerals_are_deleted(ensemble: RunningEnsemble) -> None:
@@ -117,7 +118,8 @@ async def test_server_restarts_after_the_largest_allowed_writes(
 ) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.jute.maxbuffer.extrasize=1024 -Xss256k")
     ensemble = make_ensemble(1)
-    # On a single server, a client that reconnects at once displaces the connection that is closing its session.
+    # Delay the owner's reconnection. On a single server, a client that reconnects at once would displace the connection
+    # through which Zooscope is closing its session.
     owner = KazooClient(ensemble.hosts, timeout=20, connection_retry={"delay": 10, "max_tries": -1})
     with ExitStack() as cleanup:
         owner.start()
