@@ -15,8 +15,15 @@ from tests.znodes import children_fixture
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import InvalidTopicError, format_topic, parse_topic
-from zkbridge.protocol.znodes import Children, get_sequence_number
-from zkbridge.znodes.children_topic import ORDERS, SortedChildren, SortedChildrenCache
+from zkbridge.protocol.znodes import Children, DeletedChild, get_sequence_number
+from zkbridge.znodes.children_topic import (
+    MAX_TOMBSTONES,
+    ORDERS,
+    TOMBSTONE_TTL_MS,
+    RecentlyDeleted,
+    SortedChildren,
+    SortedChildrenCache,
+)
 
 
 def children_of(cluster: SimulatedCluster, **parameters: str | int) -> Children:
@@ -74,6 +81,14 @@ def test_deleted_child_leaves_a_tombstone_for_ten_seconds() -> None:
     assert cluster.advance(9_500).topics.stamp(topic) == before
     assert cluster.advance(1_000).topics.stamp(topic) > before
     assert children_of(cluster, path="/election").deleted == {}
+
+
+def test_deletions_beyond_the_tombstone_limit_do_not_leak_memory() -> None:
+    deleted = RecentlyDeleted()
+    for number in range(MAX_TOMBSTONES + 10):
+        deleted.add(f"/{number}", DeletedChild("child", "unknown", at=0))
+    deleted.expire(TOMBSTONE_TTL_MS)
+    assert deleted._by_parent == {}
 
 
 def test_recreating_a_child_removes_its_tombstone() -> None:

@@ -31,10 +31,9 @@ class RecentlyDeleted:
         self._queue: deque[tuple[Ms, str, str]] = deque()  # (deletion time, parent, name), oldest first.
 
     def add(self, parent: str, tombstone: DeletedChild) -> None:
-        tombstones = self._by_parent.setdefault(parent, {})
-        if len(self._queue) >= MAX_TOMBSTONES or len(tombstones) >= MAX_TOMBSTONES_PER_PARENT:
+        if len(self._queue) >= MAX_TOMBSTONES or len(self._by_parent.get(parent, ())) >= MAX_TOMBSTONES_PER_PARENT:
             return
-        tombstones[tombstone.name] = tombstone
+        self._by_parent.setdefault(parent, {})[tombstone.name] = tombstone
         self._queue.append((tombstone.at, parent, tombstone.name))
 
     def discard(self, parent: str, name: str) -> None:
