@@ -2,6 +2,7 @@ import { diffTokens } from "./merge";
 import type { FormatResult } from "./syntax";
 import { findJsonIssue } from "./json_issue";
 
+/** Matches a JSON token: a string, a punctuation character, or a run of other characters such as a number. */
 const TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;
 const TOKEN_WITH_WHITESPACE = new RegExp(`(?:${TOKEN.source})\\s*`, "g");
 

@@ -71,7 +71,7 @@ function scrollToFirstChange(view: EditorView): void {
   view.dispatch({ effects: EditorView.scrollIntoView(position, { y: "center" }) });
 }
 
-/** Sizes the view and gives each side its own color, which CodeMirror's themes cannot do. */
+/** Adds a style sheet that sizes the view and gives each side its own color. A CodeMirror theme cannot do this. */
 function adoptDiffStyles(root: ShadowRoot): void {
   const sheet = new CSSStyleSheet();
   sheet.replaceSync(`

@@ -9,7 +9,7 @@ export interface EditorDraft {
   data: string;
   syntax: Syntax;
   text: string;
-  /** See `TextLayout.singleLine`. */
+  /** Null unless the text is JSON that is saved on one line. See `TextLayout.singleLine`. */
   singleLine: string | null;
   keepsEncodings: boolean;
   editedAtMs: number;
@@ -26,7 +26,7 @@ export function readDraft(path: string): EditorDraft | null {
   }
 }
 
-/** Returns false if the storage is full. */
+/** Stores the draft. If the storage is full, deletes any older draft and returns false. */
 export function writeDraft(path: string, draft: EditorDraft): boolean {
   try {
     sessionStorage.setItem(draftStorageKey(path), JSON.stringify(draft));

@@ -9,7 +9,7 @@ import type { Problem, Znode } from "../../live/protocol";
 
 export interface VersionedData {
   version: number;
-  /** Unlike the version, this is unique even if the znode is deleted and re-created. */
+  /** The zxid of the last write, or "" if unknown. Unlike the version, it does not repeat after a re-creation. */
   mzxid: string;
   /** The zxid that created the znode. It is missing if this version came from a draft or a conflict response. */
   czxid?: string;
@@ -47,7 +47,7 @@ export class EditSession {
   unknownSave: UnknownSave | null = null;
   /** The data that a successful save replaced, for undoing it. */
   replacedData: Uint8Array | null = null;
-  /** Used to re-create the znode. Null if the ACL is unknown or has masked digests. */
+  /** The ACL with which to re-create the znode after a deletion. Null if it is unknown or has masked digests. */
   acl: readonly AclEntry[] | null = null;
   private kind = "persistent";
 
@@ -104,7 +104,7 @@ export class EditSession {
     this.onChange();
   }
 
-  /** Overwrites `target`. If the znode is known to have changed, it loads the conflict instead. */
+  /** Writes `data` over `target`. If the znode is known to have changed, loads the conflict instead of writing. */
   async save(data: Uint8Array): Promise<void> {
     if (!this.target || this.phase !== "editing") return;
     if (this.remoteChange) return this.loadConflict();
@@ -233,7 +233,7 @@ export class EditSession {
     this.onChange();
   }
 
-  /** Returns null and sets `problem` if the data cannot be read. */
+  /** Fetches the znode's current version. Returns null and sets `problem` if the data cannot be read. */
   private async fetchCurrent(): Promise<VersionedData | "deleted" | null> {
     const query = { path: this.path, allow_stale: false };
     const { ok, value, problem } = await this.api.request("GET", "/api/znodes", { query });

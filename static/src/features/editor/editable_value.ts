@@ -16,7 +16,7 @@ import {
 export interface EditableValue {
   text: string;
   syntax: Syntax;
-  /** Null for hex. */
+  /** The line endings and other details needed to turn `text` back into bytes. Null if the syntax is hex. */
   layout: TextLayout | null;
   /**
    * The encodings, such as base64 or gzip, that were removed for editing and are reapplied on save. Outermost first.
@@ -25,7 +25,7 @@ export interface EditableValue {
 }
 
 export interface OpenedValue extends EditableValue {
-  /** Explains why the editor does not show the decoded form that the Data tab shows, or is "". */
+  /** If the editor cannot show the decoded form that the Data tab shows, this explains why. Otherwise it is "". */
   notice: string;
 }
 
@@ -77,15 +77,15 @@ export function convertSyntax(value: ValueText, target: Syntax): Pick<EditableVa
   if (syntax === target) return { text, layout };
   const bytes = toContentBytes(value);
   if (target === "hex") return bytes && { text: formatHexLines(bytes), layout: null };
-  let plain: TextLayout | null;
+  let storedLayout: TextLayout | null;
   if (syntax !== "hex" && layout) {
     // Start from the text as it would be saved. Invalid JSON cannot be joined into one line, so it stays as typed.
-    plain = { ...layout, text: toStoredText(text, layout) ?? text, singleLine: null };
+    storedLayout = { ...layout, text: toStoredText(text, layout) ?? text, singleLine: null };
   } else {
-    plain = bytes && decodeText(bytes);
+    storedLayout = bytes && decodeText(bytes);
   }
-  if (!plain) return null;
-  const converted = target === "json" ? expandSingleLineJson(plain) : plain;
+  if (!storedLayout) return null;
+  const converted = target === "json" ? expandSingleLineJson(storedLayout) : storedLayout;
   return { text: converted.text, layout: converted };
 }
 

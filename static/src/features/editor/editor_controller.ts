@@ -42,9 +42,10 @@ export class EditorController implements ReactiveController {
   byteLength: number | null = 0;
   /** The confirmation that the footer is currently asking for. */
   prompt: "close" | "syntax-error" | null = null;
-  /** Feedback on the last command. */
+  /** The footer's feedback on the last command, or "" if there is none. */
   message = "";
   restoredDraft: EditorDraft | null = null;
+  /** Whether saving reapplies the encodings, such as gzip, that were removed for editing. */
   keepsEncodings = true;
   isDirty = false;
   isFormatting = false;
@@ -52,7 +53,7 @@ export class EditorController implements ReactiveController {
 
   /** The editable form of `session.base`, in the current syntax. Edits are detected by comparing with it. */
   private baseValue: EditableValue | null = null;
-  /** The text of `earlierData`. */
+  /** When reverting, the editable text of the old value (`earlierData`). */
   private earlierText: string | null = null;
   private syncTimer: ReturnType<typeof setTimeout> | undefined;
   private unsubscribe: (() => void) | undefined;
@@ -125,7 +126,7 @@ export class EditorController implements ReactiveController {
     if (review && !review.isIdentical && review.target === session.target) await session.save(review.data);
   }
 
-  /** Replaces the user's edits with the conflicting version. */
+  /** Replaces the user's edits with the other client's conflicting version. */
   useTheirVersion(): void {
     const { review } = this;
     const conflict = this.session.acknowledgeConflict();
@@ -159,11 +160,16 @@ export class EditorController implements ReactiveController {
     this.host.requestUpdate();
     const result = await formatText(text, codeEditor.syntax, this.services.api);
     this.isFormatting = false;
-    if (result.text === undefined) this.message = `Cannot format: ${result.error}`;
-    // Do not discard what the user has typed in the meantime.
-    else if (codeEditor.text !== text) this.message = "";
-    else if (result.text === text) this.message = "Already formatted.";
-    else codeEditor.replace(result.text);
+    if (result.text === undefined) {
+      this.message = `Cannot format: ${result.error}`;
+    } else if (codeEditor.text !== text) {
+      // The user typed while the text was being formatted. Drop the result, so that the new input is not lost.
+      this.message = "";
+    } else if (result.text === text) {
+      this.message = "Already formatted.";
+    } else {
+      codeEditor.replace(result.text);
+    }
     void this.renderAndFocus();
   }
 
@@ -240,7 +246,7 @@ export class EditorController implements ReactiveController {
     this.isDraftStorageFull = !wasStored;
   }
 
-  /** Starts again from the current version of the znode. */
+  /** Deletes the draft and reloads the current version of the znode. */
   async discardDraft(): Promise<void> {
     deleteDraft(this.path);
     this.cancelSync();
@@ -408,6 +414,7 @@ export class EditorController implements ReactiveController {
     void this.renderAndFocus();
   }
 
+  /** Returns the promise's result. If it throws `EncodeError`, shows the message and returns null. */
   private async catchEncodeError<Result>(promise: Promise<Result>): Promise<Result | null> {
     try {
       return await promise;

@@ -5,9 +5,9 @@ import { IntervalController } from "../../ui/interval_controller";
 import type { Services } from "../../ui/services";
 import { createDiffView, type DiffView } from "./diff_view";
 import { EditorController } from "./editor_controller";
-import { editorFooter } from "./editor_footer";
-import { editorHeader } from "./editor_header";
-import { editorNotices } from "./editor_notices";
+import { renderEditorFooter } from "./editor_footer";
+import { renderEditorHeader } from "./editor_header";
+import { renderEditorNotices } from "./editor_notices";
 import type { Review } from "./review";
 import "./editor.css";
 
@@ -32,7 +32,7 @@ export class EditorDialog extends Component {
   ) {
     super();
     this.editor = new EditorController(this, services, path, earlierData);
-    // Updates the age of a concurrent change.
+    // Render every second, to update how long ago another client changed the znode.
     new IntervalController(this, 1_000, () => this.requestUpdate());
   }
 
@@ -63,7 +63,7 @@ export class EditorDialog extends Component {
       @cancel=${this.handleCancel}
       @close=${() => this.remove()}
     >
-      ${editorHeader(editor)} ${editorNotices(editor)}
+      ${renderEditorHeader(editor)} ${renderEditorNotices(editor)}
       <div class="edit-body">
         ${value || session.problem ? nothing : html`<p class="edit-loading">Loading…</p>`}
         <div class="edit-pane" ?hidden=${review !== null}>${editor.container}</div>
@@ -72,7 +72,7 @@ export class EditorDialog extends Component {
           <div class="edit-host edit-diff"></div>
         </div>
       </div>
-      <footer class="edit-foot">${editorFooter(editor)}</footer>
+      <footer class="edit-foot">${renderEditorFooter(editor)}</footer>
     </dialog>`;
   }
 
@@ -86,8 +86,8 @@ export class EditorDialog extends Component {
     this.displayedReview = review;
     this.diffView?.destroy();
     this.diffView = review && !review.isIdentical ? this.createDiffView(review) : null;
-    // If saving would overwrite another client's changes, focus the first button instead of Save, so that Enter is
-    // safe.
+    // If saving would overwrite another client's changes, focus the first button instead of Save, so that pressing
+    // Enter does not overwrite them by accident.
     this.querySelector<HTMLElement>(`.edit-choices ${overwritesChanges ? "button" : ".btn-main"}`)?.focus();
   }
 

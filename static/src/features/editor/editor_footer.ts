@@ -10,7 +10,7 @@ const SAVE_KEY = html`<kbd>${/Mac|iPhone|iPad/.test(navigator.platform) ? "⌘" 
 const ESCAPE_KEY = html`<kbd>Esc</kbd>`;
 
 /** Renders the status line and the buttons of the current step. */
-export function editorFooter(editor: EditorController): TemplateResult {
+export function renderEditorFooter(editor: EditorController): TemplateResult {
   const { prompt, review, codeEditor } = editor;
   if (prompt === "close") return renderClosePrompt(editor);
   if (review) return review.isIdentical ? renderIdentical(editor) : renderReview(editor, review);
@@ -59,8 +59,8 @@ function renderClosePrompt(editor: EditorController): TemplateResult {
 
 function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor): TemplateResult {
   const [issue] = editor.issues;
-  // `singleLine` is undefined for hex, a string for JSON that is saved on one line, and null for other text. Only
-  // other text can be converted to bytes despite a syntax error.
+  // Invalid hex (`singleLine` is undefined) cannot be converted to bytes, and invalid JSON cannot be joined into one
+  // line (`singleLine` is a string). Any other text (`singleLine` is null) can be saved despite a syntax error.
   const singleLine = editor.value?.layout?.singleLine;
   const saveAnyway = () => void editor.startReview({ ignoreIssues: true });
   const goToError = (): void => {

@@ -12,7 +12,7 @@ import { type Syntax, SYNTAX_LABELS, SYNTAXES } from "./syntax";
 import { describeLayout } from "./text_layout";
 
 /** Renders the title, a summary of the value, and the toolbar. */
-export function editorHeader(editor: EditorController): TemplateResult {
+export function renderEditorHeader(editor: EditorController): TemplateResult {
   const { path, review, codeEditor, value } = editor;
   return html`<header class="edit-head">
     <h2 id="edit-title">${review ? "Save" : "Edit"} <bdi class="edit-path">${renderEscaped(path)}</bdi></h2>
@@ -58,11 +58,11 @@ function renderToolbar(editor: EditorController, syntax: Syntax, { layout, encod
   >
     Format
   </button>`;
-  const singleLineOption = renderOption("Save on one line", layout?.singleLine !== null, isBusy, (isChecked) =>
+  const singleLineOption = renderCheckbox("Save on one line", layout?.singleLine !== null, isBusy, (isChecked) =>
     editor.setSavesOnOneLine(isChecked),
   );
   const encodingLabel = `Re-encode as ${describeEncodings(encodings)}`;
-  const encodingOption = renderOption(encodingLabel, editor.keepsEncodings, isBusy, (isChecked) =>
+  const encodingOption = renderCheckbox(encodingLabel, editor.keepsEncodings, isBusy, (isChecked) =>
     editor.setKeepsEncodings(isChecked),
   );
   return html`<div class="edit-tools">
@@ -77,7 +77,7 @@ function renderToolbar(editor: EditorController, syntax: Syntax, { layout, encod
   </div>`;
 }
 
-function renderOption(
+function renderCheckbox(
   label: string,
   isChecked: boolean,
   isDisabled: boolean,

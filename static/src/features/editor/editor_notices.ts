@@ -17,7 +17,7 @@ const VERDICT_HEADLINES: Record<UnknownSave["verdict"], string> = {
 };
 
 /** Renders the notes above the text: the restored draft, concurrent changes and errors. */
-export function editorNotices(editor: EditorController): TemplateResult {
+export function renderEditorNotices(editor: EditorController): TemplateResult {
   const { session, value } = editor;
   const { problem } = session;
   return html`<div class="edit-notes">

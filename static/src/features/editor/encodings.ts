@@ -3,7 +3,8 @@ import { TEXT_DECODER_PREFIX } from "../../api/decoded_data";
 import { bytesEqual, fromBase64, fromHex, toBase64, toHex } from "../../format/bytes";
 import { decodeText, textWithBom } from "./text_layout";
 
-const MAX_OUTPUT_BYTES = 1_048_576;
+/** Data that decompresses to more than this is edited in its compressed form. */
+const MAX_DECOMPRESSED_BYTES = 1_048_576;
 
 export interface EncodingLayer {
   name: string;
@@ -14,7 +15,7 @@ export interface EncodingLayer {
 /** Encodes text in the character set of a decoder, or throws `EncodeError`. Browsers can only encode UTF-8. */
 export type CharsetEncoder = (text: string, decoder: string) => Promise<Uint8Array>;
 
-/** The message is shown to the user. */
+/** Thrown if the edited value cannot be converted to bytes. The message is shown to the user. */
 export class EncodeError extends Error {}
 
 type DecodedLayer = { bytes: Uint8Array; encode: EncodingLayer["encode"] } | null;
@@ -97,7 +98,7 @@ async function decompress(data: Uint8Array, format: CompressionFormat): Promise<
   return bytes && { bytes, encode };
 }
 
-/** The output is not limited here. An oversized value is rejected with an error when it is saved. */
+/** Compresses `data`. The output size is not limited here, because an oversized value is rejected when it is saved. */
 async function compress(data: Uint8Array, format: CompressionFormat): Promise<Uint8Array> {
   const compressed = toStream(data).pipeThrough(new CompressionStream(format));
   return new Uint8Array(await new Response(compressed).arrayBuffer());
@@ -107,7 +108,7 @@ function toStream(data: Uint8Array): ReadableStream<Uint8Array<ArrayBuffer>> {
   return new Blob([data as Uint8Array<ArrayBuffer>]).stream();
 }
 
-/** Returns null if the stream exceeds `MAX_OUTPUT_BYTES`. */
+/** Reads the whole stream. Returns null if it exceeds `MAX_DECOMPRESSED_BYTES`. */
 async function readLimited(stream: ReadableStream<Uint8Array>): Promise<Uint8Array | null> {
   const reader = stream.getReader();
   const chunks: Uint8Array[] = [];
@@ -115,7 +116,7 @@ async function readLimited(stream: ReadableStream<Uint8Array>): Promise<Uint8Arr
   for (let result = await reader.read(); !result.done; result = await reader.read()) {
     chunks.push(result.value);
     length += result.value.length;
-    if (length > MAX_OUTPUT_BYTES) {
+    if (length > MAX_DECOMPRESSED_BYTES) {
       void reader.cancel().catch(() => {});
       return null;
     }

@@ -1,7 +1,7 @@
 // Converts between bytes and editable lines of hex digits.
 import type { SyntaxIssue } from "./syntax";
 
-/** Sixteen bytes per line need a window of this width. The editor always fills the window. */
+/** In a browser window narrower than this, a line has 8 bytes instead of 16. */
 const MIN_WIDE_WINDOW_PX = 600;
 const WHITESPACE = " \t\r\n";
 
@@ -48,7 +48,7 @@ export function countHexBytes(line: string): number {
   return Math.ceil(digitCount / 2);
 }
 
-/** Returns "" for an invalid line. */
+/** Shows the bytes of a line as ASCII, with "·" for unprintable ones. Returns "" for an invalid line. */
 export function hexLineToAscii(line: string): string {
   const bytes = [...(parseHexLines(line).bytes ?? [])];
   return bytes.map((byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : "·")).join("");

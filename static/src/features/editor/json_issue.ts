@@ -23,7 +23,7 @@ class JsonScanError extends Error {
   }
 }
 
-/** A strict implementation of RFC 8259. */
+/** Validates JSON strictly according to RFC 8259, and throws `JsonScanError` at the first error. */
 class JsonScanner {
   private position = 0;
 

@@ -11,7 +11,7 @@ export async function loadValue(api: ApiClient, path: string, data: Uint8Array):
   return openValue(data, await decode(api, path, data), (text, decoder) => encodeCharset(api, text, decoder));
 }
 
-/** Returns null if the request fails or the chosen decoder does not match the data. */
+/** Decodes `data` on the server. Returns null if the request fails or the chosen decoder does not match the data. */
 async function decode(api: ApiClient, path: string, data: Uint8Array): Promise<DecodedData | null> {
   const decoder = getPreferredDecoder(path);
   const { ok, value } = await api.request("POST", "/api/decode", {

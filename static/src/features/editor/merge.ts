@@ -20,7 +20,7 @@ interface Hunk {
   lines: string[];
 }
 
-/** Returns undefined on timeout. */
+/** Compares two lists of tokens or lines. Returns undefined on timeout. */
 export function diffTokens(oldTokens: string[], newTokens: string[]) {
   return diffArrays(oldTokens, newTokens, { timeout: DIFF_TIMEOUT_MS });
 }

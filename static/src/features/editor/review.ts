@@ -26,14 +26,19 @@ export interface Review extends DiffTexts {
   data: Uint8Array;
   /** Whether `mine` includes concurrent changes by another client. */
   isMerged: boolean;
+  /** The line numbers at which both sides made different changes. */
   conflictLines: readonly number[];
+  /** The line numbers that only the other client changed. */
   incomingLines: readonly number[];
+  /** Whether `data` equals the data of `target`, so that there is nothing to save. */
   isIdentical: boolean;
 }
 
 /**
- * Prepares the review for saving `edited` over `target`. If the znode has changed during editing, `base` is the value
- * that the user started from, and the changes are merged. Otherwise it is null. Throws `EncodeError`.
+ * Prepares the review for saving `edited` over `target`. Throws `EncodeError` if the result cannot be encoded.
+ *
+ * `theirs` is the editable form of `target`. If the znode has changed during editing, `base` is the value that the user
+ * started from, and the changes of both sides are merged. If the znode has not changed, `base` is null.
  */
 export async function createReview(
   target: VersionedData,

@@ -28,7 +28,7 @@ export async function findSyntaxIssues(state: EditorState, syntax: Syntax): Prom
   }
 }
 
-/** Java's `Properties.load` rejects only malformed Unicode escapes. */
+/** Finds malformed Unicode escapes, which are the only errors that Java's `Properties.load` rejects. */
 export function findPropertiesIssues(text: string): SyntaxIssue[] {
   // Match each backslash together with the next character, so that an escaped backslash does not start an escape.
   return [...text.matchAll(/\\[^]/g)]
@@ -36,7 +36,7 @@ export function findPropertiesIssues(text: string): SyntaxIssue[] {
     .map(({ index }) => ({ from: index, to: index + 2, message: "\\u needs four hex digits." }));
 }
 
-/** Uses CodeMirror's syntax tree, so it never resolves entities or declarations. */
+/** Finds XML errors in CodeMirror's syntax tree. Entities and declarations are never resolved. */
 function findXmlIssues(state: EditorState): SyntaxIssue[] {
   const tree = ensureSyntaxTree(state, state.doc.length, XML_PARSE_TIMEOUT_MS) ?? syntaxTree(state);
   const issues: SyntaxIssue[] = [];
@@ -58,7 +58,7 @@ function findXmlIssues(state: EditorState): SyntaxIssue[] {
   return issues;
 }
 
-/** Returns "" for a valid node. */
+/** Returns the error message for a node of the syntax tree, or "" if the node is valid. */
 function describeXmlError(state: EditorState, node: SyntaxNode): string {
   switch (node.name) {
     case "MismatchedCloseTag": {

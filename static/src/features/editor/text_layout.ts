@@ -6,14 +6,15 @@ const BOM = "\ufeff";
 
 /** Text, and the details that are needed to reproduce its bytes. */
 export interface TextLayout {
-  /** Excludes the byte order mark. */
+  /** The text, without the byte order mark. */
   text: string;
+  /** Whether the bytes start with a byte order mark. */
   bom: boolean;
-  /** With mixed line endings this is "\n", and each "\r" remains a character of the text. */
+  /** The line ending. With mixed line endings this is "\n", and each "\r" remains a character of the text. */
   eol: "\n" | "\r\n";
   /**
-   * Null unless the text is JSON that is formatted for editing but saved on one line. Then this is the original line,
-   * whose spacing is reused on save, or "" if there was none.
+   * For JSON that is formatted for editing but saved on one line, the original line, whose spacing is reused on save.
+   * It is "" if the user chose to save multi-line JSON on one line, and null if the text is saved as it is.
    */
   singleLine: string | null;
 }
@@ -27,6 +28,7 @@ export function decodeText(bytes: Uint8Array): TextLayout | null {
     return null;
   }
   const bom = text.startsWith(BOM);
+  // The pattern matches a "\r" or "\n" that is not part of "\r\n".
   const hasOnlyCrlf = text.includes("\r\n") && !/\r(?!\n)|(?<!\r)\n/.test(text);
   return { text: bom ? text.slice(1) : text, bom, eol: hasOnlyCrlf ? "\r\n" : "\n", singleLine: null };
 }

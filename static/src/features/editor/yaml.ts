@@ -2,7 +2,7 @@
 import { type Document, LineCounter, parseAllDocuments } from "yaml";
 import type { FormatResult, SyntaxIssue } from "./syntax";
 
-/** Longer text would block the page while the user types. */
+/** Longer text is not validated or formatted, because parsing it would block the page while the user types. */
 const MAX_TEXT_LENGTH = 200_000;
 /** Protects against exponential alias expansion ("billion laughs"). */
 const MAX_ALIAS_COUNT = 1_000;
@@ -14,7 +14,7 @@ export function findYamlIssues(text: string): SyntaxIssue[] {
     .map(({ pos: [from, to], message }) => ({ from, to: Math.max(to, from), message: stripLocation(message) }));
 }
 
-/** Preserves comments, and fails if the result would not parse to the same values. */
+/** Formats YAML and keeps its comments. Returns an error if the result would not parse to the same values. */
 export function formatYaml(text: string): FormatResult {
   if (text.length > MAX_TEXT_LENGTH) return { error: "The data is too large." };
   const documents = parseDocuments(text);
@@ -39,7 +39,7 @@ function parseDocuments(text: string): Document[] {
   });
 }
 
-/** Serializes documents for comparison, including the order of keys and the values that JSON lacks. */
+/** Serializes documents for comparison, including the order of keys, big integers, infinities and NaN. */
 function serializeValues(documents: readonly Document[]): string {
   const values = documents.map((document): unknown =>
     document.toJS({ maxAliasCount: MAX_ALIAS_COUNT, mapAsMap: true }),

@@ -2,7 +2,7 @@ import type { ReactiveController } from "lit";
 import type { Component } from "../../ui/component";
 import { type ChartColors, readChartColors } from "./chart_colors";
 
-/** Reads the colors of the probes that the host renders, and again whenever the theme changes. */
+/** Provides the theme's chart colors and follows theme changes. The host must render `renderColorProbes()`. */
 export class ChartColorsController implements ReactiveController {
   /** Null until the host has rendered. */
   value: ChartColors | null = null;

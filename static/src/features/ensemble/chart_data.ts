@@ -7,7 +7,7 @@ export type MetricKind = NonNullable<Charts["lines"]>[number]["kind"];
 type BucketValues = (number | null)[];
 
 export interface TimeSeries {
-  /** Empty for a metric of the whole ensemble. */
+  /** The server that the values belong to, or "" for a metric of the whole ensemble. */
   serverId: string;
   min: BucketValues;
   mean: BucketValues;
@@ -53,7 +53,7 @@ const METRIC_ORDER: readonly MetricKind[] = [
   "session_count",
 ];
 
-/** A value in one of this many final buckets counts as current, because the newest data may not have arrived yet. */
+/** The newest data may not have arrived yet, so a value counts as current if it is in one of this many last buckets. */
 export const RECENT_BUCKET_COUNT = 3;
 
 const AXIS_HEADROOM_FACTOR = 1.05;
@@ -107,7 +107,7 @@ export function compareServerIds(a: string, b: string): number {
   return a.localeCompare(b, "en", { numeric: true });
 }
 
-/** Returns null if the series has no values. */
+/** Returns the minimum, mean, maximum and current value of a series, or null if it has no values. */
 export function summarizeSeries(series: TimeSeries): SeriesSummary | null {
   const means = withoutNulls(series.mean);
   if (!means.length) return null;

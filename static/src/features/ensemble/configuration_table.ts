@@ -48,7 +48,7 @@ function renderTable(
   const reportedNames = new Set(columns.flatMap(({ values }) => Object.keys(values)));
   const names = new Set([...SHARED_SETTINGS.filter((name) => reportedNames.has(name)), ...[...reportedNames].sort()]);
   const headers = serverIds.map((id) => {
-    // A server that is not serving may restart with other settings.
+    // For a server that is not serving, show when the settings were read, because it may restart with other ones.
     const age = html`<small>as of ${formatPointInTime(configurations[id]!.at, view.now)}</small>`;
     const name = isNumericServerId(id) ? `server ${id}` : escapeInvisible(id);
     return html`<th scope="col">${name} ${details[id] ? nothing : age}</th>`;

@@ -1,6 +1,9 @@
-// A term is the period in which one server was the leader, from `since` to `until`. `first_observed` marks a term that
-// was already running when Zooscope started, and `last_observed` one that was still running when Zooscope stopped.
-// `outage` and `election` are durations that the leader measured itself.
+// Renders the "Leader elections" section of the Servers page, which has one row for each leader term.
+//
+// A term is the period in which one server was the leader, from `since` to `until`. Its other fields are:
+// - `first_observed`: the term was already running when Zooscope started.
+// - `last_observed`: the term was still running when Zooscope stopped.
+// - `outage` and `election`: the time without a leader and the election time, as measured by the new leader.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatAge, formatDuration, formatTimeAgo, formatTimeOfDay } from "../../format/times";
@@ -10,7 +13,7 @@ import { timeTravelLink } from "../../playback/point_in_time";
 import { formatLeaderlessTime, getLeaderTerms, hasUnknownStart } from "./leader_terms";
 import "./leader_history.css";
 
-/** Earlier terms are collapsed. */
+/** The number of recent terms that are always shown. Earlier terms are collapsed. */
 const MAX_VISIBLE_TERMS = 12;
 
 /** Lists the leader of each epoch and how long its election took. A standalone server has no elections. */

@@ -1,5 +1,7 @@
-// A term is the period in which one server was the leader. `first_observed` marks a term that was already running when
-// Zooscope started. `since` is when Zooscope first saw the term, unless `exact` says that the leader reported it.
+// Sorts and formats leader terms. A term is the period in which one server was the leader.
+//
+// `since` is when Zooscope first saw the term or, if `exact` is set, the start that the leader reported.
+// `first_observed` marks a term that was already running when Zooscope started.
 import { formatDuration } from "../../format/times";
 import type { LeaderTerm, Servers } from "../../live/protocol";
 

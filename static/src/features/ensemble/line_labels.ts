@@ -1,4 +1,4 @@
-// The server IDs at the right end of the lines in a chart.
+// Positions and formats the labels at the right edge of a chart, which show the server ID of each line.
 
 const MAX_ADDRESS_LENGTH = 6;
 

@@ -1,5 +1,6 @@
-// A chart divides time into buckets of equal length, and a series has a minimum, mean and maximum for each bucket.
-// `cursorIndex` is the bucket under the cursor, or null if the cursor is hidden.
+// The chart of one server metric, with its title and legend. `TimeSeriesChart` draws the plot itself.
+//
+// Time is divided into buckets of equal length. Each series has a minimum, a mean and a maximum for each bucket.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { guard } from "lit/directives/guard.js";
@@ -26,6 +27,7 @@ const MAX_ADDRESS_LENGTH = 24;
 /** The legend also shows a bucket's maximum if it exceeds the mean by this factor. */
 const SPIKE_RATIO = 1.2;
 
+/** The metrics whose value axis can have ticks between integers. */
 const FRACTIONAL_KINDS = new Set<MetricKind>(["latency", "average", "fsync", "request_rate", "connection_rate"]);
 
 /** The chart of one metric. Its legend shows the values at the cursor, or the current values. */
@@ -37,6 +39,7 @@ export class MetricChart extends Component {
   /** The class that draws the chart. It is loaded on demand, and is undefined until then. */
   @property({ attribute: false }) chartClass: typeof TimeSeriesChart | undefined;
   @property({ attribute: false }) selectedServerId: string | null = null;
+  /** The index of the bucket under the cursor, or null if the cursor is hidden. */
   @property({ attribute: false }) cursorIndex: number | null = null;
   @property({ attribute: false }) onCursorMove: (bucketIndex: number | null) => void = () => {};
 
@@ -98,7 +101,7 @@ export class MetricChart extends Component {
     return html`<span>${label} <b>${formatValue(value)}</b>${spike}</span>`;
   }
 
-  /** Lit calls this without an element when the component is disconnected. */
+  /** Sets the element that holds the plot. Lit calls this without an element when the component is disconnected. */
   private readonly setContainer = (container?: Element): void => {
     this.chart?.destroy();
     this.chart = null;

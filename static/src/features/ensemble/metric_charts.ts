@@ -1,4 +1,4 @@
-// The charts divide time into buckets, each of which is `step` milliseconds long and has one value for each series.
+// The "Charts" section of the Servers page. Its data is divided into time buckets that are `step` milliseconds long.
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, queryAll, state } from "lit/decorators.js";
@@ -45,7 +45,7 @@ const MAX_SHORT_BUCKET_MS = 10_000;
 export class MetricCharts extends AppComponent {
   @property({ attribute: false }) details: Servers["details"] = {};
   @state() private cursorIndex: number | null = null;
-  /** Screen readers announce the cursor's time only if it is moved by keyboard. */
+  /** Whether the cursor was moved by keyboard. Only in that case do screen readers announce its time. */
   @state() private isKeyboardCursor = false;
   @queryAll("zs-metric-chart") private charts!: NodeListOf<MetricChart>;
 
@@ -61,7 +61,7 @@ export class MetricCharts extends AppComponent {
 
   constructor() {
     super();
-    // The time axis advances even if no data arrives, so that an outage appears as a gap.
+    // Advance the time axis even if no data arrives, so that an outage appears as a gap.
     new ClockController(this);
   }
 
@@ -145,7 +145,7 @@ export class MetricCharts extends AppComponent {
     const { details } = this;
     const serverIds = Object.keys(details);
     const hasKind = (kind: MetricKind): boolean => data.metrics.some((metric) => metric.kind === kind);
-    // The request rate has the same source, so the fsync time would be known if there had been any fsyncs.
+    // Both metrics come from mntr. If only the fsync time is missing, mntr works and there were no fsyncs.
     const hasNoFsyncs = hasKind("request_rate") && !hasKind("fsync");
     const notes = [
       renderMissingSource(serverIds, details, "mntr", "No fsync time, rates, watches or data size"),

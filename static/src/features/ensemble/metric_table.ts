@@ -5,7 +5,7 @@ import { METRIC_LABELS } from "./metric_labels";
 
 const COLUMNS = ["Metric", "Server", "Last", "Min", "Mean", "Max"];
 
-/** The accessible alternative to the charts. */
+/** Renders a table that summarizes each series, as an accessible alternative to the charts. */
 export function renderMetricTable(data: ChartData, rangeDescription: string): TemplateResult {
   return html`<details class="charts-table">
     <summary>Show as table</summary>

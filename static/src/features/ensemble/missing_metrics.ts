@@ -4,11 +4,12 @@ import { pluralize } from "../../format/numbers";
 import type { MissingMetrics, ServerDetail, Servers } from "../../live/protocol";
 import "./missing_metrics.css";
 
-/** More servers than this are counted instead of listed. */
+/** If more servers than this are affected, the note gives their number instead of their IDs. */
 const MAX_LISTED_SERVERS = 5;
 
 type MetricSource = MissingMetrics["source"];
 
+/** What is missing if a source is unavailable. "hidden" means that totals are withheld because znodes are hidden. */
 const METRICS_BY_SOURCE: Record<MetricSource, string> = {
   mntr: "Watches, ephemerals, data size, open files and uptime",
   conf: "Missing settings",
@@ -35,7 +36,7 @@ export function renderMissingMetrics(serverIds: readonly string[], details: Serv
   </div>`;
 }
 
-/** Explains why one source is unavailable, if it is. `label` names what is missing as a result. */
+/** Explains why a source is unavailable, or renders nothing if it is available. `label` names the missing metrics. */
 export function renderMissingSource(
   serverIds: readonly string[],
   details: MissingByServer,

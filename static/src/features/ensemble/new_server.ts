@@ -2,6 +2,7 @@ import type { ServerSpec } from "../../api/endpoints";
 
 const MAX_SERVER_ID = 255;
 const MAX_PORT = 65_535;
+/** The names match those of `ServerSpec`, in which `client`, `quorum` and `election` are port numbers. */
 const FIELDS = ["id", "host", "client", "quorum", "election"] as const;
 
 export type NewServerField = (typeof FIELDS)[number];
@@ -11,14 +12,14 @@ export type MemberRole = NonNullable<ServerSpec["role"]>;
 export interface NewServerInput {
   readonly values: Readonly<Record<NewServerField, string>>;
   readonly role: MemberRole;
-  /** Only these fields show validation errors. */
+  /** The fields that the user has typed in. Only these show validation errors. */
   readonly editedFields: ReadonlySet<NewServerField>;
 }
 
 /** The ports that ZooKeeper's documentation uses. */
 const DEFAULT_PORTS = { client: 2181, quorum: 2888, election: 3888 };
 
-/** Proposes the next ID and the ports of the last member. */
+/** Returns the initial form input, which proposes the next free ID and the ports of the last member. */
 export function createNewServer(members: readonly ServerSpec[]): NewServerInput {
   const highestId = Math.max(0, ...members.map(({ id }) => Number(id)));
   const lastMember = members.at(-1);

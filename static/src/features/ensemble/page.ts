@@ -32,7 +32,8 @@ export class ServersPage extends AppComponent {
     const hidesExplanations = overviewHooks.hidesExplanations(view);
     const details = servers?.details ?? {};
     const charts = html`<zs-metric-charts .details=${details}></zs-metric-charts>`;
-    // Charts are not recorded. In an outage, they have no current values, and the table has the last seen zxids.
+    // Put the table above the charts during playback, because charts are not recorded. Do the same during an outage,
+    // when the charts have no current values but the table has the last seen zxids.
     const members = Object.values(view.ensemble?.servers ?? {});
     const showsTableFirst = view.playback !== null || (members.length > 0 && !members.some(isServing));
     return html`<div class="status-page">

@@ -1,3 +1,5 @@
+// Renders the quorum meter, which shows each server's vote and how many votes a majority needs.
+//
 // In a hierarchical quorum, the voters are divided into groups and their votes have weights. A simple majority quorum
 // is a single unnamed group in which every weight is 1. The threshold is the weight that a group needs for a majority.
 import { html, nothing, type TemplateResult } from "lit";
@@ -10,7 +12,7 @@ import "./quorum_meter.css";
 
 const VOTE_SIZE_PX = 32;
 const VOTE_GAP_PX = 6;
-/** If a weight exceeds this, all weights are scaled down. */
+/** A box is at most as wide as this many votes of weight 1. If a weight is larger, all boxes are scaled down. */
 const MAX_DRAWN_WEIGHT = 5;
 
 const STATES: Record<ServerState, { order: number; label: string }> = {

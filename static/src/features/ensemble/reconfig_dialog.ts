@@ -96,7 +96,7 @@ export class ReconfigDialog extends Dialog {
     });
   }
 
-  /** Only typed input needs a confirmation before closing. Removals and role changes take one click to repeat. */
+  /** Asks before closing only if the user has typed something. Removals and role changes are easy to repeat. */
   override get isDirty(): boolean {
     return Boolean(this.draft?.edits.newServer?.editedFields.size);
   }
@@ -238,10 +238,18 @@ export class ReconfigDialog extends Dialog {
   }
 }
 
-function renderAddresses({ host, quorum, election, client, client_host: clientHost }: ServerSpec): TemplateResult {
-  const peerAddress = html`<span>${escapeInvisible(formatHostPort(host, quorum))}:${election}</span>`;
-  if (client === 0) return peerAddress;
-  return html`${peerAddress} · <span>${escapeInvisible(formatHostPort(clientHost || host, client))}</span>`;
+/** Renders "host:quorumPort:electionPort" as in zoo.cfg, followed by the client address if there is one. */
+function renderAddresses({
+  host,
+  quorum: quorumPort,
+  election: electionPort,
+  client: clientPort,
+  client_host: clientHost,
+}: ServerSpec): TemplateResult {
+  const peerAddress = html`<span>${escapeInvisible(formatHostPort(host, quorumPort))}:${electionPort}</span>`;
+  // The port is 0 if the server's entry in the configuration has no client address.
+  if (clientPort === 0) return peerAddress;
+  return html`${peerAddress} · <span>${escapeInvisible(formatHostPort(clientHost || host, clientPort))}</span>`;
 }
 
 function renderQuorum(label: string, quorum: Quorum): TemplateResult {

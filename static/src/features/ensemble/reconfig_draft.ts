@@ -31,7 +31,7 @@ export class ReconfigDraft {
     return new ReconfigDraft(this.version, this.members, { ...this.edits, ...edits });
   }
 
-  /** Replaces the change to a member. Null or the member's current role leaves it unchanged. */
+  /** Sets the pending change for a member. Passing null or the member's current role cancels the pending change. */
   withMemberChange(member: ServerSpec, change: MemberChange | null): ReconfigDraft {
     const memberChanges = new Map(this.edits.memberChanges);
     if (change === null || change === (member.role ?? "participant")) memberChanges.delete(member.id);

@@ -63,7 +63,7 @@ function renderControls(view: ViewState, { next }: RollingRestart): TemplateResu
 /** Renders a button that sends `body` to control the running restart, or that starts one if there is no `body`. */
 function renderButton(view: ViewState, label: unknown, body?: RollingRestartRequest): unknown {
   const { method } = ROLLING_RESTART;
-  // A running action is listed as "method target", and this action's target is empty.
+  // The keys of `runningActions` are "<method> <target ID>". A rolling restart has no target, so its ID is "".
   const isBusy = view.runningActions.has(`${method} `);
   const run = () => {
     if (!isBusy) view.dispatch({ type: "run-action", method: "ensemble.restart", id: "", ...(body && { body }) });

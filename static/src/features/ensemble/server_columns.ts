@@ -3,13 +3,13 @@ import { formatAge, formatTimeOfDay } from "../../format/times";
 import type { Server, ServerDetail } from "../../live/protocol";
 import { getServerState } from "./server_state";
 
-/** Prevents a line break. */
+/** An invisible character that prevents a line break. */
 const WORD_JOINER = "\u2060";
 
 const OPEN_FILES_WARNING_RATIO = 0.8;
 
 export interface ServerCell {
-  /** Empty if the value is unknown. */
+  /** The formatted value, or "" if it is unknown. */
   value: string;
   secondLine?: string;
   isWarning?: boolean;

@@ -3,7 +3,7 @@ export function isNumericServerId(id: string): boolean {
   return /^\d{1,3}$/.test(id);
 }
 
-/** Returns a label that fits into a server's square icon. */
+/** Returns a label that fits into a server's square icon: the `myid`, or a dot if the ID is an address. */
 export function formatShortServerId(id: string): string {
   return isNumericServerId(id) ? id : "·";
 }

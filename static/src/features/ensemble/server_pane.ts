@@ -46,7 +46,7 @@ export function renderServerPane(view: ViewState, serverId: string, detail: Serv
   }
   // For a server that is not serving, the role description already includes the reason.
   const reason = isServing(server) && server.reason ? endSentence(capitalize(server.reason)) : "";
-  // `quorum_critical` means that the quorum is lost if this server fails. For a single voter, that goes without saying.
+  // `quorum_critical` means that the quorum is lost if this server fails. This is obvious for a single voter.
   const isCritical = server.quorum_critical && countVoters(ensemble) > 1;
   return html`
     <h2 class="title">server ${escapeInvisible(server.id)} <span>${formatRole(server, ROLE_LABELS)}</span></h2>

@@ -125,7 +125,7 @@ function renderServerIcon(server: Server): TemplateResult {
   </span>`;
 }
 
-/** Returns "" for a voter in a simple majority quorum. */
+/** Describes the server's vote, such as "no vote" or "weight 2". Returns "" for a voter in a simple majority quorum. */
 function formatVote(server: Server, unit: Quorum["unit"] = "servers"): string {
   if (server.voter === false) return "no vote";
   if (unit === "servers") return "";

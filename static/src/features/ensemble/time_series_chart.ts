@@ -1,4 +1,4 @@
-// This module is loaded on demand, to keep uPlot out of the main bundle.
+// Draws a time series chart on a canvas. This module is loaded on demand, to keep uPlot out of the main bundle.
 //
 // Time is divided into buckets of equal length. A gap is a run of buckets without data. The `_PX` constants are in CSS
 // pixels, and are multiplied by `scale`, the device pixel ratio, for drawing on the canvas.

@@ -7,9 +7,9 @@ it("undoes a replacement separately from the typing around it", () => {
   const host = document.createElement("div");
   const editor = new CodeEditor(host, { text: "first", syntax: "text", eol: "\n", onChange() {}, onValidate() {} });
   const view = EditorView.findFromDOM(host.shadowRoot?.querySelector(".cm-editor") as HTMLElement) as EditorView;
-  view.dispatch({ changes: { from: 5, insert: " mine" }, userEvent: "input.type" });
+  view.dispatch({ changes: { from: "first".length, insert: " mine" }, userEvent: "input.type" });
   editor.replace("theirs");
-  view.dispatch({ changes: { from: 6, insert: "!" }, userEvent: "input.type" });
+  view.dispatch({ changes: { from: "theirs".length, insert: "!" }, userEvent: "input.type" });
   expect(editor.text).toBe("theirs!");
   undo(view);
   expect(editor.text).toBe("theirs");

@@ -27,24 +27,24 @@ const versionConflict = (text: string, version: number, mzxid: string): [number,
 ];
 
 let server: FakeApi;
-let current: { text: string; version: number; mzxid: string } | null;
-let answerWrite: (request: FakeRequest) => object | [number, object];
+let storedZnode: { text: string; version: number; mzxid: string } | null;
+let respondToWrite: (request: FakeRequest) => object | [number, object];
 let session: EditSession;
 
 beforeEach(() => {
   server = new FakeApi();
-  current = { text: "old", version: 3, mzxid: "0x10" };
-  answerWrite = () => ({ result: "ok", path: "/a", stat: stat(4, "0x11"), zxid: "0x11" });
+  storedZnode = { text: "old", version: 3, mzxid: "0x10" };
+  respondToWrite = () => ({ result: "ok", path: "/a", stat: stat(4, "0x11"), zxid: "0x11" });
   server.handlers.push((request) => {
-    if (request.method === "PUT" || request.method === "POST") return answerWrite(request);
+    if (request.method === "PUT" || request.method === "POST") return respondToWrite(request);
     if (request.pathname === "/api/znodes")
-      return current
+      return storedZnode
         ? {
             path: "/a",
             exists: true,
             kind: "persistent",
-            data: btoa(current.text),
-            stat: stat(current.version, current.mzxid),
+            data: btoa(storedZnode.text),
+            stat: stat(storedZnode.version, storedZnode.mzxid),
           }
         : { path: "/a", exists: false };
     return undefined;
@@ -71,7 +71,7 @@ describe("saving", () => {
 
   test("reports a conflict if the version is stale", async () => {
     await session.open();
-    answerWrite = () => versionConflict("theirs", 5, "0x20");
+    respondToWrite = () => versionConflict("theirs", 5, "0x20");
     await session.save(utf8("new"));
     expect(session.phase).toBe("editing");
     expect(session.conflict).toMatchObject({ version: 5, mzxid: "0x20", data: utf8("theirs") });
@@ -79,20 +79,20 @@ describe("saving", () => {
 
   test("overwrites only the reviewed version, so a further change conflicts again", async () => {
     await session.open();
-    answerWrite = () => versionConflict("theirs", 5, "0x20");
+    respondToWrite = () => versionConflict("theirs", 5, "0x20");
     await session.save(utf8("new"));
-    answerWrite = () => versionConflict("others", 6, "0x30");
+    respondToWrite = () => versionConflict("others", 6, "0x30");
     await session.save(utf8("new"));
     expect(writes().map(({ body }) => (body as { version: number }).version)).toEqual([3, 5]);
     expect(session.conflict?.version).toBe(6);
-    answerWrite = () => ({ result: "ok", stat: stat(7, "0x40") });
+    respondToWrite = () => ({ result: "ok", stat: stat(7, "0x40") });
     await session.save(utf8("new"));
     expect([writes().length, session.phase]).toEqual([3, "saved"]);
   });
 
   test("uses an acknowledged conflict as the new base", async () => {
     await session.open();
-    answerWrite = () => versionConflict("theirs", 5, "0x20");
+    respondToWrite = () => versionConflict("theirs", 5, "0x20");
     await session.save(utf8("new"));
     expect(session.acknowledgeConflict()?.version).toBe(5);
     expect([session.conflict, session.base?.version]).toEqual([null, 5]);
@@ -102,7 +102,7 @@ describe("saving", () => {
     await session.open();
     session.handleUpdate(topicUpdate(4, "0x11"), 1000);
     expect(session.remoteChange).toEqual({ version: 4, noticedAtMs: 1000, isRecreated: false });
-    current = { text: "theirs", version: 4, mzxid: "0x11" };
+    storedZnode = { text: "theirs", version: 4, mzxid: "0x11" };
     await session.save(utf8("new"));
     expect(writes()).toEqual([]);
     expect(session.conflict?.data).toEqual(utf8("theirs"));
@@ -131,7 +131,7 @@ describe("saving", () => {
   });
 
   test.each(["0x5", "0x20"])("detects that a draft is stale if the current mzxid is %s", async (mzxid) => {
-    current = { text: "other", version: 3, mzxid };
+    storedZnode = { text: "other", version: 3, mzxid };
     session.resume({ version: 3, mzxid: "0x10", data: utf8("old") });
     await session.checkForChanges();
     session.handleUpdate(topicUpdate(3, mzxid), 1000);
@@ -142,7 +142,7 @@ describe("saving", () => {
 
   test("keeps the overwritten data for undo", async () => {
     await session.open();
-    current = { text: "theirs", version: 4, mzxid: "0x20" };
+    storedZnode = { text: "theirs", version: 4, mzxid: "0x20" };
     await session.loadConflict();
     await session.save(utf8("both"));
     expect([session.phase, session.replacedData]).toEqual(["saved", utf8("theirs")]);
@@ -157,7 +157,7 @@ describe("saving", () => {
 
   test("reports a rejection and continues editing", async () => {
     await session.open();
-    answerWrite = () => [403, { problem: { code: "protected", message: "Nobody changes this from here.", hint: "" } }];
+    respondToWrite = () => [403, { problem: { code: "protected", message: "This path is protected.", hint: "" } }];
     await session.save(utf8("new"));
     expect([session.phase, session.problem?.code]).toEqual(["editing", "protected"]);
     await session.save(utf8("new"));
@@ -168,7 +168,7 @@ describe("saving", () => {
     "never retries after an unknown outcome that turns out to be %s",
     async (verdict) => {
       await session.open();
-      answerWrite = () => [504, { problem: { code: "unknown", message: "No answer.", hint: "Look." }, audit_id: 12 }];
+      respondToWrite = () => [504, { problem: { code: "unknown", message: "No response.", hint: "" }, audit_id: 12 }];
       server.handlers.unshift(({ pathname }) =>
         pathname === "/api/actions/12"
           ? { result: "unknown", verdict, verdict_message: "It holds what was written." }
@@ -176,7 +176,7 @@ describe("saving", () => {
       );
       await session.save(utf8("new"));
       expect(session.unknownSave).toMatchObject({ verdict: "pending" });
-      current = { text: verdict === "applied" ? "new" : "old", version: 4, mzxid: "0x11" };
+      storedZnode = { text: verdict === "applied" ? "new" : "old", version: 4, mzxid: "0x11" };
       await vi.advanceTimersByTimeAsync(1500);
       expect(writes()).toHaveLength(1);
       expect(session.phase).toBe(verdict === "applied" ? "saved" : "editing");
@@ -192,7 +192,7 @@ describe("saving", () => {
     });
     await session.save(utf8("new"));
     expect(session.unknownSave?.verdict).toBe("undetermined");
-    current = { text: "new", version: 4, mzxid: "0x11" };
+    storedZnode = { text: "new", version: 4, mzxid: "0x11" };
     await session.loadConflict();
     expect(session.conflict?.data).toEqual(utf8("new"));
   });
@@ -210,7 +210,7 @@ test("refuses to open redacted data", async () => {
 
 describe("a deleted znode", () => {
   test("cannot be opened", async () => {
-    current = null;
+    storedZnode = null;
     expect(await session.open()).toBe(false);
     expect(session.problem?.code).toBe("no-znode");
   });
@@ -221,10 +221,10 @@ describe("a deleted znode", () => {
     expect(session.isDeleted).toBe(true);
     session.handleUpdate(topicUpdate(3, "0x10"), 1);
     expect(session.isDeleted).toBe(false);
-    answerWrite = () => [404, { problem: { code: "no-znode", message: "There is none.", hint: "" } }];
+    respondToWrite = () => [404, { problem: { code: "no-znode", message: "The znode does not exist.", hint: "" } }];
     await session.save(utf8("new"));
     expect(session.isDeleted).toBe(true);
-    answerWrite = () => ({ result: "ok", path: "/a", stat: stat(0, "0x50") });
+    respondToWrite = () => ({ result: "ok", path: "/a", stat: stat(0, "0x50") });
     await session.recreate(utf8("new"));
     expect(writes().at(-1)).toMatchObject({
       method: "POST",
@@ -250,7 +250,7 @@ describe("a deleted znode", () => {
 
   test("discards a pending conflict", async () => {
     await session.open();
-    current = { text: "theirs", version: 4, mzxid: "0x20" };
+    storedZnode = { text: "theirs", version: 4, mzxid: "0x20" };
     await session.loadConflict();
     expect(session.conflict?.version).toBe(4);
     session.handleUpdate({ path: "/a", exists: false } as Znode, 1);
@@ -260,8 +260,8 @@ describe("a deleted znode", () => {
   test("becomes a conflict if another client re-creates it first", async () => {
     await session.open();
     session.handleUpdate({ path: "/a", exists: false } as Znode, 1);
-    current = { text: "theirs", version: 0, mzxid: "0x60" };
-    answerWrite = () => [409, { problem: { code: "exists", message: "There is one.", hint: "" } }];
+    storedZnode = { text: "theirs", version: 0, mzxid: "0x60" };
+    respondToWrite = () => [409, { problem: { code: "exists", message: "The znode already exists.", hint: "" } }];
     await session.recreate(utf8("new"));
     expect([session.isDeleted, session.conflict?.version]).toEqual([false, 0]);
   });

@@ -67,21 +67,25 @@ describe("a value", () => {
   });
 
   describe("in a review", () => {
-    const json = decodedAs(["json"], "json");
-    const text = decodedAs(["text"], "text");
-    const value = (text: string, version = 5): VersionedData => ({ version, mzxid: `0x${version}`, data: utf8(text) });
+    const decodedAsJson = decodedAs(["json"], "json");
+    const decodedAsText = decodedAs(["text"], "text");
+    const versioned = (text: string, version = 5): VersionedData => ({
+      version,
+      mzxid: `0x${version}`,
+      data: utf8(text),
+    });
     const toText = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
     /** Reviews an edit of `original` while the znode contains `current`. */
     async function review(
       original: string,
       current: string,
       edit: (text: string) => string,
-      decoded = json,
+      decoded = decodedAsJson,
     ): Promise<Review> {
       const base = await open(utf8(original), decoded);
       const theirs = await open(utf8(current), decoded);
       return createReview(
-        value(current),
+        versioned(current),
         theirs,
         { ...base, text: edit(base.text) },
         original === current ? null : base,
@@ -112,18 +116,23 @@ describe("a value", () => {
       expect(toText(result.data)).toBe('{"a": 10, "b": 2, "c": 30}');
     });
     test("reports conflicting lines", async () => {
-      const result = await review("a\r\nb\r\nc", "A\r\nB\r\nc", (text) => text.replace("b", "mine"), text);
+      const result = await review("a\r\nb\r\nc", "A\r\nB\r\nc", (text) => text.replace("b", "mine"), decodedAsText);
       expect([result.conflictLines, toText(result.data)]).toEqual([[1], "a\r\nmine\r\nc"]);
     });
     test("preserves mixed line endings", async () => {
       const original = "a\r\nb\nc\nd\r\n";
-      const result = await review(original, original.replace("b", "theirs"), (text) => text.replace("d", "mine"), text);
+      const result = await review(
+        original,
+        original.replace("b", "theirs"),
+        (text) => text.replace("d", "mine"),
+        decodedAsText,
+      );
       expect([result.conflictLines, toText(result.data)]).toEqual([[], "a\r\ntheirs\nc\nmine\r\n"]);
       const changedEnding = await review(
         original,
         original.replace("a\r", "a"),
         (text) => text.replace("c", "mine"),
-        text,
+        decodedAsText,
       );
       expect(toText(changedEnding.data)).toBe("a\nb\nmine\nd\r\n");
       expect(changedEnding.left, "the diff keeps the differing line ending").toBe(original.replace("a\r", "a"));
@@ -133,9 +142,11 @@ describe("a value", () => {
       expect([result.isMerged, toText(result.data)]).toEqual([false, "[\n \n\n  \n]"]);
     });
     test("shows hex if only the line endings differ", async () => {
-      const bytes = await review("a\n", "a\n", (text) => text.replace("\n", "\r\n"), text);
-      expect(bytes).toMatchObject({ left: "61 0a", right: "61 0d 0a", syntax: "hex" });
-      expect((await review("a", "a", (text) => text, text)).isIdentical).toBe(true);
+      const result = await review("a\n", "a\n", (text) => text.replace("\n", "\r\n"), decodedAsText);
+      expect(result).toMatchObject({ left: "61 0a", right: "61 0d 0a", syntax: "hex" });
+    });
+    test("is identical if nothing was edited", async () => {
+      expect((await review("a", "a", (text) => text, decodedAsText)).isIdentical).toBe(true);
     });
   });
 });

@@ -1,6 +1,7 @@
 import { EditorView } from "@codemirror/view";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { EditorDialog } from "../../../src/features/editor/editor_dialog";
+import type { Znode } from "../../../src/live/protocol";
 import { OperatorPage } from "../jobs/support";
 import { waitFor } from "../../support/clock";
 
@@ -21,15 +22,15 @@ Object.defineProperty(ShadowRoot.prototype, "activeElement", {
 const stat = (version: number, mzxid: string, czxid = "0x1") => ({ version, mzxid, czxid });
 let page: OperatorPage;
 let dialog: EditorDialog;
-let current: { text: string; stat: ReturnType<typeof stat> };
+let storedZnode: { text: string; stat: ReturnType<typeof stat> };
 
 beforeEach(async () => {
   sessionStorage.clear();
-  current = { text: "first", stat: stat(0, "0x600000010") };
+  storedZnode = { text: "first", stat: stat(0, "0x600000010") };
   page = await OperatorPage.create(({ method, pathname }) => {
     if (pathname !== "/api/znodes") return undefined;
     return method === "GET"
-      ? { exists: true, kind: "persistent", data: btoa(current.text), stat: current.stat }
+      ? { exists: true, kind: "persistent", data: btoa(storedZnode.text), stat: storedZnode.stat }
       : { result: "ok", stat: stat(9, "0x600000099") };
   });
   page.forest.add("/a");
@@ -45,48 +46,63 @@ async function openEditor(earlierData?: Uint8Array): Promise<void> {
   await page.settle();
 }
 
-const view = (): EditorView =>
+const editorView = (): EditorView =>
   EditorView.findFromDOM(dialog.editor.container.shadowRoot?.querySelector(".cm-editor") as HTMLElement) as EditorView;
-const type = (text: string): void =>
-  view().dispatch({ changes: { from: view().state.doc.length, insert: text }, userEvent: "input.type" });
+const typeAtEnd = (text: string): void =>
+  editorView().dispatch({ changes: { from: editorView().state.doc.length, insert: text }, userEvent: "input.type" });
 async function press(key: string, init: KeyboardEventInit = {}): Promise<void> {
   const event = new KeyboardEvent("keydown", { key, bubbles: true, cancelable: true, ...init });
   dialog.querySelector("dialog")!.dispatchEvent(event);
   await page.settle();
 }
-const text = (): string => (dialog.textContent ?? "").replace(/\s+/g, " ");
-const save = (): Promise<void> => press("s", { ctrlKey: true });
+const dialogText = (): string => (dialog.textContent ?? "").replace(/\s+/g, " ");
+const pressSave = (): Promise<void> => press("s", { ctrlKey: true });
 
+/** Notifies the editor of a change, as the znode's topic would. */
+function publishUpdate(fields: { exists: boolean; stat?: ReturnType<typeof stat> }): void {
+  dialog.editor.session.handleUpdate({ path: "/a", ...fields } as Znode, Date.now());
+}
+
+/** Simulates a write by another client, and opens the review of the resulting conflict. */
 async function writeConcurrently(text: string, newStat: ReturnType<typeof stat>): Promise<void> {
-  current = { text, stat: newStat };
-  dialog.editor.session.handleUpdate({ path: "/a", exists: true, stat: newStat } as never, Date.now());
+  storedZnode = { text, stat: newStat };
+  publishUpdate({ exists: true, stat: newStat });
   await dialog.editor.session.loadConflict();
   await waitFor(() => expect(dialog.editor.review).not.toBeNull());
   await dialog.updateComplete;
 }
 
 it("does not save unchanged text", async () => {
-  await save();
+  await pressSave();
   expect(page.writes).toEqual([]);
-  expect(text()).toContain("There are no changes to save.");
-  type("x");
-  view().dispatch({ changes: { from: 5, to: 6 } });
-  await save();
+  expect(dialogText()).toContain("There are no changes to save.");
+});
+
+it("does not save text that was changed back", async () => {
+  typeAtEnd("x");
+  editorView().dispatch({ changes: { from: "first".length, to: "firstx".length } });
+  await pressSave();
   expect(page.writes).toEqual([]);
 });
 
-it("saves only after a review, and ignores a held shortcut", async () => {
-  type("x");
-  await save();
-  await waitFor(() => expect(text()).toContain("Current: version 0"));
+it("does not confirm the review while the save shortcut is held down", async () => {
+  typeAtEnd("x");
+  await pressSave();
+  await waitFor(() => expect(dialogText()).toContain("Current: version 0"));
   await press("s", { ctrlKey: true, repeat: true });
   expect(page.writes).toEqual([]);
+});
+
+it("saves the text of the latest review", async () => {
+  typeAtEnd("x");
+  await pressSave();
+  await waitFor(() => expect(dialogText()).toContain("Current: version 0"));
   await press("Escape");
-  expect(text()).not.toContain("Current: version 0");
-  type("y");
-  await save();
+  expect(dialogText()).not.toContain("Current: version 0");
+  typeAtEnd("y");
+  await pressSave();
   await waitFor(() => expect(dialog.editor.review).not.toBeNull());
-  await save();
+  await pressSave();
   await waitFor(() => expect(page.writes).toEqual(["PUT /api/znodes"]));
   expect(page.server.requests.findLast(({ method }) => method === "PUT")?.body).toMatchObject({
     data: { value: btoa("firstxy") },
@@ -95,68 +111,82 @@ it("saves only after a review, and ignores a held shortcut", async () => {
   });
 });
 
-it("requires a click to save over a conflict, and merges a further change", async () => {
-  type("\nlast\nmine");
+it("does not overwrite a conflicting change with the save shortcut", async () => {
+  typeAtEnd("\nlast\nmine");
   await writeConcurrently("FIRST", stat(1, "0x600000020"));
-  expect(text()).toContain("Conflict at line 1:");
-  await save();
-  expect(page.writes, "the shortcut does not overwrite their change").not.toContain("PUT /api/znodes");
-  await press("Escape");
+  expect(dialogText()).toContain("Conflict at line 1:");
+  await pressSave();
+  expect(page.writes).not.toContain("PUT /api/znodes");
+});
+
+it("merges a second concurrent change after the first conflict was resolved", async () => {
+  typeAtEnd("\nlast\nmine");
+  await writeConcurrently("FIRST", stat(1, "0x600000020"));
+  await press("Escape"); // Accepts the merge and resumes editing.
   await writeConcurrently("zero\nFIRST", stat(2, "0x600000030"));
   expect(dialog.editor.review).toMatchObject({ isMerged: true });
 });
 
 it("does not save a deleted znode", async () => {
-  type("x");
-  dialog.editor.session.handleUpdate({ path: "/a", exists: false } as never, 1);
-  await save();
+  typeAtEnd("x");
+  publishUpdate({ exists: false });
+  await pressSave();
   expect(page.writes).toEqual([]);
 });
 
 it("returns from the review with Escape, without asking to close", async () => {
-  type(" mine");
+  typeAtEnd(" mine");
   await writeConcurrently("theirs", stat(1, "0x600000020"));
-  expect(text()).toContain("Conflict at line 1:");
+  expect(dialogText()).toContain("Conflict at line 1:");
   await press("Escape");
   expect(dialog.editor.session.conflict).toBeNull();
-  expect(text()).toContain("Merged the changes from version 1.");
-  expect(text()).not.toContain("Close without saving?");
+  expect(dialogText()).toContain("Merged the changes from version 1.");
+  expect(dialogText()).not.toContain("Close without saving?");
+  // Both sides changed the only line. The user's edit wins such a conflict, so nothing of "theirs" remains.
   expect(dialog.editor.text).toBe("first mine");
   await press("Escape");
-  expect(text()).toContain("Close without saving?");
+  expect(dialogText()).toContain("Close without saving?");
 });
 
 it("keeps the close prompt open when a conflict arrives", async () => {
-  type(" mine");
+  typeAtEnd(" mine");
   await press("Escape");
   await writeConcurrently("theirs", stat(1, "0x600000020"));
-  expect(text()).toContain("Close without saving?");
+  expect(dialogText()).toContain("Close without saving?");
   await press("Escape");
-  expect(text()).toContain("Use version 1");
+  expect(dialogText()).toContain("Use version 1");
 });
 
-it("describes a re-created znode as such", async () => {
-  current = { text: "re-created", stat: stat(0, "0x600000030", "0x600000030") };
-  dialog.editor.session.handleUpdate({ path: "/a", exists: true, stat: current.stat } as never, Date.now());
+it("reports that the znode was deleted and re-created", async () => {
+  storedZnode = { text: "re-created", stat: stat(0, "0x600000030", "0x600000030") };
+  publishUpdate({ exists: true, stat: storedZnode.stat });
   await dialog.updateComplete;
-  expect(text()).toContain("Deleted and re-created, now at version 0");
-  type("!");
-  await writeConcurrently("re-created", current.stat);
-  expect(text()).toContain("The znode was deleted and re-created. It is now at version 0");
+  expect(dialogText()).toContain("Deleted and re-created, now at version 0");
+  typeAtEnd("!");
+  await writeConcurrently("re-created", storedZnode.stat);
+  expect(dialogText()).toContain("The znode was deleted and re-created. It is now at version 0");
 });
 
-it("reviews an earlier value immediately, and asks before closing only after an edit", async () => {
-  const openEarlierValue = async (): Promise<void> => {
-    dialog.remove();
-    await openEditor(new TextEncoder().encode("earlier"));
-    expect(text()).toContain("Current: version 0 Earlier value (unsaved)");
-  };
+async function openEarlierValue(): Promise<void> {
+  dialog.remove();
+  await openEditor(new TextEncoder().encode("earlier"));
+}
+
+it("opens an earlier value in the review", async () => {
+  await openEarlierValue();
+  expect(dialogText()).toContain("Current: version 0 Earlier value (unsaved)");
+});
+
+it("closes without asking if the earlier value was not edited", async () => {
   await openEarlierValue();
   await press("Escape");
-  expect(document.contains(dialog), "it is closed").toBe(false);
+  expect(document.contains(dialog)).toBe(false);
+});
+
+it("asks before closing if the earlier value was edited", async () => {
   await openEarlierValue();
   dialog.editor.resumeEditing();
-  type("!");
+  typeAtEnd("!");
   await press("Escape");
-  expect(text()).toContain("Close without saving?");
+  expect(dialogText()).toContain("Close without saving?");
 });

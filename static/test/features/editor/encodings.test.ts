@@ -5,13 +5,13 @@ import { bytesEqual, fromBase64, toBase64 } from "../../../src/format/bytes";
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe("encodings", () => {
-  const latin1 = async (text: string): Promise<Uint8Array> => {
+  const encodeLatin1 = async (text: string): Promise<Uint8Array> => {
     if (/[\u0100-\uffff]/.test(text)) throw new EncodeError("Latin-1 has no such character.");
     return Uint8Array.from(text, (character) => character.charCodeAt(0));
   };
   const remove = (bytes: Uint8Array, layers: { name: string; label: string }[]) =>
-    removeEncodings(bytes, layers, latin1);
-  const inner = utf8('{"a":1}');
+    removeEncodings(bytes, layers, encodeLatin1);
+  const content = utf8('{"a":1}');
   const layer = (name: string) => ({ name, label: name });
   test.each([
     [["gzip"]],
@@ -21,20 +21,20 @@ describe("encodings", () => {
     [["base64", "gzip"]],
     [["gzip", "zlib", "base64", "hex"]],
   ])("%j can be removed and reapplied", async (names) => {
-    let encoded: Uint8Array = inner;
+    let encoded: Uint8Array = content;
     for (const name of [...names].reverse()) encoded = await encodeAs(name, encoded);
     const result = await remove(encoded, names.map(layer));
-    expect(result?.bytes).toEqual(inner);
+    expect(result?.bytes).toEqual(content);
     const other = utf8('{"a":2}');
     expect((await remove(await applyEncodings(other, result?.encodings ?? []), names.map(layer)))?.bytes).toEqual(
       other,
     );
   });
   test("compresses a value even if the result is too large to save", async () => {
-    const result = await remove(await encodeAs("gzip", inner), [layer("gzip")]);
+    const result = await remove(await encodeAs("gzip", content), [layer("gzip")]);
     const incompressible = Uint8Array.from({ length: 1_200_000 }, () => Math.random() * 256);
     const encoded = await applyEncodings(incompressible, result?.encodings ?? []);
-    expect([...encoded.subarray(0, 2)]).toEqual([0x1f, 0x8b]);
+    expect([...encoded.subarray(0, 2)], "the gzip magic number").toEqual([0x1f, 0x8b]);
   });
   test("preserves the alphabet, letter case and padding", async () => {
     for (const [name, text] of [

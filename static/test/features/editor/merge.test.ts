@@ -18,19 +18,31 @@ describe("merge", () => {
   test("loses no lines with random edits", () => {
     const random = createRandom(5);
     for (let round = 0; round < 500; round += 1) {
-      const old = Array.from({ length: 12 }, () => "abc"[random.below(3)] as string);
-      const changed = (name: string): string =>
-        old
-          .flatMap((line, index) => (random.below(6) ? [line] : random.below(2) ? [] : [line, `${name}${index}`]))
+      const baseLines = Array.from({ length: 12 }, () => "abc"[random.below(3)] as string);
+      // Edits one line in six, by deleting it or by inserting a unique line after it.
+      const editRandomly = (prefix: string): string =>
+        baseLines
+          .flatMap((line, index) => {
+            if (random.below(6) > 0) return [line];
+            return random.below(2) ? [] : [line, `${prefix}${index}`];
+          })
           .join("\n");
-      const [theirs, mine] = [changed("t"), changed("m")];
-      const result = merge(old.join("\n"), theirs, mine)!;
+      const theirs = editRandomly("t");
+      const mine = editRandomly("m");
+      const result = merge(baseLines.join("\n"), theirs, mine)!;
       // All of my lines survive, and so do theirs unless there is a conflict.
       for (const line of mine.match(/m\d+/g) ?? []) expect(result.text.split("\n")).toContain(line);
       if (!result.conflictLines.length)
         for (const line of theirs.match(/t\d+/g) ?? []) expect(result.text.split("\n")).toContain(line);
-      expect(merge(old.join("\n"), old.join("\n"), mine)).toEqual({ text: mine, conflictLines: [], incomingLines: [] });
-      expect(merge(old.join("\n"), theirs, old.join("\n"))).toMatchObject({ text: theirs, conflictLines: [] });
+      expect(merge(baseLines.join("\n"), baseLines.join("\n"), mine)).toEqual({
+        text: mine,
+        conflictLines: [],
+        incomingLines: [],
+      });
+      expect(merge(baseLines.join("\n"), theirs, baseLines.join("\n"))).toMatchObject({
+        text: theirs,
+        conflictLines: [],
+      });
     }
   });
 });

@@ -25,13 +25,13 @@ describe("hex", () => {
     ["00 0x", 4],
     ["0\n0", 0],
   ])("%j has an error at %d", (text, index) => expect(parseHexLines(text).issue?.from).toBe(index));
-  test("counts the bytes of a line and shows them as ASCII", () => {
-    expect([countHexBytes("48 65 6"), countHexBytes(""), hexLineToAscii("48 65 00"), hexLineToAscii("4")]).toEqual([
-      3,
-      0,
-      "He·",
-      "",
-    ]);
+  test("counts the bytes of a line, including an incomplete one", () => {
+    expect(countHexBytes("48 65 6")).toBe(3);
+    expect(countHexBytes("")).toBe(0);
+  });
+  test("shows a valid line as ASCII", () => {
+    expect(hexLineToAscii("48 65 00")).toBe("He·");
+    expect(hexLineToAscii("4")).toBe("");
   });
 });
 
@@ -55,11 +55,13 @@ describe("JSON", () => {
   ])("%j has an error at %d", (text, index) => expect(findJsonIssue(text)?.from).toBe(index));
   test("agrees with JSON.parse on mutated input", () => {
     const random = createRandom(7);
-    const good = '{"a": [1, -0.5e+10, true, null, "x\\u00e4\\n"], "b": {"c": {}, "d": []}, "": 12345678901234567890}';
+    const validJson =
+      '{"a": [1, -0.5e+10, true, null, "x\\u00e4\\n"], "b": {"c": {}, "d": []}, "": 12345678901234567890}';
     for (let round = 0; round < 4000; round += 1) {
-      let text = good;
+      let text = validJson;
       for (let change = random.below(3); change >= 0; change -= 1) {
         const index = random.below(text.length);
+        // Replace up to two characters with a random JSON character, or with nothing.
         text =
           text.slice(0, index) +
           (random.below(2) ? '{}[],:"\\ 0e-.tn\n'[random.below(16)] : "") +

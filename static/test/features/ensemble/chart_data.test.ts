@@ -13,6 +13,7 @@ const CHARTS: Charts = {
   step: 1_000,
   length: 10_000,
   lines: [{ kind: "rate" }, { kind: "latency", server: "10" }, { kind: "latency", server: "2" }],
+  // Each row has one cell for each line: a value, "min/mean/max", or "-" for none. The keys are times in seconds.
   rows: { "100": "1 0.5 0.7", "101": "2 - 1/2.5/9", "104": "0" },
 };
 const data = parseChartData(CHARTS, 106_300);

@@ -9,7 +9,8 @@ it("shares a label between lines that end at the same height", () => {
 
 it("keeps labels apart, in order and inside the chart", () => {
   const labels = groupLineEnds(lineEnds(90, 96, 99, 2), 1);
-  spreadLabels(labels, 14, 0, 100);
+  const [spacing, top, bottom] = [14, 0, 100];
+  spreadLabels(labels, spacing, top, bottom);
   expect(labels.map(({ labelY }) => labelY)).toEqual([2, 72, 86, 100]);
 });
 

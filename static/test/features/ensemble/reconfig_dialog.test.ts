@@ -16,13 +16,13 @@ const acceptReconfig: RequestHandler = ({ pathname }) =>
 const previewWith = (request: FakeRequest, overrides: object) =>
   request.pathname === PREVIEW_URL ? Object.assign(reconfigPreviewHandler()(request)!, overrides) : undefined;
 
-function openDialog(...answers: RequestHandler[]): Promise<Fixture> {
+function openDialog(...handlers: RequestHandler[]): Promise<Fixture> {
   const server = new FakeApi();
-  server.handlers.push(...answers, reconfigPreviewHandler());
+  server.handlers.push(...handlers, reconfigPreviewHandler());
   return mountDialog(new ReconfigDialog(), { server });
 }
 
-/** By default, waits until the debounced preview has loaded. */
+/** Advances the clock. The default is long enough for the debounced preview to load. */
 async function advance(dialog: Fixture, ms = 350): Promise<void> {
   await vi.advanceTimersByTimeAsync(ms);
   await dialog.settle();
@@ -143,7 +143,7 @@ describe("ReconfigDialog", () => {
     expect(dialog.server.requests).toHaveLength(requestCount);
   });
 
-  it("reports a denying ACL before any edit", async () => {
+  it("reports before any edit that the ACL denies reconfiguration", async () => {
     const dialog = await openDialog(reconfigPreviewHandler("acl-denied"));
     expect(dialog.text(".note")).toContain("does not let Zooscope write it");
   });

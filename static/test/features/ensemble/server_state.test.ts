@@ -12,16 +12,16 @@ const server = (fields: Partial<Server>): Server => ({
   ...fields,
 });
 
-it("labels a server without evidence as unreachable, without a duration", () => {
+it("labels a server that has never responded as unreachable, without a duration", () => {
   const unreachable = server({ role: "unknown", contact: "never" });
   expect([formatRole(unreachable), formatRoleDuration(unreachable, NOW)]).toEqual(["unreachable", ""]);
   expect(formatRole(server({ role: "down", contact: "lost" }))).toBe("down");
 });
 
 it("does not present the first observation as the start of a role", () => {
-  const first = server({ since_or_earlier: true });
-  expect(formatRoleStart(first, {}, NOW)).toMatch(/ or earlier$/);
-  expect(formatRoleStart(first, { serving: NOW - 60_000 }, NOW)).toBe(
+  const firstObserved = server({ since_or_earlier: true });
+  expect(formatRoleStart(firstObserved, {}, NOW)).toMatch(/ or earlier$/);
+  expect(formatRoleStart(firstObserved, { serving: NOW - 60_000 }, NOW)).toBe(
     formatRoleStart(server({ since: NOW - 60_000 }), {}, NOW),
   );
 });
