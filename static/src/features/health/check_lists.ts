@@ -30,12 +30,12 @@ export function renderIncidents(view: ViewState, incidents: readonly Incident[])
   return renderSection("Recent incidents", incidents.length, rows);
 }
 
-/** Checks that were skipped for the same reason share a row. */
+/** Lists the checks that could not run. Checks that were skipped for the same reason share a row. */
 export function renderSkippedChecks(skipped: readonly SkippedCheck[], findings: readonly Finding[]): unknown {
   if (!skipped.length) return nothing;
   const groups = new Map<string, SkippedCheck[]>();
   for (const check of skipped) {
-    // The reason changes when a scan starts, and its button must keep the focus.
+    // Key a scan's row by its name. Its reason changes when it starts, and a new row would lose the button's focus.
     const key = check.scan ?? check.reason;
     groups.set(key, [...(groups.get(key) ?? []), check]);
   }
@@ -51,8 +51,8 @@ export function renderSkippedChecks(skipped: readonly SkippedCheck[], findings: 
       );
     },
   );
-  const hasIncomplete = skipped.some(({ check }) => findings.some((finding) => finding.check === check));
-  return renderSection(hasIncomplete ? "Skipped or incomplete" : "Skipped", skipped.length, rows);
+  const hasIncompleteChecks = skipped.some(({ check }) => findings.some((finding) => finding.check === check));
+  return renderSection(hasIncompleteChecks ? "Skipped or incomplete" : "Skipped", skipped.length, rows);
 }
 
 export function renderScans(names: readonly ScanName[]): unknown {

@@ -8,16 +8,16 @@ import { getActiveFindings, isQuorumLoss } from "./findings";
 import { renderFindingText } from "./labels";
 import "./critical_banner.css";
 
-/** Names the most urgent critical finding that is not silenced. */
+/** The banner below the top bar. It shows the most urgent critical finding that is not silenced. */
 @customElement("zs-critical-banner")
 export class CriticalBanner extends AppComponent {
   protected override render(): unknown {
-    // The connection banner already reports a lost quorum on every page, and the overview must not move because of it.
+    // Omit a lost quorum. The connection banner already reports it, and a second banner would shift the page.
     const [finding, ...others] = getActiveFindings(this.view, "critical").filter(
       (candidate) => !isQuorumLoss(candidate),
     );
     if (!finding) return nothing;
-    // Only the title is announced, because the message changes with every measurement.
+    // Screen readers announce only the title, because the message changes with every measurement.
     return html`<section class="critical-banner" aria-label="Critical findings">
       ${icon("i-warn")}
       <p>

@@ -78,7 +78,7 @@ export class FindingDetails extends AppComponent {
   }
 
   private renderDocsLink(): unknown {
-    // A recording file has no server.
+    // An offline recording file has no server that could serve the documentation.
     if (this.view.playback?.liveStatus === null) return nothing;
     const href = clusterUrl(this.finding.docs);
     return html`<p><a class="health-link" href=${href} target="_blank">Documentation of this check</a></p>`;
@@ -115,7 +115,7 @@ export class FindingDetails extends AppComponent {
   private readonly toggleSilence = async (): Promise<void> => {
     const { finding } = this;
     const { api, dialogs, query, toasts } = this.services;
-    // The finding is about to move in the table, so it must not remain selected only for being the first.
+    // Select the finding explicitly. Silencing moves it in the table, and the default selection is the first row.
     query.setParam(FINDING_PARAM, finding.id);
     if (!finding.silence) return dialogs.open(new SilenceDialog(finding));
     const outcome = await api.request("POST", "/api/health/unsilence", { body: { finding: finding.id } });

@@ -14,8 +14,9 @@ const COLUMNS = ["Severity", "Check", "Subject", "Share of limit", "Time left (e
 interface FindingsTableOptions {
   findings: readonly Finding[];
   nowMs: number;
+  /** The ID of the selected finding, or "" if there is none. */
   selectedId: string;
-  /** Shown below the selected row, if there is no space next to the table. */
+  /** The details to show below the selected row. Null if they are shown next to the table instead. */
   inlineDetails: TemplateResult | null;
   onSelect: (id: string) => void;
 }

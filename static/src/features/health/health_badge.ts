@@ -4,7 +4,10 @@ import { getActiveFindings } from "./findings";
 import { formatFindingCount } from "./labels";
 import "./health_badge.css";
 
-/** Counts the critical findings for the navigation, or else the warnings. Returns null if there are neither. */
+/**
+ * Returns the badge for the navigation link to the Health page. It counts the critical findings or, if there are none,
+ * the warnings. Returns null if there are neither.
+ */
 export function getHealthBadge(view: ViewState): { description: string; content: TemplateResult } | null {
   for (const severity of ["critical", "warning"] as const) {
     const count = getActiveFindings(view, severity).length;

@@ -12,7 +12,7 @@ const SEVERITY_NOUNS: Record<FindingSeverity, string> = {
   info: "informational finding",
 };
 
-/** '2 critical findings', '1 warning' */
+/** Formats a count, such as "2 critical findings" or "1 warning". */
 export function formatFindingCount(count: number, severity: FindingSeverity): string {
   return pluralize(count, SEVERITY_NOUNS[severity]);
 }

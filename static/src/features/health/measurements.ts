@@ -24,23 +24,26 @@ export function formatMeasuredValue(value: number, unit: Measurement["unit"]): s
   return FORMATTERS[unit](value);
 }
 
-/** 'limit 2 MiB (the default, assumed)', or '' if there is no limit. */
+/** Formats a limit and its source, such as "limit 2 MiB (the default, assumed)". Returns "" if there is no limit. */
 export function formatLimit({ limit, limit_source: source, unit }: Measurement): string {
   if (!limit) return "";
   return `limit ${formatMeasuredValue(limit, unit)}${source ? ` (${LIMIT_SOURCES[source]})` : ""}`;
 }
 
-/** Rounds down, so that 100% means that the limit has been reached. */
+/** Formats a fraction as a percentage. It rounds down, so that 100% means that the limit has been reached. */
 export function formatShare(share: number): string {
   return `${formatCount(Math.floor(share * 100))}%`;
 }
 
-/** Without a measured limit, the deadline is a known date, such as the expiry of a certificate. */
+/**
+ * Whether the time left is extrapolated from a value that grows toward a limit. If there is no limit, the deadline is
+ * a known date, such as the expiry of a certificate.
+ */
 export function isTimeLeftEstimated(finding: Finding): boolean {
   return getShareOfLimit(finding) !== null;
 }
 
-/** 'exceeded', 'about 9 days', '12 days', or '' if it is unknown. */
+/** Formats the time until the limit is reached, such as "about 9 days" or "exceeded". Returns "" if it is unknown. */
 export function formatTimeLeft(finding: Finding, nowMs: number): string {
   if ((getShareOfLimit(finding) ?? 0) > 1) return "exceeded";
   if (finding.limit_reached_at === undefined) return "";

@@ -32,7 +32,7 @@ export class HealthPage extends AppComponent {
     new ClockController(this);
   }
 
-  /** In every other state, the checks keep their last known results. */
+  /** Whether the results are up to date. If they are not, the page shows the last known results. */
   private get isCurrent(): boolean {
     return ["LIVE", "DATA DIRECTORY"].includes(this.view.connection.state);
   }
@@ -71,6 +71,7 @@ export class HealthPage extends AppComponent {
     const scanNames = new Set(reports.flatMap(({ scans = {} }) => Object.keys(scans) as ScanName[]));
     const completedScans = [...scanNames].filter((name) => !skipped.some(({ scan }) => scan === name));
 
+    // A wide page selects the first finding by default. "" means that no finding is selected.
     const selectedId = this.selectedId.value || (isWide && findings[0]?.id) || "";
     const selected = findings.find(({ id }) => id === selectedId);
     const details = selected ? html`<zs-finding-details .finding=${selected}></zs-finding-details>` : null;
@@ -79,6 +80,7 @@ export class HealthPage extends AppComponent {
       nowMs: view.now,
       selectedId,
       inlineDetails: isWide ? null : details,
+      // On a narrow page, a second click on the selected row collapses its details.
       onSelect: (id) => (this.selectedId.value = !isWide && id === selectedId ? "" : id),
     });
     const header = renderHeader(
@@ -96,7 +98,7 @@ export class HealthPage extends AppComponent {
     </div>`;
   }
 
-  /** Silenced findings are counted too, because the problem remains. */
+  /** Summarizes the findings by severity. Silenced findings are counted too, because their problems remain. */
   private renderHeadline(findings: readonly Finding[], passedCount: number): unknown {
     const [first, second] = SEVERITIES.flatMap((severity) => {
       const count = findings.filter((finding) => finding.severity === severity).length;
@@ -111,7 +113,7 @@ export class HealthPage extends AppComponent {
 
   private describeChecks(findings: readonly Finding[], passedCount: number, skipped: readonly { check: string }[]) {
     const failedChecks = new Set(findings.map(({ check }) => check));
-    // A check that lacks input can still have findings. It is counted only once.
+    // A check that lacks input can be skipped and still have findings. It is counted once, as incomplete.
     const incompleteCount = skipped.filter(({ check }) => failedChecks.has(check)).length;
     const skippedCount = skipped.length - incompleteCount;
     const total = failedChecks.size + passedCount + skippedCount;

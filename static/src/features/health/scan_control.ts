@@ -41,7 +41,7 @@ export class ScanControl extends AppComponent {
     }
   }
 
-  /** The expected count is zero while it is unknown, and the tree can outgrow it. */
+  /** Renders a progress bar. It is indeterminate if the expected count is unknown (zero) or has been exceeded. */
   private renderProgress(readCount: number, expectedCount: number): TemplateResult {
     const hasTotal = expectedCount > 0 && readCount <= expectedCount;
     return html`<span class="scan-progress">
@@ -55,7 +55,8 @@ export class ScanControl extends AppComponent {
     if (!this.view.permissions.has("health.scan")) return nothing;
     const isRunning = scan?.state === "running";
     const isOtherRunning = !isRunning && Object.values(this.scans).some((other) => other.state === "running");
-    const label = isRunning ? "Cancel" : scan ? "Run again" : "Run now";
+    const startLabel = scan ? "Run again" : "Run now";
+    const label = isRunning ? "Cancel" : startLabel;
     return html`<button
       type="button"
       class="health-link"

@@ -11,7 +11,7 @@ import { ChartColorsController, loadTimeSeriesChart, renderColorProbes, type Tim
 import { formatMeasuredValue } from "./measurements";
 import "./trend_chart.css";
 
-/** The units of the value axis, the smallest first. Each label ends the caption. */
+/** For each kind of measurement, maps the caption's unit label to the size of that unit, the smallest first. */
 const AXIS_UNITS: Record<Measurement["unit"], Record<string, number>> = {
   bytes: { "(bytes)": 1, "(KiB)": 2 ** 10, "(MiB)": 2 ** 20, "(GiB)": 2 ** 30 },
   count: { "": 1, "(thousands)": 1e3, "(millions)": 1e6, "(billions)": 1e9 },
@@ -35,7 +35,7 @@ export class TrendChart extends AppComponent {
   private container: HTMLElement | undefined;
   private chart: TimeSeriesChart | null = null;
 
-  /** Null until there are enough samples for a line. */
+  /** The recorded times and values, or null until there are enough for a line. */
   private get samples(): Required<FindingTrend> | null {
     const { times = [], values = [] } = this.trend.value ?? {};
     return times.length > 1 ? { times, values } : null;
@@ -97,7 +97,7 @@ export class TrendChart extends AppComponent {
     return { label, divisor };
   }
 
-  /** Lit calls this without an element when the chart is removed. */
+  /** Sets the element that holds the plot. Lit calls this without an element when the chart is removed. */
   private readonly setContainer = (container?: Element): void => {
     this.chart?.destroy();
     this.chart = null;

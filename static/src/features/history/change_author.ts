@@ -6,7 +6,10 @@ import type { AppComponent } from "../../ui/app_component";
 export const UNKNOWN_AUTHOR = "The author is unknown.";
 
 /** Renders the user, process or session that made a change. Returns null if none is known. */
-export function changeAuthor(host: AppComponent, { author, session, client }: RecordedChange): TemplateResult | null {
+export function renderChangeAuthor(
+  host: AppComponent,
+  { author, session, client }: RecordedChange,
+): TemplateResult | null {
   const name = author ? html`<b>${renderEscaped(author)}</b>` : null;
   // Changes made through Zooscope all use its one session, so the session ID would not identify the user.
   if (name && session === host.view.status?.session) return html`${name}, via Zooscope`;

@@ -5,9 +5,9 @@ import type { Znode } from "../../live/protocol";
 import { formatChangeTime } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
-import { changeAuthor, UNKNOWN_AUTHOR } from "./change_author";
+import { renderChangeAuthor, UNKNOWN_AUTHOR } from "./change_author";
 import { HistoryController } from "./history_controller";
-import { restoreButton } from "./undo_buttons";
+import { renderRestoreButton } from "./undo_buttons";
 
 /** Says when the displayed znode was deleted and by whom, and offers to restore it. */
 @customElement("zs-deletion-notice")
@@ -38,13 +38,13 @@ export class DeletionNotice extends AppComponent {
     const time = deletion?.from
       ? formatChangeTime(deletion, view.serverNow)
       : formatTimeAgo(Math.max(0, view.now - (deletion?.at ?? this.deletedAtMs)));
-    const author = deletion && changeAuthor(this, deletion);
+    const author = deletion && renderChangeAuthor(this, deletion);
     return html`<div class="znode-deleted">
       <p role="status">
         <b>Deleted ${time}</b>${author ? html` by ${author}` : nothing}.
         ${deletion && !author ? UNKNOWN_AUTHOR : nothing} Showing its last value.
       </p>
-      ${deletion ? restoreButton(this, deletion) : nothing}
+      ${deletion ? renderRestoreButton(this, deletion) : nothing}
     </div>`;
   }
 }

@@ -8,7 +8,7 @@ import { buildEntries, type HistoryEntry } from "./history_entries";
 const PAGE_SIZE = 50;
 /** The server ends a page early once its values total this many bytes (docs/reference/api.md). */
 const PAGE_DATA_BYTES = 4_000_000;
-/** These limit the reload rate, because a znode can update 20 times per second, and a subtree even more often. */
+// Reloads are throttled, because a znode can update 20 times per second, and a subtree even more often.
 const MIN_RELOAD_INTERVAL_MS = 500;
 const MIN_RECURSIVE_RELOAD_INTERVAL_MS = 3_000;
 const BYTES_PER_BASE64_CHARACTER = 3 / 4;
@@ -25,7 +25,7 @@ export interface HistoryQuery {
  * complete.
  */
 export class HistoryController implements ReactiveController {
-  /** Newest first. Null until the first response. */
+  /** The loaded changes, newest first. Null until the first response. */
   entries: readonly HistoryEntry[] | null = null;
   problem: Problem | null = null;
   hasOlder = false;
@@ -33,10 +33,10 @@ export class HistoryController implements ReactiveController {
   private queryKey = "";
   /** The revision and page count of the last load. */
   private loadedKey = "";
-  /** Identifies the current load, which lasts until the pause after its request has ended. Null while idle. */
+  /** A token for the load in progress, including the throttling pause after its request. Null while idle. */
   private currentLoad: symbol | null = null;
 
-  /** `getQuery` returns null to load nothing. `getRevision` changes whenever there may be new changes. */
+  /** `getQuery` returns null to load nothing. `getRevision` returns a new value when a reload is needed. */
   constructor(
     private readonly host: AppComponent,
     private readonly getQuery: () => HistoryQuery | null,

@@ -14,12 +14,12 @@ import { AppComponent } from "../../ui/app_component";
 import { problemNote } from "../../ui/form";
 import type { TimeRange } from "../../ui/navigation";
 import { QueryParam } from "../../ui/query_param";
-import { changeAuthor, UNKNOWN_AUTHOR } from "./change_author";
+import { renderChangeAuthor, UNKNOWN_AUTHOR } from "./change_author";
 import { HistoryController } from "./history_controller";
 import { groupDeletions, type HistoryEntry, type HistoryGroup, isDataWrite } from "./history_entries";
 import { formatHistoryRange, parseHistoryRange } from "./history_range";
 import type { DiffLine } from "./line_diff";
-import { restoreButton, revertButton } from "./undo_buttons";
+import { renderRestoreButton, renderRevertButton } from "./undo_buttons";
 import "./history.css";
 
 const COLLAPSED_LINE_COUNT = 12;
@@ -33,7 +33,7 @@ export class HistoryTab extends AppComponent {
   /** The last known state of the znode, which is kept after its deletion. */
   @property({ attribute: false }) znode: Znode | null = null;
   @property({ attribute: false }) deletedAtMs: number | null = null;
-  /** Setting this switches to the changes of the whole subtree in that range. */
+  /** A time range that another page has linked to. Setting it shows the changes of the whole subtree in that range. */
   @property({ attribute: false }) requestedRange: TimeRange | null = null;
 
   @state() private expandedIds: ReadonlySet<string> = new Set();
@@ -119,10 +119,10 @@ export class HistoryTab extends AppComponent {
     if (kind === "gap") return this.describeGap(change);
     const isDescendant = path !== this.path;
     const writesNote = writes > 1 ? ` ${pluralize(writes, "write")}; only the last value was recorded.` : "";
-    const undoButton = kind === "deleted" ? restoreButton : revertButton;
+    const undoButton = kind === "deleted" ? renderRestoreButton : renderRevertButton;
     return html`<h3>${formatTitle(change)} ${this.renderTime(change)}</h3>
       ${isDescendant ? html`<p class="history-path">${this.renderPathLink(path)}</p>` : nothing}
-      <p class="history-author">${changeAuthor(this, change) ?? UNKNOWN_AUTHOR}${writesNote}</p>
+      <p class="history-author">${renderChangeAuthor(this, change) ?? UNKNOWN_AUTHOR}${writesNote}</p>
       ${this.renderValue(entry)} ${renderAcl(change)} ${isDescendant ? nothing : undoButton(this, change)}`;
   }
 
@@ -151,17 +151,17 @@ export class HistoryTab extends AppComponent {
     const newest = group[0].change;
     const oldest = changes.at(-1)!;
     const { serverNow, status } = this.view;
-    const isInstant =
+    const hasSingleTime =
       !status?.data_directory && formatChangeTime(oldest, serverNow) === formatChangeTime(newest, serverNow);
-    const times = html`${isInstant ? nothing : html`${this.renderTime(oldest)} to `}${this.renderTime(newest)}`;
+    const times = html`${hasSingleTime ? nothing : html`${this.renderTime(oldest)} to `}${this.renderTime(newest)}`;
     // If the group reaches the end of the loaded entries, more of its deletions may be on the next page.
     const mayContinue = this.history.hasOlder && oldest === this.history.entries?.at(-1)?.change;
     const ownDeletion = changes.find(({ path }) => path === this.path);
     return html`<h3>
         ${mayContinue ? "At least " : ""}${pluralize(changes.length, "znode")} deleted<span>${times}</span>
       </h3>
-      <p class="history-author">${changeAuthor(this, newest) ?? UNKNOWN_AUTHOR}</p>
-      ${this.renderDeletedPaths(changes)} ${ownDeletion ? restoreButton(this, ownDeletion) : nothing}`;
+      <p class="history-author">${renderChangeAuthor(this, newest) ?? UNKNOWN_AUTHOR}</p>
+      ${this.renderDeletedPaths(changes)} ${ownDeletion ? renderRestoreButton(this, ownDeletion) : nothing}`;
   }
 
   private renderDeletedPaths(changes: readonly RecordedChange[]): TemplateResult | TemplateResult[] {
@@ -191,7 +191,7 @@ export class HistoryTab extends AppComponent {
       exact: true,
       tooltip: `Time travel to ${tooltip}`,
     });
-    // `zooscope datadir recover` takes a zxid.
+    // For a data directory, also show the zxid, because `zooscope datadir recover` takes one as its argument.
     const zxid = this.view.status?.data_directory && change.certain ? `zxid ${formatZxid(change.zxid)}, ` : nothing;
     return html`<time datetime=${new Date(change.at).toISOString()} data-tooltip=${tooltip}>${zxid}${link}</time>`;
   }
@@ -208,7 +208,7 @@ function formatTitle({ kind, version }: RecordedChange): string {
   return version === null ? "Changed" : `Version ${version}`;
 }
 
-/** Omits the ACL of a new znode if it is the open default. */
+/** Renders the ACL that a change set. The ACL of a new znode is omitted if it is the open default. */
 function renderAcl({ kind, acl }: RecordedChange): TemplateResult | typeof nothing {
   return acl && (kind === "acl" || (kind === "created" && !aclsEqual(acl, OPEN_ACL))) ? aclList(acl) : nothing;
 }

@@ -6,7 +6,7 @@ const DIFF_TIMEOUT_MS = 100;
 const CONTEXT_LINE_COUNT = 1;
 
 export interface DiffLine {
-  /** "…" marks omitted lines. */
+  /** Whether the line was added ("+"), removed ("-") or unchanged (" "). "…" stands for omitted lines. */
   sign: "+" | "-" | " " | "…";
   text: string;
 }

@@ -17,7 +17,7 @@ export interface HistoryHost extends AppComponent {
 }
 
 /** Renders a button that opens the editor with the value of an earlier write. */
-export function revertButton(host: HistoryHost, change: RecordedChange): TemplateResult | typeof nothing {
+export function renderRevertButton(host: HistoryHost, change: RecordedChange): TemplateResult | typeof nothing {
   const { editor, permissions } = host.services;
   const znode = getLiveZnode(host);
   const isRevertible = isDataWrite(change) && !change.missing_reason && change.zxid !== znode?.stat?.mzxid;
@@ -26,8 +26,8 @@ export function revertButton(host: HistoryHost, change: RecordedChange): Templat
   return renderButton(host, "Revert", () => editor.open?.(host.path, fromBase64(change.data ?? "")));
 }
 
-/** Renders a button that opens the restore dialog. An ephemeral znode gets none, because it belonged to a session. */
-export function restoreButton(host: HistoryHost, deletion: RecordedChange): TemplateResult | typeof nothing {
+/** Renders a button that opens the restore dialog. Ephemeral znodes cannot be restored, so they get none. */
+export function renderRestoreButton(host: HistoryHost, deletion: RecordedChange): TemplateResult | typeof nothing {
   const restore = host.services.znodeActions.getRestoreAction(host.path, deletion.id);
   if (!restore || getLiveZnode(host)?.exists || host.znode?.kind === "ephemeral") return nothing;
   return renderButton(host, "Restore", restore);

@@ -36,7 +36,7 @@ export class BackupController implements ReactiveController {
     host.addController(this);
   }
 
-  /** The label of the submit button while the deletion must wait for the export, or "". */
+  /** The label for the dialog's submit button while the export is running, or "" if the deletion need not wait. */
   get pendingLabel(): string {
     return this.state.phase === "running" ? "Exporting…" : "";
   }

@@ -8,7 +8,7 @@ import { note } from "../../ui/form";
  * Warns about parent znodes whose sequence counter a job cannot preserve. Pass `headline: false` if the warning
  * follows the job's status message, which already says that counters are reset.
  */
-export function counterWarning(
+export function renderCounterWarning(
   report: Report | null | undefined,
   { headline = true } = {},
 ): TemplateResult | typeof nothing {

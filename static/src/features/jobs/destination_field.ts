@@ -9,7 +9,7 @@ interface DestinationOptions {
   initialPath: string;
   /** The permission that the user needs at the destination. */
   permission: string;
-  /** Returns an error message for a well-formed path, or "". */
+  /** Performs further checks on a well-formed path in the current cluster. Returns an error message, or "" if valid. */
   getError?: (path: string) => string;
 }
 
@@ -29,6 +29,7 @@ export class DestinationField {
     private readonly options: DestinationOptions,
   ) {
     this.path = options.initialPath;
+    // A path of "" subscribes to nothing.
     this.znode = new ZnodeSubscription(host, () => (this.canInspect ? this.path : ""), { debounce: true });
     this.parent = new ZnodeSubscription(host, () => (this.canInspect ? parentOf(this.path) : ""), { debounce: true });
   }
@@ -38,6 +39,7 @@ export class DestinationField {
     return this.znode.exists;
   }
 
+  /** Why the destination is invalid, or "" if it is valid. */
   get error(): string {
     const { pathError } = this;
     if (pathError || this.cluster) return pathError;
@@ -75,7 +77,9 @@ export class DestinationField {
   }
 
   private get pathError(): string {
-    return getPathError(this.path) || (this.cluster ? "" : (this.options.getError?.(this.path) ?? ""));
+    const syntaxError = getPathError(this.path);
+    if (syntaxError || this.cluster) return syntaxError;
+    return this.options.getError?.(this.path) ?? "";
   }
 
   private get canInspect(): boolean {

@@ -16,10 +16,10 @@ export interface DiffSide {
   /** Identifies the value, such as "version 3". */
   caption: string;
   exists: boolean;
-  /** Whether this is the last known state during an outage, on which no write may be based. */
+  /** Whether this is only the last known state, during an outage. Stale values must not be used for a write. */
   isStale: boolean;
   data: Uint8Array;
-  /** Why the value cannot be shown, or "". */
+  /** Why the value cannot be shown, or "" if it can. */
   error: string;
   acl: readonly AclEntry[];
   stat: { version: number; mzxid: string; aversion: number };

@@ -27,6 +27,7 @@ export const DIFFERENCE_STATUSES: Record<string, { sign: string; label: string; 
   same: { sign: "=", label: "identical" },
 };
 
+/** Labels the entries of `Difference.differs`, which say what differs or why a znode was skipped. */
 const DETAIL_LABELS: Record<string, string> = {
   data: "data",
   acl: "ACL",

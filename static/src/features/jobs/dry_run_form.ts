@@ -11,7 +11,7 @@ import { isDryRun } from "./job_summary";
 interface DryRunFormOptions {
   describe(): string;
   isValid(): boolean;
-  /** `dryRunId` identifies the dry run that the user is applying, and is otherwise "". */
+  /** Starts the job. If the user is applying a dry run, `dryRunId` is that dry run's job ID. Otherwise it is "". */
   send(isDryRun: boolean, dryRunId: string): Promise<Outcome<JobResponse>>;
   /** Whether the submit button starts a dry run. */
   dryRunByDefault: boolean;
@@ -58,14 +58,24 @@ export class DryRunForm {
     };
     const back: FollowUp = { label: "Change options…", variant: "quiet", onClick: reopen };
     const counts = job.report?.counts ?? {};
-    const { create = 0, overwrite = 0, delete: remove = 0, conflict = 0, "no-acl": hiddenAcls = 0 } = counts;
-    const canApply = job.state === "done" && conflict === 0 && hiddenAcls === 0 && create + overwrite + remove > 0;
+    const {
+      create: createCount = 0,
+      overwrite: overwriteCount = 0,
+      delete: deleteCount = 0,
+      conflict: conflictCount = 0,
+      "no-acl": hiddenAclCount = 0,
+    } = counts;
+    const canApply =
+      job.state === "done" &&
+      conflictCount === 0 &&
+      hiddenAclCount === 0 &&
+      createCount + overwriteCount + deleteCount > 0;
     if (!canApply) return [back];
     if (job.kind === "subtree.move") return [back, { label: "Move", variant: "danger", onClick: apply }];
-    if (overwrite + remove === 0)
-      return [back, { label: `Create ${pluralize(create, "znode")}`, variant: "main", onClick: apply }];
-    const deletions = remove > 0 ? `, delete ${formatCount(remove)}` : "";
-    const label = `Create ${formatCount(create)}, overwrite ${formatCount(overwrite)}${deletions}`;
+    if (overwriteCount + deleteCount === 0)
+      return [back, { label: `Create ${pluralize(createCount, "znode")}`, variant: "main", onClick: apply }];
+    const deletions = deleteCount > 0 ? `, delete ${formatCount(deleteCount)}` : "";
+    const label = `Create ${formatCount(createCount)}, overwrite ${formatCount(overwriteCount)}${deletions}`;
     return [back, { label, variant: "danger", onClick: apply }];
   }
 }

@@ -6,8 +6,9 @@ import { isUnder, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
 export interface ExportOrigin {
   /** The destination at which an import reproduces the original paths. */
   root: string;
+  /** The original path of the first znode in the file. */
   firstPath: string;
-  /** Empty if the file does not name the cluster. */
+  /** The name of the source cluster, or "" if the file does not name it. */
   cluster: string;
   exportedAtMs: number | null;
 }

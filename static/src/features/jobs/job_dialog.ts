@@ -8,8 +8,8 @@ import { escapeInvisible, renderZnodePath, truncateName } from "../../format/nam
 import { formatExactTime } from "../../playback/point_in_time";
 import { Dialog } from "../../ui/dialog";
 import { closeButton, messageDialog, pathHeading, problemNote } from "../../ui/form";
-import { counterWarning } from "./counter_warning";
-import { jobProgress, jobStatus } from "./job_progress";
+import { renderCounterWarning } from "./counter_warning";
+import { renderJobProgress, renderJobStatus } from "./job_progress";
 import "./job_report";
 import { isRename, jobTitle, jobVerb, writtenRoot } from "./job_summary";
 
@@ -23,7 +23,8 @@ export interface FollowUp {
 interface JobDialogOptions {
   getFollowUps?: (job: Job) => readonly FollowUp[];
   /**
-   * False for a job that is opened from the tray. If such a job has already ended, the dialog does not react to that.
+   * Whether the job was just started. It is false for a job that is opened from the tray, so that opening a finished
+   * rename does not select the renamed znode again.
    */
   isNew?: boolean;
 }
@@ -53,9 +54,12 @@ export class JobDialog extends Dialog {
     super.connectedCallback();
     const { job } = this;
     const { isNew = true } = this.options;
-    if (job?.state === "running") this.unsubscribe = this.services.jobs.onEnd(job.id, this.handleEnd);
-    // A small job can end before the response to its request arrives.
-    else if (job && isNew) this.handleEnd(job);
+    if (job?.state === "running") {
+      this.unsubscribe = this.services.jobs.onEnd(job.id, this.handleEnd);
+    } else if (job && isNew) {
+      // A small job can end before the response to its request arrives.
+      this.handleEnd(job);
+    }
   }
 
   override disconnectedCallback(): void {
@@ -74,8 +78,8 @@ export class JobDialog extends Dialog {
       return messageDialog("Not found", message, this.close);
     }
     return html`<div class="dialog-form">
-      ${renderHeading(job)} ${jobProgress(job)} ${jobStatus(job, { announce: true })}
-      ${problemNote(job.problem ?? null)} ${counterWarning(job.report, { headline: false })}
+      ${renderHeading(job)} ${renderJobProgress(job)} ${renderJobStatus(job, { announce: true })}
+      ${problemNote(job.problem ?? null)} ${renderCounterWarning(job.report, { headline: false })}
       <zs-job-report
         .job=${job}
         .showZnode=${this.canAccessDestination(job) ? this.showZnode : null}

@@ -14,8 +14,11 @@ const STATE_LABELS: Record<Job["state"], string> = {
 
 const INDETERMINATE_BAR_WIDTH = "30%";
 
-/** Renders a progress bar, which is indeterminate while the total is unknown. A job that changed nothing has none. */
-export function jobProgress(job: Job): TemplateResult | typeof nothing {
+/**
+ * Renders a progress bar, which is indeterminate while the total is unknown. A job that ended without changing anything
+ * has no bar.
+ */
+export function renderJobProgress(job: Job): TemplateResult | typeof nothing {
   const total = job.total ?? 0;
   const hasTotal = total > 0;
   const hasMadeProgress = hasTotal && job.done !== 0 && !isDryRun(job);
@@ -36,7 +39,7 @@ export function jobProgress(job: Job): TemplateResult | typeof nothing {
 }
 
 /** Renders the job's state and message. With `announce`, screen readers read out each change. */
-export function jobStatus(job: Job, { announce = false } = {}): TemplateResult {
+export function renderJobStatus(job: Job, { announce = false } = {}): TemplateResult {
   const label = job.state === "running" && job.canceling ? "Stopping…" : STATE_LABELS[job.state];
   return html`<p class="job-status" aria-live=${announce ? "polite" : nothing} data-state=${job.state}>
     <b>${label}</b> ${job.message}

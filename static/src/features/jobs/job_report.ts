@@ -35,6 +35,7 @@ export class JobReport extends AppComponent {
   /** Called with the ID of a finished diff that supersedes this one. */
   @property({ attribute: false }) onRerun: (jobId: string) => void = () => {};
 
+  /** The only status to list, or "" to list all differences. */
   @state() private statusFilter = "";
   @state() private showsAllRows = false;
   @state() private expandedPath: string | null = null;

@@ -7,7 +7,7 @@ import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";
 import { JobDialog } from "./job_dialog";
-import { jobProgress, jobStatus } from "./job_progress";
+import { renderJobProgress, renderJobStatus } from "./job_progress";
 import { jobTitle } from "./job_summary";
 import { EXPIRY_CHECK_INTERVAL_MS, recentJobs } from "./recent_jobs";
 import "./job_tray.css";
@@ -43,8 +43,8 @@ export class JobTray extends AppComponent {
     const openDialog = () => this.services.dialogs.open(new JobDialog(job.id, { isNew: false }));
     return html`<li data-state=${job.state}>
       <button class="tray-title" @click=${openDialog}>${jobTitle(job)}</button>
-      ${job.state === "running" ? [this.renderStopButton(job), jobProgress(job)] : this.renderEndTime(job)}
-      ${jobStatus(job)}
+      ${job.state === "running" ? [this.renderStopButton(job), renderJobProgress(job)] : this.renderEndTime(job)}
+      ${renderJobStatus(job)}
     </li>`;
   }
 

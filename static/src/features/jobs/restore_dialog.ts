@@ -13,7 +13,7 @@ import { Dialog } from "../../ui/dialog";
 import { note, pathHeading } from "../../ui/form";
 import { FormController } from "../../ui/form_controller";
 import { ZnodeSubscription } from "../../ui/znode_subscription";
-import { counterWarning } from "./counter_warning";
+import { renderCounterWarning } from "./counter_warning";
 import { JobDialog } from "./job_dialog";
 import { WriteOptions } from "./write_options";
 
@@ -58,7 +58,7 @@ export class RestoreDialog extends Dialog {
     onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id)),
   });
 
-  /** `changeId` identifies the deletion to undo. The default is the latest one. */
+  /** `changeId` identifies the deletion to undo. The default, "", selects the latest deletion. */
   constructor(
     private readonly path: string,
     private changeId = "",
@@ -81,7 +81,7 @@ export class RestoreDialog extends Dialog {
 
   protected override render(): TemplateResult {
     const { report, writeCount } = this;
-    const fields = html`${pathHeading("Restore", this.path)} ${this.renderSummary()} ${counterWarning(report)}
+    const fields = html`${pathHeading("Restore", this.path)} ${this.renderSummary()} ${renderCounterWarning(report)}
       <details ?open=${this.areOptionsOpen}>
         <summary>Options</summary>
         ${this.writeOptions.renderAll()}

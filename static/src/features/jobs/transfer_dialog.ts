@@ -52,7 +52,7 @@ export class TransferDialog extends Dialog {
     dryRunByDefault: false,
   });
 
-  /** With `overwritePath`, the dialog immediately previews a copy that overwrites that subtree. */
+  /** If `overwritePath` is not "", the dialog immediately previews a copy that overwrites the subtree at that path. */
   constructor(
     private readonly operation: TransferOperation,
     private readonly path: string,

@@ -25,6 +25,7 @@ export class UploadDialog extends Dialog {
   @state() private source: UploadSource = "directory";
   /** The zip, or the files of the directory. */
   @state() private files: readonly File[] = [];
+  /** The directory within the zip whose contents are uploaded, or "" for the whole zip. */
   @state() private zipDirectory = "";
   @state() private inheritsAcls = true;
   @state() private deletesExtra = false;
@@ -32,7 +33,8 @@ export class UploadDialog extends Dialog {
   private readonly destination: DestinationField;
   private readonly zip = new Task(this, {
     args: () => [this.source, this.files] as const,
-    task: ([source, files]) => (source === "zip" || !files.length ? (files[0] ?? null) : zipDirectory(files)),
+    task: ([source, files]) =>
+      source === "directory" && files.length ? createDirectoryZip(files) : (files[0] ?? null),
   });
   private readonly form = new DryRunForm(this, {
     describe: () => `Upload to ${truncateName(this.destination.path)}`,
@@ -109,7 +111,7 @@ export class UploadDialog extends Dialog {
     const { files, zip } = this;
     const name = escapeInvisible(files[0]?.webkitRelativePath.split("/")[0] ?? "");
     const selectFiles = (event: Event) => (this.files = [...((event.target as HTMLInputElement).files ?? [])]);
-    // An empty input reports a change even if the user chooses the same directory again after editing its files.
+    // Clear the input on each click, so that choosing the same directory again after editing it fires `change`.
     const clear = (event: Event) => ((event.target as HTMLInputElement).value = "");
     return html`<div class="payload">
         <label class="payload-file">
@@ -121,8 +123,8 @@ export class UploadDialog extends Dialog {
   }
 }
 
-/** Zips the contents of a directory, without dot files such as those in `.git`. Throws an error for the user. */
-async function zipDirectory(files: readonly File[]): Promise<File> {
+/** Zips the contents of a directory, without dot files such as those in `.git`. Throws if it is too large. */
+async function createDirectoryZip(files: readonly File[]): Promise<File> {
   const filesByPath = new Map<string, File>();
   let totalBytes = 0;
   for (const file of files) {

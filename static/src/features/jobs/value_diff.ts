@@ -197,7 +197,7 @@ export class ValueDiff extends AppComponent {
     return areReadable && bytesEqual(left.data, right.data) && this.haveSameAcl(left, right);
   }
 
-  /** Compares the ACLs of two sides. Where the browser lacks the information, the job's report decides. */
+  /** Compares the ACLs of two sides. If an ACL is missing or masked in the browser, it relies on the job's report. */
   private haveSameAcl(first: DiffSide, second: DiffSide): boolean {
     const isReportedDifferent = this.difference.differs?.includes("acl") ?? false;
     // An export file may omit ACLs, and the last known state may lack them.

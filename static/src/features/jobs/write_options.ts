@@ -1,7 +1,7 @@
 import { html, type ReactiveControllerHost, type TemplateResult } from "lit";
 import { checkbox, type Choice, radioGroup } from "../../ui/form";
 
-/** The field names are those of the API. */
+/** How a job handles existing znodes, ephemeral znodes and ACLs. The field names are those of the API. */
 interface WriteOptionValues {
   existing: "fail" | "skip" | "overwrite";
   ephemerals: "skip" | "persistent";

@@ -1,13 +1,15 @@
 // Reads single files from a zip that the web process has already validated, to preview an upload.
 
-// The records of a zip, without their variable-length fields. See section 4.3 of PKWARE's APPNOTE.TXT.
+// The signature and fixed size of each kind of zip record. For these and for the field offsets used below, see section
+// 4.3 of PKWARE's APPNOTE.TXT. All numbers are little-endian, which the `true` argument of `DataView` methods selects.
 export const LOCAL_HEADER = { signature: 0x04034b50, bytes: 30 };
 export const CENTRAL_HEADER = { signature: 0x02014b50, bytes: 46 };
 export const END_RECORD = { signature: 0x06054b50, bytes: 22 };
 
 const MAX_COMMENT_BYTES = 0xffff;
+/** The compression method of an uncompressed entry. */
 const STORED = 0;
-/** Holds the data of the znode that its directory stands for. */
+/** A znode with children is stored as a directory. Its own data is in this file inside the directory. */
 const DATA_FILE = "zknode.data";
 
 interface ZipEntry {
@@ -32,11 +34,15 @@ export async function findZippedZnode(zip: Blob, path: string): Promise<Uint8Arr
   return isDirectory ? new Uint8Array() : null;
 }
 
+/** Reads the zip's central directory, and maps each file name to its entry. */
 async function readIndex(zip: Blob): Promise<Map<string, ZipEntry>> {
   const tail = await readView(zip, Math.max(0, zip.size - END_RECORD.bytes - MAX_COMMENT_BYTES), zip.size);
   let end = tail.byteLength - END_RECORD.bytes;
+  // A comment can follow the end record, so search backward for its signature.
   while (tail.getUint32(end, true) !== END_RECORD.signature) end--;
-  const index = await readView(zip, tail.getUint32(end + 16, true), tail.getUint32(end + 12, true));
+  const indexOffset = tail.getUint32(end + 16, true);
+  const indexBytes = tail.getUint32(end + 12, true);
+  const index = await readView(zip, indexOffset, indexBytes);
   const entries = new Map<string, ZipEntry>();
   const decoder = new TextDecoder();
   let position = 0;
@@ -44,20 +50,22 @@ async function readIndex(zip: Blob): Promise<Map<string, ZipEntry>> {
     if (index.getUint32(position, true) !== CENTRAL_HEADER.signature) throw new Error("Invalid central header.");
     const nameBytes = index.getUint16(position + 28, true);
     const name = decoder.decode(new Uint8Array(index.buffer, position + CENTRAL_HEADER.bytes, nameBytes));
+    // Some tools prefix every name with "./".
     entries.set(name.replace(/^\.\/(?=.)/, ""), {
       method: index.getUint16(position + 10, true),
       compressedBytes: index.getUint32(position + 20, true),
       bytes: index.getUint32(position + 24, true),
       offset: index.getUint32(position + 42, true),
     });
-    const extraBytes = index.getUint16(position + 30, true) + index.getUint16(position + 32, true);
-    position += CENTRAL_HEADER.bytes + nameBytes + extraBytes;
+    const extraAndCommentBytes = index.getUint16(position + 30, true) + index.getUint16(position + 32, true);
+    position += CENTRAL_HEADER.bytes + nameBytes + extraAndCommentBytes;
   } while (position < index.byteLength);
   return entries;
 }
 
 async function readEntry(zip: Blob, { method, compressedBytes, bytes, offset }: ZipEntry): Promise<Uint8Array> {
   const header = await readView(zip, offset, LOCAL_HEADER.bytes);
+  // The content follows the header, the file name and the extra field.
   const start = offset + LOCAL_HEADER.bytes + header.getUint16(26, true) + header.getUint16(28, true);
   const content = zip.slice(start, start + compressedBytes);
   if (method === STORED) return new Uint8Array(await content.slice(0, bytes).arrayBuffer());

@@ -6,6 +6,7 @@ const UTF8_NAME_FLAG = 0x800;
 /** January 1, 1980, in MS-DOS format. */
 const EARLIEST_DATE = 0x21;
 
+/** The lookup table for CRC-32, whose reversed polynomial is 0xedb88320. */
 const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   let remainder = byte;
   for (let bit = 0; bit < 8; bit++) remainder = remainder & 1 ? 0xedb88320 ^ (remainder >>> 1) : remainder >>> 1;
@@ -21,30 +22,30 @@ export async function createZip(files: ReadonlyMap<string, Blob>): Promise<Blob>
   for (const [path, file] of files) {
     const name = new TextEncoder().encode(path);
     const data = new Uint8Array(await file.arrayBuffer());
-    const local = createRecord(LOCAL_HEADER);
-    local.setUint16(4, ZIP_VERSION, true);
-    local.setUint16(6, UTF8_NAME_FLAG, true);
-    local.setUint16(12, EARLIEST_DATE, true);
-    local.setUint32(14, crc32(data), true);
-    local.setUint32(18, data.length, true);
-    local.setUint32(22, data.length, true);
-    local.setUint16(26, name.length, true);
-    const central = createRecord(CENTRAL_HEADER);
-    central.setUint16(4, ZIP_VERSION, true);
-    // The central header repeats all fields of the local one.
-    new Uint8Array(central.buffer).set(new Uint8Array(local.buffer, 4), 6);
-    central.setUint32(42, offset, true);
-    entries.push(local.buffer, name, data);
-    index.push(central.buffer, name);
+    const localHeader = createRecord(LOCAL_HEADER);
+    localHeader.setUint16(4, ZIP_VERSION, true);
+    localHeader.setUint16(6, UTF8_NAME_FLAG, true);
+    localHeader.setUint16(12, EARLIEST_DATE, true);
+    localHeader.setUint32(14, crc32(data), true);
+    localHeader.setUint32(18, data.length, true); // Compressed size.
+    localHeader.setUint32(22, data.length, true); // Uncompressed size.
+    localHeader.setUint16(26, name.length, true);
+    const centralHeader = createRecord(CENTRAL_HEADER);
+    centralHeader.setUint16(4, ZIP_VERSION, true);
+    // The central header repeats all fields of the local header.
+    new Uint8Array(centralHeader.buffer).set(new Uint8Array(localHeader.buffer, 4), 6);
+    centralHeader.setUint32(42, offset, true);
+    entries.push(localHeader.buffer, name, data);
+    index.push(centralHeader.buffer, name);
     offset += LOCAL_HEADER.bytes + name.length + data.length;
     indexBytes += CENTRAL_HEADER.bytes + name.length;
   }
-  const end = createRecord(END_RECORD);
-  end.setUint16(8, files.size, true);
-  end.setUint16(10, files.size, true);
-  end.setUint32(12, indexBytes, true);
-  end.setUint32(16, offset, true);
-  return new Blob([...entries, ...index, end.buffer]);
+  const endRecord = createRecord(END_RECORD);
+  endRecord.setUint16(8, files.size, true); // Entries on this disk.
+  endRecord.setUint16(10, files.size, true); // Entries in total.
+  endRecord.setUint32(12, indexBytes, true);
+  endRecord.setUint32(16, offset, true);
+  return new Blob([...entries, ...index, endRecord.buffer]);
 }
 
 function createRecord({ signature, bytes }: { signature: number; bytes: number }): DataView<ArrayBuffer> {

@@ -14,7 +14,8 @@ const IMPACT_GROUPS: readonly { impact: ActionImpact; title: string; severity: n
 /**
  * Renders the actions that the user is allowed to run on a node or server, grouped by impact.
  *
- * An unavailable action is disabled, and `describe` explains why. A group without any available action is omitted.
+ * `describe` returns an action's effect or, if the action is unavailable and therefore disabled, the reason. A group
+ * without any available action is omitted.
  * `availableVerbs` names the actions that apply to the target now, such as "stop" for "node.stop".
  */
 export function renderActionList(
@@ -25,9 +26,11 @@ export function renderActionList(
   describe: (action: Action) => string,
 ): TemplateResult {
   const groups = IMPACT_GROUPS.map(({ impact, title, severity }) => {
-    const permitted = actions.filter((action) => action.impact === impact && view.permissions.has(action.method));
-    if (!permitted.some((action) => isAvailable(action, availableVerbs))) return nothing;
-    const rows = permitted.map((action) =>
+    const permittedActions = actions.filter(
+      (action) => action.impact === impact && view.permissions.has(action.method),
+    );
+    if (!permittedActions.some((action) => isAvailable(action, availableVerbs))) return nothing;
+    const rows = permittedActions.map((action) =>
       renderAction(view, targetId, action, isAvailable(action, availableVerbs), describe(action)),
     );
     return html`<div class="action-group" data-impact=${impact === "destructive" ? "destructive" : nothing}>
@@ -42,24 +45,27 @@ function renderAction(
   view: ViewState,
   targetId: string,
   action: Action,
-  available: boolean,
-  consequence: string,
+  isApplicable: boolean,
+  description: string,
 ): TemplateResult {
   const isOffline = view.connection.stale;
   const isBusy = view.runningActions.has(`${action.method} ${targetId}`);
   // A busy button stays enabled, because a disabled button would lose the focus.
-  const isDisabled = !available || isOffline;
-  const explanation = overviewHooks.hidesExplanations(view) ? nothing : consequence;
+  const isDisabled = !isApplicable || isOffline;
+  const explanation = overviewHooks.hidesExplanations(view) ? nothing : description;
+  const run = (): void => {
+    if (!isBusy) view.dispatch({ type: "run-action", method: action.method, id: targetId });
+  };
   return html`<div class="action-row" aria-disabled=${isDisabled || isBusy}>
     <button
       class="btn-line"
       aria-label="${action.label} ${targetId}"
       ?disabled=${isDisabled}
       aria-busy=${isBusy}
-      @click=${() => isBusy || view.dispatch({ type: "run-action", method: action.method, id: targetId })}
+      @click=${run}
     >
       ${icon(action.icon)}${action.label}${action.needsConfirmation ? "…" : nothing}
     </button>
-    <span>${isOffline && available ? "Unavailable while offline." : explanation}</span>
+    <span>${isOffline && isApplicable ? "Unavailable while offline." : explanation}</span>
   </div>`;
 }

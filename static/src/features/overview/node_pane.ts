@@ -10,7 +10,7 @@ import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { glyphId, icon } from "../../ui/icons";
 import "../health";
-import { expireAction } from "../sessions";
+import { renderExpireAction } from "../sessions";
 import { renderActionList } from "./action_list";
 import { type Action, NODE_ACTIONS } from "./actions";
 import { getClockIntervalMs } from "./clock_interval";
@@ -153,5 +153,5 @@ function renderActions(view: ViewState, node: Node, diagram: Diagram): TemplateR
         node.pid === undefined ? nothing : overviewHooks.renderNodeActions(view, node),
       ]
     : html`<p class="pane-note">Zooscope did not start this process, so it cannot signal it.</p>`;
-  return html`${processActions} ${expireAction(view, node)}`;
+  return html`${processActions} ${renderExpireAction(view, node)}`;
 }

@@ -7,8 +7,8 @@ import type { GroupRole } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { glyph, icon } from "../../ui/icons";
 import { renderFindingMarker } from "../health";
-import { expiryCountdown } from "./expiry_countdown";
-import { inspectLink, omittedCount, rowToggle } from "./fragments";
+import { renderExpiryCountdown } from "./expiry_countdown";
+import { renderInspectLink, renderOmittedCount, renderRowToggle } from "./fragments";
 import { formatEndCause, formatServer } from "./labels";
 import type { SessionRow } from "./session_rows";
 
@@ -23,6 +23,7 @@ export interface CellContext extends SessionRow {
   onToggle: () => void;
 }
 
+/** Describes a role that is not the leading one. The kind "" means that the group's pattern was not recognized. */
 const ROLE_LABELS: Record<GroupRole["kind"], string> = {
   "": "ephemeral in",
   election: "candidate in",
@@ -33,7 +34,7 @@ const ROLE_LABELS: Record<GroupRole["kind"], string> = {
 
 export function nameCell({ view, session, ended, isNew, isExpanded, onToggle }: CellContext): TemplateResult {
   const name = session.name ? escapeInvisible(session.name) : `Session ${session.id}`;
-  return html`${rowToggle(name, isExpanded, onToggle, ended !== null)}
+  return html`${renderRowToggle(name, isExpanded, onToggle, ended !== null)}
     <small class="sessions-id">
       <span class="mono">${session.name ? session.id : nothing}</span>
       ${session.own ? html`<em>Zooscope’s own</em>` : nothing} ${isNew ? html`<em>new</em>` : nothing}
@@ -43,13 +44,13 @@ export function nameCell({ view, session, ended, isNew, isExpanded, onToggle }: 
 
 export function expiryCell({ session, ended, view, hasLeader }: CellContext): TemplateResult {
   if (ended) return html`<span class="sessions-end">${formatEndCause(ended)}</span>`;
-  return expiryCountdown(session, view.now, hasLeader);
+  return renderExpiryCountdown(session, view.now, hasLeader);
 }
 
 export function serverCell({ session, view }: CellContext): unknown {
   const { server: id = "" } = session;
   const server = view.ensemble?.servers[id]
-    ? inspectLink(view, { kind: "server", id }, formatServer(id))
+    ? renderInspectLink(view, { kind: "server", id }, formatServer(id))
     : escapeInvisible(id);
   if (session.connected !== false) return server || NO_VALUE;
   return html`<span class="sessions-disconnected">${icon("i-warn")}disconnected</span>
@@ -70,10 +71,10 @@ export function ephemeralCountCell({ session, ended }: CellContext): unknown {
 
 export function rolesCell({ session, view }: CellContext): unknown {
   const { roles = [], role_count: roleCount = 0 } = session;
-  return [...roles.map((role) => roleLink(view, role)), omittedCount(roleCount - roles.length)];
+  return [...roles.map((role) => renderRoleLink(view, role)), renderOmittedCount(roleCount - roles.length)];
 }
 
-function roleLink(view: ViewState, role: GroupRole): TemplateResult {
+function renderRoleLink(view: ViewState, role: GroupRole): TemplateResult {
   const { path, group, kind, leads, znodes = 1 } = role;
   const symbol = leads
     ? html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`

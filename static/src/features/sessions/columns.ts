@@ -25,7 +25,7 @@ export interface SessionColumn {
   isNumeric?: boolean;
   /** Secondary columns are hidden when the table is narrow. */
   isSecondary?: boolean;
-  /** Only running servers report this, so a data directory does not have the column. */
+  /** Whether only running servers report the value. Such a column is omitted when viewing a data directory. */
   needsServers?: boolean;
   /** Hides the column unless this is true for at least one session on the page. */
   hasValue?: (session: Session) => boolean;

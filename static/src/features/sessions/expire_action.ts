@@ -4,7 +4,7 @@ import { icon, severityMeter } from "../../ui/icons";
 import type { ViewState } from "../../live/view";
 
 /** Renders the "Expire session" action in the inspector of a node. */
-export function expireAction(view: ViewState, node: Node): TemplateResult | typeof nothing {
+export function renderExpireAction(view: ViewState, node: Node): TemplateResult | typeof nothing {
   const { session } = node;
   if (!view.permissions.has("session.expire") || !session) return nothing;
   const disabledReason = getDisabledReason(view, node);

@@ -12,7 +12,7 @@ import { checkbox, messageDialog, note, textField } from "../../ui/form";
 import { FormController } from "../../ui/form_controller";
 import { glyph } from "../../ui/icons";
 import { TopicController } from "../../ui/topic_controller";
-import { impactList } from "./impact_list";
+import { renderImpactList } from "./impact_list";
 import { formatServer } from "./labels";
 import "./expire_dialog.css";
 
@@ -36,7 +36,7 @@ export class ExpireDialog extends Dialog {
   @state() private isForced = false;
   /** Whether the bridge has refused a request because the preview was out of date. */
   @state() private wasPreviewStale = false;
-  /** Not updated during the request, so that the dialog keeps showing what the user agreed to. */
+  /** The displayed preview. It is frozen during the request, so that the dialog keeps showing what was confirmed. */
   private preview: ExpiryPreview | null = null;
 
   private readonly subscription = new TopicController(this, () => sessionTopic(this.sessionId), {
@@ -182,7 +182,7 @@ function renderDeletions(preview: ExpiryPreview): TemplateResult {
 function renderImpacts({ impacts = [], group_count: groupCount = 0 }: ExpiryPreview): unknown {
   if (!impacts.length) return nothing;
   return html`<h3 class="sessions-subheading">${pluralize(groupCount, "group")} affected</h3>
-    ${impactList(impacts.slice(0, MAX_LISTED_ITEMS), renderOverflowItem(groupCount, MAX_LISTED_ITEMS))}`;
+    ${renderImpactList(impacts.slice(0, MAX_LISTED_ITEMS), renderOverflowItem(groupCount, MAX_LISTED_ITEMS))}`;
 }
 
 function renderOverflowItem(total: number, listedCount: number): unknown {

@@ -6,11 +6,11 @@ import type { Session } from "../../live/protocol";
 const AT_RISK_TIMEOUT_FRACTION = 2 / 3;
 
 /** Renders the time until a session expires: a ring that empties, the seconds, and the source of the value. */
-export function expiryCountdown(session: Session, now: number, hasLeader: boolean): TemplateResult {
+export function renderExpiryCountdown(session: Session, now: number, hasLeader: boolean): TemplateResult {
   const remaining = getRemainingTime(session, now);
   if (!remaining) {
     return html`<span class="sessions-countdown">
-      ${ring(null)}<span><b>—</b><small>${hasLeader ? "unknown" : "suspended"}</small></span>
+      ${renderRing(null)}<span><b>—</b><small>${hasLeader ? "unknown" : "suspended"}</small></span>
     </span>`;
   }
   const isExact = session.expiry === "server";
@@ -24,7 +24,7 @@ export function expiryCountdown(session: Session, now: number, hasLeader: boolea
     data-exact=${isExact}
     data-tooltip="Expires in ${countdown} without a heartbeat, ${source}."
   >
-    ${ring(remaining.fraction)}
+    ${renderRing(remaining.fraction)}
     <span><b>${remaining.ms > 0 ? countdown : "due"}</b><small>${isExact ? "from leader" : "estimated"}</small></span>
   </span>`;
 }
@@ -44,7 +44,7 @@ function isAtRisk({ connected, last_seen_at: lastSeenAt, timeout }: Session, now
 }
 
 /** Renders a ring that is filled to `fraction`. `pathLength` makes the dash lengths percentages of the circle. */
-function ring(fraction: number | null): TemplateResult {
+function renderRing(fraction: number | null): TemplateResult {
   const arc =
     fraction === null
       ? nothing

@@ -5,7 +5,7 @@ import type { Selection, ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 
 /** A button that shows a node, server or znode in the inspector. */
-export function inspectLink(
+export function renderInspectLink(
   view: ViewState,
   selection: Selection,
   content: unknown,
@@ -17,7 +17,12 @@ export function inspectLink(
 }
 
 /** The name of a session, as a button that expands its row. */
-export function rowToggle(name: string, isExpanded: boolean, onToggle: () => void, isDisabled = false): TemplateResult {
+export function renderRowToggle(
+  name: string,
+  isExpanded: boolean,
+  onToggle: () => void,
+  isDisabled = false,
+): TemplateResult {
   return html`<button
     type="button"
     class="sessions-toggle"
@@ -30,17 +35,17 @@ export function rowToggle(name: string, isExpanded: boolean, onToggle: () => voi
 }
 
 /** Explains why the data is incomplete. */
-export function missingDataNotice(message: string, detail?: string): TemplateResult {
+export function renderMissingDataNotice(message: string, detail?: string): TemplateResult {
   return html`<div class="sessions-missing">
     ${icon("i-info")}
     <p>${message} ${detail ? html`<small>${detail}</small>` : nothing}</p>
   </div>`;
 }
 
-export function mutedNote(message: string): TemplateResult {
+export function renderMutedNote(message: string): TemplateResult {
   return html`<p class="sessions-note">${message}</p>`;
 }
 
-export function omittedCount(count: number): TemplateResult | typeof nothing {
+export function renderOmittedCount(count: number): TemplateResult | typeof nothing {
   return count > 0 ? html`<small class="sessions-more">and ${formatCount(count)} more</small>` : nothing;
 }

@@ -4,7 +4,7 @@ import type { ExpiryPreview } from "../../live/protocol";
 import "./impact_list.css";
 
 /** Lists what the expiry of a session would do to elections, locks and other groups. */
-export function impactList(impacts: NonNullable<ExpiryPreview["impacts"]>, footer?: unknown): TemplateResult {
+export function renderImpactList(impacts: NonNullable<ExpiryPreview["impacts"]>, footer?: unknown): TemplateResult {
   const items = impacts.map(
     ({ led = false, message = "" }) => html`<li data-leader=${led}>${escapeInvisible(message)}</li>`,
   );

@@ -1,4 +1,4 @@
-export { expireAction } from "./expire_action";
+export { renderExpireAction } from "./expire_action";
 export { ExpireDialog } from "./expire_dialog";
 
 /** Defines `<zs-sessions-page>`. It is loaded on demand, because other pages need only the exports above. */

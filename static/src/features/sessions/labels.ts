@@ -15,12 +15,12 @@ export function formatAge(at: number, now: number): string {
   return formatTimeAgo(Math.max(0, now - at));
 }
 
-/** Zooscope polls the servers for client addresses, so the address of a short session can be unknown. */
+/** Formats a client's address. It can be unknown for a short session, because Zooscope polls the servers for it. */
 export function formatClientAddress(address?: string): string {
   return `Client address: ${address ? escapeInvisible(address) : "unknown"}.`;
 }
 
-/** A server is identified by its number or, if that is unknown, by its address. */
+/** Formats a server's ID, which is its `myid` or, if that is unknown, its address. */
 export function formatServer(id: string): string {
   return /^\d+$/.test(id) ? `server ${id}` : escapeInvisible(id);
 }

@@ -19,13 +19,13 @@ import { icon } from "../../ui/icons";
 import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
 import "../tracing";
-import { watchesPanel, WatchQuery } from "../znodes";
+import { renderWatchesPanel, WatchQuery } from "../znodes";
 import { getSessionColumns } from "./columns";
 import "../../ui/filter_field";
-import { missingDataNotice } from "./fragments";
+import { renderMissingDataNotice } from "./fragments";
 import { formatAge, formatChurn, formatSessionTotals } from "./labels";
 import { buildSessionRows, type SessionRow } from "./session_rows";
-import { sessionsTable } from "./sessions_table";
+import { renderSessionsTable } from "./sessions_table";
 import { filterTopWriters } from "./top_writers";
 import "./page.css";
 import "./session_details";
@@ -109,7 +109,7 @@ export class SessionsPage extends AppComponent {
   private handleSessions(sessions: Sessions): void {
     const { query, result } = this;
     const topic = sessionsTopic(query);
-    // Rows of ended sessions remain only as long as the query is the same.
+    // Drop the rows of ended sessions when the query changes.
     const previousRows = (result?.rows ?? []).filter(({ ended }) => !ended || result?.topic === topic);
     this.result = { topic, sessions, rows: buildSessionRows(sessions, previousRows) };
     const isPastLastPage = query.offset > 0 && query.offset >= sessions.matching;
@@ -182,7 +182,7 @@ export class SessionsPage extends AppComponent {
     if (tab === "writers")
       return this.view.playback ? liveOnlyNotice(this.view) : html`<zs-top-writers></zs-top-writers>`;
     if (tab === "watches" && this.canReadWatches)
-      return watchesPanel(this.view, this.watchQuery, this.services.api, this.watchListParams);
+      return renderWatchesPanel(this.view, this.watchQuery, this.services.api, this.watchListParams);
     if (tab === "tracing") return html`<zs-traced-clients></zs-traced-clients>`;
     return html`${this.renderToolbar()} ${this.renderList()}`;
   }
@@ -213,7 +213,7 @@ export class SessionsPage extends AppComponent {
     </button>`;
   }
 
-  /** Replaces the column headers on phones. */
+  /** Renders the "Sort by" menu, which replaces the column headers on phones. */
   private renderSortMenu(): TemplateResult {
     const current = this.order.value;
     const columnOrders = getSessionColumns(this.view.status).flatMap(({ sort }) => sort ?? []);
@@ -230,7 +230,7 @@ export class SessionsPage extends AppComponent {
     </label>`;
   }
 
-  /** Watches are counted only on request, because each server has to go through all of its watches. */
+  /** Renders the "Count watches" button. Counting is manual, because each server has to scan all of its watches. */
   private renderCountWatchesButton(): TemplateResult {
     const { isLoading } = this.watchQuery;
     const countedAt = this.result?.sessions.watches_counted_at;
@@ -259,7 +259,7 @@ export class SessionsPage extends AppComponent {
   }
 
   private renderTable(sessions: Sessions, rows: readonly SessionRow[]): TemplateResult {
-    return sessionsTable({
+    return renderSessionsTable({
       view: this.view,
       rows,
       query: this.query,
@@ -308,5 +308,5 @@ function renderLimitations(sessions: Sessions): unknown {
     notes.push("Some servers do not list their connections. Sessions without ephemeral znodes may be missing.");
   if (sessions.countdowns === false && sessions.has_leader !== false)
     notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
-  return notes.length ? missingDataNotice(notes.join(" "), sessions.missing) : nothing;
+  return notes.length ? renderMissingDataNotice(notes.join(" "), sessions.missing) : nothing;
 }

@@ -9,10 +9,10 @@ import { note } from "../../ui/form";
 import { glyph, icon } from "../../ui/icons";
 import { TopicController } from "../../ui/topic_controller";
 import "../health";
-import { sessionWatches, WatchQuery } from "../znodes";
+import { renderSessionWatches, WatchQuery } from "../znodes";
 import { ExpireDialog } from "./expire_dialog";
-import { inspectLink, mutedNote, omittedCount } from "./fragments";
-import { impactList } from "./impact_list";
+import { renderInspectLink, renderMutedNote, renderOmittedCount } from "./fragments";
+import { renderImpactList } from "./impact_list";
 import { formatAge, formatClientAddress } from "./labels";
 import "./session_details.css";
 
@@ -34,8 +34,8 @@ export class SessionDetails extends AppComponent {
 
   protected override render(): TemplateResult {
     const { value: preview, problem } = this.preview;
-    if (!preview) return mutedNote(problem?.message ?? "Loading…");
-    if (!preview.exists) return mutedNote("This session has ended.");
+    if (!preview) return renderMutedNote(problem?.message ?? "Loading…");
+    if (!preview.exists) return renderMutedNote("This session has ended.");
     const { impacts = [], group_count: groupCount = 0 } = preview;
     return html`<zs-subject-findings kind="session" .subject=${this.session.id}></zs-subject-findings>
       <div class="sessions-detail-grid">
@@ -49,8 +49,8 @@ export class SessionDetails extends AppComponent {
         </section>
         <section>
           <h3>Impact of expiry</h3>
-          ${impacts.length ? impactList(impacts) : mutedNote("No detected group would be affected.")}
-          ${omittedCount(groupCount - impacts.length)}
+          ${impacts.length ? renderImpactList(impacts) : renderMutedNote("No detected group would be affected.")}
+          ${renderOmittedCount(groupCount - impacts.length)}
         </section>
         ${this.view.permissions.has("watches.read") ? this.renderWatches() : nothing}
       </div>`;
@@ -59,7 +59,7 @@ export class SessionDetails extends AppComponent {
   private renderIdentity(): TemplateResult {
     const { id, client, node, last_seen_at: lastSeenAt } = this.session;
     const lastSeen = lastSeenAt === undefined ? nothing : `Last seen ${formatAge(lastSeenAt, this.view.now)}.`;
-    const nodeLink = node && inspectLink(this.view, { kind: "node", id: node }, `Show ${escapeInvisible(node)}`);
+    const nodeLink = node && renderInspectLink(this.view, { kind: "node", id: node }, `Show ${escapeInvisible(node)}`);
     return html`<p class="mono">${escapeInvisible(id)}</p>
       <p>${formatClientAddress(client)} ${lastSeen}</p>
       ${nodeLink ? html`<p>${nodeLink}</p>` : nothing}
@@ -69,7 +69,7 @@ export class SessionDetails extends AppComponent {
   private renderExpireButton({ refusal }: ExpiryPreview): unknown {
     if (!this.view.permissions.has("session.expire")) return nothing;
     if (refusal?.code === "too-large") return note("problem", `${refusal.message} ${refusal.hint ?? ""}`);
-    if (refusal) return mutedNote(refusal.message);
+    if (refusal) return renderMutedNote(refusal.message);
     const isDisconnected = this.view.connection.stale;
     const hint = isDisconnected
       ? "Unavailable while disconnected."
@@ -78,18 +78,18 @@ export class SessionDetails extends AppComponent {
     return html`<button type="button" class="sessions-expire" ?disabled=${isDisconnected} @click=${openDialog}>
         ${icon("i-x")}Expire session…
       </button>
-      ${mutedNote(hint)}`;
+      ${renderMutedNote(hint)}`;
   }
 
   private renderEphemerals({ ephemerals = [], session }: ExpiryPreview): TemplateResult {
-    if (!ephemerals.length) return mutedNote("No visible ephemeral znodes.");
+    if (!ephemerals.length) return renderMutedNote("No visible ephemeral znodes.");
     const links = ephemerals.slice(0, MAX_LISTED_EPHEMERALS).map((path) => {
       const sequential = parseSequentialName(path) !== null;
       const content = html`${glyph("ephemeral", { sequential })}${renderZnodePath(path)}`;
-      return inspectLink(this.view, { kind: "znode", path }, content, "znode-link");
+      return renderInspectLink(this.view, { kind: "znode", path }, content, "znode-link");
     });
     return html`<div class="sessions-ephemerals">${links}</div>
-      ${omittedCount((session?.ephemeral_count ?? ephemerals.length) - links.length)}`;
+      ${renderOmittedCount((session?.ephemeral_count ?? ephemerals.length) - links.length)}`;
   }
 
   private renderWatches(): TemplateResult {
@@ -106,7 +106,7 @@ export class SessionDetails extends AppComponent {
       >
         ${icon("i-bolt")}${watchQuery.isLoading ? "Loading…" : label}
       </button>
-      ${sessionWatches(this.view, watchQuery, session.id)}
+      ${renderSessionWatches(this.view, watchQuery, session.id)}
     </section>`;
   }
 }

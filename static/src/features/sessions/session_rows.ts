@@ -2,7 +2,7 @@ import type { EndedSession, Session, Sessions } from "../../live/protocol";
 
 export interface SessionRow {
   session: Session;
-  /** Set for a few seconds after the session ends. */
+  /** How the session ended, or null while it is open. The row remains for a few seconds after the end. */
   ended: EndedSession | null;
 }
 

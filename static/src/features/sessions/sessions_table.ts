@@ -14,6 +14,7 @@ interface SessionsTableOptions {
   rows: readonly SessionRow[];
   query: SessionsQuery;
   hasLeader: boolean;
+  /** The ID of the session whose row is expanded, or "" if there is none. */
   expandedId: string;
   /** Renders the content below the expanded row. */
   renderDetails: (row: SessionRow) => unknown;
@@ -22,7 +23,7 @@ interface SessionsTableOptions {
 }
 
 /** Renders one page of sessions. On phones, CSS turns each row into a card. */
-export function sessionsTable(options: SessionsTableOptions): TemplateResult {
+export function renderSessionsTable(options: SessionsTableOptions): TemplateResult {
   const { rows, view } = options;
   const columns = getSessionColumns(view.status).filter(
     ({ hasValue }) => !hasValue || rows.some(({ session }) => hasValue(session)),

@@ -14,7 +14,7 @@ import { QueryParam } from "../../ui/query_param";
 import type { QueryParams } from "../../ui/services";
 import { NO_VALUE } from "./cells";
 import "../../ui/filter_field";
-import { missingDataNotice, mutedNote, rowToggle } from "./fragments";
+import { renderMissingDataNotice, renderMutedNote, renderRowToggle } from "./fragments";
 import { formatActivityState, formatAge } from "./labels";
 import { ACTIVITY_TIMEOUT_MS } from "./writer_details";
 
@@ -54,7 +54,7 @@ export class TopWriters extends AppComponent {
     new ClockController(this);
   }
 
-  /** After an error, the previous result stays on screen. */
+  /** Loads the top writers. After an error, it returns the previous list, so that it stays on screen. */
   private async load(hours: number, filter: string, signal: AbortSignal): Promise<WritersResult> {
     const from = hours > 0 ? Math.floor(this.view.serverNow - hours * HOUR_MS) : 0;
     const options = { query: { from, q: filter }, timeoutMs: ACTIVITY_TIMEOUT_MS, signal };
@@ -64,7 +64,7 @@ export class TopWriters extends AppComponent {
 
   protected override render(): TemplateResult {
     const { writers, problem = null } = this.task.value ?? {};
-    const placeholder = problem ? nothing : mutedNote("Loading…");
+    const placeholder = problem ? nothing : renderMutedNote("Loading…");
     const content = writers ? [renderUnattributedWrites(writers), this.renderTable(writers)] : placeholder;
     return html`<div class="sessions-tools">
         <zs-filter-field
@@ -119,7 +119,7 @@ export class TopWriters extends AppComponent {
     </tr>`;
     return html`<tr class="sessions-row" data-open=${isExpanded}>
         <th scope="row" class="sessions-identity">
-          ${rowToggle(escapeInvisible(displayName), isExpanded, toggle)}
+          ${renderRowToggle(escapeInvisible(displayName), isExpanded, toggle)}
           <small class="sessions-id">
             <span class="mono">${name || client ? id : nothing}</span>
             ${name && client ? escapeInvisible(client) : nothing}
@@ -154,5 +154,5 @@ function renderUnattributedWrites({ writes, unknown, sessions }: SessionActivity
     ? "Zooscope missed these transactions and detected the changes later."
     : "In watch mode, only the owners of ephemeral znodes are known. " +
       "Start Zooscope with --learner to attribute all writes.";
-  return missingDataNotice(`The session is unknown for ${share} in this time range.`, reason);
+  return renderMissingDataNotice(`The session is unknown for ${share} in this time range.`, reason);
 }

@@ -11,11 +11,11 @@ import { formatChangeTime } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { problemNote } from "../../ui/form";
-import { inspectLink, mutedNote } from "./fragments";
+import { renderInspectLink, renderMutedNote } from "./fragments";
 import { formatActivityState, formatClientAddress } from "./labels";
 import "./writer_details.css";
 
-/** Aggregating a large history is slow. */
+/** The timeout for requests about session activity. It is long, because aggregating a large history is slow. */
 export const ACTIVITY_TIMEOUT_MS = 60_000;
 const MAX_RECENT_CHANGES = 20;
 
@@ -54,7 +54,7 @@ export class WriterDetails extends AppComponent {
   }
 
   protected override render(): unknown {
-    if (!this.task.value) return mutedNote("Loading…");
+    if (!this.task.value) return renderMutedNote("Loading…");
     const [activity, changes] = this.task.value;
     if (!activity.ok) return problemNote(activity.problem);
     const { session, subtrees } = activity.value;
@@ -106,12 +106,12 @@ export class WriterDetails extends AppComponent {
   }
 
   private renderLink(path: string): TemplateResult {
-    return inspectLink(this.view, { kind: "znode", path }, path === ROOT ? ROOT : renderZnodePath(path));
+    return renderInspectLink(this.view, { kind: "znode", path }, path === ROOT ? ROOT : renderZnodePath(path));
   }
 }
 
 function renderList(items: readonly TemplateResult[], emptyMessage: string): TemplateResult {
-  if (!items.length) return mutedNote(emptyMessage);
+  if (!items.length) return renderMutedNote(emptyMessage);
   return html`<ul class="sessions-activity">
     ${items.map((item) => html`<li>${item}</li>`)}
   </ul>`;

@@ -1,3 +1,5 @@
+// Combines the loaded pages of one znode's children into a single list.
+//
 // A page is a run of `CHILD_ROWS` consecutive children, which the bridge sends as one topic. A tombstone is the row of
 // a deleted child, which stays in the tree for a while.
 import { sequenceNumber } from "../../format/names";
@@ -42,6 +44,7 @@ export class ChildList implements ChildSource {
   /** The number of children that match the filter. */
   total = 0;
   unfilteredTotal = 0;
+  /** A message to show above the children, or "" if there is none. */
   note = "";
   tombstones: readonly PlacedTombstone[] = [];
   /** The subscribed pages by offset. */

@@ -1,3 +1,5 @@
+// Subscribes to the pages of children near the viewport, and evicts those that are no longer needed.
+//
 // A page is a run of consecutive children of one znode, which the bridge sends as one topic. A list's primary page is
 // the one in the viewport. A page is idle if the latest call to `load` did not need it.
 import type { TopicSource } from "../../live/store";
@@ -8,7 +10,7 @@ import type { ChildRange } from "./layout";
 /** A page stays subscribed for this long after it leaves the viewport, because users often scroll back. */
 const PAGE_RETENTION_MS = 1_500;
 
-/** Leaves enough for several browser tabs, which share a limit of 400 subscriptions per user. */
+/** The most pages to subscribe to at once. It is low because a user's browser tabs share 400 subscriptions. */
 const MAX_PAGES = 44;
 
 export interface ChildQuery {
@@ -45,7 +47,7 @@ export class ChildPageCache {
     }
   }
 
-  /** Returns true if the primary page of any list changed. */
+  /** Tells each list which of its children are visible. Returns true if the primary page of any list changed. */
   setVisibleRanges(ranges: readonly ChildRange[]): boolean {
     const changes = ranges.map(({ parent, from, to }) => this.lists.get(parent)?.setVisibleRange(from, to));
     return changes.includes(true);

@@ -1,3 +1,5 @@
+// Decides what each navigation key does in the tree.
+//
 // A line is one row of the flattened tree: a znode, a deleted znode, a toolbar or a note. The active line has the
 // keyboard focus, and is -1 if there is none. Type-ahead moves to a name as the user types its first characters.
 import type { TreeLayout, TreeLine } from "./layout";

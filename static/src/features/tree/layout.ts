@@ -24,7 +24,7 @@ export interface ChildSource {
   /** The number of children that match the filter. */
   total: number;
   hasToolbar: boolean;
-  /** A message to show above the children, or "". */
+  /** A message to show above the children, or "" if there is none. */
   note: string;
   /** Sorted by position. */
   tombstones: readonly PlacedTombstone[];

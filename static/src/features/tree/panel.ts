@@ -46,7 +46,10 @@ export class TreePanel extends AppComponent {
     return topic ? store.problem(topic) : null;
   }
 
-  /** Without the transaction stream, Zooscope cannot distinguish persistent znodes from containers and TTL znodes. */
+  /**
+   * Whether the legend needs "not ephemeral". Without the transaction stream, Zooscope cannot distinguish persistent
+   * znodes from containers and TTL znodes.
+   */
   private get hasUnknownKinds(): boolean {
     return !this.view.status?.lab && !this.view.status?.transactions;
   }

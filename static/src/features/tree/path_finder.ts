@@ -21,13 +21,13 @@ export interface NavigableTree {
 
 interface WaitOptions<Value> {
   until?: (value: Value) => boolean;
-  /** Null waits indefinitely. */
+  /** How long to wait, or null to wait indefinitely. */
   timeoutMs?: number | null;
 }
 
 /** Finds a znode's position among its siblings, expands its ancestors and scrolls to it. One lookup runs at a time. */
 export class PathFinder extends Observable {
-  /** The progress or error to show, or "". */
+  /** The progress or error to show, or "" if there is none. */
   message = "";
   hasFailed = false;
   private lookup = new AbortController();

@@ -1,4 +1,7 @@
-/** Dragging the scroll bar passes hundreds of pages, but a browser may send only 20 WebSocket messages per second. */
+/**
+ * The minimum time between subscription updates. Dragging the scroll bar passes hundreds of pages, but a browser may
+ * send only 20 WebSocket messages per second.
+ */
 const MIN_LOAD_INTERVAL_MS = 200;
 const MIN_MARGIN_LINES = 40;
 /** Rows are requested this long before the viewport reaches them. */
@@ -6,7 +9,7 @@ const LOOKAHEAD_MS = 450;
 /** If the lookahead would be longer than this, it is skipped, because the rows would arrive too late anyway. */
 const MAX_LOOKAHEAD_LINES = 600;
 const SCROLL_END_DELAY_MS = 150;
-/** About 2,000 px/s, at which a row crosses the viewport in a third of a second. */
+/** Scrolling counts as fast above this speed, about 2,000 px/s. A row then crosses the viewport in about 300 ms. */
 const FAST_LINES_PER_MS = 0.07;
 
 /** Throttles page requests, and decides from the scroll speed how far ahead to load. */
@@ -14,7 +17,7 @@ export class PrefetchScheduler {
   private lastLoadAt = -Infinity;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private lastScroll = { line: 0, at: -Infinity };
-  /** Positive when scrolling down. */
+  /** The scroll speed. It is positive when scrolling down. */
   private linesPerMs = 0;
 
   /** `load` updates the subscriptions, and returns whether that sent any message. */

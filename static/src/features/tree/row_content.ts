@@ -1,3 +1,5 @@
+// Builds the content of the tree's rows: the markup, the accessible name and the tooltip.
+//
 // The summary is the sentence in the overview's headline. Its numbered steps can refer to znodes, whose rows then show
 // the numbers. A znode is "unreadable" if Zooscope has no access to it, and "redacted" if Zooscope hides its data.
 import { html, nothing, type TemplateResult } from "lit";
@@ -83,7 +85,7 @@ export function tombstoneContent({ name, kind, holder }: Tombstone, { path, dept
   return { template, label: labelParts.filter(Boolean).join(", ") };
 }
 
-/** Names with invisible characters are not truncated, because their escapes must stay visible. */
+/** Renders a znode's name. A name with invisible characters is not truncated, so that its escapes stay visible. */
 function renderName(name: string, depth: number, isSequential: boolean, tooltip: string): TemplateResult {
   const text = depth === 1 ? `/${name}` : name;
   if (isSequential || escapeInvisible(text) !== text) return renderZnodeName(text, { sequential: isSequential });

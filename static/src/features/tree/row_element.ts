@@ -1,3 +1,5 @@
+// Updates the DOM element of a single row in the tree.
+//
 // A line is an entry of the flattened tree, and a `RowElement` is the DOM element that shows it. `line.row` is the
 // znode's data, which is null until it has loaded. A tombstone is the line of a deleted znode.
 import { html, nothing, render } from "lit";
@@ -13,7 +15,7 @@ import {
   znodeContent,
 } from "./row_content";
 
-/** Matches the time for which the bridge reports a deleted child. */
+/** How long a change stays highlighted. It matches the time for which the bridge reports a deleted child. */
 const CHANGE_HIGHLIGHT_MS = 10_000;
 export const MAX_INDENT_LEVEL = 24;
 

@@ -49,7 +49,7 @@ export class TreeSearchBox extends AppComponent {
   private emptyState: string | null = null;
 
   /**
-   * Searches the history for deleted znodes. `runCount` repeats this for the same text, which may have new matches.
+   * Searches the history for deleted znodes. It depends on `runCount`, so that repeating a search finds new matches.
    */
   private readonly deletionTask = new Task(this, {
     args: () => [this.deletionQuery, this.search.runCount] as const,
@@ -89,8 +89,8 @@ export class TreeSearchBox extends AppComponent {
   }
 
   /**
-   * Skips unnecessary renders while the field is empty. It then does not depend on the view state, which changes
-   * often.
+   * Skips unnecessary renders while the field is empty. An empty search box does not depend on the view state, which
+   * changes often.
    */
   protected override shouldUpdate(): boolean {
     const { text, mode, fieldFilter } = this.search;

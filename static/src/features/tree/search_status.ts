@@ -1,3 +1,5 @@
+// Renders the status line below the search field.
+//
 // A search covers two fields, paths and data, and has a separate result for each. The bridge caches only the first
 // `preview` bytes of each znode's data. A full data search reads the rest from ZooKeeper.
 import { html, nothing, type TemplateResult } from "lit";

@@ -26,7 +26,7 @@ type LoadedLine = Extract<TreeLine, { kind: "znode" }> & { path: string; row: Ro
  */
 export class TreeInput {
   private longPress: AbortController | undefined;
-  /** Suppresses the click and the native menu that follow a long press. */
+  /** Whether a long press has just opened the menu. If so, the following click and native menu are suppressed. */
   private didLongPress = false;
   private typeAhead = { prefix: "", at: -Infinity };
 

@@ -1,6 +1,7 @@
-// A line is an entry of the flattened tree, and the layout maps line numbers to znodes. Children are loaded in pages. A
-// group is a znode that Zooscope recognizes as an election, a lock or a list of members. Drift is a temporary mismatch
-// between the scroll offset and the position in the list, which `Viewport` explains.
+// Implements virtual scrolling for the znode tree, whose children are loaded in pages. It uses these terms:
+// - A line is an entry of the flattened tree. The layout maps line numbers to znodes.
+// - A group is a znode that Zooscope recognizes as an election, a lock or a list of members.
+// - Drift is a temporary mismatch between the scroll offset and the position in the list. See `Viewport`.
 import { render } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { ancestorsOf, isUnder, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
@@ -38,10 +39,13 @@ const SCROLLING_UPDATE_INTERVAL_MS = 250;
 const FAST_SCROLLING_UPDATE_INTERVAL_MS = 1_000;
 const PREFETCH_STEP_LINES = 50;
 const TICK_INTERVAL_MS = 1_000;
-/** Setting the scroll offset can interrupt a gesture, and a short pause in scroll events may be just a slow frame. */
+/**
+ * How long scrolling must have stopped before drift is corrected. Setting the scroll offset can interrupt a gesture,
+ * and a short pause in scroll events may be just a slow frame.
+ */
 const DRIFT_CORRECTION_DELAY_MS = 1_000;
 const FILTER_DEBOUNCE_MS = 180;
-/** Used while the tree is hidden. */
+/** The assumed height of the viewport while the tree is hidden. */
 const FALLBACK_HEIGHT_PX = 600;
 /**
  * Resizing the container of the rows lays out all of them again, so it grows in steps and the last rows overflow it.
@@ -253,7 +257,7 @@ export class VirtualTree {
     this.scrollTo(lineNumber * ROW_HEIGHT_PX - Math.max(0, (this.viewport.height - ROW_HEIGHT_PX) / 2));
   }
 
-  /** Called when the user navigates, so that a slow lookup does not scroll the tree later. */
+  /** Cancels any pending scroll to a znode. Call it when the user navigates, so that a slow lookup has no effect. */
   cancelReveal(): void {
     this.pendingRevealPath = null;
     this.finder.cancel();

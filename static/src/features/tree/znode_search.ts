@@ -187,7 +187,7 @@ export class ZnodeSearch extends Observable {
     query.setParam("search-in", hasQuery ? this.fieldFilter : null);
   }
 
-  /** The search always uses the live tree, even during time travel. */
+  /** Subscribes to the results for one field. The search always uses the live tree, even during time travel. */
   private subscribeTo(field: SearchField): () => void {
     const { store } = this.services;
     const topic: TopicKey<"search"> = searchTopic(this.text, field === "name" ? "path" : "data", this.mode, this.limit);

@@ -21,7 +21,10 @@ export interface AclResult {
 
 const MALFORMED_RESPONSE: Problem = { code: "failed", message: "Could not parse the server’s response.", hint: "" };
 
-/** The last known ACL is for display only: it lacks Zooscope's identities, which the lockout check needs. */
+/**
+ * Fetches the ACL of a znode. With `allowStale`, it may return the last known ACL during an outage. Such an ACL is for
+ * display only, because it lacks Zooscope's identities, which the lockout check needs.
+ */
 export async function fetchAcl(api: ApiClient, path: string, { allowStale = false } = {}): Promise<AclResult> {
   const outcome = await api.request("GET", "/api/acl", { query: { path, allow_stale: allowStale } });
   if (!outcome.ok) return { acl: null, problem: outcome.problem };

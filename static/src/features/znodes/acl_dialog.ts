@@ -11,7 +11,7 @@ import { FormController } from "../../ui/form_controller";
 import { JobDialog } from "../jobs";
 import { fetchAcl, parseAcl, type ZnodeAcl } from "./acl_api";
 import { type AclDraft, toDraftEntry, toRequestEntry, getAclError } from "./acl_draft";
-import { aclForm, lockoutConfirmation } from "./acl_form";
+import { renderAclForm, renderLockoutConfirmation } from "./acl_form";
 import { hasCertainLockout } from "./lockouts";
 
 const MODE_CHOICES = [
@@ -83,8 +83,9 @@ export class AclDialog extends Dialog {
     const confirmLockout = (isChecked: boolean): void => void (this.isLockoutConfirmed = isChecked);
     const singleLabel = conflicting ? "Overwrite" : "Save ACL";
     return this.form.render(
-      html`${pathHeading("ACL of", path)} ${aclForm({ draft, onChange, replacesAcl, identities: original.identities })}
-      ${causesLockout ? lockoutConfirmation(this.isLockoutConfirmed, confirmLockout) : nothing}
+      html`${pathHeading("ACL of", path)}
+      ${renderAclForm({ draft, onChange, replacesAcl, identities: original.identities })}
+      ${causesLockout ? renderLockoutConfirmation(this.isLockoutConfirmed, confirmLockout) : nothing}
       ${this.renderRecursiveCheckbox()} ${isRecursive ? this.renderRecursiveOptions() : nothing}
       ${conflicting ? this.renderConflict(conflicting) : nothing}`,
       {

@@ -21,7 +21,7 @@ export function toDraftEntry(entry: AclEntry): DraftAclEntry {
   return { ...entry, user: entry.scheme === "digest" ? digestUser(entry.id) : "", password: "" };
 }
 
-/** Includes a password only if one was entered. Otherwise, the server keeps the existing digest. */
+/** Converts an entry for the API. If no password was entered, the server keeps the existing digest. */
 export function toRequestEntry({ scheme, id, perms, user, password }: DraftAclEntry): AclRequest["acl"][number] {
   if (scheme === "digest" && password !== "") return { scheme, user, password, perms };
   if (scheme === "world") return { scheme, id: "anyone", perms };

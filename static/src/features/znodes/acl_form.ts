@@ -41,7 +41,12 @@ const SCHEME_LABELS: Record<string, string> = {
 const ID_PLACEHOLDERS: Record<string, string> = { ip: "10.1.0.0/16", x509: "CN=worker", sasl: "worker@EXAMPLE.ORG" };
 
 /** Renders the editable entries of an ACL, with warnings about lockouts. */
-export function aclForm({ draft, onChange, replacesAcl = true, identities = null }: AclFormOptions): TemplateResult {
+export function renderAclForm({
+  draft,
+  onChange,
+  replacesAcl = true,
+  identities = null,
+}: AclFormOptions): TemplateResult {
   const entries = draft.map((entry, index) => {
     const update: UpdateEntry = (changes) => onChange(draft.with(index, { ...entry, ...changes }));
     return renderEntry(entry, index + 1, update, () => onChange(draft.toSpliced(index, 1)));
@@ -56,7 +61,7 @@ export function aclForm({ draft, onChange, replacesAcl = true, identities = null
   </div>`;
 }
 
-export function lockoutConfirmation(isChecked: boolean, onChange: (isChecked: boolean) => void): TemplateResult {
+export function renderLockoutConfirmation(isChecked: boolean, onChange: (isChecked: boolean) => void): TemplateResult {
   return checkbox("Apply anyway", "I understand that this can lock out clients.", isChecked, onChange);
 }
 
@@ -108,7 +113,7 @@ function renderSchemeSelect(entry: DraftAclEntry, position: number, update: Upda
 }
 
 function renderIdentityInputs(entry: DraftAclEntry, position: number, update: UpdateEntry): TemplateResult {
-  const input = (field: "id" | "user" | "password", label: string, placeholder: string): TemplateResult => {
+  const renderInput = (field: "id" | "user" | "password", label: string, placeholder: string): TemplateResult => {
     const handleInput = (event: Event): void => {
       const { value } = event.target as HTMLInputElement;
       // The existing digest is not valid for another username.
@@ -129,10 +134,10 @@ function renderIdentityInputs(entry: DraftAclEntry, position: number, update: Up
     case "auth":
       return html`<span class="acl-entry-spacer"></span>`;
     case "digest":
-      return html`${input("user", "Username", "username")}
-      ${input("password", "Password", isMaskedDigest(entry) ? "unchanged" : "password")}`;
+      return html`${renderInput("user", "Username", "username")}
+      ${renderInput("password", "Password", isMaskedDigest(entry) ? "unchanged" : "password")}`;
     default:
-      return input("id", "Identity", ID_PLACEHOLDERS[entry.scheme] ?? "identity");
+      return renderInput("id", "Identity", ID_PLACEHOLDERS[entry.scheme] ?? "identity");
   }
 }
 

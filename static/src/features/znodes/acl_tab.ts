@@ -17,7 +17,7 @@ const VISIBILITY_WARNING = html`Zooscope can read this znode, so every Zooscope 
 @customElement("zs-acl-tab")
 export class AclTab extends AppComponent {
   @property() path = "";
-  /** Undefined if the znode has been deleted. */
+  /** The znode that the buttons act on, or undefined if it has been deleted. */
   @property({ attribute: false }) target: ActionTarget | undefined;
 
   constructor() {

@@ -1,4 +1,4 @@
-// The table of actions on znodes.
+// Defines the actions in a znode's menu: their labels and shortcuts, who may use them, and when they are disabled.
 import { pluralize } from "../../format/numbers";
 import { ROOT } from "../../format/paths";
 import type { PathPermissions } from "../../live/permissions";
@@ -28,10 +28,11 @@ export interface ZnodeAction {
   label: string;
   icon: string;
   effect: (typeof ACTION_GROUPS)[number]["effect"];
-  /** The label of the keyboard shortcut, or "". */
+  /** The label of the keyboard shortcut, or "" if there is none. */
   key: string;
-  /** Overrides `key` in the tree, where letters are used for type-ahead. */
+  /** Overrides `key` in the tree, where letters are used for type-ahead. "" means no shortcut in the tree. */
   treeKey?: string;
+  /** Whether the action can apply to several selected znodes at once. */
   supportsMultiple: boolean;
   isPermitted(permissions: PathPermissions, path: string): boolean;
   /** Returns why the action cannot apply to this znode for any user, or "" if it can. */
@@ -220,6 +221,8 @@ export function permittedActions(permissions: PathPermissions, paths: readonly s
   const candidates = paths.length === 1 ? ACTIONS : ACTIONS.filter((action) => action.supportsMultiple);
   return candidates.filter((action) => paths.every((path) => action.isPermitted(permissions, path)));
 }
+
+// Each of the following functions returns the reason for disabling an action, or "" if it does not apply.
 
 function rejectRoot({ path }: ActionTarget): string {
   return path === ROOT ? "Not available for the root znode." : "";

@@ -57,7 +57,7 @@ export class BatchController implements ReactiveController {
     return this.startedSteps ?? this.options.getPaths().map((path) => ({ path, state: "waiting", problem: null }));
   }
 
-  /** For example "3 of 5 done; 1 failed, 1 pending." */
+  /** Summarizes the progress, such as "3 of 5 done; 1 failed, 1 pending." */
   private get summary(): string {
     const progress = `${this.countSteps("done")} of ${this.steps.length} done`;
     const others = (["failed", "unknown", "waiting"] as const)

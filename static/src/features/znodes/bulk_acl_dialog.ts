@@ -6,7 +6,7 @@ import { Dialog } from "../../ui/dialog";
 import { FormController } from "../../ui/form_controller";
 import { fetchAcl } from "./acl_api";
 import { type AclDraft, toDraftEntry, toRequestEntry, getAclError } from "./acl_draft";
-import { aclForm, lockoutConfirmation } from "./acl_form";
+import { renderAclForm, renderLockoutConfirmation } from "./acl_form";
 import { BatchController } from "./batch_controller";
 import { hasCertainLockout } from "./lockouts";
 
@@ -53,8 +53,8 @@ export class BulkAclDialog extends Dialog {
     return this.form.render(
       html`<h2 id="dialog-title">${this.heading}</h2>
         <p>Replaces the ACL of each selected znode with these entries. Descendants are not changed.</p>
-        ${aclForm({ draft: this.draft, onChange: (draft) => (this.draft = draft) })}
-        ${hasCertainLockout(this.draft) ? lockoutConfirmation(this.isLockoutConfirmed, confirmLockout) : nothing}
+        ${renderAclForm({ draft: this.draft, onChange: (draft) => (this.draft = draft) })}
+        ${hasCertainLockout(this.draft) ? renderLockoutConfirmation(this.isLockoutConfirmed, confirmLockout) : nothing}
         ${this.batch.renderSteps()}`,
       { label: `Apply to ${pluralize(this.paths.length, "znode")}`, destructive: true },
     );

@@ -96,7 +96,7 @@ export class BulkDeleteDialog extends Dialog {
     if (this.batch.phase !== "ready") return this.batch.renderProgress();
     const { total, problem } = this.counter;
     const subtreeCount = this.subtreePaths.length;
-    const needsConfirmation = total ? subtreeCount > 0 : this.znodes.some(({ children }) => children > 0);
+    const needsTypedConfirmation = total ? subtreeCount > 0 : this.znodes.some(({ children }) => children > 0);
     const confirmationField = textField({
       label: "Confirmation",
       value: this.confirmation,
@@ -111,7 +111,7 @@ export class BulkDeleteDialog extends Dialog {
         <p>${subtreeCount < this.paths.length ? LEAF_RULE : nothing} ${subtreeCount > 0 ? SUBTREE_RULE : nothing}</p>
         ${this.batch.renderSteps((path) => describeSize(this.counter.get(path)))}
         ${subtreeCount > 0 ? this.renderSubtreeWarning(subtreeCount) : nothing}
-        ${needsConfirmation ? confirmationField : nothing}`,
+        ${needsTypedConfirmation ? confirmationField : nothing}`,
       {
         label: total ? this.heading : "Delete",
         destructive: true,

@@ -11,8 +11,8 @@ import { FormController } from "../../ui/form_controller";
 import { glyph } from "../../ui/icons";
 import { ZnodeSubscription } from "../../ui/znode_subscription";
 import { type AclDraft, READ_ONLY_ACL, toDraftEntry, toRequestEntry, getAclError } from "./acl_draft";
-import { aclForm } from "./acl_form";
-import { dataField } from "./data_field";
+import { renderAclForm } from "./acl_form";
+import { renderDataField } from "./data_field";
 import { DataInput } from "./data_input";
 import { parseDuration } from "./parse_duration";
 import { predictSequentialName } from "./sequential_name";
@@ -43,10 +43,11 @@ export class CreateDialog extends Dialog {
   @state() private ttlText = "10 min";
   @state() private data = new DataInput();
   @state() private aclPreset: AclPreset = "open";
-  /** Null until the user edits the custom ACL. */
+  /** The custom ACL, or null until the user edits it. */
   @state() private editedAcl: AclDraft | null = null;
 
   private readonly parent = new ZnodeSubscription(this, () => this.parentPath);
+  /** Follows the znode at the entered path, to report a name that is taken. The path "" subscribes to nothing. */
   private readonly existing = new ZnodeSubscription(
     this,
     () => (getNameError(this.parentPath, this.name, { parents: true }) ? "" : this.path),
@@ -68,7 +69,7 @@ export class CreateDialog extends Dialog {
     return this.name !== "" || hasData || (this.aclPreset === "custom" && this.editedAcl !== null);
   }
 
-  /** For a sequential znode, the path without its sequence number. */
+  /** The path of the new znode. For a sequential znode, it does not include the sequence number. */
   private get path(): string {
     return joinPath(this.parentPath, this.name);
   }
@@ -113,7 +114,7 @@ export class CreateDialog extends Dialog {
       ${radioGroup("kind", "Type", mode, MODE_CHOICES, this.setMode)}
       ${mode === "ttl" ? this.renderTtlField() : nothing}
       ${mode === "container" ? nothing : this.renderSequentialCheckbox()}
-      ${dataField(this.data, (data) => (this.data = data))} ${this.renderAclFields()}`,
+      ${renderDataField(this.data, (data) => (this.data = data))} ${this.renderAclFields()}`,
       { label: "Create" },
     );
   }
@@ -184,7 +185,7 @@ export class CreateDialog extends Dialog {
     ] as const;
     const onChange = (draft: AclDraft): void => void (this.editedAcl = draft);
     return html`${radioGroup("acl", "Permissions", this.aclPreset, choices, (preset) => (this.aclPreset = preset))}
-    ${this.aclPreset === "custom" ? aclForm({ draft: this.acl, onChange }) : nothing}`;
+    ${this.aclPreset === "custom" ? renderAclForm({ draft: this.acl, onChange }) : nothing}`;
   }
 
   private readonly setMode = (mode: CreateMode): void => {

@@ -13,7 +13,7 @@ const LIMIT_HINT = "ZooKeeper accepts about 1 MiB by default (jute.maxbuffer).";
 type ChangeHandler = (input: DataInput) => void;
 
 /** Renders the field for the data of a new znode. */
-export function dataField(input: DataInput, onChange: ChangeHandler): TemplateResult {
+export function renderDataField(input: DataInput, onChange: ChangeHandler): TemplateResult {
   const { text, file, size } = input;
   const isFile = input.format === "file";
   const isEmpty = isFile ? file === null : text === "";

@@ -12,8 +12,9 @@ export interface InputFile {
 
 /** The data of a new znode as it was entered. It is immutable, so that a large value is validated only once. */
 export class DataInput {
+  /** The size of the data in bytes. */
   readonly size: number;
-  /** "" if the data is valid. */
+  /** Why the data is invalid, or "" if it is valid. */
   readonly error: string;
 
   constructor(
@@ -63,7 +64,7 @@ export class DataInput {
   }
 }
 
-/** Reads a file, unless it is too large to send. */
+/** Reads a file. If it is too large to send, only its name and size are returned, and `base64` is "". */
 export async function readInputFile(file: File): Promise<InputFile> {
   const base64 = file.size > MAX_DATA_BYTES ? "" : toBase64(new Uint8Array(await file.arrayBuffer()));
   return { name: file.name, size: file.size, base64 };

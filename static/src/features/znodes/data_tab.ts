@@ -17,7 +17,7 @@ import { hasDraft } from "../../ui/editor_launcher";
 import { MISSING_VALUE_MESSAGES } from "../../format/missing_value";
 import "../../ui/copy_button";
 import "./data_viewer";
-import { decoderSelect, LOCAL_DECODERS } from "./decoder_select";
+import { renderDecoderSelect, LOCAL_DECODERS } from "./decoder_select";
 import { type DecodeInput, needsServerDecoding, ServerDecoder } from "./server_decoder";
 import { targetOfZnode } from "./targets";
 import "./data_tab.css";
@@ -59,7 +59,7 @@ export class DataTab extends AppComponent {
     return this.dataLength > this.previewLength;
   }
 
-  /** Why the data is not displayed, or "". */
+  /** Why the data is not displayed, or "" if it is. */
   private get hiddenReason(): string {
     const { redacted, missing_reason: missingReason } = this.znode;
     if (redacted) return REDACTED_MESSAGE;
@@ -112,7 +112,7 @@ export class DataTab extends AppComponent {
     const isPartial = this.isTruncated && !decoded;
     const previewSize = formatBytes(this.previewLength);
     const size = isPartial ? `first ${previewSize} of ${formatBytes(this.dataLength)}` : formatSize(this.dataLength);
-    const failure = problem?.code === "not-live" ? problem.message : problem && `Decoding failed: ${problem.message}`;
+    const failure = problem && (problem.code === "not-live" ? problem.message : `Decoding failed: ${problem.message}`);
     const warning = decoded?.warning || failure;
     const decoders = this.services.decoders.all;
 
@@ -125,7 +125,7 @@ export class DataTab extends AppComponent {
         <span>${this.describeFormat(decoded)}, ${size}</span>
         ${this.renderEditButton()}
       </div>
-      ${decoderSelect({ selected: decoder, content, decoded, decoders, onSelect: this.selectDecoder })}
+      ${renderDecoderSelect({ selected: decoder, content, decoded, decoders, onSelect: this.selectDecoder })}
       ${this.renderPreferenceScope()} ${warning ? renderWarning(renderEscaped(warning)) : nothing}
       ${this.renderEncodingSuggestion(decoded)}
       ${keyed(decoder, html`<zs-data-viewer .value=${value} .match=${match}></zs-data-viewer>`)}
@@ -172,7 +172,7 @@ export class DataTab extends AppComponent {
     );
   }
 
-  /** For example "gzip, then JSON" or "JSON, UTF-8". */
+  /** Describes the format of the data, such as "gzip, then JSON" or "JSON, UTF-8". */
   private describeFormat(decoded: DecodedData | null): string {
     const isLocalFormat =
       !decoded || (decoded.layers.length <= 1 && Object.values(LOCAL_DECODERS).includes(decoded.decoder));
@@ -188,7 +188,7 @@ export class DataTab extends AppComponent {
     return format === "json" ? (json ?? text) : text;
   }
 
-  /** Returns the same array for the same input, so that the viewer does not re-render. */
+  /** Converts hex to bytes. The result is cached, so that the viewer does not re-render for the same input. */
   private parseHex(hex: string): Uint8Array {
     if (hex !== this.decodedBytes.hex) {
       this.decodedBytes.hex = hex;

@@ -39,9 +39,9 @@ export class DataViewer extends Component {
 
   private renderText(text: string): TemplateResult {
     const lines = splitLines(text, this.match && findMatch(this.match, text));
-    const matchLine = lines.findIndex((line) => line.some((run) => run.isMatch));
+    const matchLineIndex = lines.findIndex((line) => line.some((run) => run.isMatch));
     const visibleLines =
-      this.isExpanded || matchLine >= INITIAL_LINE_LIMIT ? lines : lines.slice(0, INITIAL_LINE_LIMIT);
+      this.isExpanded || matchLineIndex >= INITIAL_LINE_LIMIT ? lines : lines.slice(0, INITIAL_LINE_LIMIT);
     const content = visibleLines.map((line) => html`<span>${line.map(renderRun)}</span>`);
     return html`<pre class="code" tabindex="0" aria-label="Data">${content}</pre>
       ${this.renderExpandButton(lines.length - visibleLines.length, "line")}`;

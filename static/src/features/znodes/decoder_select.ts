@@ -18,7 +18,7 @@ interface DecoderSelectOptions {
 }
 
 /** Renders the "Decode as" menu, with the decoders that fit the data first. */
-export function decoderSelect({
+export function renderDecoderSelect({
   selected,
   content,
   decoded,

@@ -12,7 +12,7 @@ import { ZnodeSubscription } from "../../ui/znode_subscription";
 import { BackupController } from "../jobs";
 import { RecursiveDeleteDialog } from "./recursive_delete_dialog";
 
-/** Identifies one value of one znode. The version alone does not, because a re-created znode starts at 0 again. */
+/** Identifies one value of one znode. The version alone is ambiguous, because a re-created znode starts at 0 again. */
 interface ZnodeRevision {
   version: number;
   czxid: string;

@@ -61,8 +61,9 @@ export class FilteredDeleteConfirmation extends Dialog {
 
   private readonly getFollowUps = ({ report }: Job): FollowUp[] => {
     if (!report?.zxid || !report.counts["delete"] || !this.dryRun.report?.restorable?.data) return [];
-    const firstChange = `0x${(BigInt(report.zxid) + 1n).toString(16)}`;
-    const restore = this.services.znodeActions.getRestoreAction(this.filter.path, firstChange);
+    // The report has the last zxid before the job, so restore the deletions from the next zxid on.
+    const firstJobZxid = `0x${(BigInt(report.zxid) + 1n).toString(16)}`;
+    const restore = this.services.znodeActions.getRestoreAction(this.filter.path, firstJobZxid);
     return restore ? [{ label: "Restore…", variant: "quiet", onClick: restore }] : [];
   };
 }

@@ -35,7 +35,7 @@ export class FilteredDeleteDialog extends Dialog {
     super();
   }
 
-  /** Null if a field is invalid, or if there is no criterion. */
+  /** The entered filter, or null if a field is invalid or there is no criterion. */
   private get filter(): DeleteFilter | null {
     const ageSeconds = parseAge(this.ageText);
     const keepCount = parseCount(this.keepText);
@@ -128,13 +128,16 @@ export class FilteredDeleteDialog extends Dialog {
   };
 }
 
-/** Returns seconds, null for no input, or NaN. The unit is required, so that "7" cannot be taken for days. */
+/**
+ * Parses an age into seconds. Returns null if the text is empty, and NaN if it is invalid. The unit is required,
+ * because a user who enters "7" may mean days rather than seconds.
+ */
 function parseAge(text: string): number | null {
   if (!text.trim()) return null;
   return /[a-z]/i.test(text) ? Math.ceil((parseDuration(text) ?? NaN) / 1_000) : NaN;
 }
 
-/** Returns a positive integer, null for no input, or NaN. */
+/** Parses a positive integer. Returns null if the text is empty, and NaN if it is invalid. */
 function parseCount(text: string): number | null {
   const digits = text.replace(/[\s,]/g, "");
   if (!digits) return null;

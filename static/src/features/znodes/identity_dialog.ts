@@ -7,7 +7,7 @@ import type { Problem } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { form, formButtons, pathHeading, problemNote, textField } from "../../ui/form";
 import { icon } from "../../ui/icons";
-import { identityReport } from "./identity_report";
+import { renderIdentityReport } from "./identity_report";
 import "./identity.css";
 
 /** Digest credentials. They are kept only in the page's memory. */
@@ -15,8 +15,8 @@ export interface IdentityCredentials {
   user: string;
   password: string;
   /**
-   * The server issues this on the first use of the credentials. Later requests that include it do not count toward the
-   * rate limit on password guesses.
+   * A token that the server issues on the first use of the credentials, or "" until then. Later requests that include
+   * it do not count toward the rate limit on password guesses.
    */
   ticket: string;
 }
@@ -88,7 +88,7 @@ export class IdentityDialog extends Dialog {
         <button type="button" autofocus class="btn-quiet" @click=${this.close}>Exit this view <kbd>Esc</kbd></button>
       </header>
       <nav class="identity-path" aria-label="Path">${[...ancestorsOf(path), path].map(this.renderBreadcrumb)}</nav>
-      ${problemNote(problem)} ${report ? identityReport(report, user, openChild) : nothing}
+      ${problemNote(problem)} ${report ? renderIdentityReport(report, user, openChild) : nothing}
       ${report || problem ? nothing : html`<p role="status">Loading…</p>`}
       <p class="identity-switch">
         <button type="button" class="btn-text" @click=${this.switchIdentity}>Switch identity</button>

@@ -15,7 +15,11 @@ const MAX_DATA_LINES = 200;
 type IdentityPermissions = Pick<IdentityView, "permissions" | "unverified_permissions" | "acl_known">;
 
 /** Renders what a ZooKeeper user can see of a znode. */
-export function identityReport(report: IdentityView, user: string, openChild: (name: string) => void): TemplateResult {
+export function renderIdentityReport(
+  report: IdentityView,
+  user: string,
+  openChild: (name: string) => void,
+): TemplateResult {
   const { exists, acl } = report.znode;
   if (!exists) return html`<p>There is no znode at this path.</p>`;
   const noEntryWarning =
@@ -35,7 +39,7 @@ export function identityReport(report: IdentityView, user: string, openChild: (n
     ${renderChildren(report, user, openChild)} ${aclDetails}`;
 }
 
-/** For example "eve can read its data and list its children." */
+/** Describes a user's permissions, such as "eve can read its data and list its children." */
 export function describeAccess(report: IdentityPermissions, user: string): string {
   const { permissions, unverified_permissions: unverified, acl_known: isAclKnown } = report;
   const verified =

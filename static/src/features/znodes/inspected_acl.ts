@@ -30,7 +30,7 @@ export class InspectedAcl extends Observable {
     if (path !== this.path || this.isStale) void this.load(path, nowMs);
   }
 
-  /** Call this after changing any ACL. */
+  /** Makes the next `ensureLoaded` reload the ACL. Call this after changing any ACL. */
   invalidate(): void {
     this.isStale = true;
     this.notify();

@@ -4,13 +4,13 @@ import type { Znode } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 
 /** Names the owner of an ephemeral znode, with links to its node and its session. */
-export function ownerLine(
+export function renderOwnerLine(
   view: ViewState,
   znode: Znode,
   isDeleted: boolean,
   showSession: (sessionId: string) => void,
 ): TemplateResult | typeof nothing {
-  // For other kinds, ephemeralOwner is 0 or encodes the container flag or the TTL.
+  // Only an ephemeral znode has a session ID as its owner. For other kinds, the field is 0, a container flag or a TTL.
   const sessionId = (znode.kind === "ephemeral" && znode.stat?.owner) || "";
   const name = znode.owner_name;
   const prefix = isDeleted ? "Was owned by" : "Owned by";

@@ -17,8 +17,8 @@ import "./acl_tab";
 import "./action_bar";
 import "../../ui/copy_button";
 import "./data_tab";
-import { ownerLine } from "./owner_line";
-import { statTab } from "./stat_tab";
+import { renderOwnerLine } from "./owner_line";
+import { renderStatTab } from "./stat_tab";
 import { targetOfZnode } from "./targets";
 import "./znode_watchers";
 import "./znode.css";
@@ -35,7 +35,8 @@ export class ZnodePane extends AppComponent {
   @property() path = "";
   @state() private match: SearchMatch | null = null;
 
-  // The next two fields are not `@state`, which would render on every update. `topic` renders at most once per frame.
+  // The next two fields are not `@state`, because that would render on every update. The `topic` controller requests
+  // at most one render per frame instead.
   /** The last state in which the znode existed. */
   private znode: Znode | null = null;
   private deletedAtMs: number | null = null;
@@ -141,7 +142,7 @@ export class ZnodePane extends AppComponent {
     const watchers = keyed(path, html`<zs-znode-watchers .path=${path}></zs-znode-watchers>`);
     return html`${isDeleted ? this.renderDeletionNotice() : nothing}
       ${znode.summary && !isDeleted ? html`<p class="znode-message">${renderEscaped(znode.summary)}</p>` : nothing}
-      ${ownerLine(view, znode, isDeleted, showSession)}
+      ${renderOwnerLine(view, znode, isDeleted, showSession)}
       <div class="znode-tabs" role="tablist" aria-label="Znode details" @keydown=${this.handleTabKeyDown}>
         ${TABS.map((candidate) => this.renderTab(candidate))}
       </div>
@@ -186,7 +187,7 @@ export class ZnodePane extends AppComponent {
       case "data":
         return keyed(path, html`<zs-data-tab .znode=${znode} .isDeleted=${isDeleted} .match=${match}></zs-data-tab>`);
       case "stat":
-        return statTab(znode, isDeleted);
+        return renderStatTab(znode, isDeleted);
       case "acl":
         return html`<zs-acl-tab .path=${path} .target=${this.target}></zs-acl-tab>`;
       case "history":

@@ -3,7 +3,10 @@ const UNIT_MS: Record<string, number> = { ms: 1, s: 1_000, m: 60_000, min: 60_00
 /** ZooKeeper stores a TTL in 40 bits. */
 const MAX_TTL_MS = 2 ** 40 - 1;
 
-/** Parses a TTL such as "250ms", "5 min" or "2h" into milliseconds. The default unit is seconds. Null if invalid. */
+/**
+ * Parses a duration such as "250ms", "5 min" or "2h" into milliseconds. The default unit is seconds. Returns null if
+ * the text is invalid or the duration is out of range for a TTL.
+ */
 export function parseDuration(text: string): number | null {
   const match = /^\s*(\d+(?:\.\d+)?)\s*(ms|s|min|m|h|d)?\s*$/i.exec(text);
   if (!match) return null;

@@ -36,7 +36,7 @@ export class RecursiveDeleteDialog extends Dialog {
     super();
   }
 
-  /** 0 until the subtree has been counted, or if it does not exist. */
+  /** The number of znodes in the subtree. It is 0 until they have been counted, or if the subtree does not exist. */
   private get znodeCount(): number {
     return this.counter.total?.znodes ?? 0;
   }

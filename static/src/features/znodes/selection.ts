@@ -49,6 +49,7 @@ export class ZnodeSelection extends Observable {
     return additions.length <= capacity;
   }
 
+  /** Returns the path at which a range selection starts, or `fallback` if there is no anchor. */
   rangeStart(fallback: string | null): string | null {
     return this.anchor ?? fallback;
   }

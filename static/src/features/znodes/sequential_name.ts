@@ -2,7 +2,10 @@ import type { Stat } from "../../live/protocol";
 
 const MAX_SEQUENCE_NUMBER = 2 ** 31 - 1;
 
-/** Predicts the name of the next sequential child, unless another client creates one first. Null if it is unknown. */
+/**
+ * Predicts the name of the next sequential child, or returns null if that is impossible. The prediction is wrong if
+ * another client creates a child first.
+ */
 export function predictSequentialName(prefix: string, parentStat: Stat | null | undefined): string | null {
   if (!parentStat) return null;
   // The sequence number is the number of children ever created. Clients see cversion = created + deleted, and

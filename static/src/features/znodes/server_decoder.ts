@@ -16,7 +16,7 @@ export interface DecodeInput {
 const MIN_REQUEST_INTERVAL_MS = 400;
 
 /**
- * Values up to this length (about 40 KB of data) are sent to the server. It reads larger ones from ZooKeeper itself.
+ * Values up to this length (about 40 KB of data) are sent in the request. The server reads larger ones from ZooKeeper.
  */
 const MAX_UPLOAD_BASE64_LENGTH = 56_000;
 

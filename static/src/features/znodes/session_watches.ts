@@ -1,27 +1,31 @@
 import { html, nothing, type TemplateResult } from "lit";
 import type { ViewState } from "../../live/view";
 import {
-  emptyMessage,
-  failedServers,
+  renderEmptyMessage,
+  renderFailedServers,
   formatWatchSummary,
-  omittedCount,
-  queryProblem,
-  watchedPath,
+  renderOmittedCount,
+  renderQueryProblem,
+  renderWatchedPath,
 } from "./watch_parts";
 import type { WatchQuery } from "./watch_query";
 
 /** Lists the paths that one session watches. */
-export function sessionWatches(view: ViewState, query: WatchQuery, sessionId: string): TemplateResult | typeof nothing {
+export function renderSessionWatches(
+  view: ViewState,
+  query: WatchQuery,
+  sessionId: string,
+): TemplateResult | typeof nothing {
   const watches = query.value;
-  if (!watches) return queryProblem(query.problem);
+  if (!watches) return renderQueryProblem(query.problem);
   const session = watches.sessions[sessionId];
   const list = session
     ? html`<ul class="watched-paths">
-          ${session.paths.map((path) => html`<li>${watchedPath(view, path)}</li>`)}
+          ${session.paths.map((path) => html`<li>${renderWatchedPath(view, path)}</li>`)}
         </ul>
-        ${omittedCount(session.count - session.paths.length)}`
-    : emptyMessage("The servers report no watches.");
+        ${renderOmittedCount(session.count - session.paths.length)}`
+    : renderEmptyMessage("The servers report no watches.");
   return html`${list}
     <p class="watch-summary">${formatWatchSummary(watches, view.now)}</p>
-    ${failedServers(watches)}`;
+    ${renderFailedServers(watches)}`;
 }

@@ -4,15 +4,15 @@ import { formatTimestamp } from "../../format/times";
 import type { Znode } from "../../live/protocol";
 
 /**
- * These fields are hidden for a deleted znode. Its children had to be deleted first, so their last values describe
- * that deletion and not the znode's normal state.
+ * These fields are hidden for a deleted znode. Its children had to be deleted first, so the fields' last values
+ * describe that cleanup and not the znode's normal state.
  */
 const CHILD_FIELDS: ReadonlySet<string> = new Set(["numChildren", "cversion", "pzxid"]);
 
 const MAX_TIMESTAMP_MS = Date.UTC(9999, 0);
 
 /** Lists the fields of a znode's Stat with their explanations. */
-export function statTab(znode: Znode, isDeleted: boolean): TemplateResult {
+export function renderStatTab(znode: Znode, isDeleted: boolean): TemplateResult {
   const fields = (znode.stat_fields ?? []).filter(({ field }) => !(isDeleted && CHILD_FIELDS.has(field)));
   const rows = fields.map(
     ({ field, value, description }) =>

@@ -14,14 +14,14 @@ export function formatWatchSummary(watches: Watches, nowMs: number): string {
   return `${counts}, as of ${formatTimeOfDay(watches.at)}, ${formatTimeAgo(Math.max(0, nowMs - watches.at))}.`;
 }
 
-export function queryProblem(problem: Problem | null): TemplateResult | typeof nothing {
+export function renderQueryProblem(problem: Problem | null): TemplateResult | typeof nothing {
   if (!problem) return nothing;
   return html`<p class="watch-problem" role="alert">
     ${icon("i-warn")}<span><b>${problem.message}</b> ${problem.hint ?? ""}</span>
   </p>`;
 }
 
-export function failedServers({ servers }: Watches): TemplateResult | typeof nothing {
+export function renderFailedServers({ servers }: Watches): TemplateResult | typeof nothing {
   const items = servers.flatMap(({ server, problem }) => {
     if (!problem) return [];
     const name = /^\d+$/.test(server) ? `server ${server}` : escapeInvisible(server);
@@ -35,15 +35,15 @@ export function failedServers({ servers }: Watches): TemplateResult | typeof not
   </ul>`;
 }
 
-export function watchNotes({ notes }: Watches): TemplateResult | typeof nothing {
+export function renderWatchNotes({ notes }: Watches): TemplateResult | typeof nothing {
   return notes?.length ? html`<p class="watch-notes">${notes.join(" ")}</p>` : nothing;
 }
 
-export function emptyMessage(message: string): TemplateResult {
+export function renderEmptyMessage(message: string): TemplateResult {
   return html`<p class="watch-empty">${message}</p>`;
 }
 
-export function watcherName(view: ViewState, watches: Watches, sessionId: string): TemplateResult {
+export function renderWatcherName(view: ViewState, watches: Watches, sessionId: string): TemplateResult {
   const { node, own, name } = watches.sessions[sessionId] ?? {};
   const label = own ? "Zooscope" : escapeInvisible(name || `session ${sessionId}`);
   if (!node) return html`<span class="watcher-name" data-tooltip=${sessionId}>${label}</span>`;
@@ -53,12 +53,12 @@ export function watcherName(view: ViewState, watches: Watches, sessionId: string
   </button>`;
 }
 
-export function watchedPath(view: ViewState, path: string): TemplateResult {
+export function renderWatchedPath(view: ViewState, path: string): TemplateResult {
   const select = (): void => view.dispatch({ type: "select", selection: { kind: "znode", path } });
   return html`<button type="button" class="znode-link watched-path" @click=${select}>${renderZnodePath(path)}</button>`;
 }
 
-export function omittedCount(count: number, pluralNoun = ""): TemplateResult | typeof nothing {
+export function renderOmittedCount(count: number, pluralNoun = ""): TemplateResult | typeof nothing {
   if (count <= 0) return nothing;
   return html`<small class="sessions-more">${`and ${formatCount(count)} more ${pluralNoun}`.trim()}</small>`;
 }

@@ -6,14 +6,14 @@ import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import type { QueryParam } from "../../ui/query_param";
 import {
-  emptyMessage,
-  failedServers,
+  renderEmptyMessage,
+  renderFailedServers,
   formatWatchSummary,
-  omittedCount,
-  queryProblem,
-  watchedPath,
-  watcherName,
-  watchNotes,
+  renderOmittedCount,
+  renderQueryProblem,
+  renderWatchedPath,
+  renderWatcherName,
+  renderWatchNotes,
 } from "./watch_parts";
 import type { WatchQuery } from "./watch_query";
 
@@ -28,7 +28,7 @@ interface WatchListParams {
 }
 
 /** Lists all watches in the ensemble, grouped by znode or by session. */
-export function watchesPanel(
+export function renderWatchesPanel(
   view: ViewState,
   query: WatchQuery,
   api: ApiClient,
@@ -49,13 +49,14 @@ export function watchesPanel(
       </button>
       <p>${value ? formatWatchSummary(value, view.now) : COST_WARNING}</p>
     </div>
-    ${queryProblem(problem)} ${value ? renderResult(view, value, params) : nothing}
+    ${renderQueryProblem(problem)} ${value ? renderResult(view, value, params) : nothing}
   </section>`;
 }
 
 function renderResult(view: ViewState, watches: Watches, { filter, groupBy }: WatchListParams): TemplateResult {
   const servers = watches.servers.filter(({ problem }) => !problem);
-  if (!servers.length) return html`${failedServers(watches)} ${emptyMessage("No server reported its watches.")}`;
+  if (!servers.length)
+    return html`${renderFailedServers(watches)} ${renderEmptyMessage("No server reported its watches.")}`;
   const sources = [...new Set(servers.map(({ source }) => source))].join(" and ");
   const groupButtons = (["znode", "session"] as const).map(
     (key) =>
@@ -64,7 +65,7 @@ function renderResult(view: ViewState, watches: Watches, { filter, groupBy }: Wa
       </button>`,
   );
   const renderList = groupBy.value === "znode" ? renderByZnode : renderBySession;
-  return html`${failedServers(watches)}
+  return html`${renderFailedServers(watches)}
     <div class="sessions-tools">
       <label class="filter-field">
         ${icon("i-search")}<span class="visually-hidden">Filter watches</span>
@@ -78,19 +79,22 @@ function renderResult(view: ViewState, watches: Watches, { filter, groupBy }: Wa
       <div class="segments sessions-segments" role="group" aria-label="Group by">${groupButtons}</div>
       <small class="watch-source">Source: ${sources} on ${pluralize(servers.length, "server")}</small>
     </div>
-    ${renderList(view, watches, filter.value.toLowerCase())} ${watchNotes(watches)}`;
+    ${renderList(view, watches, filter.value.toLowerCase())} ${renderWatchNotes(watches)}`;
 }
 
 function renderByZnode(view: ViewState, watches: Watches, filter: string): TemplateResult {
   const matches = Object.entries(watches.paths).filter(
-    ([path, { sessions }]) => contains(path, filter) || sessions.some((id) => sessionMatches(watches, id, filter)),
+    ([path, { sessions }]) =>
+      containsIgnoringCase(path, filter) || sessions.some((id) => sessionMatches(watches, id, filter)),
   );
-  if (!matches.length) return emptyMessage(filter ? "No matching watches." : "The servers report no watches.");
+  if (!matches.length) return renderEmptyMessage(filter ? "No matching watches." : "The servers report no watches.");
   const rows = matches.slice(0, MAX_ROWS).map(
     ([path, { count, sessions }]) =>
       html`<li>
-        <div>${watchedPath(view, path)}</div>
-        <div>${sessions.map((id) => watcherName(view, watches, id))}${omittedCount(count - sessions.length)}</div>
+        <div>${renderWatchedPath(view, path)}</div>
+        <div>
+          ${sessions.map((id) => renderWatcherName(view, watches, id))}${renderOmittedCount(count - sessions.length)}
+        </div>
       </li>`,
   );
   return renderRows(rows, filter ? matches.length : watches.znodes, "znodes");
@@ -98,15 +102,16 @@ function renderByZnode(view: ViewState, watches: Watches, filter: string): Templ
 
 function renderBySession(view: ViewState, watches: Watches, filter: string): TemplateResult {
   const matches = Object.entries(watches.sessions).filter(
-    ([id, { paths }]) => sessionMatches(watches, id, filter) || paths.some((path) => contains(path, filter)),
+    ([id, { paths }]) =>
+      sessionMatches(watches, id, filter) || paths.some((path) => containsIgnoringCase(path, filter)),
   );
-  if (!matches.length) return emptyMessage("No matching sessions.");
+  if (!matches.length) return renderEmptyMessage("No matching sessions.");
   const rows = matches.slice(0, MAX_ROWS).map(
     ([id, { count, paths }]) =>
       html`<li>
-        <div>${watcherName(view, watches, id)}</div>
+        <div>${renderWatcherName(view, watches, id)}</div>
         <div class="watch-stack">
-          ${paths.map((path) => watchedPath(view, path))}${omittedCount(count - paths.length)}
+          ${paths.map((path) => renderWatchedPath(view, path))}${renderOmittedCount(count - paths.length)}
         </div>
       </li>`,
   );
@@ -117,13 +122,15 @@ function renderRows(rows: readonly TemplateResult[], totalCount: number, pluralN
   return html`<ul class="watch-list">
       ${rows}
     </ul>
-    ${omittedCount(totalCount - rows.length, pluralNoun)}`;
+    ${renderOmittedCount(totalCount - rows.length, pluralNoun)}`;
 }
 
 function sessionMatches(watches: Watches, sessionId: string, filter: string): boolean {
-  return contains(sessionId, filter) || contains(watches.sessions[sessionId]?.name ?? "", filter);
+  return (
+    containsIgnoringCase(sessionId, filter) || containsIgnoringCase(watches.sessions[sessionId]?.name ?? "", filter)
+  );
 }
 
-function contains(text: string, lowercaseFilter: string): boolean {
+function containsIgnoringCase(text: string, lowercaseFilter: string): boolean {
   return text.toLowerCase().includes(lowercaseFilter);
 }

@@ -38,8 +38,9 @@ type OnDemandActionId = "upload" | "delete-filtered";
 export interface ActionMenuItem {
   action: ZnodeAction;
   description: string;
+  /** Why the item is disabled, or "" if it is enabled. */
   disabledReason: string;
-  /** The keyboard shortcut that works where the menu was opened, or "". */
+  /** The keyboard shortcut that works where the menu was opened, or "" if there is none. */
   shortcut: string;
 }
 
@@ -47,7 +48,7 @@ export interface ActionMenuState {
   title: string;
   targets: readonly ActionTarget[];
   items: readonly ActionMenuItem[];
-  /** In viewport coordinates. */
+  /** The menu's top left corner, in viewport coordinates. */
   position: { x: number; y: number };
   /** The element that opened the menu, which gets the focus when the menu closes. */
   opener: HTMLElement | null;
@@ -137,7 +138,7 @@ export class ZnodeActions extends Observable {
     this.openMenu(view, targets, { x: left, y: bottom + MENU_GAP_PX }, button);
   }
 
-  /** Returns false if the menu was not open. */
+  /** Closes the action menu. Returns false if it was not open. */
   closeMenu({ restoreFocus = true } = {}): boolean {
     if (!this.menu) return false;
     if (restoreFocus) this.menu.opener?.focus({ preventScroll: true });

@@ -5,9 +5,9 @@ type ZnodeKind = NonNullable<Znode["kind"]>;
 
 export interface KindDescription {
   kind: ZnodeKind;
-  /** For example "ephemeral sequential". */
+  /** The kind as it is displayed, such as "ephemeral sequential". */
   label: string;
-  /** Explains an unknown kind, and is otherwise "". */
+  /** Explains why the kind is unknown, or is "" if the kind is known. */
   explanation: string;
 }
 

@@ -4,7 +4,14 @@ import type { Watches } from "../../api/endpoints";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";
-import { emptyMessage, failedServers, formatWatchSummary, queryProblem, watcherName, watchNotes } from "./watch_parts";
+import {
+  renderEmptyMessage,
+  renderFailedServers,
+  formatWatchSummary,
+  renderQueryProblem,
+  renderWatcherName,
+  renderWatchNotes,
+} from "./watch_parts";
 import { WatchQuery } from "./watch_query";
 
 /**
@@ -18,6 +25,7 @@ export class ZnodeWatchers extends AppComponent {
 
   constructor() {
     super();
+    // Update the age of the result every second. An interval of 0 stops the clock while there is no result.
     new ClockController(this, () => (this.query.value ? 1_000 : 0));
   }
 
@@ -34,7 +42,7 @@ export class ZnodeWatchers extends AppComponent {
       >
         ${icon("i-bolt")}${isLoading ? "Querying…" : label}
       </button>
-      ${queryProblem(problem)} ${value ? this.renderResult(value) : nothing}
+      ${renderQueryProblem(problem)} ${value ? this.renderResult(value) : nothing}
     </div>`;
   }
 
@@ -42,11 +50,11 @@ export class ZnodeWatchers extends AppComponent {
     const sessionIds = watches.paths[this.path]?.sessions;
     const list = sessionIds
       ? html`<ul class="watcher-list">
-          ${sessionIds.map((sessionId) => html`<li>${watcherName(this.view, watches, sessionId)}</li>`)}
+          ${sessionIds.map((sessionId) => html`<li>${renderWatcherName(this.view, watches, sessionId)}</li>`)}
         </ul>`
-      : emptyMessage("The servers report no watchers.");
+      : renderEmptyMessage("The servers report no watchers.");
     return html`${list}
       <p class="watch-summary">${formatWatchSummary(watches, this.view.now)}</p>
-      ${failedServers(watches)} ${watchNotes(watches)}`;
+      ${renderFailedServers(watches)} ${renderWatchNotes(watches)}`;
   }
 }

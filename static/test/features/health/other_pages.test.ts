@@ -9,9 +9,13 @@ const BANNER = html`<zs-critical-banner></zs-critical-banner>`;
 
 const withFindings = (...findings: Finding[]) => ({ health: { findings: indexFindings(...findings) } });
 
-it("links from the banner and counts in the badge the critical findings that are not silenced", async () => {
+it("counts the unsilenced critical findings in the badge", async () => {
   const page = await mountWithHealth(BANNER, HEALTH_SAMPLES.failing);
   expect(getHealthBadge(page.view)?.description).toBe("1 critical finding");
+});
+
+it("links from the banner to the critical finding", async () => {
+  const page = await mountWithHealth(BANNER, HEALTH_SAMPLES.failing);
   expect(page.text("[role=alert]")).toBe("Critical: Session close size.");
   page.find("a").click();
   expect(page.commands).toEqual([{ type: "navigate", page: "health" }]);
@@ -19,6 +23,7 @@ it("links from the banner and counts in the badge the critical findings that are
 });
 
 it("names a finding that can take the ensemble down before one that is further past its limit", async () => {
+  // Without its silence, this critical finding is at 214% of its limit. The session finding is at 118%.
   const { silence: _, ...childList } = FINDINGS.silenced;
   const page = await mountWithHealth(BANNER, withFindings(childList, FINDINGS.session));
   expect(page.text("[role=alert]")).toBe("Critical: Session close size.");
@@ -30,7 +35,7 @@ it("shows no banner for warnings and silenced findings", async () => {
   expect(getHealthBadge(page.view)?.description).toBe("1 warning");
 });
 
-it("leaves a lost quorum to the connection banner", async () => {
+it("shows no banner for a lost quorum, which the connection banner reports", async () => {
   const finding: Finding = { ...FINDINGS.certificate, check: "quorum-lost", severity: "critical" };
   const page = await mountWithHealth(BANNER, withFindings(finding));
   expect(page.text()).toBe("");

@@ -42,7 +42,7 @@ async function mountHistory(changes: RecordedChange[], znode: Znode | null = nul
   return page;
 }
 
-it("lists each change with its author and reverts to an earlier value", async () => {
+it("lists each change with its author and a button to revert to it", async () => {
   const changes = [
     change(1, { kind: "created", version: 0, data: btoa("one") }),
     change(2, { author: "anna", data: btoa("two") }),
@@ -161,7 +161,7 @@ it("names the author in the deletion notice", async () => {
   expect(page.text(".znode-deleted")).toMatch(/^Deleted .* by anna\. Showing its last value\. Restore…$/);
 });
 
-it("expects older changes after a short page of large values", () => {
+it("treats a short page as possibly truncated if its values reach the byte limit", () => {
   const page = (valueBytes: number) => [1, 2, 3, 4, 5].map((id) => change(id, { data: btoa("x".repeat(valueBytes)) }));
   expect(mayBeTruncated(page(900_000))).toBe(true);
   expect(mayBeTruncated(page(42_000))).toBe(false);

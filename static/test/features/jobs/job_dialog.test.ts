@@ -2,7 +2,7 @@ import { html, nothing } from "lit";
 import { expect, it } from "vitest";
 import type { Job } from "../../../src/api/endpoints";
 import { JobDialog } from "../../../src/features/jobs";
-import { jobProgress } from "../../../src/features/jobs/job_progress";
+import { renderJobProgress } from "../../../src/features/jobs/job_progress";
 import { jobTitle } from "../../../src/features/jobs/job_summary";
 import { createJob, OperatorPage, respond } from "./support";
 
@@ -17,7 +17,7 @@ it.each([
 });
 
 it("shows no progress bar for an ended job that changed nothing", () => {
-  const hasBar = (job: Partial<Job>) => jobProgress(createJob(job)) !== nothing;
+  const hasBar = (job: Partial<Job>) => renderJobProgress(createJob(job)) !== nothing;
   expect(hasBar({ state: "running", total: null })).toBe(true);
   expect(hasBar({ state: "done", done: 500 })).toBe(true);
   expect(hasBar({ state: "canceled", done: 20 })).toBe(true);
@@ -25,12 +25,24 @@ it("shows no progress bar for an ended job that changed nothing", () => {
   expect(hasBar({ state: "done", done: 500, parameters: { dry_run: true } })).toBe(false);
 });
 
-it.each(["done", "running", "failed"] as const)("selects a renamed znode only on success (%s)", async (state) => {
+async function openRename(state: Job["state"]): Promise<OperatorPage> {
   const page = await OperatorPage.create();
   page.services.jobs.all = [{ ...RENAME, state }];
   await page.open(new JobDialog(RENAME.id));
-  expect(page.selectedPaths).toEqual(state === "done" ? ["/app/new"] : []);
-  if (state !== "running") return;
+  return page;
+}
+
+it("selects the renamed znode if the job is already done", async () => {
+  expect((await openRename("done")).selectedPaths).toEqual(["/app/new"]);
+});
+
+it("keeps the selection if the rename has failed", async () => {
+  expect((await openRename("failed")).selectedPaths).toEqual([]);
+});
+
+it("selects the renamed znode when a running job finishes", async () => {
+  const page = await openRename("running");
+  expect(page.selectedPaths).toEqual([]);
   page.server.handlers.unshift(respond("/api/jobs", { jobs: [RENAME] }));
   await page.services.jobs.refresh();
   await page.settle();

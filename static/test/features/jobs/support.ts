@@ -44,9 +44,9 @@ export class OperatorPage extends Fixture {
     super({ store: forest.store, server });
   }
 
-  static async create(...answers: RequestHandler[]): Promise<OperatorPage> {
+  static async create(...handlers: RequestHandler[]): Promise<OperatorPage> {
     const server = new FakeApi();
-    server.handlers.push(...answers, operatorHandler, respond("/api/jobs", { jobs: [] }));
+    server.handlers.push(...handlers, operatorHandler, respond("/api/jobs", { jobs: [] }));
     const page = new OperatorPage(new FakeTree(Date.now, 0), server);
     await page.services.permissions.load(ZNODE_PERMISSIONS);
     await page.render(null);

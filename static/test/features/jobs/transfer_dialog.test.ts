@@ -47,9 +47,9 @@ it("validates the destination and requires confirmation for a move", async () =>
 });
 
 it("copies to the same path on another cluster", async () => {
-  const me: RequestHandler = (request) =>
+  const grantCopyTarget: RequestHandler = (request) =>
     request.pathname === "/api/me" ? { ...OPERATOR, copy_targets: ["test"] } : undefined;
-  const page = await OperatorPage.create(me, subtreeCount);
+  const page = await OperatorPage.create(grantCopyTarget, subtreeCount);
   const clusters = ["prod", "test", "private"].map((name) => ({
     name,
     title: name.toUpperCase(),

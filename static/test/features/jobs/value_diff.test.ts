@@ -3,7 +3,7 @@ import type { Job } from "../../../src/api/endpoints";
 import { DiffDialog } from "../../../src/features/jobs";
 import { createJob, OperatorPage } from "./support";
 
-const OPEN = [{ scheme: "world", id: "anyone", perms: "cdrwa" }];
+const OPEN_ACL = [{ scheme: "world", id: "anyone", perms: "cdrwa" }];
 
 let page: OperatorPage;
 let znodes: Record<string, { data: string; version: number; acl?: object[] }>;
@@ -11,13 +11,10 @@ let znodes: Record<string, { data: string; version: number; acl?: object[] }>;
 /** Compares /a with /b, as the server would. */
 function diffJob(id: string): Job {
   const pairs = ["x", "new"].map((path) => ({ path, left: znodes[`/a/${path}`]!, right: znodes[`/b/${path}`] }));
-  const differences = pairs.flatMap(({ path, left, right }) =>
-    !right
-      ? [{ path, status: "only-left", differs: [] }]
-      : left.data !== right.data
-        ? [{ path, status: "differs", differs: ["data"] }]
-        : [],
-  );
+  const differences = pairs.flatMap(({ path, left, right }) => {
+    if (!right) return [{ path, status: "only-left", differs: [] }];
+    return left.data === right.data ? [] : [{ path, status: "differs", differs: ["data"] }];
+  });
   const countStatus = (kind: string): number => differences.filter(({ status }) => status === kind).length;
   const report = {
     counts: { differs: countStatus("differs"), "only-left": countStatus("only-left"), same: 2 - differences.length },
@@ -52,14 +49,17 @@ beforeEach(async () => {
       return { job: createJob({ id: "copy", kind: "subtree.copy" }) };
     }
     if (pathname === "/api/jobs/diff") return { job: diffJob("rerun") };
-    if (pathname === "/api/acl") return ((znode!.acl = (body as { acl: object[] }).acl), { result: "ok" });
+    if (pathname === "/api/acl") {
+      znode!.acl = (body as { acl: object[] }).acl;
+      return { result: "ok" };
+    }
     if (pathname !== "/api/znodes") return undefined;
     if (method === "GET")
       return znode
         ? {
             exists: true,
             data: btoa(znode.data),
-            acl: znode.acl ?? OPEN,
+            acl: znode.acl ?? OPEN_ACL,
             stat: { version: znode.version, mzxid: "0x9", aversion: 0 },
           }
         : { exists: false };
@@ -94,6 +94,7 @@ it("writes with a version check, reruns the diff and offers to undo", async () =
   page.services.editor.open = (path, value) => void edits.push(`${path} ${new TextDecoder().decode(value)}`);
   await page.click("/a/x");
   expect(page.text(".value-diff-sides")).toContain("/a/x version 3");
+  // Another client writes first, so the first attempt fails its version check.
   znodes["/b/x"] = { data: "newer", version: 8 };
   await page.click("Write to /b/x");
   expect(page.text(".value-diff")).toContain("The data was modified after");
@@ -115,7 +116,7 @@ it("copies an ACL unless it has masked digests", async () => {
   expect(page.text(".value-diff")).toContain("Its ACL contains password digests");
   expect(page.writes).toEqual(["PUT /api/znodes"]);
   await page.click("Write to /a/x");
-  expect(znodes["/a/x"]!.acl).toEqual(OPEN);
+  expect(znodes["/a/x"]!.acl).toEqual(OPEN_ACL);
   expect(page.text(".report")).toContain("0 differ");
 });
 
@@ -202,13 +203,13 @@ it("compares with an export while the page still has the file", async () => {
 });
 
 it("offers to revert an existing znode and to restore a deleted one", async () => {
-  const past = (path: string, stat: object) => ({
+  const recordedZnode = (path: string, stat: object) => ({
     value: { path, exists: true, data: btoa("was"), preview: 3, stat: { version: 1, data_length: 3, ...stat } },
   });
   page.server.handlers.unshift(({ pathname, query }) => {
     const topic = query.get("topic") ?? "";
     if (pathname === "/api/recording/topic")
-      return query.get("at") === "1" ? past(topic, {}) : { value: { exists: false } };
+      return query.get("at") === "1" ? recordedZnode(topic, {}) : { value: { exists: false } };
     return undefined;
   });
   const job = { ...diffJob("p"), parameters: { left: "/a", from: 1, to: 2 } };

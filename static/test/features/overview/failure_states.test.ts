@@ -28,7 +28,7 @@ import {
   getSelfReport,
 } from "../../../src/features/overview/node_description";
 import { forecastQuorum, describeServerAction } from "../../../src/features/overview/server_consequences";
-import { expireAction } from "../../../src/features/sessions";
+import { renderExpireAction } from "../../../src/features/sessions";
 import type { Mark } from "../../../src/live/protocol";
 
 const toText = (parts: readonly SentencePart[]) =>
@@ -93,7 +93,7 @@ describe("without a quorum", () => {
   it("offers no Expire", () => {
     const root = document.createElement("div");
     const view = { ...sample("failover"), permissions: new Set(["session.expire"]), diagram: leaderless };
-    render(html`${expireAction(view, leaderless.nodes["node-1"]!)}`, root);
+    render(html`${renderExpireAction(view, leaderless.nodes["node-1"]!)}`, root);
     expect(root.textContent).toContain("Sessions cannot expire while there is no quorum.");
     expect(root.querySelector("button")!.disabled).toBe(true);
   });

@@ -1,13 +1,13 @@
 import { expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
-import { expireAction } from "../../../src/features/sessions";
+import { renderExpireAction } from "../../../src/features/sessions";
 import { ExpireDialog } from "../../../src/features/sessions/expire_dialog";
 import { type Fixture, mount, mountDialog } from "../../support/mount";
 import { SessionsBackend } from "./backend";
 import { waitFor } from "../../support/clock";
 
 /** Opens the dialog. The server answers its requests with `responses`, in order. */
-async function open(
+async function openDialog(
   backend: SessionsBackend,
   sessionId: string,
   ...responses: ReturnType<RequestHandler>[]
@@ -24,16 +24,16 @@ async function submit(page: Fixture): Promise<void> {
 }
 
 const getBodies = (page: Fixture): unknown[] => page.server.requests.map(({ body }) => body);
-const PREVIEWED = { ephemeral_count: 2, fingerprint: "2a-0123456789ab" };
+const PREVIEW_CHECK = { ephemeral_count: 2, fingerprint: "2a-0123456789ab" };
 
 it("previews the deleted znodes and the next leader, then expires the session once", async () => {
   const backend = new SessionsBackend(8);
   const { id } = backend.sessions[0]!;
-  const page = await open(backend, id, { result: "ok", duration_ms: 17.4, ephemeral_count: 2 });
+  const page = await openDialog(backend, id, { result: "ok", duration_ms: 17.4, ephemeral_count: 2 });
   expect(page.text()).toContain("2 ephemeral znodes will be deleted");
   expect(page.text()).toContain("node-2 (c_0000000001) is next in line");
   await submit(page);
-  expect(page.server.requests).toMatchObject([{ pathname: `/api/sessions/${id}/expire`, body: PREVIEWED }]);
+  expect(page.server.requests).toMatchObject([{ pathname: `/api/sessions/${id}/expire`, body: PREVIEW_CHECK }]);
   expect(page.services.dialogs.current).toBeNull();
   expect(page.services.toasts.items[0]!.text).toBe("2 znodes were deleted (17 ms).");
 });
@@ -42,7 +42,7 @@ it("requires the end of the ID for a session with many znodes", async () => {
   const backend = new SessionsBackend(3);
   const session = { ...backend.sessions[0]!, ephemeral_count: 40 };
   backend.sessions[0] = session;
-  const page = await open(backend, session.id, { result: "ok" });
+  const page = await openDialog(backend, session.id, { result: "ok" });
   expect(page.button("Expire session").disabled).toBe(true);
   await submit(page);
   expect(getBodies(page)).toEqual([]);
@@ -53,42 +53,42 @@ it("requires the end of the ID for a session with many znodes", async () => {
 
 it("refuses to expire Zooscope's own session", async () => {
   const backend = new SessionsBackend(3);
-  const page = await open(backend, backend.sessions[3]!.id);
+  const page = await openDialog(backend, backend.sessions[3]!.id);
   expect(page.text()).toContain("Zooscope's own session");
   expect(page.button("Expire session").disabled).toBe(true);
 });
 
-it("stays open and shows the error", async () => {
+it("shows the error if the request is rejected", async () => {
   const backend = new SessionsBackend(3);
-  const problem = { code: "invalid-state", message: "The session owns 5 now.", hint: "Look again." };
-  const page = await open(backend, backend.sessions[0]!.id, [409, { problem }]);
+  const problem = { code: "invalid-state", message: "The ensemble has no quorum.", hint: "" };
+  const page = await openDialog(backend, backend.sessions[0]!.id, [409, { problem }]);
   await submit(page);
-  expect(page.text(".note")).toContain("The session owns 5 now.");
+  expect(page.text(".note")).toContain("The ensemble has no quorum.");
 });
 
 it("offers to skip the preview check only after it has failed", async () => {
   const backend = new SessionsBackend(3);
   const problem = { code: "wrong-version", message: "It has created ephemeral znodes since the preview.", hint: "" };
-  const page = await open(backend, backend.sessions[0]!.id, [409, { problem }], { result: "ok" });
+  const page = await openDialog(backend, backend.sessions[0]!.id, [409, { problem }], { result: "ok" });
   expect(page.text()).not.toContain("Expire anyway");
   await submit(page);
   expect(page.text(".note")).toContain("created ephemeral znodes since the preview");
   page.find("input[type=checkbox]").click();
   await submit(page);
-  expect(getBodies(page)).toEqual([PREVIEWED, {}]);
+  expect(getBodies(page)).toEqual([PREVIEW_CHECK, {}]);
   expect(page.services.dialogs.current).toBeNull();
 });
 
 it("reports a session that no longer exists", async () => {
-  const page = await open(new SessionsBackend(3), "0x1234");
+  const page = await openDialog(new SessionsBackend(3), "0x1234");
   expect(page.text()).toContain("no longer exists");
 });
 
 it("is offered for a node only with the permission", async () => {
   const page = await mount(null);
   const node = page.view.diagram!.nodes["node-1"]!;
-  await page.render(expireAction(page.view, node));
+  await page.render(renderExpireAction(page.view, node));
   expect(page.text()).toContain("Bypasses the session timeout");
-  await page.render(expireAction({ ...page.view, permissions: new Set(["node.kill"]) }, node));
+  await page.render(renderExpireAction({ ...page.view, permissions: new Set(["node.kill"]) }, node));
   expect(page.text()).not.toContain("Bypasses the session timeout");
 });

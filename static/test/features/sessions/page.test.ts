@@ -98,7 +98,7 @@ describe("sessions table", () => {
     await waitForText(page, ".sessions-pagination", "51–100 of 121");
     await page.click("With ephemerals");
     await page.click("Expires in");
-    await page.click("Expires in");
+    await page.click("Expires in"); // The second click reverses the order.
     await page.fill("Search sessions", "node-3");
     await waitFor(() => expect(page.texts(".sessions-row")).toHaveLength(1));
     const query = Object.fromEntries(backend.queries.at(-1)!);

@@ -48,7 +48,7 @@ describe("top writers", () => {
   it("lists sessions with their write rate and state", async () => {
     const text = (await mountWriters(WRITERS)).text();
     expect(text).toContain("worker-3");
-    expect(text).toContain("7,2002/s");
+    expect(text).toContain("7,2002/s"); // 7,200 writes, followed by the rate of 2/s.
     expect(text).toMatch(/expired, \d/);
     expect(text).toContain("Session 0x8");
     expect(text).not.toContain("session is unknown");

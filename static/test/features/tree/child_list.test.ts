@@ -40,17 +40,17 @@ test("any 100 children fit in the page that is centered on them", () => {
 test("visible rows never mix pages that disagree", () => {
   const list = new ChildList("/wide", "name", "");
   // Only the first page has the new child, so combining the pages would show one child twice.
-  const [before, now] = [createNames(1000), createNames(1000, ["n000003-new"])];
-  addPage(list, 0, now);
-  addPage(list, 100, before);
+  const [oldNames, newNames] = [createNames(1000), createNames(1000, ["n000003-new"])];
+  addPage(list, 0, newNames);
+  addPage(list, 100, oldNames);
   expect(list.setVisibleRange(150, 175)).toBe(true);
   list.refresh(1000);
-  expect(getNames(list, 150, 250)).toEqual(before.slice(150, 250));
+  expect(getNames(list, 150, 250)).toEqual(oldNames.slice(150, 250));
   expect(list.total).toBe(1000);
   expect(list.setVisibleRange(160, 185)).toBe(false);
   expect(list.setVisibleRange(90, 115)).toBe(true);
   list.refresh(1000);
-  expect(getNames(list, 90, 200)).toEqual(now.slice(90, 200));
+  expect(getNames(list, 90, 200)).toEqual(newNames.slice(90, 200));
   expect(list.total).toBe(1001);
   expect(list.indexOf("n000100")).toBe(101);
 });
@@ -68,16 +68,16 @@ test("other pages fill in while the primary page is not loaded", () => {
 
 test("only pages that are consistent with the primary page are used", () => {
   const list = new ChildList("/wide", "name", "");
-  const [before, now] = [createNames(1000), createNames(1000, ["n000003-new"])];
-  addPage(list, 0, now);
-  addPage(list, 100, before);
-  addPage(list, 200, now);
+  const [oldNames, newNames] = [createNames(1000), createNames(1000, ["n000003-new"])];
+  addPage(list, 0, newNames);
+  addPage(list, 100, oldNames);
+  addPage(list, 200, newNames);
   list.refresh(1000);
-  expect(getNames(list, 0, 400)).toEqual(now.slice(0, 400));
-  addPage(list, 100, now);
-  addPage(list, 200, before);
+  expect(getNames(list, 0, 400)).toEqual(newNames.slice(0, 400));
+  addPage(list, 100, newNames);
+  addPage(list, 200, oldNames);
   list.refresh(1000);
-  expect(getNames(list, 100, 300)).toEqual(now.slice(100, 300));
+  expect(getNames(list, 100, 300)).toEqual(newNames.slice(100, 300));
   expect(list.at(310)).toBeUndefined();
 });
 

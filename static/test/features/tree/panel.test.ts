@@ -145,6 +145,7 @@ test("subscribes at once on expansion, and renders only rows that scroll into vi
     return rows();
   };
   const first = scroll(60);
+  // Rendering starts 12 lines above the viewport, and four lines precede the first child.
   expect(first[0]).toBe(`n-${formatSequence(60 - 12 - 4)}`);
   expect(scroll(64)).toEqual(first);
   expect(scroll(72)[0]).toBe(`n-${formatSequence(72 - 12 - 4)}`);
@@ -385,10 +386,11 @@ test("labels rows whose data is redacted", async () => {
   expect(row("/keys").querySelector(".row-info")!.textContent).toBe("data hidden");
   expect(row("/keys").getAttribute("aria-label")).toContain("data redacted");
   expect(row("/vault").querySelector(".row-info")!.textContent).toBe("1 data hidden");
-  expect(row("/config").querySelector(".row-info")!.textContent).not.toContain("shown");
+  expect(row("/config").querySelector(".row-info")!.textContent).not.toContain("data hidden");
 });
 
-async function go(path: string): Promise<string> {
+/** Enters a path in the search field, submits it, and returns the resulting status message. */
+async function goToPath(path: string): Promise<string> {
   const input = root.querySelector<HTMLInputElement>(".search-field input")!;
   input.value = path;
   input.dispatchEvent(new Event("input", { bubbles: true }));
@@ -402,7 +404,7 @@ async function go(path: string): Promise<string> {
 test("goes to an entered path under a wide parent", async () => {
   await page.render();
   await page.advance();
-  expect(await go(`/wide/n-${formatSequence(876)}`)).toBe("");
+  expect(await goToPath(`/wide/n-${formatSequence(876)}`)).toBe("");
   expect(page.view.selection).toEqual({ kind: "znode", path: `/wide/n-${formatSequence(876)}` });
   expect(row("n-0000000876").getAttribute("aria-selected")).toBe("true");
 });
@@ -439,8 +441,8 @@ test("reveals the selected znode despite slow responses, unless the user scrolls
 test("explains an invalid or missing path", async () => {
   await page.render();
   await page.advance();
-  expect(await go("//wide")).toContain("contains '//'");
-  expect(await go("/wide/a/b")).toBe("/wide/a/b does not exist. Its nearest ancestor is /wide.");
+  expect(await goToPath("//wide")).toContain("contains '//'");
+  expect(await goToPath("/wide/a/b")).toBe("/wide/a/b does not exist. Its nearest ancestor is /wide.");
   expect(page.view.selection).toBeNull();
   for (const path of ["/wide/a", "/wide/a/b"]) forest.add(path, {}, "", false);
   for (let step = 0; step < 8; step += 1) {
@@ -458,12 +460,12 @@ test("looks up paths verbatim, including trailing spaces and long names", async 
   await page.render();
   await page.advance();
   for (const path of ["/app ", "/app", long]) {
-    expect(await go(path)).toBe("");
+    expect(await goToPath(path)).toBe("");
     expect(page.view.selection).toEqual({ kind: "znode", path });
   }
-  expect(await go("/config ")).toBe("/config (with a trailing space) does not exist. Its nearest ancestor is /.");
-  expect(await go(" /config")).toBe("A path must start with '/': try /config.");
-  expect(await go(`/${"é".repeat(3_000)}`)).toBe(
+  expect(await goToPath("/config ")).toBe("/config (with a trailing space) does not exist. Its nearest ancestor is /.");
+  expect(await goToPath(" /config")).toBe("A path must start with '/': try /config.");
+  expect(await goToPath(`/${"é".repeat(3_000)}`)).toBe(
     "The path is too long. It has 18,003 characters when percent-encoded, and 16,000 are allowed.",
   );
   expect(root.querySelector(".search-field input")!.hasAttribute("maxlength")).toBe(false);

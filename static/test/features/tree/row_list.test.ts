@@ -65,12 +65,12 @@ test("retained lines keep their element, and new lines recycle the others", () =
 
 test("only changed rows touch the DOM", async () => {
   renderRows(names(0, 40));
-  let records = 0;
-  const observer = new MutationObserver((some) => (records += some.length));
+  let mutationCount = 0;
+  const observer = new MutationObserver((newRecords) => (mutationCount += newRecords.length));
   observer.observe(container, { childList: true, subtree: true, characterData: true, attributes: true });
   renderRows(names(0, 40));
-  records += observer.takeRecords().length;
-  expect(records).toBe(0);
+  mutationCount += observer.takeRecords().length;
+  expect(mutationCount).toBe(0);
   rowsByName.set("n7", { name: "n7", kind: "persistent", size: 5, version: 3, changed_at: 9_500, change: "data" });
   renderRows(names(0, 40));
   const changed = observer.takeRecords();

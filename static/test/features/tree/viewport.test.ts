@@ -76,11 +76,11 @@ test("the ends of the scroll bar are the ends of the list despite drift", () => 
 });
 
 test("drift near an end of the list must be corrected at once", () => {
-  const near = createViewport(1000, 10);
+  const nearStart = createViewport(1000, 10);
   names.splice(5, 0, "a");
-  applyChanges(near);
-  expect(near.top).toBe(11 * ROW_HEIGHT_PX);
-  expect(near.needsSync).toBe(true);
+  applyChanges(nearStart);
+  expect(nearStart.top).toBe(11 * ROW_HEIGHT_PX);
+  expect(nearStart.needsSync).toBe(true);
   const end = createViewport(1000, 970);
   names.splice(5, 2);
   applyChanges(end);

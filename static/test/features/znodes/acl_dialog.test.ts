@@ -60,20 +60,16 @@ describe("AclDialog", () => {
   it("shows both ACLs after a conflict and can overwrite", async () => {
     const current = { acl: [{ scheme: "world", id: "anyone", perms: "cdrwa" }], aversion: 4 };
     let readCount = 0;
-    const page = await mountAsOperator(
-      ({ method, pathname }) =>
-        method === "GET" && pathname === "/api/acl"
-          ? (readCount += 1) === 1
-            ? { acl, aversion: 3 }
-            : current
-          : undefined,
-      ({ method, body }) =>
-        method === "PUT"
-          ? (body as { aversion: number }).aversion === 4
-            ? OK
-            : [409, problem("wrong-version")]
-          : undefined,
-    );
+    const page = await mountAsOperator(({ method, pathname, body }) => {
+      if (pathname !== "/api/acl") return undefined;
+      if (method === "PUT") {
+        const { aversion } = body as { aversion: number };
+        return aversion === current.aversion ? OK : [409, problem("wrong-version")];
+      }
+      // Another client changes the ACL after the dialog's first read.
+      readCount += 1;
+      return readCount === 1 ? { acl, aversion: 3 } : current;
+    });
     await page.runAction("acl", "/app");
     await page.click("Remove entry 1: Anyone");
     await page.click("Save ACL");

@@ -14,11 +14,19 @@ const countAsLeaf: RequestHandler = ({ pathname }) =>
     ? { exists: true, znodes: 1, bytes: 3, ephemerals: 0, unreadable: 0, sessions: {} }
     : undefined;
 
+/** Responds to the deletion of `failingPath` with `failure`, and accepts all other deletions. */
+function failDeletionOf(failingPath: string, failure: [status: number, body: object]): RequestHandler {
+  return ({ method, path }) => {
+    if (method !== "DELETE") return undefined;
+    return path === failingPath ? failure : OK;
+  };
+}
+
 async function openBulkDelete(
   znodes: readonly ReturnType<typeof selected>[],
-  ...answers: RequestHandler[]
+  ...handlers: RequestHandler[]
 ): Promise<ZnodeFixture> {
-  const page = await mountAsOperator(...answers);
+  const page = await mountAsOperator(...handlers);
   for (const znode of znodes) page.services.znodeSelection.toggle(znode);
   await page.runAction("delete", ...znodes.map(({ path }) => path));
   await page.settle();
@@ -32,8 +40,7 @@ describe("without children", () => {
     const page = await openBulkDelete(
       [selected("/a"), selected("/b"), selected("/c")],
       countAsLeaf,
-      ({ method, path }) =>
-        method !== "DELETE" ? undefined : path === "/b" ? [409, problem("wrong-version", "It was changed.")] : OK,
+      failDeletionOf("/b", [409, problem("wrong-version", "It was changed.")]),
     );
     expect(page.text()).toContain(
       "A znode without children is deleted only if it has not changed since you selected it.",
@@ -53,7 +60,7 @@ describe("without children", () => {
     const page = await openBulkDelete(
       [selected("/a"), selected("/b"), selected("/c")],
       countAsLeaf,
-      ({ path, method }) => (method !== "DELETE" ? undefined : path === "/b" ? [504, problem("unknown")] : OK),
+      failDeletionOf("/b", [504, problem("unknown")]),
     );
     await page.click("Delete 3 znodes");
     await page.settle();
@@ -113,21 +120,19 @@ describe("with children", () => {
   });
 
   it("requires the total to be typed and limits each job to its count", async () => {
-    let a = 4;
+    let znodeCountOfA = 4;
     const counts: RequestHandler[] = [
-      (request) => countFor("/a", a, { ephemerals: 2, sessions: { "0xbeef": 2 } })(request),
+      (request) => countFor("/a", znodeCountOfA, { ephemerals: 2, sessions: { "0xbeef": 2 } })(request),
       countFor("/b", 451, { ephemerals: 1, sessions: { "0xbeef": 1 } }),
       countFor("/c", 1),
     ];
     const page = await openBulkDelete(
       [selected("/a", 3), selected("/a/x"), selected("/b", 9), selected("/c")],
       ...counts,
-      ({ method, pathname, body }) =>
-        method === "POST" && pathname === "/api/jobs/delete"
-          ? [202, { job: job((body as { path: string }).path) }]
-          : method === "DELETE"
-            ? OK
-            : undefined,
+      ({ method, pathname, body }) => {
+        if (pathname === "/api/jobs/delete") return [202, { job: job((body as { path: string }).path) }];
+        return method === "DELETE" ? OK : undefined;
+      },
     );
     expect(page.text()).toContain("Delete 456 znodes?");
     expect(page.text(".subtree-size")).toBe(
@@ -141,7 +146,7 @@ describe("with children", () => {
     expect(page.button("Delete 456 znodes").disabled).toBe(true);
     await page.type("Confirmation", "delete 456");
     // Znodes created after the user started to confirm must not raise the limit.
-    a = 400;
+    znodeCountOfA = 400;
     await page.click("Delete 456 znodes");
     await page.settle();
     expect(writeRequests(page).map(({ method, path, body }) => [method, path, body])).toEqual([
@@ -152,13 +157,18 @@ describe("with children", () => {
     expect(page.text()).toContain("3 of 3 done.");
   });
 
-  it("omits the version rule and accepts a thousands separator", async () => {
+  it("omits the rule for znodes without children if all selected znodes have children", async () => {
+    const page = await openBulkDelete([selected("/a", 3), selected("/b", 9)], countFor("/a", 4), countFor("/b", 10));
+    expect(page.text()).toContain("A znode with children");
+    expect(page.text()).not.toContain("A znode without children");
+  });
+
+  it("accepts the confirmation with or without a thousands separator", async () => {
     const page = await openBulkDelete(
       [selected("/a", 3), selected("/b", 9)],
       countFor("/a", 1_000),
       countFor("/b", 500),
     );
-    expect(page.text()).not.toContain("version");
     expect(page.text()).toContain("Type delete 1,500");
     for (const text of ["delete 1,500", "delete 1500"]) {
       await page.type("Confirmation", text);

@@ -13,11 +13,11 @@ describe("CreateDialog", () => {
     await page.type("Name", "x");
     await page.type("Data", "hello");
     await page.toggle("ephemeral");
-    const scrolled = vi.spyOn(Element.prototype, "scrollIntoView");
+    const scrollIntoView = vi.spyOn(Element.prototype, "scrollIntoView");
     await page.click("Create");
     expect(page.text('[role="alert"]')).toContain("The ACL forbids it.");
-    await waitFor(() => expect(scrolled.mock.contexts).toEqual([page.root.querySelector('[role="alert"]')]));
-    scrolled.mockRestore();
+    await waitFor(() => expect(scrollIntoView.mock.contexts).toEqual([page.root.querySelector('[role="alert"]')]));
+    scrollIntoView.mockRestore();
     expect(page.control("Name").value).toBe("x");
     expect(page.control("Data").value).toBe("hello");
     expect(page.control("ephemeral").checked).toBe(true);
@@ -111,11 +111,11 @@ describe("CreateDialog", () => {
 });
 
 describe("ACL presets", () => {
-  const anonymous: RequestHandler = (request) =>
+  const withoutZooKeeperAuth: RequestHandler = (request) =>
     request.pathname === "/api/me" ? { ...OPERATOR, has_zookeeper_auth: false } : undefined;
 
   it("disable read-only if Zooscope does not authenticate", async () => {
-    const page = await mountAsOperator(anonymous);
+    const page = await mountAsOperator(withoutZooKeeperAuth);
     await page.runAction("create", "/app");
     expect(page.control("read-only").disabled).toBe(true);
     expect(page.text()).toContain("Zooscope does not authenticate to this ensemble");

@@ -3,7 +3,8 @@ import { html, render } from "lit";
 import { FakeTree } from "../../../gallery/fake_tree";
 import { ZnodeFixture } from "./fixture";
 
-const gz = (rest: string): Uint8Array => Uint8Array.from(`\x1f\x8b\x08${rest}`, (c) => c.charCodeAt(0));
+/** Returns bytes that start with gzip's magic number. They need not be valid, because the server is fake. */
+const fakeGzip = (rest: string): Uint8Array => Uint8Array.from(`\x1f\x8b\x08${rest}`, (c) => c.charCodeAt(0));
 
 describe("DataTab", () => {
   let forest: FakeTree;
@@ -54,15 +55,15 @@ describe("DataTab", () => {
       await vi.advanceTimersByTimeAsync(50);
     }
   }
-  const pane = (): string => (page.root.querySelector(".znode-panel")?.textContent ?? "").replace(/\s+/g, " ");
-  const code = (): string => page.root.querySelector(".code")?.textContent ?? "";
+  const panelText = (): string => (page.root.querySelector(".znode-panel")?.textContent ?? "").replace(/\s+/g, " ");
+  const codeText = (): string => page.root.querySelector(".code")?.textContent ?? "";
 
   test("shows the server's decoding with its layers and warning", async () => {
-    forest.add("/config/a", {}, gz("gz"));
+    forest.add("/config/a", {}, fakeGzip("gz"));
     await advance();
-    expect(pane()).toContain("gzip, then JSON, 5 bytes");
-    expect(pane()).toContain("The gzip holds more.");
-    expect(code()).toBe('{  "a": 1}');
+    expect(panelText()).toContain("gzip, then JSON, 5 bytes");
+    expect(panelText()).toContain("The gzip holds more.");
+    expect(codeText()).toBe('{  "a": 1}');
     expect(requests).toHaveLength(1);
     expect(requests[0]).toMatchObject({ pathname: "/api/decode", body: { as: "auto", path: "/config/a" } });
   });
@@ -70,21 +71,21 @@ describe("DataTab", () => {
   test("decodes JSON in the browser", async () => {
     forest.add("/config/a", {}, '{"a":1}');
     await advance();
-    expect(pane()).toContain("JSON, UTF-8, 7 bytes");
+    expect(panelText()).toContain("JSON, UTF-8, 7 bytes");
     expect(requests).toEqual([]);
   });
 
   test("falls back to hex if the response is malformed", async () => {
     respond = () => ({ problem: 1 });
-    forest.add("/config/a", {}, gz("gz"));
+    forest.add("/config/a", {}, fakeGzip("gz"));
     await advance();
-    expect(code()).toContain("1f 8b 08 67 7a");
+    expect(codeText()).toContain("1f 8b 08 67 7a");
     expect(requests).toHaveLength(1);
   });
 
   test("applies the chosen decoder to siblings and rate-limits requests", async () => {
-    forest.add("/config/a", {}, gz("gz"));
-    forest.add("/config/b", {}, gz("xx"));
+    forest.add("/config/a", {}, fakeGzip("gz"));
+    forest.add("/config/b", {}, fakeGzip("xx"));
     await advance();
     const select = page.root.querySelector<HTMLSelectElement>(".znode-select") as HTMLSelectElement;
     expect([...select.options].map(({ value, disabled }) => (disabled ? "-" : value))).toEqual([
@@ -98,22 +99,22 @@ describe("DataTab", () => {
     select.dispatchEvent(new Event("change"));
     await advance();
     expect(requests.at(-1)?.body?.as).toBe("cbor");
-    expect(pane()).toContain("Saved for all children of /config");
+    expect(panelText()).toContain("Saved for all children of /config");
     path = "/config/b";
     await advance();
     expect(requests.at(-1)?.body?.as).toBe("cbor");
-    const before = requests.length;
+    const earlierRequestCount = requests.length;
     for (let index = 0; index < 20; index += 1) {
-      forest.add("/config/b", {}, gz(String(index)), false);
+      forest.add("/config/b", {}, fakeGzip(String(index)), false);
       await advance(50);
     }
     await advance(600);
-    expect(requests.length - before).toBeLessThanOrEqual(5);
+    expect(requests.length - earlierRequestCount).toBeLessThanOrEqual(5);
     expect(requests.at(-1)?.body?.data?.value).toBe(btoa("\x1f\x8b\x0819"));
     const newSelect = page.find<HTMLSelectElement>(".znode-select");
     newSelect.value = "raw";
     newSelect.dispatchEvent(new Event("change"));
     await advance();
-    expect(code()).toContain("1f 8b 08 31 39");
+    expect(codeText()).toContain("1f 8b 08 31 39");
   });
 });

@@ -40,6 +40,7 @@ describe("DeleteDialog", () => {
     const page = await mountAsOperator(acceptDelete);
     page.forest.add("/app", {}, "one");
     await page.runAction("delete", "/app");
+    // Hold back animation frames, so that the store has version 1 while the dialog still shows version 0.
     const pendingFrames: FrameRequestCallback[] = [];
     const frames = vi
       .spyOn(globalThis, "requestAnimationFrame")

@@ -1,9 +1,9 @@
+// Tests the behavior that all znode dialogs share. The action "clear" is the recursive delete.
 import { describe, expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
 import { mountAsOperator, subtreeCount, target, ZnodeFixture } from "./fixture";
 import { waitFor } from "../../support/clock";
 
-// Behavior that all znode dialogs share.
 it.each(["delete", "clear"] as const)("the %s dialog warns about ACLs that cannot be restored", async (id) => {
   const page = await mountAsOperator(
     ({ pathname }) => (pathname === "/api/subtree/acls" ? { hidden: 3, truncated: true } : undefined),
@@ -17,7 +17,7 @@ it.each(["delete", "clear"] as const)("the %s dialog warns about ACLs that canno
 });
 
 describe("closing", () => {
-  const acls: RequestHandler = ({ method, pathname }) =>
+  const serveAcl: RequestHandler = ({ method, pathname }) =>
     method === "GET" && pathname === "/api/acl"
       ? { acl: [{ scheme: "world", id: "anyone", perms: "r" }], aversion: 3 }
       : undefined;
@@ -26,25 +26,42 @@ describe("closing", () => {
     acl: (page) => page.click("Add entry"),
   };
 
-  it.each(["create", "acl"] as const)("asks for confirmation if the %s dialog has input", async (action) => {
-    const page = await mountAsOperator(acls, subtreeCount);
-    page.forest.add("/app");
-    await page.runAction(action, target("/app", { children: 9 }));
-    await enterInput[action]!(page);
-    const { dialog } = page;
-    await page.click("Cancel");
-    expect([page.dialog, page.services.dialogs.isConfirmingClose]).toEqual([dialog, true]);
-    page.services.dialogs.cancelClose();
-    page.services.dialogs.requestClose();
-    expect(page.dialog).toBe(dialog);
-    page.services.dialogs.requestClose();
-    expect([page.dialog, page.services.dialogs.isConfirmingClose]).toEqual([null, false]);
+  describe.each(["create", "acl"] as const)("the %s dialog with unsaved input", (action) => {
+    async function enterInputAndCancel(): Promise<ZnodeFixture> {
+      const page = await mountAsOperator(serveAcl, subtreeCount);
+      page.forest.add("/app");
+      await page.runAction(action, target("/app", { children: 9 }));
+      await enterInput[action]!(page);
+      await page.click("Cancel");
+      return page;
+    }
+
+    it("asks for confirmation", async () => {
+      const page = await enterInputAndCancel();
+      expect(page.dialog?.kind).toBe(action);
+      expect(page.services.dialogs.isConfirmingClose).toBe(true);
+    });
+
+    it("asks again if the user has declined the first confirmation", async () => {
+      const page = await enterInputAndCancel();
+      page.services.dialogs.cancelClose();
+      page.services.dialogs.requestClose();
+      expect(page.dialog?.kind).toBe(action);
+      expect(page.services.dialogs.isConfirmingClose).toBe(true);
+    });
+
+    it("treats a second request to close as the confirmation", async () => {
+      const page = await enterInputAndCancel();
+      page.services.dialogs.requestClose();
+      expect(page.dialog).toBeNull();
+      expect(page.services.dialogs.isConfirmingClose).toBe(false);
+    });
   });
 
   it.each(["create", "acl", "clear", "delete"] as const)(
     "closes the %s dialog at once if it has no input",
     async (action) => {
-      const page = await mountAsOperator(acls, subtreeCount);
+      const page = await mountAsOperator(serveAcl, subtreeCount);
       page.forest.add("/app");
       await page.runAction(action, target("/app", { children: action === "delete" ? 0 : 9 }));
       await page.click("Cancel");

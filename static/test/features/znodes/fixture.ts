@@ -81,12 +81,12 @@ export class ZnodeFixture extends Fixture {
   }
 }
 
-/** Mounts a page for a user with all permissions. `answers` take precedence over the default responses. */
-export async function mountAsOperator(...answers: RequestHandler[]): Promise<ZnodeFixture> {
+/** Mounts a page for a user with all permissions. `handlers` take precedence over the default responses. */
+export async function mountAsOperator(...handlers: RequestHandler[]): Promise<ZnodeFixture> {
   const page = new ZnodeFixture();
   const noJobs: RequestHandler = ({ method, pathname }) =>
     method === "GET" && pathname === "/api/jobs" ? { jobs: [] } : undefined;
-  page.server.handlers.push(...answers, operatorHandler, noJobs);
+  page.server.handlers.push(...handlers, operatorHandler, noJobs);
   await page.services.permissions.load(ZNODE_PERMISSIONS);
   await page.render(html`<zs-action-menu></zs-action-menu>`);
   page.server.requests.length = 0;

@@ -21,12 +21,14 @@ describe("IdentityDialog", () => {
       { name: "open", unreadable: false },
       { name: "denied", unreadable: true },
     ];
-    const answers = [
+    const responses = [
       report({ children }),
       { ...report({ permissions: "", password: "wrong", children: null }), znode: { exists: true, unreadable: true } },
       report({ password: "right" }),
     ];
-    const page = await mountAsOperator(({ pathname }) => (pathname === "/api/identity" ? answers.shift() : undefined));
+    const page = await mountAsOperator(({ pathname }) =>
+      pathname === "/api/identity" ? responses.shift() : undefined,
+    );
     await page.runAction("identity", "/app");
     await page.type("Username", "eve");
     await page.type("Password", "secret");

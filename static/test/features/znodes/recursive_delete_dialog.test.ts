@@ -48,7 +48,7 @@ describe("RecursiveDeleteDialog", () => {
       path: "/app",
       confirm: "/app",
       znodes: 431,
-      max_znodes: 475,
+      max_znodes: 475, // The count plus 10%, rounded up.
     });
     expect(page.dialog?.kind).toBe("job");
   });
@@ -99,7 +99,7 @@ describe("RecursiveDeleteDialog", () => {
 });
 
 describe("backup before deletion", () => {
-  const files: RequestHandler = ({ pathname }) =>
+  const serveExport: RequestHandler = ({ pathname }) =>
     pathname === "/api/export" ? { end: true, znodes: 9, omitted_count: 1 } : undefined;
 
   // happy-dom would navigate to the download, and other test files share the document.
@@ -107,7 +107,7 @@ describe("backup before deletion", () => {
   afterEach(() => void vi.restoreAllMocks());
 
   it("saves the export and summarizes it", async () => {
-    const page = await mountAsOperator(subtreeCount, files);
+    const page = await mountAsOperator(subtreeCount, serveExport);
     await page.runAction("clear", target("/app", { children: 9 }));
     await page.click("Export a backup first");
     await waitFor(() => expect(page.text()).toContain("Exported 9 znodes to "));

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { ZnodeKinds } from "../../../src/features/znodes/znode_kinds";
-import type { Znode } from "../../../src/live/protocol";
+import type { Stat, Znode } from "../../../src/live/protocol";
 
 const kinds = new ZnodeKinds();
 
@@ -8,7 +8,7 @@ const znode = (path: string, czxid: string, overrides: Partial<Znode> = {}): Zno
   path,
   exists: true,
   kind: "unknown",
-  stat: { czxid } as never,
+  stat: { czxid } as Stat,
   ...overrides,
 });
 
