@@ -197,9 +197,9 @@ class Page:
         """Return the numbered markers that each panel shows."""
         selectors = {
             "summary": ".slot-summary .step-number",
-            "diagram": ".slot-diagram .numeral text",
+            "diagram": ".slot-diagram .step-marker text",
             "tree": ".slot-tree .step-number",
-            "timeline": ".slot-timeline .numeral text",
+            "timeline": ".slot-timeline .step-marker text",
         }
         return {panel: set(self.find(selector).all_text_contents()) for panel, selector in selectors.items()}
 

@@ -34,7 +34,7 @@ def test_poll_shows_votes_and_correct_answer(operator: Page, open_page: OpenPage
     phones = [join_class(open_page, demo) for _ in range(3)]
     (leader, _), (successor, _), (last, _) = phones
     names = [name for _, name in phones]
-    expect(operator.find(".participant:not(.is-gone) .name")).to_have_text(names)
+    expect(operator.find(".queued-phone:not(.is-gone) .name")).to_have_text(names)
     expect(operator.find(".projector-summary")).to_contain_text(
         f"{names[0]} leads, because its znode has the lowest sequence number."
     )

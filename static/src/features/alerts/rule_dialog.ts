@@ -61,7 +61,7 @@ export class RuleDialog extends Dialog {
     onSuccess: () => this.onSaved(),
   });
 
-  /** `originalName` is null for a new rule. */
+  /** `originalName` is the name of the rule to edit, or null to add a rule. */
   constructor(
     private readonly ruleSet: AlertRules,
     private readonly originalName: string | null,
@@ -169,7 +169,7 @@ export class RuleDialog extends Dialog {
     return this.form.render(fields, { label: "Save rule" });
   }
 
-  /** The kind of an existing rule cannot be changed. */
+  /** Renders the choice of condition for a new rule. An existing rule only displays its condition, which is fixed. */
   private renderKind(): TemplateResult {
     if (this.originalName === null) {
       return radioGroup("kind", "Condition", this.draft.kind, KIND_CHOICES, (kind) => this.edit({ kind }));
@@ -192,8 +192,9 @@ export class RuleDialog extends Dialog {
     const { receivers } = this.ruleSet;
     if (receivers.length < 2) return nothing;
     const selected = this.draft.to ?? [];
+    const noDescription = "";
     const checkboxes = receivers.map((receiver) =>
-      checkbox(escapeInvisible(receiver), "", selected.includes(receiver), (isChecked) =>
+      checkbox(escapeInvisible(receiver), noDescription, selected.includes(receiver), (isChecked) =>
         this.edit({ to: isChecked ? [...selected, receiver] : selected.filter((other) => other !== receiver) }),
       ),
     );
@@ -226,7 +227,7 @@ export class RuleDialog extends Dialog {
   }
 }
 
-/** `deliveries` maps each receiver to an error message, which is empty on success. */
+/** Renders the result of a test. `result.deliveries` maps each receiver to an error message, or to "" on success. */
 function renderTestResult(result: RuleTestResult): TemplateResult {
   const deliveries = Object.entries(result.deliveries ?? {});
   const failures = deliveries.filter(([, error]) => error);

@@ -28,7 +28,7 @@ export class RuleListDialog extends Dialog {
   @state() private ruleSet: AlertRules | null = null;
   private readonly alerts = new TopicController(this, () => "alerts" as const, { live: true });
 
-  /** DELETE discards the edited rules and, like GET, returns the rules that are then in effect. */
+  /** Loads the rules with GET, or resets them to the configured ones with DELETE. Both return the rules in effect. */
   private readonly loadOrResetTask = new Task(this, {
     autoRun: false,
     task: ([method]: ["GET" | "DELETE"]) => this.services.api.request(method, "/api/alerts"),

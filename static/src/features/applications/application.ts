@@ -21,7 +21,7 @@ export function needsAttention(group: Group): boolean {
   return group.state === "attention" || group.state === "broken";
 }
 
-/** Returns false without a connection or a quorum. The applications' states are then only the last known ones. */
+/** Returns whether the applications' states are current. Without a connection or a quorum, they are the last known. */
 export function areStatesCurrent({ connection }: ViewState): boolean {
   return ["LIVE", "READ-ONLY", "CATCHING UP", "DATA DIRECTORY"].includes(connection.state);
 }

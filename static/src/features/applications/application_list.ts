@@ -25,9 +25,9 @@ import { onPlainClick } from "../../ui/on_plain_click";
 import "../../ui/styles/status_page.css";
 import "./application_list.css";
 
-/** A longer list gets a filter. */
+/** The filter field appears only if there are more applications than this. */
 const SHORT_LIST_LENGTH = 12;
-/** A longer list gets single-line rows. */
+/** With more rows than this, each row is a single line. */
 const MAX_TALL_ROWS = 7;
 const MAX_RENDERED_ROWS = 300;
 const LEADER_BAR_INTERVAL_MS = 10_000;
@@ -54,7 +54,7 @@ export class ApplicationList extends AppComponent {
     return Object.values(this.view.groups?.groups ?? {});
   }
 
-  /** A data directory has applications only as of its last transaction. */
+  /** A data directory has no leader history, because it shows the applications only as of its last transaction. */
   private get hasLeaderHistory(): boolean {
     return !this.view.status?.data_directory;
   }
@@ -63,7 +63,7 @@ export class ApplicationList extends AppComponent {
     return performance.now() - this.lastInteractionAt < ORDER_FREEZE_MS;
   }
 
-  /** A long list is expensive to render, and most changes of the view do not affect it. */
+  /** Skips the render unless an input of the list has changed, because a long list is expensive to render. */
   protected override shouldUpdate(): boolean {
     const { groups, group, connection, now, status } = this.view;
     const tick = Math.floor(now / LEADER_BAR_INTERVAL_MS);

@@ -16,7 +16,7 @@ import "./application_page.css";
 /** The page of the open application: its status, its tables, and its members and failovers. */
 @customElement("zs-application-page")
 export class ApplicationPage extends AppComponent {
-  /** The link that opened this page no longer exists, so the keyboard focus would return to the top bar. */
+  /** Focuses the heading. The link that opened this page is gone, so the focus would otherwise move to the top bar. */
   protected override firstUpdated(): void {
     if (document.activeElement === document.body) this.querySelector("h1")?.focus({ preventScroll: true });
   }
@@ -25,6 +25,7 @@ export class ApplicationPage extends AppComponent {
     const { view } = this;
     const group = view.groups?.groups[view.group];
     if (!group) return nothing;
+    // Opening the empty path closes the application.
     const close = onPlainClick(() => view.dispatch({ type: "open-group", path: "" }));
     const tables = html`<zs-application-tables .group=${group}></zs-application-tables>`;
     return html`<div class="application-page">

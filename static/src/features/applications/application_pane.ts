@@ -55,7 +55,7 @@ export class ApplicationPane extends AppComponent {
   }
 
   private renderMembers(group: Group): TemplateResult {
-    // In a queue, the order shows who is next.
+    // The members of a lock or an election (`line`) keep their order, because it shows who is next.
     const entries = group.line ? getMemberEntries(group) : sortByImportance(getMemberEntries(group));
     const hiddenCount = entries.length - MAX_LISTED_MEMBERS;
     const missingCount = group.missing?.length ? `, ${formatCount(group.missing.length)} missing` : "";
@@ -117,6 +117,7 @@ function renderSuccessor(group: Group): unknown {
     <dd>${renderTruncatedName(getMemberName(successor))}</dd>`;
 }
 
+/** Returns "" for an ordinary member. */
 function getMemberRole(group: Group, member: Member): string {
   if (member.path === group.leader) return group.role || "leader";
   if (member.path === group.next) return "next in line";

@@ -28,7 +28,7 @@ export function renderState(view: ViewState, group: Group): TemplateResult {
   </span>`;
 }
 
-/** Renders only the problems of a degraded application, and otherwise its whole description. */
+/** Renders the problems of a degraded application, or the whole status message of any other. */
 export function renderProblemsOrStatus(group: Group): TemplateResult {
   if (group.state !== "attention" || !group.problems?.length) return renderStatusMessage(group);
   return html`<b>${renderTruncatedSentence(group.problems.join(" "))}</b>`;

@@ -17,7 +17,9 @@ import { renderRowTable, STATUS_COLUMN } from "./row_table";
 
 const PAGE_ROWS = 50;
 const MAX_PAGE_NUMBER = 1_000_000;
-/** A longer update reports its progress instead. */
+/** An empty table ID requests the application's default table. */
+const DEFAULT_TABLE_ID = "";
+/** How long a request waits for the bridge to update the table. After that, the response reports the progress. */
 const WAIT_SECONDS = 1;
 const REFRESH_CHECK_INTERVAL_MS = 250;
 const REFRESH_INTERVAL_MS = 3_000;
@@ -44,7 +46,7 @@ interface Result {
 @customElement("zs-application-tables")
 export class ApplicationTables extends AppComponent {
   @property({ attribute: false }) group!: Group;
-  private readonly table = new QueryParam<string>(this, "table", "");
+  private readonly table = new QueryParam<string>(this, "table", DEFAULT_TABLE_ID);
   private readonly filter = new QueryParam<string>(this, "filter", "");
   private readonly problems = new QueryParam(this, "problems", "no", ["no", "yes"]);
   private readonly sort = new QueryParam<string>(this, "sort", STATUS_COLUMN.id);
@@ -84,7 +86,7 @@ export class ApplicationTables extends AppComponent {
     if (this.problem) return ageMs >= REFRESH_INTERVAL_MS;
     if (this.result?.page.progress !== undefined) return true;
     if (performance.now() - this.lastInteractionAt < INTERACTION_PAUSE_MS) return ageMs >= MAX_REFRESH_DELAY_MS;
-    // The rows follow a change of the status at once, so that the two agree.
+    // Refresh at once if the application's status has changed, so that the rows agree with it.
     return ageMs >= REFRESH_INTERVAL_MS || (this.group.message ?? "") !== this.lastRequest.groupMessage;
   }
 
@@ -113,7 +115,7 @@ export class ApplicationTables extends AppComponent {
     this.goToPage(1);
   }
 
-  /** The tables have different columns, so the order and the filter do not carry over. */
+  /** Switches to a table. The sort order and the filter are reset, because each table has different columns. */
   private openTable(id: string, filter = ""): void {
     this.sort.value = STATUS_COLUMN.id;
     this.filter.value = filter;
@@ -123,13 +125,14 @@ export class ApplicationTables extends AppComponent {
   private showDetails(id: string, filter: string): void {
     this.problems.value = "no";
     this.openTable(id, filter);
-    // The link is about to disappear.
+    // Move the focus to the table's tab, because the clicked link is about to disappear.
     this.querySelector<HTMLElement>(`[data-table="${CSS.escape(id)}"]`)?.focus();
   }
 
   protected override render(): TemplateResult {
     const { result, problem } = this;
-    const reset = html`<button class="btn-quiet" @click=${() => this.openTable("")}>Show the default table</button>`;
+    const openDefault = () => this.openTable(DEFAULT_TABLE_ID);
+    const reset = html`<button class="btn-quiet" @click=${openDefault}>Show the default table</button>`;
     const error = html`${problemNote(problem)} ${problem?.code === "bad-request" ? reset : nothing}`;
     if (!result) return problem ? error : html`<p class="table-note">Loading…</p>`;
     const { page, loadedAt } = result;
@@ -141,8 +144,8 @@ export class ApplicationTables extends AppComponent {
       <div
         class="table-frame"
         data-stale=${staleSince !== null}
-        @pointermove=${this.noteInteraction}
-        @keydown=${this.noteInteraction}
+        @pointermove=${this.recordInteraction}
+        @keydown=${this.recordInteraction}
       >
         ${this.renderRows(result)}
       </div>
@@ -152,7 +155,7 @@ export class ApplicationTables extends AppComponent {
   private renderToolbar(page: ApplicationTable): TemplateResult {
     const toggleProblems = (event: Event): void =>
       this.changeQuery(this.problems, (event.target as HTMLInputElement).checked ? "yes" : "no");
-    return html`<div class="table-tools">
+    return html`<div class="table-toolbar">
       <div class="segments" role="group" aria-label="Table">
         ${page.tables.map((summary) => this.renderTab(summary, summary.id === page.table))}
       </div>
@@ -178,7 +181,7 @@ export class ApplicationTables extends AppComponent {
     </button>`;
   }
 
-  /** Replaces the column headers when the rows are shown as cards. */
+  /** Renders the sort menu, which replaces the column headers when the rows are shown as cards. */
   private renderSortMenu({ columns }: ApplicationTable): TemplateResult {
     const current = this.sort.value;
     const options = [STATUS_COLUMN, ...columns].map(
@@ -213,12 +216,12 @@ export class ApplicationTables extends AppComponent {
     if (!rows.length) return nothing;
     if (matching <= PAGE_ROWS) return html`<p class="table-note" role="status">${pluralize(matching, "row")}</p>`;
     const end = offset + rows.length;
-    // A button that became `disabled` would lose the keyboard focus.
+    // The buttons use `aria-disabled`, because a button that became `disabled` would lose the keyboard focus.
     const renderButton = (label: unknown, step: number, isEnabled: boolean) => {
       const move = (): void => {
         if (!isEnabled) return;
         this.goToPage(offset / PAGE_ROWS + 1 + step);
-        this.querySelector(".table-tools")?.scrollIntoView({ block: "nearest" });
+        this.querySelector(".table-toolbar")?.scrollIntoView({ block: "nearest" });
       };
       return html`<button class="btn-quiet" aria-disabled=${!isEnabled} @click=${move}>${label}</button>`;
     };
@@ -229,7 +232,7 @@ export class ApplicationTables extends AppComponent {
     </nav>`;
   }
 
-  private readonly noteInteraction = (): void => {
+  private readonly recordInteraction = (): void => {
     this.lastInteractionAt = performance.now();
   };
 }

@@ -59,7 +59,7 @@ function renderFailover({ previousLeader, newTerm }: LeaderChange): TemplateResu
   </li>`;
 }
 
-/** `timing` is undefined if Zooscope did not observe the whole failover. */
+/** Describes how long a failover took. `timing` is undefined if Zooscope did not observe the whole failover. */
 export function formatFailoverTiming(timing: FailoverTiming | undefined): string {
   if (!timing) return "Duration unknown";
   const election = timing.election_ms >= 1 ? formatDuration(timing.election_ms) : "no gap observed";

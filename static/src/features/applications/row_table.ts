@@ -15,7 +15,7 @@ export const STATUS_COLUMN: TableColumn = { id: "status", title: "Status" };
 interface RowTableOptions {
   view: ViewState;
   page: ApplicationTable;
-  /** A column's ID. The prefix "-" means descending. */
+  /** The ID of the column to sort by. The prefix "-" means descending. */
   sort: string;
   onSort: (sort: string) => void;
   onShowDetails: (table: string, filter: string) => void;
@@ -52,7 +52,7 @@ function renderHeader(column: TableColumn, { sort, onSort }: RowTableOptions): T
   </th>`;
 }
 
-/** Only the first row's links are tab stops. The arrow keys move to the other rows. */
+/** Renders one row. Only the links in the first row are tab stops, and the arrow keys move to the other rows. */
 function renderRow(row: TableRow, isTabStop: boolean, options: RowTableOptions): TemplateResult {
   const { view, page } = options;
   const nameColumn = page.columns.findLast(({ id, key }) => key && id in row.cells) ?? page.columns[0];
@@ -85,7 +85,10 @@ function renderZnodeLink(view: ViewState, path: string, text: string, tabIndex: 
   >`;
 }
 
-/** Links a count, such as a topic's partitions, to those rows in the table with the column's ID. */
+/**
+ * Renders a count as a link to the rows that it counts, such as the partitions of a topic. Those rows are in the table
+ * that has the same ID as the column.
+ */
 function renderDetailsLink(
   row: TableRow,
   { id, title }: TableColumn,
@@ -108,7 +111,7 @@ function listKeyTerms({ cells }: TableRow, columns: readonly TableColumn[]): str
   return columns.filter(({ id, key }) => key && id in cells).map(({ id }) => `${id}:${cells[id]}`);
 }
 
-/** A number that identifies a row, such as a partition's, is displayed like a name. */
+/** Returns whether a column holds quantities, as opposed to text or identifying numbers such as partition IDs. */
 function isMeasurement({ type = "text", key = false }: TableColumn): boolean {
   return type !== "text" && !key;
 }

@@ -2,8 +2,10 @@ import { type ApiClient, fetchInviteUrl, type Outcome } from "../../api/client";
 import type { Participation } from "../../live/view";
 
 /**
- * The current user's participant name and answer. They are loaded from the REST API, because the `classroom` topic is
- * the same for all viewers and cannot say which participant this user is.
+ * The name of the current user's phone, and the user's answer. They are loaded from the REST API, because the
+ * `classroom` topic is the same for all viewers and cannot say which phone is this user's.
+ *
+ * The fields are described in `Participation`. Each is "" until it has a value.
  */
 export class ClassParticipation implements Participation {
   phone = "";

@@ -1,14 +1,17 @@
+// Describes the latest event in the class's leader election, in which each student's phone is a candidate.
+
 import { formatCount, formatOrdinal, pluralize } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 import type { Classroom, Departure, Diagram, Part, Phone, Summary } from "../../live/protocol";
 import { getQueue, hasRecentlyDeparted } from "./queue";
 
-/** If at least this many participants are unresponsive, the summary counts them instead of naming the latest. */
+/** If at least this many phones are unresponsive, the summary counts them instead of naming the latest. */
 const MIN_COUNT_TO_AGGREGATE = 4;
 /** Departures within this time are described as simultaneous. */
 const SIMULTANEOUS_MS = 100;
 
 const DEPARTURE_VERBS: Record<NonNullable<Phone["reason"]>, string> = {
+  // The reason is "" if none was recorded.
   "": "left",
   left: "left",
   crashed: "crashed",
@@ -17,25 +20,25 @@ const DEPARTURE_VERBS: Record<NonNullable<Phone["reason"]>, string> = {
   dismissed: "was dismissed",
 };
 
-const NO_MARKERS: ReadonlyMap<string, number> = new Map();
+const NO_STEPS: ReadonlyMap<string, number> = new Map();
 
 export interface ClassEvent {
   parts: readonly Part[];
-  /** The step numbers that appear both in the text and in the diagram, by participant. */
-  markers: ReadonlyMap<string, number>;
+  /** Maps the name of a phone to its step number, which appears both in the text and in the diagram. */
+  steps: ReadonlyMap<string, number>;
   at: number;
   isOngoing?: boolean;
 }
 
 /**
- * Describes the latest change in the class's leader election. In the protocol, a `phone` is a participant, `last` is
- * the most recent departure, and a `wave` is many departures in a short time.
+ * Describes the latest change in the class's leader election. `classroom.last` is the most recent departure, and
+ * `classroom.wave` is set if many phones departed in a short time.
  */
 export function describeLatestEvent(classroom: Classroom, now: number): ClassEvent {
   const { phones = {}, last: departure, wave } = classroom;
   if (classroom.unreachable) {
     const parts = text`The phones cannot reach any server, so there is no leader.`;
-    return { parts, markers: NO_MARKERS, at: now, isOngoing: true };
+    return { parts, steps: NO_STEPS, at: now, isOngoing: true };
   }
   const queue = getQueue(classroom);
   const departedAt = departure?.at ?? 0;
@@ -43,16 +46,16 @@ export function describeLatestEvent(classroom: Classroom, now: number): ClassEve
     .filter((name) => phones[name]!.state === "unresponsive" && phones[name]!.since > departedAt)
     .sort((a, b) => phones[b]!.since - phones[a]!.since);
   if (unresponsive.length) return describeUnresponsive(classroom, unresponsive, queue.length);
-  // Participants are dismissed when a class ends, so such a departure is not an event of the current class.
+  // Phones are dismissed when a class ends, so such a departure is not an event of the current class.
   if (departure && departure.reason !== "dismissed")
     return wave ? describeMassDeparture(classroom, wave, departedAt) : describeDeparture(classroom, departure, now);
   const changedAt = Math.max(departedAt, ...queue.map((name) => phones[name]!.since));
-  return { parts: describeQueue(classroom, queue), markers: NO_MARKERS, at: changedAt || now };
+  return { parts: describeQueue(classroom, queue), steps: NO_STEPS, at: changedAt || now };
 }
 
-/** Returns the latest event as a summary for the overview, whose diagram identifies participants by node ID. */
+/** Returns the latest event as a summary for the overview, whose diagram identifies phones by node ID. */
 export function getClassSummary(classroom: Classroom, diagram: Diagram, now: number): Summary {
-  const { parts, markers, at, isOngoing = false } = describeLatestEvent(classroom, now);
+  const { parts, steps, at, isOngoing = false } = describeLatestEvent(classroom, now);
   const findNode = (name: string) => {
     const phone = classroom.phones?.[name];
     if (!phone) return undefined;
@@ -65,7 +68,7 @@ export function getClassSummary(classroom: Classroom, diagram: Diagram, now: num
   const linkedParts = parts.map((part) =>
     part.kind === "node" ? { ...part, ref: findNode(part.text)?.id ?? "" } : part,
   );
-  const marks = [...markers].flatMap(([name, step]) => {
+  const marks = [...steps].flatMap(([name, step]) => {
     const node = findNode(name);
     return node ? [{ n: step, at, on: "node" as const, ref: node.id, path: node.znode ?? "" }] : [];
   });
@@ -85,7 +88,7 @@ function describeQueue({ phones = {}, leader, admission, last }: Classroom, queu
   return text`${firstSentence} Each of the other ${formatCount(watcherCount)} phones watches its predecessor.`;
 }
 
-/** `names` is sorted with the most recent first. */
+/** Describes phones that have stopped sending heartbeats. The first of `names` is the one that stopped last. */
 function describeUnresponsive(classroom: Classroom, names: readonly string[], queueLength: number): ClassEvent {
   const name = names[0]!;
   const { since, reason = "" } = classroom.phones![name]!;
@@ -93,42 +96,42 @@ function describeUnresponsive(classroom: Classroom, names: readonly string[], qu
   if (names.length >= MIN_COUNT_TO_AGGREGATE) {
     const count = `${formatCount(names.length)} of ${formatCount(queueLength)}`;
     const parts = text`${count} phones are silent. Their sessions expire about ${timeout} after their last heartbeats.`;
-    return { parts, markers: NO_MARKERS, at: since, isOngoing: true };
+    return { parts, steps: NO_STEPS, at: since, isOngoing: true };
   }
-  const cause = text`${namePart(name)} ${DEPARTURE_VERBS[reason]}${markerPart(1)}`;
+  const cause = text`${namePart(name)} ${DEPARTURE_VERBS[reason]}${stepPart(1)}`;
   const effect = name === classroom.leader ? "no other phone can take over" : "its znode stays";
   const parts = text`${cause}. Its session expires about ${timeout} after its last heartbeat. Until then, ${effect}.`;
-  return { parts, markers: new Map([[name, 1]]), at: since, isOngoing: true };
+  return { parts, steps: new Map([[name, 1]]), at: since, isOngoing: true };
 }
 
 function describeDeparture(classroom: Classroom, departure: Departure, now: number): ClassEvent {
   const { name, at, silent_since: silentSince, notified: [notifiedName] = [] } = departure;
-  // The markers disappear together with the departed participant, shortly after the departure.
-  const markers = new Map<string, number>();
+  // The step numbers disappear together with the departed phone, shortly after the departure.
+  const steps = new Map<string, number>();
   if (hasRecentlyDeparted(classroom.phones?.[name], now)) {
-    markers.set(name, 1);
-    if (notifiedName) markers.set(notifiedName, 2);
+    steps.set(name, 1);
+    if (notifiedName) steps.set(notifiedName, 2);
   }
-  const cause = text`${namePart(name)} ${DEPARTURE_VERBS[departure.reason]}${markerPart(markers.get(name))}.`;
+  const cause = text`${namePart(name)} ${DEPARTURE_VERBS[departure.reason]}${stepPart(steps.get(name))}.`;
   const deletion =
     silentSince === undefined
       ? "Its znode was deleted immediately."
       : `Its session expired ${formatDuration(at - silentSince)} later and its znode was deleted.`;
   const notification = notifiedName
-    ? describeNotification(classroom, departure, notifiedName, markers.get(notifiedName))
+    ? describeNotification(classroom, departure, notifiedName, steps.get(notifiedName))
     : "No watch fired.";
   const position = getQueue(classroom).indexOf(name) + 1;
   const rejoin = position > 0 ? text` ${namePart(name)} has rejoined and is ${formatOrdinal(position)} in line.` : "";
-  return { parts: text`${cause} ${deletion} ${notification}${rejoin}`, markers, at };
+  return { parts: text`${cause} ${deletion} ${notification}${rejoin}`, steps, at };
 }
 
-function describeNotification(classroom: Classroom, departure: Departure, name: string, marker?: number): Part[] {
+function describeNotification(classroom: Classroom, departure: Departure, name: string, step?: number): Part[] {
   const watchedName = classroom.phones?.[name]?.watches;
   const newWatch = watchedName ? text` and now watches ${namePart(watchedName)}` : "";
   const sentence =
     name === classroom.leader
-      ? text`${namePart(name)} was notified and took over${markerPart(marker)}.`
-      : text`${namePart(name)} was notified${markerPart(marker)}${newWatch}.`;
+      ? text`${namePart(name)} was notified and took over${stepPart(step)}.`
+      : text`${namePart(name)} was notified${stepPart(step)}${newWatch}.`;
   const otherCount = (departure.remaining_count ?? 0) - 1;
   if (otherCount < 1) return sentence;
   return text`${sentence} The other ${otherCount > 1 ? `${formatCount(otherCount)} were` : "one was"} not notified.`;
@@ -142,11 +145,11 @@ function describeMassDeparture(classroom: Classroom, wave: NonNullable<Classroom
   const effect = notifiedCount > 1 ? "lost their predecessors and were" : "lost its predecessor and was";
   const notifications = notifiedCount > 0 ? ` ${pluralize(notifiedCount, "other")} ${effect} notified.` : "";
   const parts = text`${formatCount(departedCount)} phones left ${timeSpan}.${notifications}`;
-  if (!leader || phones[leader]?.state !== "in") return { parts, markers: NO_MARKERS, at };
-  return { parts: text`${parts} ${namePart(leader)} leads${markerPart(1)}.`, markers: new Map([[leader, 1]]), at };
+  if (!leader || phones[leader]?.state !== "in") return { parts, steps: NO_STEPS, at };
+  return { parts: text`${parts} ${namePart(leader)} leads${stepPart(1)}.`, steps: new Map([[leader, 1]]), at };
 }
 
-/** A template tag that joins strings and lists of parts into one list of parts. */
+/** A template tag that builds the parts of a sentence. Each interpolated value is a string or a list of parts. */
 function text(literals: TemplateStringsArray, ...values: (string | readonly Part[])[]): Part[] {
   return literals
     .flatMap((literal, index) => [literal, values[index] ?? ""])
@@ -158,6 +161,7 @@ function namePart(name: string): Part[] {
   return [{ kind: "node", text: name }];
 }
 
-function markerPart(step: number | undefined): Part[] {
+/** Returns a step number with a leading space, or no parts if `step` is undefined. */
+function stepPart(step: number | undefined): Part[] {
   return step ? [{ text: " " }, { kind: "numeral", text: String(step) }] : [];
 }

@@ -3,7 +3,7 @@ import { clusterUrl } from "../../api/urls";
 import type { Command, ViewState } from "../../live/view";
 import "./follow_bar.css";
 
-/** Renders the controls for presenting and following, and a participant's link back to the phone page. */
+/** Renders the controls for presenting and following, and a link back to the phone page for a user who has joined. */
 export function renderFollowBar(view: ViewState): TemplateResult | typeof nothing {
   if (view.following.isLeading) {
     const stopButton = renderButton(view, "Stop", { type: "lead-class", on: false });

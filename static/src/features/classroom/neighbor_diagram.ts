@@ -7,7 +7,7 @@ const PREDECESSOR_X = 64;
 const OWN_X = 174;
 const SUCCESSOR_X = 284;
 
-/** Draws a participant between its predecessor and its successor, with an arrow for each watch. */
+/** Draws a phone between its predecessor and its successor, with an arrow for each watch. */
 export function renderNeighborDiagram(classroom: Classroom, position: QueuePosition): TemplateResult {
   const { index, predecessor, successor } = position;
   const ownWatch = svg`${renderArrow(OWN_X, PREDECESSOR_X)}<text class="watch" x="126" y="24">you watch</text>`;

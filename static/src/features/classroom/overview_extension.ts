@@ -3,7 +3,7 @@ import { getClassSummary } from "./class_summary";
 import { isQuestionOpen } from "./open_question";
 import { getRecentRun, isScenarioActive } from "./scenario_run";
 
-/** The parent znode of the participants' leader election. */
+/** The parent znode of the phones' leader election. */
 const CLASS_GROUP_PATH = "/class";
 
 extendOverview({

@@ -1,4 +1,7 @@
+// The page on a student's phone.
+//
 // Hundreds of students load this page at once, so it avoids the dashboard's components, icons and fonts.
+
 import { html, nothing, type TemplateResult } from "lit";
 import { clusterUrl } from "../../api/urls";
 import { formatCount, formatOrdinal } from "../../format/numbers";
@@ -16,16 +19,16 @@ const RECENT_EVENT_MS = 20_000;
 export interface PhoneView {
   /** Null until the topic has a value. */
   classroom: Classroom | null;
-  /** The participant's name, or "" before the first join. */
+  /** The phone's name, or "" before the first join. */
   name: string;
-  /** Why the page has no current data, or "". */
+  /** Why the page has no current data, or "" while it is online. */
   offlineReason: string;
   /** Why the last action failed. */
   problem: Problem | null;
   isBusy: boolean;
   /** Whether the phone should have a session. See `PhoneSession.wantsSession`. */
   wantsSession: boolean;
-  /** The ID of the option chosen for the current question, or "". */
+  /** The ID of the option chosen for the current question, or "" if none was chosen. */
   answer: string;
   /** The time on the bridge's clock. */
   now: number;
@@ -62,6 +65,7 @@ function renderOffline(reason: string): TemplateResult {
 function renderContent(view: PhoneView, position: QueuePosition | null): unknown {
   const { classroom } = view;
   if (!classroom) return renderMessage("Connecting…", "Your phone is connecting to the class.");
+  // `admission` is "open" or "closed" during a class, and empty otherwise.
   if (!classroom.admission) return renderMessage("No class in progress", "Your phone will join as soon as one starts.");
   if (classroom.question?.open) return renderPhoneQuestion(classroom.question, view.answer, view.onAnswer);
 
@@ -77,7 +81,7 @@ function renderContent(view: PhoneView, position: QueuePosition | null): unknown
   const role = position.isLeader
     ? renderLeader(view, classroom, position.phone)
     : renderQueued(view, classroom, position);
-  // The hints do not mention other participants, because the class may be asked who leads next, and when.
+  // The hints do not mention other phones, because the class may be asked who leads next, and when.
   return html`${role}${result}
     <div class="phone-actions">
       ${renderButton(view, "leave", "Leave", "Close the session and delete your znode")}
@@ -112,7 +116,7 @@ function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone
   const { last: departure } = classroom;
   if (departure && isRecent(departure.at)) {
     const hasMovedUp = departure.number < phone.number && departure.at > Math.max(phone.since, phone.fired_at ?? 0);
-    // The departure can be published before this participant's watch fires, so also check whom it watches.
+    // The departure can be published before this phone's watch fires, so also check whom it watches.
     const wasWatching = phone.watches === departure.name || departure.notified?.includes(name);
     if (hasMovedUp && !wasWatching) return html`<b>${departure.name}</b> left, so you moved up. You were not notified.`;
   }
@@ -126,7 +130,7 @@ function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone
   return nothing;
 }
 
-/** Explains why the znode that a participant was watching was deleted. */
+/** Explains why the znode that a phone was watching was deleted. */
 function describeWatchTrigger({ last: departure }: Classroom, { fired_by: name = "" }: Phone): string {
   if (departure?.name !== name) return `${name}'s znode was deleted.`;
   if (departure.reason === "left") return `${name} left, and its znode was deleted immediately.`;

@@ -5,7 +5,7 @@ import { getQuestionText } from "./question_text";
 import { countVotes } from "./votes";
 import "./phone_question.css";
 
-/** Renders an open question with a button for each option. `answer` is the ID of the chosen option, or "". */
+/** Renders an open question with a button for each option. `answer` is the chosen option's ID, or "" if none is. */
 export function renderPhoneQuestion(
   question: Question,
   answer: string,
@@ -28,7 +28,7 @@ export function renderPhoneQuestion(
     </div>`;
 }
 
-/** Renders whether the participant was right, once the correct answer is known. */
+/** Renders whether the student was right, once the correct answer is known. */
 export function renderQuestionResult(question: Question | undefined, answer: string): TemplateResult | typeof nothing {
   if (!question?.correct || question.open) return nothing;
   const verdict =

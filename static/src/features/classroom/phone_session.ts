@@ -46,7 +46,7 @@ export class PhoneSession {
     this.options.onChange();
   }
 
-  /** Returns the ID of the option that this phone chose for a question, or "". */
+  /** Returns the ID of the option that this phone chose for a question, or "" if it has not answered. */
   getAnswer(questionId: string | undefined): string {
     return questionId === this.vote.question ? this.vote.option : "";
   }
@@ -61,6 +61,7 @@ export class PhoneSession {
     this.options.onChange();
   }
 
+  /** Handles a new value of the `classroom` topic: joins the class if necessary, and reports a fired watch. */
   update(classroom: Classroom): void {
     // The class is reachable again, so this error is out of date.
     if (classroom.admission && this.problem?.code === "no-lab") this.problem = null;
@@ -75,6 +76,7 @@ export class PhoneSession {
       this.lastFiredAt = phone.fired_at;
       this.options.onWatchFired();
     }
+    // A phone that lost its session unintentionally should get a new one.
     this.wantsSession = phone.state !== "gone" || phone.reason === "asleep" || phone.reason === "lost";
   }
 

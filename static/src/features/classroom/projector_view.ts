@@ -12,6 +12,7 @@ import { BREAKPOINTS } from "../../ui/breakpoints";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";
 import { localUrlWarning, qr } from "../../ui/qr";
+import { isStepNumber } from "../overview";
 import { describeLatestEvent } from "./class_summary";
 import { renderFollowBar } from "./follow_bar";
 import { renderQuestionPanel } from "./question_panel";
@@ -37,6 +38,7 @@ export const renderProjectorView = (): TemplateResult => html`<zs-projector-view
 
 export function renderClassroom(view: ViewState): TemplateResult {
   const { classroom, now } = view;
+  // `admission` is "open" or "closed" during a class, and empty otherwise.
   if (!classroom?.admission) {
     const status = classroom ? "No class in progress." : "Loading…";
     return html`<div class="projector"><p class="projector-summary">${status}</p></div>`;
@@ -47,7 +49,7 @@ export function renderClassroom(view: ViewState): TemplateResult {
   const run = getRecentRun(view);
   const tables = renderFeaturedTables(view);
   const summary = run && tables ? escapeInvisible(describeRun(run)) : event.parts.map(renderPart);
-  const mainContent = tables ?? renderDiagram(view, classroom, isVoting ? new Map() : event.markers);
+  const mainContent = tables ?? renderDiagram(view, classroom, isVoting ? new Map() : event.steps);
   // The QR code fills the main area until there is something else to show.
   const qrCode = renderQrCode(view, classroom);
 
@@ -60,16 +62,17 @@ export function renderClassroom(view: ViewState): TemplateResult {
   </div>`;
 }
 
-function renderPart({ kind, text }: Part): unknown {
-  if (kind === "numeral") return html`<span class="step-number">${text}</span>`;
+function renderPart(part: Part): unknown {
+  const { kind, text } = part;
+  if (isStepNumber(part)) return html`<span class="step-number">${text}</span>`;
   return kind === "node" ? html`<b>${text}</b>` : text;
 }
 
-/** Returns null if there are no participants to draw. */
+/** Returns null if there are no phones to draw. */
 function renderDiagram(
   view: ViewState,
   classroom: Classroom,
-  markers: ReadonlyMap<string, number>,
+  steps: ReadonlyMap<string, number>,
 ): TemplateResult | null {
   const phones = Object.values(classroom.phones ?? {});
   const hasVisiblePhones = phones.some((phone) => phone.state !== "gone" || hasRecentlyDeparted(phone, view.now));
@@ -77,7 +80,7 @@ function renderDiagram(
   return renderQueueDiagram(classroom.unreachable ? { ...classroom, leader: "" } : classroom, view.now, {
     isNarrow: matchMedia(BREAKPOINTS["up-to-phone"]).matches,
     ownName: view.participation.phone,
-    markers,
+    steps,
   });
 }
 

@@ -1,22 +1,22 @@
-// The election queue: the participants of a class in the order of their sequential znodes.
+// The election queue: the phones of a class in the order of their sequential znodes.
 import type { Classroom, Phone } from "../../live/protocol";
 
-/** How long a participant stays in the diagram after its session has ended. */
+/** How long a phone stays in the diagram after its session has ended. */
 const DEPARTED_VISIBLE_MS = 10_000;
 
 export interface QueuePosition {
   phone: Phone;
   queueLength: number;
-  /** Zero-based, or -1 if the participant has no znode. */
+  /** The index in the queue, or -1 if the phone has no znode. */
   index: number;
-  /** The names of the neighbors in the queue, or "". */
+  /** The names of the neighbors in the queue. Each is "" if there is no such neighbor. */
   predecessor: string;
   successor: string;
-  /** False for an unresponsive participant, even if its znode is still first. */
+  /** False for an unresponsive phone, even if its znode is still first. */
   isLeader: boolean;
 }
 
-/** Returns the names of the participants that have a znode, lowest sequence number first. */
+/** Returns the names of the phones that have a znode, lowest sequence number first. */
 export function getQueue({ phones = {} }: Classroom): string[] {
   return Object.entries(phones)
     .filter(([, phone]) => phone.state !== "gone")
@@ -24,7 +24,7 @@ export function getQueue({ phones = {} }: Classroom): string[] {
     .map(([name]) => name);
 }
 
-/** Returns null if the class has no participant of that name. */
+/** Returns null if the class has no phone of that name. */
 export function getQueuePosition(classroom: Classroom, name: string): QueuePosition | null {
   const phone = classroom.phones?.[name];
   if (!phone) return null;
@@ -48,7 +48,7 @@ export function hasRecentlyDeparted(phone: Phone | undefined, now: number): bool
   return phone?.state === "gone" && now - phone.since < DEPARTED_VISIBLE_MS;
 }
 
-/** Returns the abbreviated name of a participant's znode, such as "c_…017". */
+/** Returns the abbreviated name of a phone's znode, such as "c_…017". */
 export function formatPhoneZnode({ number }: Phone): string {
   return `c_…${String(number).padStart(3, "0")}`;
 }

@@ -1,4 +1,4 @@
-// Draws the class's election queue for the projector. The first few participants are "featured": each has a slot in
+// Draws the class's election queue for the projector. The first few phones are "featured": each has a slot in
 // the top row, with its name and watch. The others are dots below. Lengths are in SVG units.
 import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from "lit";
 import { classMap } from "lit/directives/class-map.js";
@@ -25,23 +25,23 @@ const MIN_SPACING_FOR_DOT_LABELS = 38;
 
 interface QueueDiagramOptions {
   isNarrow: boolean;
-  /** The name of the viewer's own phone, or "". */
+  /** The name of the viewer's own phone, or "" if the viewer has not joined. */
   ownName: string;
-  /** The step numbers from the class summary, by participant. */
-  markers: ReadonlyMap<string, number>;
+  /** Maps the name of a phone to its step number in the class summary. */
+  steps: ReadonlyMap<string, number>;
 }
 
 interface DiagramEntry {
   name: string;
   phone: Phone;
-  /** One-based. It is missing for departed participants and while a question is open. */
+  /** The position in the queue, starting at 1. It is undefined for departed phones and while a question is open. */
   position: number | undefined;
-  marker: number | undefined;
+  step: number | undefined;
   isOwn: boolean;
   isLeader: boolean;
 }
 
-/** Draws the front of the election queue with its watches, and all other participants as a grid of dots. */
+/** Draws the front of the election queue with its watches, and all other phones as a grid of dots. */
 export function renderQueueDiagram(classroom: Classroom, now: number, options: QueueDiagramOptions): TemplateResult {
   const { phones = {}, question, leader } = classroom;
   const layout = options.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT;
@@ -52,7 +52,7 @@ export function renderQueueDiagram(classroom: Classroom, now: number, options: Q
     name,
     phone: phones[name]!,
     position: positions.get(name),
-    marker: options.markers.get(name),
+    step: options.steps.get(name),
     isOwn: name === options.ownName,
     isLeader: name === leader,
   });
@@ -99,7 +99,7 @@ function describeOthers(others: readonly DiagramEntry[], hidesWatches: boolean):
 }
 
 function renderFeatured(entry: DiagramEntry, slot: number): SVGTemplateResult {
-  const { name, phone, marker, isOwn, isLeader } = entry;
+  const { name, phone, step, isOwn, isLeader } = entry;
   const hasDeparted = phone.state === "gone";
   const classes = classMap({
     "is-gone": hasDeparted,
@@ -108,11 +108,11 @@ function renderFeatured(entry: DiagramEntry, slot: number): SVGTemplateResult {
     "is-own": isOwn,
   });
   const transform = `translate(${getSlotX(slot)}px, ${CIRCLE_Y}px)`;
-  return svg`<g class="participant ${classes}" style=${styles({ transform })}>
+  return svg`<g class="queued-phone ${classes}" style=${styles({ transform })}>
     ${hasDeparted ? renderTombstone() : renderCircle(entry)}
     <text class="name" y="64">${name}${isOwn ? " (you)" : nothing}</text>
     <text class="znode" y="87">${phone.state === "unresponsive" ? "unresponsive" : formatPhoneZnode(phone)}</text>
-    ${marker ? renderMarker(marker, hasDeparted ? "translate(30 -32)" : "translate(32 30)") : nothing}
+    ${step ? renderStepMarker(step, hasDeparted ? "translate(30 -32)" : "translate(32 30)") : nothing}
   </g>`;
 }
 
@@ -126,14 +126,14 @@ function renderCircle({ position, isLeader }: DiagramEntry): SVGTemplateResult {
     <use class="crown" href="#i-crown" x="-26" y="-77" width="52" height="34"></use>`;
   return svg`${isLeader ? crown : nothing}
     <circle class="disc" r=${CIRCLE_RADIUS}></circle>
-    <text class="place" y="11">${position ? formatOrdinal(position) : nothing}</text>`;
+    <text class="queue-position" y="11">${position ? formatOrdinal(position) : nothing}</text>`;
 }
 
-function renderMarker(marker: number, transform: string): SVGTemplateResult {
-  return svg`<g class="step-marker" transform=${transform}><circle r="13"></circle><text y="6">${marker}</text></g>`;
+function renderStepMarker(step: number, transform: string): SVGTemplateResult {
+  return svg`<g class="queue-step" transform=${transform}><circle r="13"></circle><text y="6">${step}</text></g>`;
 }
 
-/** Draws a participant's current watch, and the watch that fired when its predecessor departed. */
+/** Draws a phone's current watch, and the watch that fired when its predecessor departed. */
 function renderWatches(featured: readonly DiagramEntry[], slot: number): SVGTemplateResult[] {
   const { watches, fired_by: firedBy, state } = featured[slot]!.phone;
   const firedSlot = featured.findIndex(({ name, phone }) => name === firedBy && phone.state === "gone");
@@ -159,13 +159,13 @@ function renderArc(fromSlot: number, toSlot: number, { hasFired = false, avoidsC
 }
 
 function renderDot(entry: DiagramEntry, index: number, { columns, spacing }: ReturnType<typeof fitDotGrid>): unknown {
-  const { name, phone, position, marker, isOwn } = entry;
+  const { name, phone, position, step, isOwn } = entry;
   const x = (0.5 + (index % columns)) * spacing;
   const y = FEATURED_HEIGHT + GRID_CAPTION_HEIGHT + (0.5 + Math.floor(index / columns)) * spacing;
   // There are hundreds of dots, and few of them change between renders.
   return guard(
-    [phone.state, name, position, x, y, spacing, isOwn, marker],
-    () => svg`<g class="dot is-${phone.state} ${isOwn ? "is-own" : ""} ${marker ? "is-marked" : ""}">
+    [phone.state, name, position, x, y, spacing, isOwn, step],
+    () => svg`<g class="dot is-${phone.state} ${isOwn ? "is-own" : ""} ${step ? "has-step" : ""}">
       <title>${name}</title>
       <circle cx=${x} cy=${y} r=${spacing * 0.4}></circle>
       ${position && spacing >= MIN_SPACING_FOR_DOT_LABELS ? svg`<text x=${x} y=${y + 6}>${position}</text>` : nothing}

@@ -6,9 +6,9 @@ const MAX_DOT_SPACING = 56;
 const MIN_DOT_SPACING = 14;
 
 /**
- * Splits the participants into the front of the queue, which is drawn in detail, and the others, which become dots.
+ * Splits the phones into the front of the queue, which is drawn in detail, and the others, which become dots.
  *
- * Both lists are in znode order and include participants that have recently departed.
+ * Both lists are in znode order and include phones that have recently departed.
  */
 export function splitQueue(
   classroom: Classroom,

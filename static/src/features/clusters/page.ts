@@ -22,6 +22,7 @@ const HEALTH_ORDER: readonly ClusterHealth[] = ["critical", "unknown", "warning"
 
 interface Column {
   label: string;
+  /** The page of the cluster that the value links to. */
   path: string;
   /** Returns undefined if the value is unknown. */
   format: (cluster: ClusterStatus) => string | undefined;
@@ -70,7 +71,7 @@ export class ClustersPage extends AppComponent {
     });
   }
 
-  /** After an error, the previous result is dropped, because it could show a failed cluster as healthy. */
+  /** Loads the clusters. An error clears the previous result, which could show a failed cluster as healthy. */
   private async load(signal: AbortSignal): Promise<{ clusters: readonly ClusterStatus[]; problem: Problem | null }> {
     const { ok, value, problem } = await this.services.api.request("GET", "/api/clusters", { signal });
     const rank = ({ health }: ClusterStatus) => HEALTH_ORDER.indexOf(health);

@@ -22,13 +22,14 @@ export class DataDirectoryBanner extends AppComponent {
     </button>`;
     return html`<section class="directory-banner" aria-label="Data directory" data-damaged=${problemCount > 0}>
       ${icon(problemCount > 0 ? "i-warn" : "i-info")}
-      <p><b>Data directory</b> ${formatPosition(directory)}</p>
+      <p><b>Data directory</b> ${formatLastTransaction(directory)}</p>
       ${problemCount > 0 ? problemButton : nothing} ${renderProgress(directory)}
     </section>`;
   }
 }
 
-function formatPosition({ zxid, at }: DataDirectory): string {
+/** Describes the last transaction in the files, or returns "" if it is not known. */
+function formatLastTransaction({ zxid, at }: DataDirectory): string {
   return zxid ? `as of zxid ${formatZxid(zxid)}${at ? `, ${formatTimestamp(at)}` : ""}` : "";
 }
 

@@ -5,12 +5,12 @@ import type { DataDirectory, Problem } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 
-/** Returns why loading has failed, if it has, followed by the damage and the gaps in the files. */
+/** Returns the error that stopped the loading, if any, followed by the damage and the gaps found in the files. */
 export function listProblems({ status }: ViewState): Problem[] {
   return [...(status?.problem ? [status.problem] : []), ...(status?.data_directory?.problems ?? [])];
 }
 
-/** Takes the place of the overview's summary of recent events. */
+/** Renders the directory's path, size and problems. On the overview, this replaces the summary of recent events. */
 export function renderDataDirectorySummary(
   view: ViewState,
   { path = "a data directory" }: DataDirectory,

@@ -2,9 +2,12 @@ import { html, nothing, type TemplateResult } from "lit";
 import type { ActionBody, ActionMethod } from "../../api/actions";
 import type { RunActionCommand, ViewState } from "../../live/view";
 
+/** The `id` of an action that has no target, such as "Heal everything". */
+export const NO_TARGET = "";
+
 export interface LabAction<Method extends ActionMethod = ActionMethod> {
   method: Method;
-  /** The target, such as a node name. Actions without a target use "". */
+  /** The target, such as a node name, or `NO_TARGET`. */
   id: string;
   body?: ActionBody<Method>;
 }
@@ -12,11 +15,12 @@ export interface LabAction<Method extends ActionMethod = ActionMethod> {
 interface ActionButtonOptions<Method extends ActionMethod> extends LabAction<Method> {
   className?: string;
   ariaLabel?: string;
+  /** An empty string shows no tooltip. */
   tooltip?: string;
   disabled?: boolean;
 }
 
-export function isActionRunning(view: ViewState, method: string, id = ""): boolean {
+export function isActionRunning(view: ViewState, method: string, id = NO_TARGET): boolean {
   return view.runningActions.has(`${method} ${id}`);
 }
 

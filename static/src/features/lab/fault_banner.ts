@@ -43,7 +43,7 @@ export class FaultBanner extends AppComponent {
   }
 }
 
-/** Renders the banner if there are faults, except during a scenario, which undoes its own. */
+/** Renders the banner if there are faults, except during a scenario, which heals its own faults. */
 export function renderFaultBanner(view: ViewState): TemplateResult | typeof nothing {
   if (!getFaults(view.lab).length || isScenarioActive(view)) return nothing;
   return html`<zs-fault-banner></zs-fault-banner>`;

@@ -72,7 +72,7 @@ export function formatFaultCountdown(fault: Fault, now: number): string {
   return `${UNDO_LABELS[fault.undo]?.verb ?? "heals"} in ${formatAge(remainingMs + 999)}`;
 }
 
-/** Returns the toast for "Heal everything", which does not restart exited nodes. */
+/** Returns the toast for "Heal everything". Its detail names the exited nodes, which that action does not restart. */
 export function describeHealResult(result: ActionResult, lab: Lab | null): [title: string, detail: string] {
   const { links, resumed, started } = result;
   const counts = [
@@ -84,7 +84,7 @@ export function describeHealResult(result: ActionResult, lab: Lab | null): [titl
   return [title, describeExitedNodes(lab, { canRestart: true })];
 }
 
-/** Returns "" if no node has exited. */
+/** Returns a sentence that names the exited nodes, or "" if there are none. */
 export function describeExitedNodes(lab: Lab | null, { canRestart }: { canRestart: boolean }): string {
   const names = Object.keys(lab?.ended ?? {});
   if (!names.length) return "";

@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import { HEAL_ALL } from "../overview";
-import { renderActionButton } from "./action_button";
+import { NO_TARGET, renderActionButton } from "./action_button";
 import { getFaults } from "./faults";
 
 const TOOLTIP = "Heals all links, resumes all paused processes and starts all servers. Exited nodes are not restarted.";
@@ -13,7 +13,7 @@ export function renderHealAllButton(view: ViewState): TemplateResult | typeof no
     view,
     {
       method: HEAL_ALL.method,
-      id: "",
+      id: NO_TARGET,
       className: "heal-button",
       tooltip: TOOLTIP,
       disabled: !getFaults(view.lab).length,

@@ -1,5 +1,8 @@
+// The inspector's buttons for the network links of a node or server.
+//
 // An endpoint is a node or a server, and its peers are the servers to which it has network links. A link is "open" if
 // it is healthy, and "cut" if it is partitioned.
+
 import { html, nothing, type TemplateResult } from "lit";
 import type { ViewState } from "../../live/view";
 import { icon, severityMeter } from "../../ui/icons";

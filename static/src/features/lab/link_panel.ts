@@ -58,7 +58,7 @@ export class LinkPanel extends AppComponent {
     </div>`;
   }
 
-  /** Rows are the senders of packets, and columns the receivers. */
+  /** Renders the links between servers, with a row for each sender and a column for each receiver. */
   private renderMatrix(servers: readonly string[]): TemplateResult {
     return html`<h3>Between servers</h3>
       <div class="matrix-scroller">
@@ -152,13 +152,13 @@ export class LinkPanel extends AppComponent {
 }
 
 function renderLinkState(state: LinkState): TemplateResult {
-  const symbol = html`<svg class="link-mark" viewBox="0 0 36 12" aria-hidden="true">
+  const symbol = html`<svg class="link-icon" viewBox="0 0 36 12" aria-hidden="true">
     <path d=${SYMBOL_PATHS[state]}></path>
   </svg>`;
   return html`${symbol}<small>${LINK_STATE_LABELS[state]}</small>`;
 }
 
-/** Only the processes that the lab has started have links that it controls. They have a `pid` until they exit. */
+/** Returns whether the lab started the node and it has not exited. Only then does the lab control its links. */
 function isRunningInLab(node: Node): boolean {
   return Boolean(node.lab) && node.pid !== undefined;
 }

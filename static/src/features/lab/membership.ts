@@ -6,14 +6,14 @@ import { icon } from "../../ui/icons";
 import { isQuestionOpen } from "../classroom";
 import "../ensemble";
 import { ADD_SERVER, describeVoters, getRemovalBlocker, getVoters, ROLE_LABELS } from "../overview";
-import { isActionRunning, renderActionButton } from "./action_button";
+import { isActionRunning, NO_TARGET, renderActionButton } from "./action_button";
 import "./membership.css";
 
 const MAX_SERVERS = 7;
 
 /** `id` only distinguishes the running actions of the two buttons. A "participant" is a voting server. */
 const ADD_BUTTONS = [
-  { id: "", role: "participant", label: "Add server" },
+  { id: NO_TARGET, role: "participant", label: "Add server" },
   { id: "observer", role: "observer", label: "Add observer" },
 ];
 

@@ -8,7 +8,7 @@ export type PartitionRequest = Pick<LinkActionRequest, "from" | "to" | "both" | 
 
 const DEFAULT_PARTITION_SECONDS = 60;
 
-/** Explains why a partition would lose the quorum, or returns "". The direction of the partition does not matter. */
+/** Explains why a partition would lose the quorum, or returns "" if it would not. Its direction does not matter. */
 export function getQuorumWarning(lab: Lab | null, { from, to }: PartitionRequest): string {
   const linkId = from === ALL_SERVERS ? getLinkId(to, from) : getLinkId(from, to);
   return lab?.quorum_warnings?.[linkId] ?? "";

@@ -5,7 +5,7 @@ import { formatTimeAgo } from "../../format/times";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import { ADD_NODE, findAction } from "../overview";
-import { type LabAction, renderActionButton } from "./action_button";
+import { type LabAction, NO_TARGET, renderActionButton } from "./action_button";
 import { renderResourceUsage } from "./resource_usage";
 
 const START_NODE = findAction("node.start")!;
@@ -28,13 +28,13 @@ export function renderProcesses(view: ViewState): TemplateResult {
 function renderAddButton(view: ViewState, count: number): TemplateResult | typeof nothing {
   const { method } = ADD_NODE;
   if (!view.permissions.has(method)) return nothing;
-  const freeSlots = (view.lab?.max_nodes ?? 0) - (view.lab?.nodes ?? 0);
-  const disabled = freeSlots < count;
+  const remainingCapacity = (view.lab?.max_nodes ?? 0) - (view.lab?.nodes ?? 0);
+  const disabled = remainingCapacity < count;
   // The action has no target, so `id` only distinguishes the running actions of the two buttons.
-  const action: LabAction = count === 1 ? { method, id: "" } : { method, id: `x${count}`, body: { count } };
+  const action: LabAction = count === 1 ? { method, id: NO_TARGET } : { method, id: `x${count}`, body: { count } };
   return renderActionButton(
     view,
-    { ...action, disabled, tooltip: disabled ? `Only ${freeSlots} more can be added` : "" },
+    { ...action, disabled, tooltip: disabled ? `Only ${remainingCapacity} more can be added` : "" },
     html`${icon(ADD_NODE.icon)}${count === 1 ? "Add node" : `Add ${count} nodes`}`,
   );
 }

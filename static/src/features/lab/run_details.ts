@@ -1,5 +1,6 @@
-// A run is one execution of a scenario. It is "holding" when it has finished and keeps the lab in its end state until a
-// reset.
+// Shows the progress and the result of a run, which is one execution of a scenario. A run is "holding" when it has
+// finished and keeps the lab in its end state until a reset.
+
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatDuration, formatTimeOfDay } from "../../format/times";

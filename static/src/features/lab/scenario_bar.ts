@@ -1,5 +1,6 @@
-// A run is one execution of a scenario. It is "holding" when it has finished and keeps the lab in its end state until a
-// reset.
+// The one-line progress bar of a run, which is one execution of a scenario. A run is "holding" when it has finished and
+// keeps the lab in its end state until a reset.
+
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
@@ -28,7 +29,7 @@ export class ScenarioBar extends AppComponent {
     const resetButton = run.state === "holding" ? renderResetButton(this.view, run) : nothing;
     return html`<p class="scenario-bar" data-state=${run.state} role="status">
       ${icon(RUN_STATUSES[run.state].iconName)}<b>${escapeInvisible(run.title)}</b>
-      <span class="place">${this.renderProgress(run)}</span>
+      <span class="scenario-progress">${this.renderProgress(run)}</span>
       <span class="scenario-step">${escapeInvisible(describeRun(run))}</span>
       ${resetButton} ${this.renderReplayButton(run)}
       <button class="scenario-all-steps" @click=${this.showSteps}>All steps</button>
@@ -43,7 +44,8 @@ export class ScenarioBar extends AppComponent {
   }
 
   /**
-   * Offers a slow-motion replay of the run's main event. The bridge sets `highlight_at` if it was too brief to see.
+   * Offers a slow-motion replay of the run's main event. The bridge sets `highlight_at` to the time of that event if it
+   * was too brief to see.
    */
   private renderReplayButton({ highlight_at: highlightAt, state }: ScenarioRun): TemplateResult | typeof nothing {
     const { view } = this;

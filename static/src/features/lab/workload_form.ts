@@ -1,5 +1,8 @@
+// The form that controls the lab's workload.
+//
 // The workload is a stream of tasks that the leader assigns to the other nodes. It is "creating" while it adds tasks,
 // "finishing" while the remaining ones run, and then "done".
+
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";
@@ -165,7 +168,7 @@ export class WorkloadForm extends AppComponent {
     return /^\d+$/.test(input) && Number(input) >= FIELDS[name].min && Number(input) <= FIELDS[name].max;
   }
 
-  /** Returns an error message, or "". */
+  /** Returns why the input is invalid, or "" if it is valid. */
   private getError(): string {
     const invalidName = FIELDS_BY_MODE[this.mode.value].find((name) => !this.isValid(name));
     if (invalidName) {

@@ -74,7 +74,10 @@ export function findAction(method: string): Action | undefined {
   return ALL_ACTIONS.find((action) => action.method === method);
 }
 
-/** Returns whether an action applies now. Nodes and servers list the verbs that do, such as "stop" for "node.stop". */
+/**
+ * Returns whether an action can run on a node or server now. `availableVerbs` is the target's `actions` field, which
+ * names each action by its verb, such as "stop" for "node.stop".
+ */
 export function isAvailable(action: Action, availableVerbs: readonly string[] = []): boolean {
   return availableVerbs.includes(action.method.slice(action.method.indexOf(".") + 1));
 }

@@ -12,7 +12,10 @@ const DEPARTURE_CAPTION_MS = 60_000;
 /** A shorter delay between a member's exit and the deletion of its znode is not mentioned. */
 const MIN_REPORTED_DETECTION_MS = 500;
 
-/** Explains how the group in the diagram works. The `brief` form leaves space for the failover bar. */
+/**
+ * Explains how the group in the diagram works, or returns "" if the diagram has no group. The `brief` form omits the
+ * watches, to leave space for the failover bar.
+ */
 export function describeGroup(diagram: Diagram, group: Group | undefined, brief = false, now = 0): string {
   if (!diagram.group) return "";
   // A group without a kind matches no known recipe. `reason` describes how the group was recognized.
@@ -27,13 +30,13 @@ export function describeGroup(diagram: Diagram, group: Group | undefined, brief 
     const role = group?.kind === "lock" ? "lock holder" : "leader";
     return `No ${role}: no session owns ${abbreviateZnode(diagram.blocked_by)}, the lowest number.`;
   }
-  if (group && !isPlainLine(group)) return describeApplication(diagram, group);
+  if (group && !isGenericQueue(group)) return describeApplication(diagram, group);
   const watches = brief ? "" : describeWatches(diagram, now);
   return `${describeRule(group)}${watches ? `; ${watches}` : ""}.`;
 }
 
 /** Returns whether the members are ranked by sequence number, and the group is not named after an application. */
-function isPlainLine(group: Group): boolean {
+function isGenericQueue(group: Group): boolean {
   const isNamedAfterApplication = formatGroupKind(group) === group.layout;
   return Boolean(group.line) && !isNamedAfterApplication;
 }
@@ -43,7 +46,7 @@ function describeRule(group: Group | undefined): string {
   return group?.kind === "lock" ? "Lowest number holds the lock" : "Lowest number leads";
 }
 
-/** Describes who watches whom: each node its predecessor, or all nodes the leader. Mentions unknown watches. */
+/** Describes the pattern of watches, such as "each node watches its predecessor". Returns "" if there are none. */
 export function describeWatches(diagram: Diagram, now = 0): string {
   const nodes = Object.values(diagram.nodes);
   const watches = nodes.flatMap((watcher) =>

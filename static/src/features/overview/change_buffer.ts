@@ -48,6 +48,7 @@ export class ChangeBuffer {
     if (!this.canLoadOlder) return;
     const oldest = this.changes.at(-1);
     this.isLoading = true;
+    // With an empty zxid, the page starts at the newest recorded change.
     const page = (await recording.changes(oldest?.zxid ?? "", PAGE_SIZE)).value ?? [];
     this.isLoading = false;
     // If the end of the list has changed during the request, the page no longer continues it.

@@ -28,7 +28,7 @@ export function getRenderedRange(rowCount: number, scrollTop: number, height: nu
   return { start: Math.max(0, start), end: Math.min(rowCount, end) };
 }
 
-/** An inferred change has the ID 0. A znode has at most one such change, so its path identifies the row. */
+/** Returns a row's unique key. All inferred changes have the ID 0, but there is at most one per path. */
 function getRowKey({ id, path }: Change): number | string {
   return id === 0 ? path : id;
 }
@@ -150,13 +150,16 @@ export class ChangeTable extends AppComponent {
 
   private readonly observeViewport = (viewport?: Element): void => {
     this.resizeObserver.disconnect();
-    if (viewport) this.resizeObserver.observe(viewport);
-    // The next viewport is a new element, which starts at the top.
-    else this.scrollOffset = 0;
+    if (viewport) {
+      this.resizeObserver.observe(viewport);
+    } else {
+      // The viewport was removed. The next one will be a new element, which starts at the top.
+      this.scrollOffset = 0;
+    }
   };
 }
 
-/** Takes the place of rows that are outside the viewport. */
+/** Renders an empty row that takes the place of `rowCount` rows outside the viewport. */
 function renderSpacer(rowCount: number): unknown {
   if (rowCount === 0) return nothing;
   return html`<tr aria-hidden="true">

@@ -1,5 +1,6 @@
-// The heading above the diagram. The diagram shows one group, such as an election or a lock. A failover is a change of
-// the group's leader. A summary entry is one sentence in the overview's headline, about a chain of related events.
+// Renders the heading above the diagram. The diagram shows one group, such as an election or a lock, and a failover is
+// a change of that group's leader.
+
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, truncateName } from "../../format/names";
 import { formatDuration, formatTimeOfDay } from "../../format/times";
@@ -67,6 +68,7 @@ function getEarlierEntry({ summary, eventChainId }: ViewState): SummaryEntry | n
   return summary?.entries[eventChainId] ?? null;
 }
 
+/** Returns the text next to the title, or "" if there is none. */
 function getCaption(view: ViewState, earlierEntry: SummaryEntry | null, brief: boolean): string {
   if (overviewHooks.hidesExplanations(view)) return "";
   if (earlierEntry) return `The diagram shows the current state, not ${formatTimeOfDay(earlierEntry.at)}.`;
@@ -92,6 +94,7 @@ function isMeasured(failover: Failover): failover is MeasuredFailover {
   return failover.detection_ms !== undefined && failover.election_ms !== undefined;
 }
 
+/** Returns why the previous leader was lost, or "" if that is unknown. */
 function formatCause({ cause }: Failover): string {
   if (cause === "ended") return "session expired";
   return cause ? `leader ${cause}` : "";

@@ -1,40 +1,31 @@
 import type { Point } from "./geometry";
 
-type ArrowDirection = "left" | "right" | "up" | "down";
-
-const ARROW_KEYS: Record<string, ArrowDirection> = {
-  ArrowLeft: "left",
-  ArrowRight: "right",
-  ArrowUp: "up",
-  ArrowDown: "down",
-};
-
+/** Targets count as being in the same row if their vertical distance is at most this. */
 const ROW_TOLERANCE_PX = 30;
 /** Sideways distance counts this many times, so that a target straight ahead wins over a closer one to the side. */
 const SIDEWAYS_PENALTY = 3;
 
 /**
  * Moves the focus to the nearest node or server in the direction of an arrow key. Each focusable element has the class
- * `hit`, and its position in `data-x` and `data-y`.
+ * `diagram-button`, and its position in `data-x` and `data-y`.
  */
 export function handleArrowKey(event: KeyboardEvent): void {
-  const direction = ARROW_KEYS[event.key];
-  if (!direction || event.ctrlKey || event.altKey || event.metaKey) return;
+  if (!event.key.startsWith("Arrow") || event.ctrlKey || event.altKey || event.metaKey) return;
   const targets = [...(event.currentTarget as Element).querySelectorAll<SVGElement>(".diagram-button")];
   const focusedIndex = targets.findIndex((target) => target.contains(event.target as Element));
   if (focusedIndex < 0) return;
   const points = targets.map(({ dataset }) => ({ x: Number(dataset["x"]), y: Number(dataset["y"]) }));
   event.preventDefault();
   event.stopPropagation();
-  targets[findNeighbor(points, focusedIndex, direction)]?.focus();
+  targets[findNeighbor(points, focusedIndex, event.key)]?.focus();
 }
 
-/** Returns the index of the nearest point in a direction, or -1. Left and right stay within the row. */
-export function findNeighbor(points: readonly Point[], startIndex: number, direction: ArrowDirection): number {
+/** Returns the index of the nearest point in an arrow key's direction, or -1. Left and right stay in the row. */
+export function findNeighbor(points: readonly Point[], startIndex: number, arrowKey: string): number {
   const start = points[startIndex];
   if (!start) return -1;
-  const isHorizontal = direction === "left" || direction === "right";
-  const sign = direction === "left" || direction === "up" ? -1 : 1;
+  const isHorizontal = arrowKey === "ArrowLeft" || arrowKey === "ArrowRight";
+  const sign = arrowKey === "ArrowLeft" || arrowKey === "ArrowUp" ? -1 : 1;
   let bestIndex = -1;
   let bestCost = Infinity;
   for (const [index, point] of points.entries()) {

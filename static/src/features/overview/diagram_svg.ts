@@ -1,7 +1,9 @@
-// Assembles the diagram. The application's nodes are at the top, each in a grid cell called a slot. Arcs between nodes
-// show their watches, and lines connect nodes to the servers that hold their sessions. The servers are on a tinted band
-// at the bottom. A mark is a numbered step of the summary sentence, and a step marker is the disc that shows its
-// number. Lengths are in SVG units.
+// Assembles the diagram's SVG drawing.
+//
+// The application's nodes are at the top, each in a grid cell called a slot. Arcs between nodes show their watches, and
+// lines connect nodes to the servers that hold their sessions. The servers are on a tinted band at the bottom. Numbered
+// markers show the steps of the summary sentence. Lengths are in SVG units.
+
 import { html, type TemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
@@ -16,7 +18,7 @@ import { renderEnsembleBand } from "./ensemble_band";
 import { overviewHooks } from "./extensions";
 import type { Point } from "./geometry";
 import { getShortLabels } from "./labels";
-import { type AnchoredMark, anchorMarks } from "./mark_anchors";
+import { type AnchoredStep, anchorSteps } from "./step_anchors";
 import { renderNode } from "./node";
 import { getNodeAriaLabel } from "./node_status";
 import { getLastLineIndex, layoutNodeText, type NodeText } from "./node_text";
@@ -51,22 +53,22 @@ export function renderDiagramSvg(view: ViewState, size: Size): TemplateResult {
   const layout = layoutDiagram(diagram, ensemble, size, workloadBars.size > 0, view.presentationMode);
   const nodes = getLabeledNodes(diagram);
   const entry = getSelectedEntry(view.summary, view.eventChainId);
-  const marks = anchorMarks(entry, diagram, view.timeline, Object.keys(ensemble?.servers ?? {}));
-  const scene = { ...layoutScene(view, layout, nodes, marks, writes), workloadBars };
-  const markers = layoutStepMarkers(marks, scene).map(({ mark, center, radius }) =>
-    renderStepMarker(mark.n, center.x, center.y, radius, mark.label),
+  const steps = anchorSteps(entry, diagram, view.timeline, Object.keys(ensemble?.servers ?? {}));
+  const scene = { ...layoutScene(view, layout, nodes, steps, writes), workloadBars };
+  const markers = layoutStepMarkers(steps, scene).map(({ step, center, radius }) =>
+    renderStepMarker(step.n, center.x, center.y, radius, step.label),
   );
   const { width, height, scale, bandTop } = layout;
   const hasStorage = scene.writeCards.length > 0;
   const animateHeartbeats = reducedMotion?.matches === false && view.connection.state === "LIVE" && !view.frozen;
-  // The drawing is positioned absolutely, so it does not affect the height of its container. An invisible SVG element,
-  // the strut, sets the container's minimum height instead. On a phone the page scrolls anyway, so the strut requests
-  // the full, uncompressed height.
-  const strutHeight = matchMedia(BREAKPOINTS["up-to-phone"]).matches ? layout.naturalHeight : layout.minHeight;
+  // The drawing is positioned absolutely, so it does not affect the height of its container. An invisible spacer sets
+  // the container's minimum height instead. On a phone the page scrolls anyway, so the spacer requests the full,
+  // uncompressed height.
+  const spacerHeight = matchMedia(BREAKPOINTS["up-to-phone"]).matches ? layout.naturalHeight : layout.minHeight;
   const bandContent = hasStorage
     ? renderStorage(scene.writeCards, layout.titleBaseline, width)
-    : renderEnsembleBand(view, layout, marks);
-  return html`<svg class="diagram-spacer" width="1" height=${Math.ceil(strutHeight)} aria-hidden="true"></svg
+    : renderEnsembleBand(view, layout, steps);
+  return html`<svg class="diagram-spacer" width="1" height=${Math.ceil(spacerHeight)} aria-hidden="true"></svg
     ><svg
       class="diagram-svg"
       width=${Math.round(width * scale)}
@@ -96,8 +98,8 @@ export function renderDiagramSvg(view: ViewState, size: Size): TemplateResult {
 }
 
 /**
- * Returns the nodes in slot order. `numeral` is the label on a node's disc. If the bridge has not assigned one, it is
- * derived from the node's name.
+ * Returns the nodes in slot order, each with a short label for its disc in the `numeral` field. If the bridge has not
+ * assigned a label, it is derived from the node's name.
  */
 function getLabeledNodes(diagram: Diagram | null): Node[] {
   const nodes = Object.values(diagram?.nodes ?? {}).toSorted((a, b) => a.slot - b.slot);
@@ -107,6 +109,7 @@ function getLabeledNodes(diagram: Diagram | null): Node[] {
   return nodes.map((node) => (node.numeral ? node : { ...node, numeral: labels[clients.indexOf(node)] ?? "" }));
 }
 
+/** Returns "" if no node is selected. */
 function getSelectedNodeId({ selection }: ViewState): string {
   return selection?.kind === "node" ? selection.id : "";
 }
@@ -116,7 +119,7 @@ function layoutScene(
   view: ViewState,
   layout: DiagramLayout,
   nodes: readonly Node[],
-  marks: readonly AnchoredMark[],
+  steps: readonly AnchoredStep[],
   writes: readonly Write[],
 ): Required<Omit<DiagramScene, "workloadBars">> {
   const { diagram, now } = view;
@@ -125,7 +128,7 @@ function layoutScene(
   const texts = new Map<string, NodeText>();
   const lineStarts = new Map<string, Point>();
   for (const node of nodes) {
-    const text = layoutNodeText(node, diagram!, slots, now, marks);
+    const text = layoutNodeText(node, diagram!, slots, now, steps);
     texts.set(node.id, text);
     if (slots.hasSessionLines) lineStarts.set(node.id, getLineStart(node, text, slots));
   }
@@ -165,7 +168,7 @@ function renderNodes(
     (node) => node.id,
     (node) => {
       const { id } = node;
-      // An orphaned member is a znode without a session, and its id is its path.
+      // An orphaned node is a znode without a session, and its id is its path.
       const selection =
         node.state === "orphaned" ? ({ kind: "znode", path: id } as const) : ({ kind: "node", id } as const);
       return renderNode(node, {

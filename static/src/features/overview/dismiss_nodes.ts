@@ -14,7 +14,7 @@ export function getDismissibleNodeIds(nodes: Readonly<Record<string, Node>>): st
     .map(({ id }) => id);
 }
 
-/** Renders the button that removes all exited nodes from the diagram. A single node has its own button. */
+/** Renders the button that removes all exited nodes from the diagram. It appears only if there are at least two. */
 export function renderDismissButton(view: ViewState): TemplateResult | typeof nothing {
   if (!view.permissions.has("node.dismiss") || showsApplicationList(view)) return nothing;
   const ids = getDismissibleNodeIds(view.diagram?.nodes ?? {});

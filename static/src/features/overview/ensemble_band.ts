@@ -1,5 +1,5 @@
-// The band is the tinted lower part of the diagram, which shows the ZooKeeper servers. A step marker is a numbered disc
-// that refers to a step of the summary sentence. Lengths are in SVG units.
+// Draws the band: the tinted lower part of the diagram, which shows the ZooKeeper servers. Lengths are in SVG units.
+
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import type { Ensemble } from "../../live/protocol";
@@ -8,7 +8,7 @@ import { firstFit } from "../../ui/text_width";
 import { describeEnsemble } from "./captions";
 import { type DiagramLayout, ENSEMBLE_TITLE_WIDTH, MIN_METER_X } from "./diagram_layout";
 import { overviewHooks } from "./extensions";
-import type { AnchoredMark } from "./mark_anchors";
+import type { AnchoredStep } from "./step_anchors";
 import { measureQuorumMeter, renderQuorumMeter } from "./quorum_meter";
 import { renderServerBox } from "./server_box";
 import type { ServerBox } from "./server_layout";
@@ -34,17 +34,17 @@ const ARROW_SHAFT_OFFSET = 7;
 export function renderEnsembleBand(
   view: ViewState,
   layout: DiagramLayout,
-  marks: readonly AnchoredMark[],
+  steps: readonly AnchoredStep[],
 ): SVGTemplateResult {
   const { ensemble } = view;
   const { width, titleBaseline, isMeterStacked } = layout;
   if (!ensemble) return renderTitle(0, titleBaseline, "no data yet");
-  // Steps that concern the whole ensemble are marked in front of its title.
-  const markers = marks
+  // The markers of steps that concern the whole ensemble stand in front of its title.
+  const markers = steps
     .filter(({ anchor }) => anchor === "ensemble")
-    .map(({ mark }, index) => {
+    .map(({ step }, index) => {
       const x = STEP_MARKER_RADIUS + MARKER_PITCH * index;
-      return renderStepMarker(mark.n, x, titleBaseline - MARKER_RISE, STEP_MARKER_RADIUS, mark.label);
+      return renderStepMarker(step.n, x, titleBaseline - MARKER_RISE, STEP_MARKER_RADIUS, step.label);
     });
   const titleX = MARKER_PITCH * markers.length;
   const meterX = isMeterStacked ? 0 : width - measureQuorumMeter(ensemble).width;
@@ -70,8 +70,8 @@ function renderTitle(x: number, baseline: number, caption: string): SVGTemplateR
 }
 
 function renderServers(view: ViewState, ensemble: Ensemble, boxes: readonly ServerBox[]): unknown {
-  const selectedId = view.selection?.kind === "server" ? view.selection.id : "";
-  const tabStopId = ensemble.servers[selectedId] ? selectedId : boxes[0]?.server.id;
+  const selectedId = view.selection?.kind === "server" ? view.selection.id : null;
+  const tabStopId = selectedId && ensemble.servers[selectedId] ? selectedId : boxes[0]?.server.id;
   return repeat(
     boxes,
     (box) => box.server.id,

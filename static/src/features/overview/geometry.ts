@@ -31,6 +31,11 @@ export function getBezierPoint([p0, p1, p2, p3]: readonly [Point, Point, Point, 
   return { x: interpolate("x"), y: interpolate("y") };
 }
 
+/** Rounds a coordinate to a tenth of a pixel, so that imperceptible movements do not update the DOM. */
+export function roundPx(value: number): number {
+  return Math.round(value * 10) / 10;
+}
+
 export function clamp(value: number, min: number, max: number): number {
   return Math.min(max, Math.max(min, value));
 }

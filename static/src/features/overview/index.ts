@@ -37,6 +37,6 @@ export {
   withGroupSummary,
 } from "./summary_entries";
 export { SummaryPanel } from "./summary_panel";
-export { renderSentence, toPlainText } from "./summary_sentence";
+export { isStepNumber, renderSentence, toPlainText } from "./summary_sentence";
 export { TimelinePanel } from "./timeline_panel";
 export { formatTaskRate } from "./workload_bar";

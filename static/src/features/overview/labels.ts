@@ -7,6 +7,7 @@ const MAX_NAME_PATTERNS = 3;
 const MAX_LABEL_DIGITS = 2;
 
 const GROUP_KINDS: Record<Group["kind"], string> = {
+  // The kind is "" if the group matches no known recipe.
   "": "ephemeral znodes",
   election: "election",
   lock: "lock",
@@ -14,7 +15,7 @@ const GROUP_KINDS: Record<Group["kind"], string> = {
   registry: "registry",
 };
 
-/** Returns the kind of a group, or the name of its application if it is a recognized application's election. */
+/** Returns a label such as "lock". For the election of a recognized application, returns its name, such as "Kafka". */
 export function formatGroupKind(group: Group): string {
   // Only a recognized application has its own term for the leader (`role`). `layout` is then its name.
   return group.kind === "election" && group.role ? escapeInvisible(group.layout) : GROUP_KINDS[group.kind];

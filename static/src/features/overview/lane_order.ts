@@ -1,8 +1,8 @@
 // Chooses and orders the lanes of the timeline. A lane is the row of one node, of the ensemble or of the znodes.
-// A span is a period during which a lane was in one state, such as leading or paused. A summary entry is the sentence
-// in the overview's headline, and its marks are its numbered steps.
+// A span is a period during which a lane was in one state, such as leading or paused.
 
 import { escapeInvisible } from "../../format/names";
+import { formatList } from "../../format/text";
 import type { Lane, SummaryEntry, Timeline } from "../../live/protocol";
 import type { TimelineRange } from "./timeline_range";
 
@@ -17,8 +17,8 @@ interface LaneActivity {
   activeIds: Set<string>;
   /** The lanes that have a span at the end of the range. */
   aliveIds: Set<string>;
-  /** The last node that led during the range, or "". */
-  leaderId: string;
+  /** The last node that led during the range, or null if none did. */
+  leaderId: string | null;
 }
 
 const MAX_LISTED_NAMES = 4;
@@ -30,7 +30,7 @@ export function isNodeLane(laneId: string): boolean {
   return laneId !== "ensemble" && laneId !== "znodes";
 }
 
-/** Keeps the original order if all lanes fit. Otherwise the most important lanes come first. */
+/** Orders the lanes. They keep their original order if all of them fit. Otherwise the most important come first. */
 export function orderLanes(
   timeline: Timeline,
   range: TimelineRange,
@@ -92,20 +92,19 @@ export function describeCollapsedLanes(collapsed: readonly Lane[], timeline: Tim
 
   const items = collapsed.slice(0, MAX_LISTED_NAMES).map(({ name }) => escapeInvisible(name));
   if (collapsed.length > MAX_LISTED_NAMES) items.push(`${collapsed.length - MAX_LISTED_NAMES} more`);
-  const list = items.length > 1 ? `${items.slice(0, -1).join(", ")} and ${items.at(-1)}` : items[0];
-  return `${collapsed.length} ${haveAllExited ? "exited" : "not running at that time"}: ${list}`;
+  return `${collapsed.length} ${haveAllExited ? "exited" : "not running at that time"}: ${formatList(items)}`;
 }
 
 /** Returns the lanes that the steps of a summary entry refer to. */
 function getInvolvedLaneIds(timeline: Timeline, entry: SummaryEntry | null): Set<string> {
-  const ids = (entry?.marks ?? []).flatMap((mark) => [timeline.events[mark.event ?? ""]?.lane ?? "", mark.ref]);
+  const ids = (entry?.marks ?? []).flatMap((step) => [timeline.events[step.event ?? ""]?.lane ?? "", step.ref]);
   return new Set(ids.filter(Boolean));
 }
 
 function getActivity(timeline: Timeline, range: TimelineRange): LaneActivity {
   const activeIds = new Set<string>();
   const aliveIds = new Set<string>();
-  let leaderId = "";
+  let leaderId: string | null = null;
   let leaderEnd = -Infinity;
   for (const { lane, kind, start, end = Infinity } of Object.values(timeline.spans)) {
     if (end <= range.start || start >= range.end) continue;

@@ -1,12 +1,12 @@
 // Finds a position for each step marker at which it covers no text, no node and no other marker.
 //
-// A step marker is a numbered disc in the diagram, and its mark is the step of the summary sentence that it stands for.
-// A node is drawn as a disc inside a ring, in a grid cell called a slot. Lengths are in SVG units.
-import type { Mark } from "../../live/protocol";
+// Lengths are in SVG units.
+
 import { type BoundingBox, getDistance, getDistanceToBox, type Point } from "./geometry";
+import type { SummaryStep } from "./step_anchors";
 
 export interface PlacedMarker {
-  mark: Mark;
+  step: SummaryStep;
   center: Point;
   radius: number;
 }
@@ -22,11 +22,11 @@ export interface Obstacles {
 }
 
 export interface MarkerRequest {
-  mark: Mark;
+  step: SummaryStep;
   radius: number;
   /** Possible centers, best first. */
   candidates: Point[];
-  /** The line that the marker belongs on, or "". */
+  /** The ID of the watch arc or session line that the marker belongs on, or "" if it is not on a line. */
   lineId: string;
   nodeId?: string;
   /** The horizontal extent of the node's slot. A marker outside it could seem to belong to a neighboring node. */
@@ -40,7 +40,7 @@ const LINE_CLEARANCE = 1;
 /** Places markers in order. A marker without a free position is omitted. */
 export function placeMarkers(requests: readonly MarkerRequest[], obstacles: Obstacles): PlacedMarker[] {
   const markers: PlacedMarker[] = [];
-  for (const { mark, radius, candidates, lineId, nodeId, slotRange } of requests) {
+  for (const { step, radius, candidates, lineId, nodeId, slotRange } of requests) {
     const otherRings = (obstacles.rings ?? []).filter((ring) => ring.nodeId !== nodeId);
     const otherLines = obstacles.lines.filter((line) => line.id !== lineId);
     const isInSlot = ({ x }: Point): boolean => !slotRange || (x >= slotRange.left && x <= slotRange.right);
@@ -55,7 +55,7 @@ export function placeMarkers(requests: readonly MarkerRequest[], obstacles: Obst
       const preferred = positions.filter(preference);
       if (preferred.length) positions = preferred;
     }
-    if (positions[0]) markers.push({ mark, center: positions[0], radius });
+    if (positions[0]) markers.push({ step, center: positions[0], radius });
   }
   return markers;
 }

@@ -30,7 +30,7 @@ interface NodeOptions {
   onDismiss: () => void;
 }
 
-/** The part of the space for a workload bar that is left outside the node's outline. */
+/** The node's outline ends this far above the bottom of the space for its workload bar. */
 const WORKLOAD_BOTTOM_TRIM = 2;
 const TEXT_BOTTOM_PADDING = 8;
 // The clickable rectangle around a node.
@@ -134,7 +134,7 @@ function renderStatusLines(nodeText: NodeText, slots: SlotGrid): SVGTemplateResu
 function renderPauseIcon(text: string, fontSize: number, baseline: number): SVGTemplateResult {
   const x = -textWidth(text, fontSize, { bold: true }) / 2 - PAUSE_ICON_OFFSET_X;
   const y = baseline - PAUSE_ICON_OFFSET_Y;
-  return svg`<path class="pause-mark" d=${PAUSE_PATH} transform="translate(${x} ${y})"></path>`;
+  return svg`<path class="pause-icon" d=${PAUSE_PATH} transform="translate(${x} ${y})"></path>`;
 }
 
 /**

@@ -85,6 +85,7 @@ function explainUnavailable(node: Node, verb: "stopped" | "killed"): string {
   return node.state === "starting" ? "It is still starting." : "Its process has exited.";
 }
 
+/** Explains how the loss of the node affects the election. Returns "" if it neither leads nor has a position. */
 function describeSuccession(node: Node, diagram: Diagram): string {
   if (!node.position) return node.leads ? "It is the leader." : "";
   if (!node.leads) return `It is ${formatOrdinal(node.position)} in line. The leader does not change.`;

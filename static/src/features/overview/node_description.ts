@@ -104,7 +104,7 @@ function describeWatchedNodes(node: Node, diagram: Diagram, predecessor: Node | 
   return [...parts, "."];
 }
 
-/** Returns the text that follows the node's name. */
+/** Describes a node whose session has ended. The text continues a sentence that starts with the node's name. */
 function describeEndedSession(node: Node): string {
   if (isPausedWithoutSession(node))
     return " is paused. Its session has expired and its znodes are deleted. It will notice when it is resumed.";
@@ -126,14 +126,14 @@ function describeEndedSession(node: Node): string {
 export interface SelfReport {
   /** What the node itself believes. */
   report: string;
-  /** How the tree contradicts the report, or "". */
+  /** How the tree contradicts the report, or "" if they agree. */
   conflict: string;
 }
 
 /** Returns what a node itself reports about the election and its connection, or null if it reports nothing. */
 export function getSelfReport(node: Node, diagram: Diagram): SelfReport | null {
-  const isGoneOrPaused = node.state === "dead" && !isRunningWithoutSession(node);
-  if (isGoneOrPaused || node.state === "starting") return null;
+  const isExitedOrPaused = node.state === "dead" && !isRunningWithoutSession(node);
+  if (isExitedOrPaused || node.state === "starting") return null;
   const claims: string[] = [];
   if (node.elected_at !== undefined) claims.push(`“I am the leader”, since ${formatTimeOfDay(node.elected_at)}`);
   else if (node.acknowledges) claims.push(`“${getNodeName(node.acknowledges, diagram)} leads”`);
@@ -151,7 +151,7 @@ function describeConflict(node: Node, diagram: Diagram): string {
   return hasConflict ? `The tree shows that ${getNodeName(leader, diagram)} leads.` : "";
 }
 
-/** Explains why the negotiated session timeout differs from the requested one. Returns "" if unknown. */
+/** Explains why the negotiated session timeout differs from the requested one. Returns "" if no reason is known. */
 export function explainTimeout(node: Node, tickTimeMs: number): string {
   const { timeout, requested_timeout: requested } = node;
   if (!timeout || !requested) return "";

@@ -4,6 +4,7 @@
 // An "orphaned" node is a persistent znode in the line of candidates, which has neither a process nor a session.
 // `node.actions` lists what the lab can do to the process now, which reveals whether it is paused or running.
 import type { Diagram, Node } from "../../live/protocol";
+import { clamp } from "./geometry";
 
 const NEW_NODE_MS = 10_000;
 const DEFAULT_SESSION_TIMEOUT_MS = 4_000;
@@ -36,7 +37,7 @@ export function getPartition(node: Node): string {
 /** Returns the fraction of the session timeout that is left, or null if no countdown is running. */
 export function getSessionFraction(node: Node, now: number): number | null {
   if (node.expires_at === undefined || !isMissingHeartbeats(node)) return null;
-  return Math.min(1, Math.max(0, (node.expires_at - now) / (node.timeout || DEFAULT_SESSION_TIMEOUT_MS)));
+  return clamp((node.expires_at - now) / (node.timeout || DEFAULT_SESSION_TIMEOUT_MS), 0, 1);
 }
 
 export function getWatchedNodes(node: Node, diagram: Diagram): Node[] {

@@ -20,9 +20,13 @@ import {
 } from "./node_state";
 
 export interface StatusLine {
-  /** Alternative texts, longest first. The layout uses the first that fits. */
+  /** Alternative texts, longest first. The layout uses the first that fits. A final "" omits the line if none does. */
   variants: string[];
   tone: "plain" | "strong" | "new" | "lead" | "fail";
+  /** Whether the line shows a position among the candidates, such as "2nd in line". */
+  showsPosition?: boolean;
+  /** Whether the first variant ends with the time since the node joined, as in "2nd in line · 5 min". */
+  showsAge?: boolean;
 }
 
 function line(tone: StatusLine["tone"], ...variants: string[]): StatusLine {
@@ -111,13 +115,14 @@ function getCountdownVariants(node: Node, remainingMs: number): string[] {
   return node.timeout ? [`${countdown} left of ${formatDuration(node.timeout)}`, ...variants] : variants;
 }
 
-/** If `now` is given, the longest variant includes the time since the node joined. */
+/** Returns the line with the node's position. If `now` is given, its longest variant adds the time since it joined. */
 function getPositionLine(node: Node, now?: number): StatusLine {
-  const ordinal = node.position === undefined ? "" : formatOrdinal(node.position);
+  const { position, joined_at: joinedAt } = node;
+  const ordinal = position === undefined ? null : formatOrdinal(position);
   const variants = ordinal ? [`${ordinal} in line`, ordinal] : [node.znode ? "member" : "not a candidate"];
-  if (now !== undefined && node.joined_at !== undefined)
-    variants.unshift(`${variants[0]} · ${formatAge(now - node.joined_at)}`);
-  return line("plain", ...variants);
+  const showsAge = now !== undefined && joinedAt !== undefined;
+  if (showsAge) variants.unshift(`${variants[0]} · ${formatAge(now - joinedAt)}`);
+  return { variants, tone: "plain", showsPosition: ordinal !== null, showsAge };
 }
 
 /** Returns everything that the diagram shows about a node, for screen readers. */

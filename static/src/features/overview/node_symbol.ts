@@ -1,8 +1,8 @@
-// The round symbol of a node: a disc for the process inside a ring for its session. Its center is the origin.
+// Draws the round symbol of a node: a disc for the process, inside a ring for its session. Its center is the origin.
 //
 // `radius` is always the radius of the ring, in SVG units. The other sizes are fractions of it that were chosen by eye.
-// A node is "dead" once its session has ended, even if its process still runs. `node.numeral` is the short label on its
-// disc.
+// A node is "dead" once its session has ended, even if its process still runs.
+
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import type { Diagram, Node } from "../../live/protocol";
@@ -16,7 +16,7 @@ import {
   isPausedWithoutSession,
   isRunningWithoutSession,
 } from "./node_state";
-import { CROWN_PATH, getGravestonePaths, getPartialRingDashes, PARTITION_PATH, PAUSE_PATH } from "./shapes";
+import { CROWN_PATH, getTombstonePaths, getPartialRingDashes, PARTITION_PATH, PAUSE_PATH } from "./shapes";
 
 /** The radius of the disc relative to the ring. */
 const DISC_RATIO = 0.74;
@@ -39,10 +39,12 @@ const EXPIRING_STROKE_FACTOR = 1.33;
 /** Renders the symbol for a node's state. A node whose session has ended has an empty ring. */
 export function renderNodeSymbol(node: Node, diagram: Diagram, radius: number, now: number): SVGTemplateResult {
   if (node.state !== "dead") return renderWithSession(node, diagram, radius, now);
-  const emptyRing = svg`<circle class="empty-ring" r=${radius}></circle>`;
-  if (isPausedWithoutSession(node)) return svg`${emptyRing}${renderPausedWithoutSession(node, radius)}`;
-  if (isRunningWithoutSession(node)) return svg`${emptyRing}${renderRunningWithoutSession(node, radius)}`;
-  return svg`${emptyRing}${renderGravestone(node, radius)}`;
+  return svg`<circle class="empty-ring" r=${radius}></circle>${renderWithoutSession(node, radius)}`;
+}
+
+function renderWithoutSession(node: Node, radius: number): SVGTemplateResult {
+  if (isPausedWithoutSession(node)) return renderPausedWithoutSession(node, radius);
+  return isRunningWithoutSession(node) ? renderRunningWithoutSession(node, radius) : renderTombstone(node, radius);
 }
 
 /** Returns the stroke widths and the font size. Small symbols have thinner strokes and relatively larger labels. */
@@ -94,6 +96,7 @@ function renderSessionRing(
     stroke-dasharray=${fraction < 1 ? getPartialRingDashes(radius, fraction) : fullRingDashes}></circle>`;
 }
 
+/** Returns the CSS class of the session ring, or "" if the session is healthy. */
 function getRingState(node: Node, diagram: Diagram): "is-stalled" | "is-expiring" | "is-suspended" | "" {
   // Sessions cannot expire while the ensemble has no leader.
   if (isMissingHeartbeats(node)) return diagram.leaderless ? "is-stalled" : "is-expiring";
@@ -120,6 +123,7 @@ function renderHatchedDisc(radius: number, coreClass: string): SVGTemplateResult
     <circle class=${coreClass} r=${radius * 0.44}></circle>`;
 }
 
+/** Renders the short label on the node's disc, such as "3" for node-3. */
 function renderLabel(
   node: Node,
   maxWidth: number,
@@ -134,8 +138,8 @@ function getBadgeTransform(radius: number): string {
   return `translate(${radius * DISC_RATIO} ${-radius * DISC_RATIO})`;
 }
 
-function renderGravestone(node: Node, radius: number): SVGTemplateResult {
-  const { stone, ground, cross } = getGravestonePaths(radius);
+function renderTombstone(node: Node, radius: number): SVGTemplateResult {
+  const { stone, ground, cross } = getTombstonePaths(radius);
   return svg`
     <path class="tombstone" d=${stone}></path>
     <path class="ground-line" d=${ground}></path>
@@ -143,7 +147,7 @@ function renderGravestone(node: Node, radius: number): SVGTemplateResult {
     ${renderLabel(node, radius, radius * 0.6, radius * 0.42)}`;
 }
 
-/** A hatched disc that is struck through, with a pause badge. */
+/** Renders a hatched disc that is struck through, with a pause badge. */
 function renderPausedWithoutSession(node: Node, radius: number): SVGTemplateResult {
   const strikeOffset = radius * 0.72;
   const badgeRadius = Math.min(10, radius * 0.36);
@@ -152,16 +156,16 @@ function renderPausedWithoutSession(node: Node, radius: number): SVGTemplateResu
     <path class="strike-line" d="M${-strikeOffset} ${strikeOffset}L${strikeOffset} ${-strikeOffset}"></path>
     <circle class="disc-center" r=${radius * 0.36}></circle>
     ${renderLabel(node, radius, radius * 0.6)}
-    <g class="frozen-mark" transform=${getBadgeTransform(radius)}>
+    <g class="pause-badge" transform=${getBadgeTransform(radius)}>
       <rect x=${-badgeRadius} y=${-badgeRadius} width=${2 * badgeRadius} height=${2 * badgeRadius} rx="4"></rect>
       <path d=${PAUSE_PATH} transform="scale(${Math.min(0.9, radius * 0.03)})"></path>
     </g>`;
 }
 
-/** A plain disc, with a badge if the node is partitioned. */
+/** Renders a plain disc, with a badge if the node is partitioned. */
 function renderRunningWithoutSession(node: Node, radius: number): SVGTemplateResult {
   const { discStroke, fontSize } = getMetrics(radius);
-  const badge = svg`<g class="partition-mark" transform=${getBadgeTransform(radius)}>
+  const badge = svg`<g class="partition-badge" transform=${getBadgeTransform(radius)}>
     <circle r=${Math.min(10, radius * 0.38)}></circle>
     <path d=${PARTITION_PATH} transform="scale(${Math.min(1, radius * 0.03)})"></path>
   </g>`;

@@ -1,20 +1,20 @@
 // Fits a node's name, znode and status lines into its slot.
 //
 // A slot is the grid cell of a node, and `slots.pitch` is its width. `slots.detail` classifies that width as "full",
-// "medium", "small" or "tiny". A step marker is a numbered disc that can stand next to a status line. Lengths are in
-// SVG units.
+// "medium", "small" or "tiny". Lengths are in SVG units.
+
 import { escapeInvisible, type SequentialName } from "../../format/names";
 import { nameOf } from "../../format/paths";
 import type { Diagram, Node } from "../../live/protocol";
 import { firstFit, textWidth, truncateNameToWidth, truncateToWidth } from "../../ui/text_width";
 import { splitZnodeName } from "./labels";
-import type { AnchoredMark } from "./mark_anchors";
+import type { AnchoredStep } from "./step_anchors";
 import { isPausedWithoutSession } from "./node_state";
 import { getNodeStatusLines, type StatusLine } from "./node_status";
 import type { SlotGrid } from "./slot_grid";
 
 export interface NodeText {
-  /** Empty in the narrowest slots. */
+  /** The node's name, truncated to fit. It is "" in the narrowest slots, which show no name. */
   name: string;
   /** The abbreviated name of the node's znode, if it has a line of its own. */
   znode: SequentialName | null;
@@ -46,7 +46,7 @@ export function layoutNodeText(
   diagram: Diagram,
   slots: SlotGrid,
   now: number,
-  marks: readonly AnchoredMark[] = [],
+  steps: readonly AnchoredStep[] = [],
 ): NodeText {
   const { fontSize } = slots;
   const width = slots.pitch - (slots.detail === "full" ? WIDE_SLOT_PADDING : NARROW_SLOT_PADDING);
@@ -54,14 +54,14 @@ export function layoutNodeText(
   const nameWidth = textWidth(name, slots.nameFontSize, { bold: true });
 
   // The znode is omitted if it would only repeat the node's name.
-  const path = node.znode && nameOf(node.znode) !== node.name ? node.znode : "";
+  const path = node.znode && nameOf(node.znode) !== node.name ? node.znode : null;
   const znode = path && slots.lineCount >= MIN_LINES_FOR_ZNODE ? fitZnodeName(path, width, fontSize) : null;
   const inlineWidth = slots.pitch - MIN_GAP_BETWEEN_NAMES - nameWidth - INLINE_ZNODE_GAP;
   const inlineZnode = path && slots.hasInlineZnode ? fitInlineZnodeName(path, inlineWidth, slots) : null;
 
   const lines = selectStatusLines(node, diagram, slots, now).map((line, index) => {
     const anchor = index === 0 ? "status" : "detail";
-    const hasMarker = marks.some((mark) => mark.targetId === node.id && mark.anchor === anchor);
+    const hasMarker = steps.some((step) => step.targetId === node.id && step.anchor === anchor);
     const variants = getUniformVariants(line, slots);
     const text =
       firstFit(variants, width - (hasMarker ? STEP_MARKER_WIDTH : 0), fontSize, { bold: line.tone !== "plain" }) ||
@@ -97,7 +97,7 @@ function fitNodeName(node: Node, diagram: Diagram, width: number, fontSize: numb
   return truncateNameToWidth(getBareName(node), otherNames, width, fontSize, { bold: true });
 }
 
-/** An anonymous client is named "session 0x…". Its id alone is enough. */
+/** Returns the node's name. For an anonymous client, which is named "session 0x…", returns only the session ID. */
 function getBareName(node: Node): string {
   return escapeInvisible(node.name).replace(/^session /, "");
 }
@@ -150,12 +150,10 @@ function selectStatusLines(node: Node, diagram: Diagram, slots: SlotGrid, now: n
 }
 
 /** In a crowded diagram, drops the variants that would fit for only some nodes, so that all look uniform. */
-function getUniformVariants({ tone, variants }: StatusLine, slots: SlotGrid): string[] {
-  if (tone !== "plain") return variants;
+function getUniformVariants({ variants, showsPosition, showsAge }: StatusLine, slots: SlotGrid): string[] {
   const isNarrow = slots.detail === "small" || slots.detail === "tiny";
-  // A queue position has variants from "2nd in line · 5 min" down to "2nd". Narrow slots use only the shortest.
-  const isQueuePosition = variants.some((variant) => variant.endsWith(" in line"));
-  if (isNarrow && isQueuePosition) return variants.slice(-1);
-  // With several rows, drop the variants that append the node's age after " · ".
-  return slots.rows > 1 ? variants.filter((variant) => !variant.includes(" · ")) : variants;
+  // Narrow slots use only the shortest form of a position, such as "2nd".
+  if (isNarrow && showsPosition) return variants.slice(-1);
+  // With several rows, drop the variant that includes the node's age.
+  return slots.rows > 1 && showsAge ? variants.slice(1) : variants;
 }

@@ -1,5 +1,8 @@
+// Counts the voters of an ensemble and describes its fault tolerance.
+//
 // A voter is a server that takes part in elections and commits, as opposed to an observer. A server is a voter unless
 // its `voter` field is false.
+
 import { pluralize } from "../../format/numbers";
 import type { Ensemble, Quorum, Server } from "../../live/protocol";
 

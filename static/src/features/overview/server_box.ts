@@ -97,5 +97,5 @@ function renderText(box: ServerBox, now: number): SVGTemplateResult {
           font-size=${lineFontSize}>${text}</text>`
       : nothing,
   );
-  return svg`<text class="server-heading" x=${x} y="23" font-size=${headingFontSize}>${heading}</text>${statusLines}`;
+  return svg`<text x=${x} y="23" font-size=${headingFontSize}>${heading}</text>${statusLines}`;
 }

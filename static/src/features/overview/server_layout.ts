@@ -22,6 +22,7 @@ export interface ServerBox {
 interface ServerTextLine {
   text: string;
   bold: boolean;
+  /** The CSS class that colors the line, or "" for the default color. */
   tone: "fail" | "of-leader" | "";
 }
 

@@ -56,7 +56,8 @@ export function formatServerAddress(server: Server): string {
 /**
  * Returns the two lines under a server's title in the diagram. Each is a list of alternative texts, longest first.
  *
- * The first matching case wins. The order is: unknown, down, a link fault, looking for a leader, healthy.
+ * A line whose only text is "" stays empty. The first matching case wins, in this order: unknown, down, a link fault,
+ * looking for a leader, healthy.
  */
 export function getServerStatusLines(server: Server, now: number): [string[], string[]] {
   const processState = server.process && server.process !== "running" ? `process ${server.process}` : "";
@@ -77,6 +78,7 @@ export function getServerStatusLines(server: Server, now: number): [string[], st
   return [getLoadVariants(server), getReplicationVariants(server)];
 }
 
+/** `link` is the bridge's name for a fault, such as "slow" or "partial partition". */
 function getLinkVariants(link: string): string[] {
   if (link === "slow") return ["slow links", "slow"];
   return link.endsWith(" partition") ? [link, link.replace(" partition", "")] : [link];

@@ -1,7 +1,7 @@
 // Draws a line from each node to the server that holds its session.
 //
-// Lengths are in SVG units. A step marker is a numbered disc that can be placed on a line. `node.link` is a fault on
-// the node's network link: "slow", or a kind of partition.
+// `node.link` is a fault on the node's network link: "slow", or a kind of partition. Lengths are in SVG units.
+
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import type { Node } from "../../live/protocol";
@@ -26,7 +26,7 @@ const HEARTBEAT_SECONDS = 1.333;
 /** Offsets the animation of each slot, so that the heartbeats do not move in unison. */
 const HEARTBEAT_STAGGER_SECONDS = 0.31;
 
-/** The space at each side of a server's box in which no line ends. */
+// The space at each side of a server's box in which no line ends.
 const MAX_LEFT_INSET = 28;
 const INSET_RATIO = 0.2;
 const FLAG_CLEARANCE = 12;
@@ -36,7 +36,8 @@ const MIN_CONTROL_OFFSET = 14;
 const CONTROL_OFFSET_RATIO = 0.52;
 
 /**
- * Lays out a line for each connected node in `starts`, which is keyed by node id. Highlighted lines come last.
+ * Lays out a line for each connected node. `starts` maps the ID of a node to the point where its line starts.
+ * `selectedId` is "" if no node is selected. Highlighted lines come last, so that they are painted on top.
  *
  * The ends are spread along the top of each server in the order of the nodes, so that few lines cross.
  */

@@ -10,8 +10,8 @@ export const CROSS_PATH = "M-3.5 -3.5L3.5 3.5M3.5 -3.5L-3.5 3.5";
 export const PARTITION_PATH = "M-4 -4L4 4M4 -4L-4 4";
 export const SLOW_LINK_PATH = "M-6 0C-4 -4 -2 -4 0 0S4 4 6 0";
 
-/** Returns the paths of a gravestone that fits into a circle of `radius`. */
-export function getGravestonePaths(radius: number): { stone: string; ground: string; cross: string } {
+/** Returns the paths of a tombstone that fits into a circle of `radius`. */
+export function getTombstonePaths(radius: number): { stone: string; ground: string; cross: string } {
   const halfWidth = radius * 0.55;
   const bottom = radius * 0.67;
   const shoulder = -radius * 0.15;

@@ -5,6 +5,7 @@ import type { ViewState } from "../../live/view";
  * and in presentation mode once an application is selected.
  */
 export function showsApplicationList(view: ViewState): boolean {
+  // `view.group` is the path of the selected application, or "" if none is selected.
   return view.status !== null && !view.status.lab && !(view.presentationMode && view.group !== "");
 }
 

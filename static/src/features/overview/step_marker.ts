@@ -6,7 +6,7 @@ const FONT_SIZE_RATIO = 1.36;
 
 /** Renders the numbered disc that links a step of the summary sentence to a place in the diagram or the timeline. */
 export function renderStepMarker(step: number, x: number, y: number, radius: number, label = ""): SVGTemplateResult {
-  return svg`<g class="numeral" transform="translate(${x} ${y})">
+  return svg`<g class="step-marker" transform="translate(${x} ${y})">
     <title>${label ? `step ${step}: ${label}` : `step ${step}`}</title>
     <circle r=${radius}></circle>
     <text y=${radius * BASELINE_RATIO} font-size=${radius * FONT_SIZE_RATIO}>${step}</text>

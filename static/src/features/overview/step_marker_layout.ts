@@ -1,13 +1,13 @@
-// Positions the step markers in the diagram. A step marker is a numbered disc that links a step of the summary
-// sentence to the element that the step describes. This module lists the possible positions of each marker and the
-// obstacles to avoid, and marker_placement.ts chooses among the positions.
+// Positions the step markers in the diagram. A step marker is the numbered disc that shows a step of the summary
+// sentence next to the element that the step describes.
 //
-// A mark is the data of one step, and its anchor is the kind of element that it belongs to. A node is drawn as a disc
-// inside a ring, in a grid cell called a slot. An arc between two nodes shows a watch. Lengths are in SVG units.
+// This module lists the possible positions of each marker and the obstacles to avoid. marker_placement.ts then chooses
+// among the positions. Lengths are in SVG units.
+
 import type { Diagram, Node } from "../../live/protocol";
 import { textWidth } from "../../ui/text_width";
 import { type BoundingBox, boxAround, type Point } from "./geometry";
-import type { AnchoredMark } from "./mark_anchors";
+import type { AnchoredStep } from "./step_anchors";
 import { type MarkerRequest, type Obstacles, type PlacedMarker, placeMarkers } from "./marker_placement";
 import { countHeaderLines, getZnodeWidth, INLINE_ZNODE_GAP, type NodeText } from "./node_text";
 import { layoutServerText, type ServerBox } from "./server_layout";
@@ -40,9 +40,9 @@ const RING_ANGLES_DEGREES = [225, 200, 245, 180, 160, 340, 315, 0, 20, 140, 40, 
 /** The possible positions on the top edge of a server's box, as distances from its right corner. */
 const SERVER_INSETS = [18, 43, 68, 93];
 /** Markers with these anchors should stay in the node's slot. The others are on a line or a card outside it. */
-const IN_SLOT_ANCHORS = new Set<AnchoredMark["anchor"]>(["disc", "status", "detail", "znode"]);
+const IN_SLOT_ANCHORS = new Set<AnchoredStep["anchor"]>(["disc", "status", "detail", "znode"]);
 
-/** The index that ends the first two thirds of an arc's points. */
+/** A marker on a watch arc uses only the points before this index, which are the first two thirds of the arc. */
 const ARC_CANDIDATES_END = 16;
 const CARD_CORNER_INSET = 6;
 const TEXT_GAP = 3;
@@ -79,30 +79,30 @@ const FLAG_HALF_WIDTH = 8;
 const FLAG_HALF_HEIGHT = 10;
 
 /** Places the markers of nodes and servers. The ensemble's markers are drawn next to its title instead. */
-export function layoutStepMarkers(marks: readonly AnchoredMark[], scene: DiagramScene): PlacedMarker[] {
-  const requests = marks.filter(({ targetId }) => targetId).map((mark) => createRequest(mark, scene));
+export function layoutStepMarkers(steps: readonly AnchoredStep[], scene: DiagramScene): PlacedMarker[] {
+  const requests = steps.filter(({ targetId }) => targetId).map((step) => createRequest(step, scene));
   return placeMarkers(requests, findObstacles(scene));
 }
 
-function createRequest(anchoredMark: AnchoredMark, scene: DiagramScene): MarkerRequest {
-  const { mark, anchor, targetId } = anchoredMark;
+function createRequest(anchoredStep: AnchoredStep, scene: DiagramScene): MarkerRequest {
+  const { step, anchor, targetId } = anchoredStep;
   const { slots } = scene;
   const isLarge = anchor === "server" || slots.ringRadius >= MIN_RING_RADIUS_FOR_LARGE_MARKER;
   const radius = isLarge ? STEP_MARKER_RADIUS : SMALL_MARKER_RADIUS;
   const node = scene.diagram?.nodes[targetId];
   return {
-    mark,
+    step,
     radius,
-    candidates: getCandidates(anchoredMark, scene, radius),
+    candidates: getCandidates(anchoredStep, scene, radius),
     nodeId: targetId,
-    lineId: getLineId(anchoredMark, scene),
+    lineId: getLineId(anchoredStep, scene),
     slotRange:
       node && IN_SLOT_ANCHORS.has(anchor) ? boxAround(getSlotCenter(slots, node.slot), slots.pitch / 2, 0) : undefined,
   };
 }
 
-/** Returns the id of the watch arc or session line on which a marker belongs, or "". */
-function getLineId({ anchor, targetId }: AnchoredMark, scene: DiagramScene): string {
+/** Returns the id of the watch arc or session line on which a marker belongs, or "" if it is not on a line. */
+function getLineId({ anchor, targetId }: AnchoredStep, scene: DiagramScene): string {
   if (anchor === "watch") return findFiredArc(targetId, scene)?.id ?? "";
   return anchor === "session" ? `session ${targetId}` : "";
 }
@@ -112,7 +112,7 @@ function findFiredArc(watcherId: string, scene: DiagramScene): WatchArc | undefi
 }
 
 /** Returns the possible centers of a marker, best first. For a node, the positions around its ring come last. */
-export function getCandidates({ anchor, targetId }: AnchoredMark, scene: DiagramScene, radius: number): Point[] {
+export function getCandidates({ anchor, targetId }: AnchoredStep, scene: DiagramScene, radius: number): Point[] {
   if (anchor === "server") {
     const box = scene.serverBoxes.find(({ server }) => server.id === targetId);
     if (!box) return [];

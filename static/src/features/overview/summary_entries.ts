@@ -1,13 +1,14 @@
 // Selects the summary entry that the overview shows.
 //
-// The summary is a list of entries. Each is a sentence about one chain of related events, and its marks are its
-// numbered steps. `view.eventChainId` is the ID of the entry that the user has selected, or null to show the latest.
+// The summary is a list of entries. Each is a sentence about one chain of related events, with numbered steps.
+// `view.eventChainId` is the ID of the entry that the user has selected, or null to show the latest.
 // `diagram.group` is the displayed group, and `diagram.followed` is the main group, which the summary describes.
+
 import type { Diagram, ScenarioRun, Summary, SummaryEntry, Timeline } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { showsApplicationList } from "./shows_application_list";
 import { overviewHooks } from "./extensions";
-import { anchorMarks } from "./mark_anchors";
+import { anchorSteps } from "./step_anchors";
 
 /**
  * A highlight is the key moment of a scenario, which can be replayed in slow motion. The replay starts this long
@@ -74,8 +75,8 @@ export function getSummaryAt(
     .map((id) => latest.entries[id]!)
     .find(({ id, end = 0 }) => id.startsWith(scenario.run) && end >= highlightAt - 1);
   if (!entry || recorded.entries[entry.id]) return recorded;
-  const marks = (entry.marks ?? []).filter((mark) => mark.at <= at);
-  return { entries: { ...recorded.entries, [entry.id]: { ...entry, marks } }, order: [...recorded.order, entry.id] };
+  const entrySoFar = { ...entry, marks: (entry.marks ?? []).filter((step) => step.at <= at) };
+  return { entries: { ...recorded.entries, [entry.id]: entrySoFar }, order: [...recorded.order, entry.id] };
 }
 
 /** Narrows the view's summary to the group in the diagram, unless that is the main group. */
@@ -89,9 +90,9 @@ export function withGroupSummary<View extends ViewState>(view: View): View {
 function filterSummary(summary: Summary, diagram: Diagram, timeline: Timeline | null): Summary {
   const order = summary.order.filter((id) => {
     const entry = summary.entries[id]!;
-    const marks = entry.marks ?? [];
-    const involvesOnlyServers = marks.length > 0 && marks.every((mark) => mark.on === "server");
-    return involvesOnlyServers || anchorMarks(entry, diagram, timeline, []).some(({ targetId }) => targetId !== "");
+    const steps = entry.marks ?? [];
+    const involvesOnlyServers = steps.length > 0 && steps.every((step) => step.on === "server");
+    return involvesOnlyServers || anchorSteps(entry, diagram, timeline, []).some(({ targetId }) => targetId);
   });
   return { ...summary, order };
 }

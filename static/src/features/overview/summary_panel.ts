@@ -48,7 +48,7 @@ export function renderSummary(view: ViewState): TemplateResult {
   </div>`;
 }
 
-/** The style sheet sets longer sentences in smaller type, so that they fit into the space reserved for the headline. */
+/** Returns a sentence's length class. The style sheet sets longer sentences in smaller type, so that they fit. */
 function classifyLength(characters: number): string {
   if (characters > MAX_CHARACTERS.long) return "very-long";
   if (characters > MAX_CHARACTERS.medium) return "long";
@@ -109,7 +109,7 @@ function getEmptyMessage({ status, diagram }: ViewState): string {
 function renderAddButton(view: ViewState): TemplateResult | typeof nothing {
   const { method } = ADD_NODE;
   if (!view.permissions.has(method) || !view.status?.lab || overviewHooks.hidesAddButton(view)) return nothing;
-  // A running action is listed as "method target", and this action's target is empty.
+  // A running action is listed as "method id". This action has no target, so its `id` is "".
   const isBusy = view.runningActions.has(`${method} `);
   return html`<button
     class="add-node"

@@ -1,5 +1,8 @@
-// A summary sentence is a list of parts. A part is plain text, a step number (the kind "numeral"), or the name of a
-// node, server, znode or application (the kind "system"). `ref` is the ID or path that a name links to.
+// Renders the sentence of a summary entry.
+//
+// A sentence is a list of parts. A part is plain text, a step number, or the name of a node, server, znode or
+// application. A name links to the ID or path in its `ref` field. The part for an application has the kind "system".
+
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, parseSequentialName, renderTruncatedName, renderZnodeName } from "../../format/names";
 import { applyTypography } from "../../format/text";
@@ -14,27 +17,31 @@ const WORD_BOUNDARY = /(?<=(?:^|\D) )|(?<=\d )(?!(?:ms|s|min)\b)/;
 /** A phrase up to this length stays on one line. Longer ones may wrap, because names can have any length. */
 const MAX_NOWRAP_LENGTH = 40;
 
+export function isStepNumber(part: Part | undefined): boolean {
+  return part?.kind === "numeral";
+}
+
 /** Renders a summary sentence. Its names are links, and its step numbers match the markers in the diagram. */
 export function renderSentence(view: ViewState, parts: readonly Part[]): unknown[] {
   return splitIntoPhrases(parts).map((phrase) => renderPhrase(view, phrase));
 }
 
-/** Returns a sentence without its step numbers, for screen readers. */
+/** Returns a sentence for screen readers, without its step numbers and the extra spaces that they leave behind. */
 export function toPlainText(parts: readonly Part[]): string {
   return parts
-    .map((part) => (part.kind === "numeral" ? "" : part.text))
+    .map((part) => (isStepNumber(part) ? "" : part.text))
     .join("")
     .replace(/\s+([.,;])/g, "$1")
     .replace(/\s+/g, " ")
     .trim();
 }
 
-/** Counts characters. A step number is as wide as two. */
+/** Returns the number of characters in a sentence or phrase. A step number counts as two. */
 export function getSentenceLength(tokens: readonly SentenceToken[]): number {
   let length = 0;
   for (const token of tokens) {
     if (typeof token === "string") length += token.length;
-    else length += token.kind === "numeral" ? 2 : token.text.length;
+    else length += isStepNumber(token) ? 2 : token.text.length;
   }
   return length;
 }
@@ -50,7 +57,7 @@ function splitIntoPhrases(parts: readonly Part[]): SentenceToken[][] {
     const words = part.text.split(WORD_BOUNDARY).map(formatWord);
     for (const [wordIndex, word] of words.entries()) {
       phrases.at(-1)!.push(word);
-      const precedesStepNumber = wordIndex === words.length - 1 && parts[partIndex + 1]?.kind === "numeral";
+      const precedesStepNumber = wordIndex === words.length - 1 && isStepNumber(parts[partIndex + 1]);
       if (word.endsWith(" ") && !precedesStepNumber) phrases.push([]);
     }
   }
@@ -75,8 +82,9 @@ function renderPhrase(view: ViewState, phrase: readonly SentenceToken[]): unknow
     >${separator}`;
 }
 
-function renderPart(view: ViewState, { kind, text, ref }: Part): TemplateResult {
-  if (kind === "numeral") return html`<span class="step-number" role="img" aria-label="step ${text}">${text}</span>`;
+function renderPart(view: ViewState, part: Part): TemplateResult {
+  const { kind, text, ref } = part;
+  if (isStepNumber(part)) return html`<span class="step-number" role="img" aria-label="step ${text}">${text}</span>`;
   const name = kind === "znode" && parseSequentialName(text) ? renderZnodeName(text) : renderTruncatedName(text);
   const kindClass = kind === "znode" ? "znode" : "";
   if (!ref) return html`<b class=${kindClass}>${name}</b>`;

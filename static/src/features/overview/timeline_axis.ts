@@ -1,8 +1,12 @@
-// A burst is a run of events so close together that the timeline magnifies their interval. Lengths are in pixels.
+// Draws the timeline's time axis. Lengths are in pixels.
+//
+// A burst is a run of events so close together that the timeline magnifies their interval.
+
 import { svg, type SVGTemplateResult } from "lit";
 import { formatDuration, formatTimeOfDay } from "../../format/times";
 import { textWidth } from "../../ui/text_width";
-import { type MagnifiedBurst, roundPx, type TimelineScale } from "./timeline_scale";
+import { roundPx } from "./geometry";
+import type { MagnifiedBurst, TimelineScale } from "./timeline_scale";
 
 interface TimelineTick {
   timeMs: number;

@@ -1,6 +1,7 @@
 // Fits the timeline into its panel. A lane is the row of one node, of the ensemble or of the znodes. Lanes with nothing
 // to show are listed together in one collapsed row.
 import { escapeInvisible } from "../../format/names";
+import { pluralize } from "../../format/numbers";
 import type { Timeline } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { limitLanes } from "./lane_order";
@@ -103,9 +104,8 @@ export function describeHiddenLanes(
 ): string {
   const names = layout.rows.slice(visibleCount).map(({ lane }) => escapeInvisible(lane.name));
   if (!names.length) return `more: ${layout.collapsedRow?.text ?? ""}`;
-  const noun = names.length === 1 ? "lane" : "lanes";
   const suffix = names.length > MAX_LISTED_NAMES ? ` and ${names.length - MAX_LISTED_NAMES} more` : "";
-  return `${names.length} more ${noun}: ${names.slice(0, MAX_LISTED_NAMES).join(", ")}${suffix}`;
+  return `${pluralize(names.length, "more lane")}: ${names.slice(0, MAX_LISTED_NAMES).join(", ")}${suffix}`;
 }
 
 function getMaxLanes({ presentationMode, playback }: ViewState): number {

@@ -1,6 +1,8 @@
-// The labels in the timeline. A lane is one row. A span is a period during which a lane was in one state, such as
-// leading or paused. A burst is a run of nearly simultaneous events, which the timeline magnifies. A step is an event
-// that has a number in the summary sentence.
+// Chooses and places the labels in the timeline.
+//
+// A lane is one row. A span is a period during which a lane was in one state, such as leading or paused. A burst is a
+// run of nearly simultaneous events, which the timeline magnifies.
+
 import { escapeInvisible } from "../../format/names";
 import { formatDecimal } from "../../format/numbers";
 import { formatDuration } from "../../format/times";

@@ -1,22 +1,24 @@
-// Draws the body of the timeline. A lane is the row of one node, of the ensemble or of the znodes. A span is a period
-// during which a lane was in one state, and a "gap" span is a period without data. A burst is a run of nearly
-// simultaneous events, which is magnified. A step is an event that has a number in the summary sentence. Lengths are in
-// pixels, and `y` is the vertical center of a lane.
+// Draws the body of the timeline. Lengths are in pixels, and `y` is the vertical center of a lane.
+//
+// A lane is the row of one node, of the ensemble or of the znodes. A span is a period during which a lane was in one
+// state, and a "gap" span is a period without data. A burst is a run of nearly simultaneous events, which is magnified.
+
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
 import type { TimelineEvent } from "../../live/protocol";
 import { truncateNameToWidth, truncateToWidth } from "../../ui/text_width";
+import { roundPx } from "./geometry";
 import { isNodeLane } from "./lane_order";
 import { renderStepMarker } from "./step_marker";
 import { renderEventSymbol } from "./timeline_event_symbol";
 import { LABEL_FONT_SIZE_PX, type TimelineLabel } from "./timeline_labels";
 import type { GapLabel, LaneRow, TimelineLayout } from "./timeline_layout";
 import type { CausalLink, PlacedEvent, PlacedSpan } from "./timeline_placement";
-import { type MagnifiedBurst, roundPx } from "./timeline_scale";
+import type { MagnifiedBurst } from "./timeline_scale";
 
 export interface LaneOptions {
-  selectedLaneId: string;
+  selectedLaneId: string | null;
   endsNow: boolean;
   onHover: (event: TimelineEvent | null) => void;
   onClick: (event: TimelineEvent) => void;
@@ -60,6 +62,7 @@ export function renderTimelineLanes(layout: TimelineLayout, options: LaneOptions
   // The ensemble has a baseline instead of "alive" spans.
   const ensembleY = rows.find(({ lane }) => lane.id === "ensemble")?.y;
   const spans = layout.spans.filter(({ kind, y }) => kind !== "alive" || y !== ensembleY);
+  // An event that is a step of the summary sentence is drawn as a step marker instead of its symbol.
   const plainEvents = layout.events.filter(({ stepNumber }) => stepNumber === 0);
   const steps = layout.events.filter(({ stepNumber }) => stepNumber);
   return svg`

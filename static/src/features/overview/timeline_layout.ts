@@ -1,6 +1,8 @@
-// A lane is the timeline's row for one node, for the ensemble or for the znodes. A span is a period during which a lane
-// was in one state, and a "gap" span is a period without data. `entry` is the displayed summary entry, whose events are
-// numbered.
+// Lays out the timeline's rows, events and labels.
+//
+// A lane is the row of one node, of the ensemble or of the znodes. A span is a period during which a lane was in one
+// state, and a "gap" span is a period without data. `entry` is the displayed summary entry, whose steps are numbered.
+
 import { formatDuration } from "../../format/times";
 import type { Lane, SummaryEntry, Timeline } from "../../live/protocol";
 import { textWidth, truncateToWidth } from "../../ui/text_width";

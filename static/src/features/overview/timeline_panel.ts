@@ -25,6 +25,7 @@ const MIN_VISIBLE_LANES = 2;
 /** With more lanes than this, the timeline gives up some of its height to the diagram. */
 const CROWDED_LANE_COUNT = 12;
 
+/** If the lanes are taller than this, the log that replaces them is tall as well. */
 const TALL_LOG_THRESHOLD_PX = 200;
 const SCROLL_END_TOLERANCE_PX = 2;
 
@@ -119,7 +120,7 @@ export class TimelinePanel extends AppComponent {
   private renderDrawing(fitted: FittedTimeline, timeline: Timeline): TemplateResult {
     const { layout, width, zoom, endsNow } = fitted;
     const { selection } = this.view;
-    const selectedLaneId = selection?.kind === "node" ? selection.id : "";
+    const selectedLaneId = selection?.kind === "node" ? selection.id : null;
     const options = { selectedLaneId, endsNow, onHover: this.activateEvent, onClick: this.seekToEvent };
     const events = layout.events.map(({ event }) => event);
     const activeEvent = layout.events.find(({ event }) => event.id === this.activeEventId);
@@ -201,9 +202,12 @@ export class TimelinePanel extends AppComponent {
 
   private readonly observeLanes = (lanes?: Element): void => {
     this.resizeObserver.disconnect();
-    if (lanes) this.resizeObserver.observe(lanes);
-    // The next scroll container is a new element, which starts at the top.
-    else this.isScrolledToEnd = false;
+    if (lanes) {
+      this.resizeObserver.observe(lanes);
+    } else {
+      // The lanes were removed. The next scroll container will be a new element, which starts at the top.
+      this.isScrolledToEnd = false;
+    }
   };
 
   private measureLanes({ clientWidth, clientHeight }: Element): void {

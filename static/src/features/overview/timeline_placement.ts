@@ -1,6 +1,8 @@
-// Positions the timeline's events and spans. A lane is one row. A burst is a run of nearly simultaneous events, which
-// the scale can magnify. The summary entry is the sentence in the overview's headline, and its marks are its numbered
-// steps.
+// Positions the timeline's events and spans.
+//
+// A lane is one row. A burst is a run of nearly simultaneous events, which the scale can magnify. `entry` is the
+// displayed summary entry, whose steps are numbered.
+
 import type { Span, SummaryEntry, Timeline, TimelineEvent } from "../../live/protocol";
 import type { Point } from "./geometry";
 import type { TimelineRange } from "./timeline_range";
@@ -55,15 +57,15 @@ export function placeTimeline(
   left: number,
   right: number,
 ): TimelinePlacement {
-  const marks = (entry?.marks ?? []).filter((mark) => mark.event);
-  const stepNumbers = new Map(marks.map((mark) => [mark.event!, mark.n]));
+  const steps = (entry?.marks ?? []).filter((step) => step.event);
+  const stepNumbers = new Map(steps.map((step) => [step.event!, step.n]));
   const getStepOrder = ({ id }: TimelineEvent): number => stepNumbers.get(id) ?? Number.MAX_SAFE_INTEGER;
   const visibleEvents = Object.values(timeline.events)
     .filter(({ at, lane }) => at >= range.start && at <= range.end && yByLane.has(lane))
     .sort((a, b) => a.at - b.at || getStepOrder(a) - getStepOrder(b) || (a.id < b.id ? -1 : 1));
 
   // Prefer to magnify the bursts that contain the most steps of the summary entry. The number of events breaks ties.
-  const stepTimes = marks.flatMap((mark) => timeline.events[mark.event!]?.at ?? []);
+  const stepTimes = steps.flatMap((step) => timeline.events[step.event!]?.at ?? []);
   const getPriority = ({ start, end, eventCount }: Burst): number =>
     stepTimes.filter((at) => at >= start && at <= end).length * PRIORITY_PER_STEP +
     Math.min(eventCount, MAX_COUNTED_EVENTS);

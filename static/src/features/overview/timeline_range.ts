@@ -1,5 +1,6 @@
-// A summary entry is the sentence in the overview's headline. It covers the events from `at` to `end`, and is `open`
-// while more events are expected.
+// Chooses the time range that the timeline displays, based on the summary entry in the overview's headline. An entry
+// covers the events from `at` to `end`, and is `open` while more events are expected.
+
 import type { SummaryEntry } from "../../live/protocol";
 
 export interface TimelineRange {

@@ -152,8 +152,3 @@ function allocateWidth(candidates: readonly Burst[], durationMs: number, totalWi
   }
   return allocations.sort((a, b) => a.burst.start - b.burst.start);
 }
-
-/** Rounds a coordinate to a tenth of a pixel, so that imperceptible movements do not update the DOM. */
-export function roundPx(value: number): number {
-  return Math.round(value * 10) / 10;
-}

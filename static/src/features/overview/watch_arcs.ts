@@ -6,7 +6,7 @@ import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
 import type { Diagram, Node } from "../../live/protocol";
-import { getBezierPoint, getDistance, type Point } from "./geometry";
+import { getBezierPoint, getDistance, type Point, roundPx } from "./geometry";
 import { getWatchedNodes } from "./node_state";
 import { getSlotCenter, type SlotGrid } from "./slot_grid";
 
@@ -19,7 +19,7 @@ const PAINT_ORDER = { pale: 0, plain: 1, strong: 2 };
 
 interface ArcShape {
   path: string;
-  /** The path of the arrowhead. */
+  /** The SVG path of the arrowhead. */
   head: string;
   tip: Point;
   /** Points along the arc, starting at the watcher, for placing step markers on it or away from it. */
@@ -63,7 +63,7 @@ const LABEL_BESIDE_RISE = 7;
 
 /**
  * Returns the arcs in painting order. With several rows, arcs are pale unless they involve the selected node or point
- * to the leader.
+ * to the leader. `selectedId` is "" if no node is selected.
  */
 export function layoutWatchArcs(diagram: Diagram, slots: SlotGrid, selectedId: string, now: number): WatchArc[] {
   const maxSpan = getMaxSpan(diagram, slots);
@@ -132,7 +132,7 @@ function layoutStub({ x, y }: Point, slots: SlotGrid, targetLabel: string): ArcS
   const startY = ringTop - START_GAP;
   const tip = { x, y: startY - STUB_LENGTH };
   return {
-    path: `M${formatPoint({ x, y: startY })}V${round(startY - STUB_SHAFT_LENGTH)}`,
+    path: `M${formatPoint({ x, y: startY })}V${roundPx(startY - STUB_SHAFT_LENGTH)}`,
     head: `M${formatPoint(tip)}l-4 8h8z`,
     tip,
     points: [
@@ -200,12 +200,8 @@ export function layoutArc(
   };
 }
 
-function round(value: number): number {
-  return Math.round(value * 10) / 10;
-}
-
 function formatPoint({ x, y }: Point): string {
-  return `${round(x)} ${round(y)}`;
+  return `${roundPx(x)} ${roundPx(y)}`;
 }
 
 /** Renders the labels last, so that no arc crosses one. */

@@ -136,6 +136,7 @@ function hasLabels(slots: SlotGrid): boolean {
   return slots.rows === 1;
 }
 
+/** Returns the longest label that fits under the bar, or "" if there is no space for one. */
 function getLabel({ variants }: WorkloadBar, slots: SlotGrid): string {
   if (!hasLabels(slots)) return "";
   // In narrow slots every label is a bare number, so that they look uniform.

@@ -1,4 +1,8 @@
-// The values come from recorded topics, so they follow time travel. `dashboard/api/overview.py` computes the same ones.
+// The key metrics at the top of the production overview.
+//
+// The values come from recorded topics, so they follow time travel. `dashboard/api/overview.py` computes the same
+// metrics for the REST API.
+
 import { html, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { formatBytes, formatCount, formatDecimal, pluralize } from "../../format/numbers";
@@ -15,7 +19,7 @@ import { getTrend, renderSparkline, TREND_DURATION_MS } from "./trends";
 
 const WRITE_RATE_SECONDS = 10;
 
-/** The only page of sessions that is recorded. */
+/** The first page of sessions in the default order. No other page is recorded for time travel. */
 const SESSIONS_TOPIC = sessionsTopic({ offset: 0, order: "name", reverse: false, filter: "", show: "all" });
 
 const SERVER_CHARTS = { page: "servers", params: { range: "2h" } } as const;
@@ -28,7 +32,8 @@ export class KeyMetrics extends AppComponent {
   private readonly sessions = new TopicController(this, () => SESSIONS_TOPIC);
   /** Charts are not recorded. During time travel, the live series are cut off at the displayed time. */
   private readonly charts = new TopicController(this, () => `charts?span=${this.chartSpan}` as const, { live: true });
-  private parsed: { value: Charts; bucket: number; data: ChartData } | null = null;
+  /** The charts are parsed again only when the topic changes or the clock enters a new time bucket. */
+  private chartCache: { value: Charts; bucket: number; data: ChartData } | null = null;
 
   private get chartSpan(): Charts["span"] {
     const { playback, serverNow, now } = this.view;
@@ -39,8 +44,8 @@ export class KeyMetrics extends AppComponent {
     const { value } = this.charts;
     const { serverNow } = this.view;
     const bucket = value ? Math.floor(serverNow / value.step) : 0;
-    if (value === this.parsed?.value && bucket === this.parsed.bucket) return;
-    this.parsed = value && { value, bucket, data: parseChartData(value, serverNow) };
+    if (value === this.chartCache?.value && bucket === this.chartCache.bucket) return;
+    this.chartCache = value && { value, bucket, data: parseChartData(value, serverNow) };
   }
 
   protected override render(): TemplateResult {
@@ -58,27 +63,27 @@ export class KeyMetrics extends AppComponent {
   }
 
   private getTrendFields(kind: MetricKind): Pick<Tile, "chart" | "chartDuration"> {
-    const trend = getTrend(this.parsed?.data ?? null, kind, this.view.now);
+    const trend = getTrend(this.chartCache?.data ?? null, kind, this.view.now);
     return { chart: renderSparkline(trend), chartDuration: trend ? formatDuration(trend.durationMs) : "" };
   }
 
   private getLatency(): Tile {
     const servers = Object.values(this.view.ensemble?.servers ?? {}).filter(isServing);
     // Without a request count, the servers report only their average since the last election.
-    const isLifetime = servers.length > 0 && servers.every(({ requests }) => requests === undefined);
-    const getLatency = (server: Server) => (isLifetime ? server.latency : server.recent_latency);
+    const isSinceElection = servers.length > 0 && servers.every(({ requests }) => requests === undefined);
+    const getLatency = (server: Server) => (isSinceElection ? server.latency : server.recent_latency);
     const latencies = servers.map(getLatency).filter((latency) => latency !== undefined);
     const tile = {
       label: "Average latency",
       target: SERVER_CHARTS,
-      ...this.getTrendFields(isLifetime ? "average" : "latency"),
+      ...this.getTrendFields(isSinceElection ? "average" : "latency"),
     };
     if (!latencies.length) return { ...tile, value: NO_VALUE, note: servers.length ? "no recent requests" : "no data" };
     return {
       ...tile,
       value: formatDecimal(sum(latencies) / latencies.length),
       unit: "ms",
-      note: isLifetime ? "since election" : "",
+      note: isSinceElection ? "since election" : "",
     };
   }
 
@@ -107,9 +112,9 @@ export class KeyMetrics extends AppComponent {
     const tile = { label: "Znodes", target: { page: "usage", params: { sort: "children" } }, chart: null } as const;
     if (!status?.znodes) return { ...tile, value: NO_VALUE, note: "no data" };
     const value = formatCount(status.znodes);
-    // The series counts the znodes of the whole ensemble.
+    // Omit the trend for a chroot, because the chart's series counts the znodes of the whole ensemble.
     if (status.chroot) return { ...tile, value, note: "in the chroot" };
-    const trend = getTrend(this.parsed?.data ?? null, "znodes", now);
+    const trend = getTrend(this.chartCache?.data ?? null, "znodes", now);
     if (!trend) return { ...tile, value, note: "" };
     const growth = Math.round(trend.values.findLast((count) => count !== null)! - trend.values[0]!);
     const note = `${growth < 0 ? "−" : "+"}${formatCount(Math.abs(growth))} in ${formatDuration(trend.durationMs)}`;

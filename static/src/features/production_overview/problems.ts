@@ -22,15 +22,15 @@ const SERVER_PROBLEMS: Partial<Record<Server["role"], string>> = {
   "read-only": "is read-only",
 };
 
-/** The alerts of these rules only repeat a finding, an application or a server. */
-const REPEATING_RULE_KINDS = ["health", "application", "server-down"];
+/** Alerts of these rule kinds are omitted, because the same problem is listed as a finding, application or server. */
+const REDUNDANT_RULE_KINDS = ["health", "application", "server-down"];
 
 /**
- * Returns the problems, the most severe first. A critical finding can end in an outage. Warnings about the
- * configuration tend to stay, so they must not hide a failure.
+ * Returns the problems, the most severe first. Critical findings come first, because they can end in an outage.
+ * Findings that are only warnings come last, because they tend to persist and must not hide a failure.
  *
- * The connection banner reports a lost quorum or connection. Everything else is then only the last known state, except
- * that a critical finding can name the cause.
+ * A lost quorum or connection is reported by the connection banner instead. The other states are then out of date, so
+ * they are omitted. Only critical findings remain while the data is not stale, because one may name the cause.
  */
 export function findProblems(view: ViewState): Problem[] {
   const criticalFindings = findFindings(view, "critical");
@@ -85,7 +85,7 @@ function findServers({ ensemble }: ViewState): Problem[] {
 function findAlerts(view: ViewState, severity: Problem["severity"]): Problem[] {
   const rules = view.store.value("alerts")?.rules ?? {};
   return getActiveAlerts(view)
-    .filter((alert) => alert.severity === severity && !REPEATING_RULE_KINDS.includes(rules[alert.rule]?.kind ?? ""))
+    .filter((alert) => alert.severity === severity && !REDUNDANT_RULE_KINDS.includes(rules[alert.rule]?.kind ?? ""))
     .map(({ message }) => ({
       severity,
       kind: "alert",

@@ -9,7 +9,7 @@ import { formatRole, isQuorumLost, ROLE_LABELS, sortServers } from "../overview"
 import { NO_VALUE, type Tile } from "./tile";
 
 const MAX_SERVER_ICONS = 9;
-/** A longer ID is an address, which stands in for an unknown ID. */
+/** A server whose ID is unknown has its address as its ID. Its icon shows "?" instead of such a long ID. */
 const MAX_ICON_LABEL_LENGTH = 3;
 
 export function getQuorumTile({ ensemble, connection, now }: ViewState): Tile {

@@ -8,16 +8,21 @@ import type { Burst, Part, SummaryEntry } from "../../live/protocol";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { TopicController } from "../../ui/topic_controller";
-import { renderSentence } from "../overview";
+import { isStepNumber, renderSentence } from "../overview";
 import "./recent_events.css";
 
 /** This summary entry describes the cluster as Zooscope found it, which the rest of the page shows already. */
 const INITIAL_ENTRY_ID = "c0";
 
 const INITIAL_ROW_COUNT = 8;
-/** Routine writes must not push a failover off the list, so they take no more rows while there are other events. */
+/**
+ * Bursts of znode changes get at most this many rows if other events can fill the rest. Otherwise routine writes would
+ * push a failover off the list.
+ */
 const RESERVED_BURST_ROWS = 4;
 const MIN_DISPLAYED_DURATION_MS = 1_000;
+/** The history uses the servers' time of a change, which differs slightly from when Zooscope received it. */
+const HISTORY_MARGIN_MS = 5_000;
 
 const BURST_VERBS: Record<Burst["kind"], string> = {
   created: "created",
@@ -69,7 +74,7 @@ export class RecentEvents extends AppComponent {
     const { view } = this;
     const text =
       "entry" in row ? renderSentence(view, withoutStepNumbers(row.entry.parts)) : this.renderBurst(row.burst);
-    // The end of a chain of events shows its outcome.
+    // Link to the end of a chain of events, where its outcome is visible.
     const linkedTime = "entry" in row ? (row.entry.end ?? row.at) : row.at;
     return html`<li>
       <time>${timeTravelLink(view, linkedTime, formatPointInTime(row.at, view.now))}</time>
@@ -82,8 +87,7 @@ export class RecentEvents extends AppComponent {
     const { kind, path, count, start, end } = burst;
     const showZnode = () => navigation.showZnode(path);
     const pathLink = html`<button class="event-path" @click=${showZnode}>${renderTruncatedName(path)}</button>`;
-    // The history has the servers' time of a change, which differs slightly from when Zooscope received it.
-    const range = { from: start - 5_000, to: end + 5_000 };
+    const range = { from: start - HISTORY_MARGIN_MS, to: end + HISTORY_MARGIN_MS };
     const renderHistoryLink = (label: string) =>
       html`<button class="overview-action" @click=${() => navigation.showChanges(path, range)}>${label}</button>`;
     if (count === 1 && !burst.incomplete) {
@@ -92,7 +96,8 @@ export class RecentEvents extends AppComponent {
     }
     const amount = renderHistoryLink(`${burst.incomplete ? "At least " : ""}${formatAmount(burst)}`);
     const verb = kind === "created" || kind === "deleted" ? BURST_VERBS[kind] : "";
-    const preposition = burst.recursive ? "under" : kind === "data" ? "to" : "at";
+    const singleZnodePreposition = kind === "data" ? "to" : "at";
+    const preposition = burst.recursive ? "under" : singleZnodePreposition;
     const owner = burst.owner_name ? html` by <b>${renderTruncatedName(burst.owner_name)}</b>` : nothing;
     const duration = end - start >= MIN_DISPLAYED_DURATION_MS ? ` in ${formatDuration(end - start)}` : "";
     return html`${amount} ${verb} ${preposition} ${pathLink}${owner}${duration}.`;
@@ -109,9 +114,9 @@ function formatAmount({ kind, count, ephemeral }: Burst): string {
   return pluralize(count, ephemeral ? "ephemeral znode" : "znode");
 }
 
-/** Removes the numbers that refer to markers in the diagram, and the space before each. */
+/** Removes each step number and the space before it, because this page has no diagram for them to refer to. */
 function withoutStepNumbers(parts: readonly Part[]): Part[] {
   return parts
-    .map((part, index) => (parts[index + 1]?.kind === "numeral" ? { ...part, text: part.text.trimEnd() } : part))
-    .filter(({ kind, text }) => kind !== "numeral" && text);
+    .map((part, index) => (isStepNumber(parts[index + 1]) ? { ...part, text: part.text.trimEnd() } : part))
+    .filter((part) => !isStepNumber(part) && part.text);
 }

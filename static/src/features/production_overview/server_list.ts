@@ -17,6 +17,7 @@ const COLUMNS = SERVER_COLUMNS.filter(({ key }) => COLUMN_KEYS.includes(key));
 export function renderServerList(host: AppComponent, details: Servers["details"]): TemplateResult {
   const { ensemble, connection, now } = host.view;
   const servers = sortServers(ensemble?.servers ?? {});
+  // A version such as "3.9.4-7246445" is shown without its suffix.
   const versions = [...new Set(servers.flatMap(({ version }) => version?.split("-")[0] || []))].map(escapeInvisible);
   const versionNote = versions.length ? `ZooKeeper ${formatList(versions)}` : "";
   return html`<section class="server-list ${connection.stale ? "is-stale" : ""}" aria-label="Servers">

@@ -10,7 +10,7 @@ import "./status_banner.css";
 
 const HEALTH_PAGE: LinkTarget = { page: "health" };
 
-/** Where a count of several problems leads. For applications it is the most severe one. */
+/** The page that a count such as "2 alerts" links to. A count of applications links to the most severe one instead. */
 const LIST_TARGETS: Partial<Record<Problem["kind"], LinkTarget>> = {
   server: { page: "servers" },
   finding: HEALTH_PAGE,
@@ -25,7 +25,7 @@ export function renderStatusBanner(host: AppComponent): unknown {
     const action = renderLink(host, worst.target, `View ${worst.kind}`, "btn-quiet");
     return renderBanner(worst.severity, worst.render(), html`${renderOthers(host, others)} ${action}`);
   }
-  // The connection banner takes this one's place.
+  // The connection banner is shown instead of this banner.
   if (view.connection.state !== "LIVE" || view.connection.hasWarning) return nothing;
   const action = renderLink(host, HEALTH_PAGE, "View checks", "btn-quiet");
   const health = view.store.value("health");

@@ -9,7 +9,7 @@ export interface Tile {
   label: string;
   value: string;
   unit?: string;
-  /** Context for the value, or why there is none. */
+  /** Context for the value, or why there is no value. It is "" if the value needs no note. */
   note: string;
   target: LinkTarget;
   /** A template for the small chart below the value, such as a sparkline, or null. */

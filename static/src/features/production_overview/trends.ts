@@ -30,11 +30,8 @@ export function getTrend(data: ChartData | null, kind: MetricKind, now: number):
     return [samples.length ? samples.reduce((sum, sample) => sum + sample) / samples.length : null];
   });
   if (values.filter((value) => value !== null).length < 2) return null;
-  values.splice(
-    0,
-    values.findIndex((value) => value !== null),
-  );
-  return { values, durationMs: values.length * data.stepMs };
+  const trimmedValues = values.slice(values.findIndex((value) => value !== null));
+  return { values: trimmedValues, durationMs: trimmedValues.length * data.stepMs };
 }
 
 /** Draws a trend on a scale that starts at zero. Buckets without data are gaps. */
@@ -42,6 +39,7 @@ export function renderSparkline(trend: Trend | null): unknown {
   if (!trend) return nothing;
   const { values } = trend;
   const maxValue = HEADROOM_FACTOR * Math.max(...values.map((value) => value ?? 0)) || 1;
+  // Each run of consecutive values is drawn as a separate line.
   const runs: { x: string; y: string }[][] = [[]];
   for (const [index, value] of values.entries()) {
     if (value === null) runs.push([]);

@@ -111,6 +111,7 @@ function describeClient(client: TracedClient, now: number): { name: string; fact
   };
 }
 
+/** Returns "" if the client is still connected. */
 function formatDisconnection({ ended, disconnected_at: disconnectedAt }: TracedClient, now: number): string {
   if (ended) return "session ended";
   return disconnectedAt ? `disconnected ${formatTimeAgo(now - disconnectedAt)}` : "";

@@ -18,7 +18,7 @@ export interface SortableColumn extends Column {
   getValue(subtree: SubtreeUsage): number;
 }
 
-/** With fewer children, it is unremarkable that none was ever deleted. */
+/** A znode with at least this many children, none of which was ever deleted, gets a hint that it may be leaking. */
 const MIN_CHILDREN_FOR_LEAK_HINT = 100;
 const NO_VALUE = "—";
 

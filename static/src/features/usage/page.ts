@@ -20,7 +20,7 @@ import "./page.css";
 const INITIAL_ROW_COUNT = 30;
 const REFRESH_INTERVAL_MS = 60_000;
 const REQUEST_TIMEOUT_MS = 60_000;
-/** Used instead of an hour, so that a history that almost covers the selected time range counts as complete. */
+/** Slightly less than an hour, so that a history that almost covers the selected time range counts as complete. */
 const ALMOST_HOUR_MS = 3_500_000;
 
 /** Shows which subtrees use the most storage, and which grow the fastest. */
@@ -28,7 +28,7 @@ const ALMOST_HOUR_MS = 3_500_000;
 export class UsagePage extends AppComponent {
   @state() private showAllRows = false;
   private readonly sort = new QueryParam<string>(this, "sort", "size");
-  /** The time range. "0" means all time. */
+  /** The time range in hours. "0" means all time. */
   private readonly hours = new QueryParam<string>(this, "hours", "24", ["1", "24", "0"]);
 
   private readonly task = new Task(this, {
@@ -48,8 +48,9 @@ export class UsagePage extends AppComponent {
   }
 
   /**
-   * After an error, the previous result stays on screen. `problem` says why the request failed, whereas `usage.problem`
-   * says why a successful response has no history.
+   * Loads the usage. After an error, the previous result stays on screen.
+   *
+   * `problem` says why the request failed, whereas `usage.problem` says why a successful response has no history.
    */
   private async load(hours: string, signal: AbortSignal): Promise<{ usage: Usage | null; problem: Problem | null }> {
     const options = { query: { hours: Number(hours) }, timeoutMs: REQUEST_TIMEOUT_MS, signal };
@@ -83,7 +84,7 @@ export class UsagePage extends AppComponent {
     const timeRange = html`<div class="segments" role="group" aria-label="Time range">
       ${timeRangeButtons(Number(this.hours.value), (hours) => (this.hours.value = String(hours)))}
     </div>`;
-    return html`<div class="usage-tools">
+    return html`<div class="usage-toolbar">
       <div class="segments" role="group" aria-label="Sort by">${sortButtons}</div>
       ${usage.problem ? nothing : timeRange}
     </div>`;

@@ -55,7 +55,7 @@ it("counts a new session with the same name as a failover", () => {
   expect(findFailovers(history.slice(0, 2))).toEqual([]);
 });
 
-it("does not date a failover that happened during a gap in the observations", async () => {
+it("reports an unknown time for a failover that was not observed", async () => {
   const history = [
     { leader: "pg1", since: 0, until: 10, session: "0x1" },
     { leader: "pg3", since: 20, since_or_earlier: true, session: "0x3" },

@@ -60,7 +60,7 @@ it("shows the progress of the first update instead of an empty table", async () 
   expect(page.texts("tbody th")).toEqual(["pg2"]);
 });
 
-it("dims and dates the rows when a refresh fails", async () => {
+it("dims the rows and shows their time when a refresh fails", async () => {
   const page = await mountTables();
   page.server.handlers.unshift(() => [503, { problem: { code: "not-live", message: "Zooscope is disconnected." } }]);
   await page.settle(3_500);

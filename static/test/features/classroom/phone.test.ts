@@ -55,7 +55,7 @@ const withOwnPhone = (
 });
 
 describe("the phone page", () => {
-  it("shows the participant's name, position and neighbors", () => {
+  it("shows the phone's name, position and neighbors", () => {
     const page = renderPage(CLASSROOM);
     expect(text(page.querySelector("h1"))).toBe("You are maple, 3rd in line");
     expect(text(page.querySelector(".phone-detail"))).toBe(
@@ -100,7 +100,7 @@ describe("the phone page", () => {
       "Close the session and delete your znode",
       "Stop sending heartbeats",
     ]);
-    // A crashed participant keeps its znode for a while, but is not shown as the leader.
+    // A crashed phone keeps its znode for a while, but is not shown as the leader.
     expect(
       renderPage(
         withOwnPhone({ state: "unresponsive", since: NOW, reason: "crashed" }, { leader: "maple" }),
@@ -119,12 +119,12 @@ describe("the phone page", () => {
     );
   });
 
-  it("reports moving up, except to the participant whose watch is about to fire", () => {
+  it("reports moving up, except to the phone whose watch is about to fire", () => {
     const last = { name: "fern", number: 9, at: NOW - 1_000, reason: "crashed" } as const;
-    const getNews = (name: string): string =>
+    const getEventText = (name: string): string =>
       text(renderPage({ ...CLASSROOM, leader: "", last }, { name }).querySelector(".phone-event"));
-    expect(getNews("maple")).toBe("fern left, so you moved up. You were not notified.");
-    expect(getNews("otter")).toBe("");
+    expect(getEventText("maple")).toBe("fern left, so you moved up. You were not notified.");
+    expect(getEventText("otter")).toBe("");
   });
 
   it("shows only the question during a vote, and the result afterward", () => {

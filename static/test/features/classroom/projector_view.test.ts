@@ -40,12 +40,12 @@ it("shows no leader while no server is reachable", () => {
   };
   expect(summarize(value)).toContain("Its session expires about 4 s after its last heartbeat.");
   const container = document.createElement("div");
-  const crowns = (classroom: Classroom): number => {
+  const countCrowns = (classroom: Classroom): number => {
     render(renderClassroom({ ...sampleView({}), page: "classroom", classroom }), container);
     return container.querySelectorAll(".crown").length;
   };
-  expect(crowns(value)).toBe(1);
-  expect(crowns({ ...value, unreachable: true })).toBe(0);
+  expect(countCrowns(value)).toBe(1);
+  expect(countCrowns({ ...value, unreachable: true })).toBe(0);
   expect(container.querySelector(".projector-summary")?.textContent?.trim()).toBe(
     "The phones cannot reach any server, so there is no leader.",
   );
@@ -54,26 +54,26 @@ it("shows no leader while no server is reachable", () => {
 describe("the class summary", () => {
   const value = classroom(NOW, 200, null);
 
-  it("describes a departure, the session expiry and the notified participant", () => {
+  it("describes a departure, the session expiry and the notified phone", () => {
     expect(summarize(value)).toBe(
       "fern crashed 1. Its session expired 4.1 s later and its znode was deleted. otter was notified and took" +
         " over 2. The other 199 were not notified.",
     );
-    expect([...describeLatestEvent(value, NOW).markers]).toEqual([
+    expect([...describeLatestEvent(value, NOW).steps]).toEqual([
       ["fern", 1],
       ["otter", 2],
     ]);
     const later = describeLatestEvent(value, NOW + 10_000);
-    expect([summarize(value, NOW + 10_000).split(".")[0], later.markers.size], "fern has left the diagram").toEqual([
+    expect([summarize(value, NOW + 10_000).split(".")[0], later.steps.size], "fern has left the diagram").toEqual([
       "fern crashed",
       0,
     ]);
   });
 
-  it("does not mark a participant that has rejoined", () => {
+  it("gives no step number to a phone that has rejoined", () => {
     const rejoinedPhone: Phone = { state: "in", since: NOW, number: 300 };
     const afterRejoin = { ...value, phones: { ...value.phones, fern: rejoinedPhone } };
-    expect(describeLatestEvent(afterRejoin, NOW).markers.has("fern")).toBe(false);
+    expect(describeLatestEvent(afterRejoin, NOW).steps.has("fern")).toBe(false);
     expect(summarize(afterRejoin)).toMatch(/fern has rejoined and is 201st in line\.$/);
   });
 
@@ -123,7 +123,7 @@ describe("the class summary", () => {
 });
 
 describe("the projector view", () => {
-  it("features the front of the queue, and keeps departed participants for 10 s", () => {
+  it("features the front of the queue, and keeps departed phones for 10 s", () => {
     const value = classroom(NOW, 300, null);
     const { featured, others } = splitQueue(value, NOW, 8);
     expect(featured).toEqual(["fern", "otter", "maple", "heron", "birch", "lynx", "wren", "tansy"]);
@@ -141,13 +141,13 @@ describe("the projector view", () => {
     }
   });
 
-  it("does not describe departed participants as watching", () => {
+  it("does not describe departed phones as watching", () => {
     const phones = Object.fromEntries(
       ["fern", "otter", "maple"].map((name, number) => [name, { state: "gone", since: NOW, number } satisfies Phone]),
     );
     expect(
       text(
-        renderQueueDiagram({ admission: "closed", phones }, NOW, { isNarrow: false, ownName: "", markers: new Map() }),
+        renderQueueDiagram({ admission: "closed", phones }, NOW, { isNarrow: false, ownName: "", steps: new Map() }),
       ),
     ).toContain("and 1 more that just left");
   });
@@ -203,7 +203,7 @@ describe("the projector view", () => {
     expect(text(localUrlWarning("http://192.168.1.7:8000/phone/x"))).toBe("");
   });
 
-  it("shows the QR code in the main area until a participant joins", () => {
+  it("shows the QR code in the main area until a phone joins", () => {
     const view = { ...sampleView({}), page: "classroom" as const, classroom: classroom(NOW, 7, null) };
     view.participation.address = "http://192.168.1.7:8000/invite/x";
     const container = document.createElement("div");
@@ -269,7 +269,7 @@ describe("the projector view", () => {
 
   it("explains fencing only after the storage has rejected a write", () => {
     const note = (verdict: "accepted" | "refused"): string | null | undefined => {
-      const plate = {
+      const card = {
         write: { node: "node-2", token: "0x12", verdict },
         writerName: "node-2",
         x: 0,
@@ -279,7 +279,7 @@ describe("the projector view", () => {
         arrowStart: null,
       };
       const container = document.createElement("div");
-      render(html`<svg>${renderStorage([plate], 0, 900)}</svg>`, container);
+      render(html`<svg>${renderStorage([card], 0, 900)}</svg>`, container);
       return container.querySelector(".note")?.textContent;
     };
     expect([note("accepted"), note("refused")]).toEqual([

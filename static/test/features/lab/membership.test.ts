@@ -26,26 +26,26 @@ describe("changing the number of voters", () => {
   });
 
   const action = (method: string) => findAction(method) as Action;
-  const three = ensemble([server(1), server(2, { role: "leading" }), server(3)]);
+  const threeServers = ensemble([server(1), server(2, { role: "leading" }), server(3)]);
 
   it("explains the effect of Remove and Wipe", () => {
-    expect(describeServerAction(action("server.remove"), three.servers["3"]!, three)).toBe(
+    expect(describeServerAction(action("server.remove"), threeServers.servers["3"]!, threeServers)).toBe(
       "Leaves 2 voters, quorum of 2, fault tolerance drops from 1 to 0.",
     );
-    expect(explainServerAction("server.remove", three.servers["2"]!, three).at(-1)).toContain(
+    expect(explainServerAction("server.remove", threeServers.servers["2"]!, threeServers).at(-1)).toContain(
       "a new leader is elected immediately",
     );
-    expect(explainServerAction("server.wipe", three.servers["3"]!, three)[0]).toContain(
+    expect(explainServerAction("server.wipe", threeServers.servers["3"]!, threeServers)[0]).toContain(
       "Wiping server 3 leaves 2 of 3 servers. There is still a quorum",
     );
   });
 
   it("blocks a removal that would lose the quorum", () => {
-    const two = ensemble([server(1), server(2, { role: "leading" }), server(3, { role: "down" })]);
-    expect(getRemovalBlocker(two.servers["1"]!, two)).toBe(
+    const oneServerDown = ensemble([server(1), server(2, { role: "leading" }), server(3, { role: "down" })]);
+    expect(getRemovalBlocker(oneServerDown.servers["1"]!, oneServerDown)).toBe(
       "Only 1 of the 2 remaining voters would be serving, and 2 are needed.",
     );
-    expect(getRemovalBlocker(two.servers["3"]!, two)).toBe("");
+    expect(getRemovalBlocker(oneServerDown.servers["3"]!, oneServerDown)).toBe("");
     const single = ensemble([server(1, { role: "leading" })]);
     expect(getRemovalBlocker(single.servers["1"]!, single)).toContain("last voting server");
   });

@@ -21,10 +21,12 @@ describe("a partition", () => {
   });
 
   it("names its endpoints in the confirmation", () => {
-    expect(getPartitionConfirmation({ from: "server-1", to: "ensemble", seconds: 300 }, "It costs.")).toMatchObject({
+    expect(
+      getPartitionConfirmation({ from: "server-1", to: "ensemble", seconds: 300 }, "Quorum warning."),
+    ).toMatchObject({
       title: "Partition the link between server 1 and the other servers?",
       paragraphs: [
-        "It costs.",
+        "Quorum warning.",
         "Sessions cannot expire without a quorum. The partition ends after 5 min, or when you heal it.",
       ],
     });

@@ -18,7 +18,7 @@ it("uses the application's own term for its leader", () => {
   expect(describeGroup(buildDiagram(brokers, { leader: "" }), KAFKA)).toBe("Kafka: it has no controller.");
 });
 
-it("only lists the members of an unknown layout", () => {
+it("describes an unknown layout with the bridge's reason", () => {
   const reason = "2 sessions own ephemeral znodes here. No known application uses this layout.";
   expect(
     describeGroup(buildDiagram(brokers, { leader: "" }), {
@@ -26,7 +26,7 @@ it("only lists the members of an unknown layout", () => {
       kind: "",
       layout: "",
       members: [],
-      reason: reason,
+      reason,
     }),
   ).toBe(reason);
 });

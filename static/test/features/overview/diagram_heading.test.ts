@@ -4,7 +4,7 @@ import { chain, node, NOW, sample, buildDiagram } from "../../../gallery/samples
 import { layoutWatchArcs } from "../../../src/features/overview/watch_arcs";
 import { describeWatches, describeGroup } from "../../../src/features/overview/captions";
 import { renderDiagramHeading } from "../../../src/features/overview/diagram_heading";
-import { anchorMarks } from "../../../src/features/overview/mark_anchors";
+import { anchorSteps } from "../../../src/features/overview/step_anchors";
 import { layoutSlots } from "../../../src/features/overview/slot_grid";
 import { renderClusterSummary } from "../../../src/app/cluster_summary";
 import type { SummaryEntry, Failover, Group, Mark } from "../../../src/live/protocol";
@@ -136,7 +136,7 @@ it("does not show an election's step markers in a registry", () => {
     events: { w: { id: "w", lane: "node-5", at: NOW, kind: "watch" as const, label: "watch fired" } },
   };
   const anchorIn = (group: string) =>
-    anchorMarks(
+    anchorSteps(
       { id: "c", at: NOW, parts: [], marks },
       { ...view.diagram!, group, followed: "/election" },
       timeline,

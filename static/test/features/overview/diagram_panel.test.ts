@@ -2,7 +2,7 @@ import { html, render } from "lit";
 import { afterEach, describe, expect, it } from "vitest";
 import { renderDiagram } from "../../../src/features/overview/diagram_panel";
 import { layoutDiagram } from "../../../src/features/overview/diagram_layout";
-import { anchorMarks } from "../../../src/features/overview/mark_anchors";
+import { anchorSteps } from "../../../src/features/overview/step_anchors";
 import { getSelectedEntry } from "../../../src/features/overview/summary_entries";
 import { textWidth } from "../../../src/ui/text_width";
 import type { Command, ViewState } from "../../../src/live/view";
@@ -41,7 +41,7 @@ it("gives each node and server a button whose label describes its state", () => 
 });
 
 it("shows the ring's legend only if it fits", () => {
-  const noteCounts = Array.from({ length: 12 }, (_, step) => {
+  const isLegendShown = Array.from({ length: 12 }, (_, step) => {
     // A rendered diagram keeps its initial size, so start with a new one.
     root = null;
     const nodes = { ...buildDiagram(chain([0, 1, 2, 3, 4].map((i) => node(i)))), slots: 7 };
@@ -52,7 +52,7 @@ it("shows the ring's legend only if it fits", () => {
       expect(Number(note.getAttribute("x")) + textWidth(note.textContent!, 16)).toBeLessThanOrEqual(width);
     return notes.length > 0;
   });
-  expect(new Set(noteCounts)).toEqual(new Set([true, false]));
+  expect(new Set(isLegendShown)).toEqual(new Set([true, false]));
 });
 
 it("selects a node with Enter and dismisses an exited node", () => {
@@ -71,8 +71,8 @@ it("selects a node with Enter and dismisses an exited node", () => {
 
 it("anchors step markers at the disc, session, znode, watch and status", () => {
   const view = sample("failover");
-  const anchored = anchorMarks(getSelectedEntry(view.summary, null), view.diagram, view.timeline, ["1", "2", "3"]).map(
-    ({ mark, anchor: spot, targetId: of }) => [mark.n, spot, of],
+  const anchored = anchorSteps(getSelectedEntry(view.summary, null), view.diagram, view.timeline, ["1", "2", "3"]).map(
+    ({ step, anchor, targetId }) => [step.n, anchor, targetId],
   );
   expect(anchored).toEqual([
     [1, "disc", "node-2"],

@@ -2,7 +2,7 @@ import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
 import { chain, ensemble, NOW, node, sample, server, buildDiagram } from "../../../gallery/samples";
 import { layoutWatchArcs } from "../../../src/features/overview/watch_arcs";
-import { anchorMarks } from "../../../src/features/overview/mark_anchors";
+import { anchorSteps } from "../../../src/features/overview/step_anchors";
 import { layoutNodeText } from "../../../src/features/overview/node_text";
 import {
   findObstacles,
@@ -90,7 +90,7 @@ describe("without a quorum", () => {
       describeNodeAction(action("node.resume"), { ...unresponsive, state: "paused", actions: ["resume"] }, leaderless),
     ).toBe("Resumes the process. Its session is still alive.");
   });
-  it("offers no Expire", () => {
+  it("disables the Expire button", () => {
     const root = document.createElement("div");
     const view = { ...sample("failover"), permissions: new Set(["session.expire"]), diagram: leaderless };
     render(html`${renderExpireAction(view, leaderless.nodes["node-1"]!)}`, root);
@@ -138,30 +138,30 @@ it("shows the duration of a partition instead of the role's", () => {
 });
 
 describe("step markers", () => {
-  const mark: Mark = { n: 2, at: NOW - 10_000, on: "session", ref: "node-1", label: "session expired" };
+  const step: Mark = { n: 2, at: NOW - 10_000, on: "session", ref: "node-1", label: "session expired" };
   const anchorFor = (overrides: Parameters<typeof node>[1]) =>
-    anchorMarks({ id: "c", at: NOW, parts: [], marks: [mark] }, buildDiagram([node(0, overrides)]), null, [])[0]!
+    anchorSteps({ id: "c", at: NOW, parts: [], marks: [step] }, buildDiagram([node(0, overrides)]), null, [])[0]!
       .anchor;
-  it("do not mark an ended session on a newer session's line", () => {
+  it("are not placed on a newer session's line if they concern an ended session", () => {
     expect(anchorFor({ joined_at: NOW - 5_000 })).toBe("disc");
     expect(anchorFor({ joined_at: NOW - 60_000 })).toBe("session");
     expect(anchorFor({ state: "dead", joined_at: NOW - 60_000 })).toBe("detail");
   });
 
-  const crowd = Array.from({ length: 8 }, (_, slot) =>
+  const eightNodes = Array.from({ length: 8 }, (_, slot) =>
     node(
       slot,
       slot % 2 ? { state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_200, actions: ["dismiss"] } : {},
     ),
   );
-  const scene = (nodes: typeof crowd): DiagramScene => {
+  const scene = (nodes: typeof eightNodes): DiagramScene => {
     const diagram = buildDiagram(chain(nodes));
     const layout = layoutDiagram(diagram, sample("failover").ensemble, { width: 812, height: 460 });
     const texts = new Map(
       Object.values(diagram.nodes).map((member) => [member.id, layoutNodeText(member, diagram, layout.slots, NOW)]),
     );
     return {
-      diagram: diagram,
+      diagram,
       slots: layout.slots,
       texts,
       serverBoxes: layout.serverBoxes,
@@ -173,18 +173,18 @@ describe("step markers", () => {
   };
 
   it("are placed next to the second status line for the detail anchor", () => {
-    const diagramScene = scene(crowd);
+    const diagramScene = scene(eightNodes);
     const candidateY = (anchor: "status" | "detail") =>
-      getCandidates({ mark, anchor: anchor, targetId: "node-2" }, diagramScene, 8)[0]!.y;
+      getCandidates({ step, anchor, targetId: "node-2" }, diagramScene, 8)[0]!.y;
     expect(candidateY("detail")).toBeGreaterThan(candidateY("status") + 10);
   });
 
   it("avoid the rings of neighboring nodes if possible", () => {
-    const diagramScene = scene(crowd);
+    const diagramScene = scene(eightNodes);
     const obstacles = findObstacles(diagramScene);
     for (const n of [1, 3, 5]) {
       const [placed] = layoutStepMarkers(
-        [{ mark: { ...mark, n }, anchor: "disc", targetId: `node-${n}` }],
+        [{ step: { ...step, n }, anchor: "disc", targetId: `node-${n}` }],
         diagramScene,
       );
       const touched = obstacles.rings.filter(
@@ -194,7 +194,7 @@ describe("step markers", () => {
       );
       expect(touched).toEqual([]);
     }
-    const request = { mark, radius: 8, candidates: [{ x: 0, y: 0 }], lineId: "", nodeId: "a" };
+    const request = { step, radius: 8, candidates: [{ x: 0, y: 0 }], lineId: "", nodeId: "a" };
     expect(
       placeMarkers([request], {
         ...obstacles,
@@ -209,7 +209,7 @@ describe("step markers", () => {
   it("stay in their node's slot if possible", () => {
     const obstacles = { boxes: [], circles: [], lines: [], bounds: { left: -100, right: 400, top: -50, bottom: 50 } };
     const request = {
-      mark,
+      step,
       radius: 8,
       candidates: [
         { x: -30, y: 0 },
@@ -228,7 +228,7 @@ describe("step markers", () => {
   it("cover no arrowhead", () => {
     const diagramScene = scene([node(0), node(1)]);
     const head = /^M([\d.]+) ([\d.]+)/.exec(diagramScene.watchArcs[0]!.head)!;
-    const [placed] = layoutStepMarkers([{ mark, anchor: "disc", targetId: "node-1" }], diagramScene);
+    const [placed] = layoutStepMarkers([{ step, anchor: "disc", targetId: "node-1" }], diagramScene);
     expect(Math.hypot(Number(head[1]) - placed!.center.x, Number(head[2]) - placed!.center.y)).toBeGreaterThan(
       placed!.radius + 4,
     );

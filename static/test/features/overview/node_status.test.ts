@@ -16,7 +16,7 @@ const statusLines = (overrides: Parameters<typeof node>[1]) =>
   ).map((line) => line.variants[0]);
 
 describe("getNodeStatusLines", () => {
-  it("shows the session countdown and marks estimates", () => {
+  it("shows the session countdown and labels estimates", () => {
     expect(statusLines({ state: "paused", expires_at: NOW + 1_900, expiry: "server" })).toEqual([
       "paused",
       "1.9 s left of 4 s",
@@ -48,7 +48,7 @@ describe("getNodeStatusLines", () => {
       "election bug",
     ]);
   });
-  it("describes a node that has no queue position", () => {
+  it("describes a starting node and a waiting candidate", () => {
     expect(statusLines({ state: "starting" })[0]).toBe("starting");
     expect(statusLines({ position: 3, joined_at: NOW - 12_000 })).toEqual(["3rd in line · 12 s"]);
   });
@@ -61,7 +61,7 @@ describe("getNodeStatusLines", () => {
 it("wraps the quorum description at phone width", () => {
   const quorum = (message: string): Ensemble => ({
     ...ensemble([]),
-    quorum: { size: 4, required: 3, up: 3, fault_tolerance: 0, has_quorum: false, message: message },
+    quorum: { size: 4, required: 3, up: 3, fault_tolerance: 0, has_quorum: false, message },
   });
   for (const message of [
     "needs 3 of 4, but has no leader",

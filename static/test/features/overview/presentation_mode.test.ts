@@ -55,13 +55,13 @@ it("keeps text lines apart in presentation mode", () => {
 const renderBar = (overrides: Partial<ViewState>): HTMLElement =>
   renderContent(renderNodeBar({ ...sample("healthy"), presentationMode: true, ...overrides }));
 
-it("offers the selected node's actions in presentation mode, and closes", () => {
+it("dispatches the commands of the node bar's buttons in presentation mode", () => {
   const commands: Command[] = [];
   const view = sample("healthy");
   const member = Object.values(view.diagram!.nodes)[0]!;
   const diagram = { ...view.diagram!, nodes: { [member.id]: { ...member, actions: ["kill", "stop", "pause"] } } };
   const nodeBar = renderBar({
-    diagram: diagram,
+    diagram,
     selection: { kind: "node", id: member.id },
     permissions: new Set(["node.kill", "node.stop", "node.pause", "node.resume"]),
     dispatch: (command) => commands.push(command),

@@ -42,10 +42,10 @@ describe("arrow key navigation", () => {
     { x: 190, y: 200 },
   ];
   it("moves within and between rows, and stops at the edges", () => {
-    expect(findNeighbor(points, 0, "right")).toBe(1);
-    expect(findNeighbor(points, 2, "right")).toBe(-1);
-    expect(findNeighbor(points, 2, "down")).toBe(4);
-    expect(findNeighbor(points, 3, "up")).toBe(0);
-    expect(findNeighbor(points, 9, "up")).toBe(-1);
+    expect(findNeighbor(points, 0, "ArrowRight")).toBe(1);
+    expect(findNeighbor(points, 2, "ArrowRight")).toBe(-1);
+    expect(findNeighbor(points, 2, "ArrowDown")).toBe(4);
+    expect(findNeighbor(points, 3, "ArrowUp")).toBe(0);
+    expect(findNeighbor(points, 9, "ArrowUp")).toBe(-1);
   });
 });

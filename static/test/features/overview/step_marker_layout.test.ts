@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { NOW, sample, SAMPLES } from "../../../gallery/samples";
-import { anchorMarks, type AnchoredMark } from "../../../src/features/overview/mark_anchors";
+import { anchorSteps, type AnchoredStep } from "../../../src/features/overview/step_anchors";
 import { getSelectedEntry } from "../../../src/features/overview/summary_entries";
 import { layoutNodeText } from "../../../src/features/overview/node_text";
 import { findObstacles, layoutStepMarkers, type DiagramScene } from "../../../src/features/overview/step_marker_layout";
@@ -11,22 +11,22 @@ import { getSlotCenter } from "../../../src/features/overview/slot_grid";
 import { layoutDiagram } from "../../../src/features/overview/diagram_layout";
 import type { Mark } from "../../../src/live/protocol";
 
-const mark = (n: number): Mark => ({ n, at: NOW, on: "node", ref: "" });
-const describeAnchor = (marker: AnchoredMark) => `${marker.mark.n} ${marker.anchor} ${marker.targetId}`.trim();
+const step = (n: number): Mark => ({ n, at: NOW, on: "node", ref: "" });
+const describeAnchor = (marker: AnchoredStep) => `${marker.step.n} ${marker.anchor} ${marker.targetId}`.trim();
 
 function findOverlaps(placed: readonly PlacedMarker[], obstacles: Obstacles): string[] {
   const overlaps: string[] = [];
   placed.forEach((marker, i) => {
     for (const other of placed.slice(i + 1))
       if (Math.hypot(marker.center.x - other.center.x, marker.center.y - other.center.y) < marker.radius + other.radius)
-        overlaps.push(`${marker.mark.n} lies on ${other.mark.n}`);
+        overlaps.push(`${marker.step.n} overlaps ${other.step.n}`);
     for (const box of obstacles.boxes) {
       const distance = Math.hypot(
         Math.max(box.left - marker.center.x, 0, marker.center.x - box.right),
         Math.max(box.top - marker.center.y, 0, marker.center.y - box.bottom),
       );
       if (distance < marker.radius)
-        overlaps.push(`${marker.mark.n} lies on words at ${Math.round(box.left)} ${Math.round(box.top)}`);
+        overlaps.push(`${marker.step.n} overlaps text at ${Math.round(box.left)} ${Math.round(box.top)}`);
     }
   });
   return overlaps;
@@ -44,32 +44,32 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
     if (!diagram) return;
     const layout = layoutDiagram(diagram, ensemble, { width, height });
     const nodes = Object.values(diagram.nodes);
-    // Add six marks that compete for the same node, and marks at each server.
-    const crowd = nodes.slice(0, 3).flatMap((node): AnchoredMark[] =>
+    // Add six steps that compete for the same node, and two steps at each server.
+    const competingSteps = nodes.slice(0, 3).flatMap((node): AnchoredStep[] =>
       (["disc", "status", "znode", "watch", "session", "disc"] as const).map((anchor, i) => ({
-        mark: mark(11 + i),
-        anchor: anchor,
+        step: step(11 + i),
+        anchor,
         targetId: node.id,
       })),
     );
-    const servers = Object.keys(ensemble?.servers ?? {}).flatMap((id): AnchoredMark[] => [
-      { mark: mark(30), anchor: "server", targetId: id },
-      { mark: mark(31), anchor: "server", targetId: id },
+    const servers = Object.keys(ensemble?.servers ?? {}).flatMap((id): AnchoredStep[] => [
+      { step: step(30), anchor: "server", targetId: id },
+      { step: step(31), anchor: "server", targetId: id },
     ]);
-    const anchoredMarks = [
-      ...anchorMarks(
+    const anchoredSteps = [
+      ...anchorSteps(
         getSelectedEntry(view.summary, null),
         diagram,
         view.timeline,
         Object.keys(ensemble?.servers ?? {}),
       ),
-      ...crowd,
+      ...competingSteps,
       ...servers,
     ];
     const texts = new Map(
-      nodes.map((member) => [member.id, layoutNodeText(member, diagram, layout.slots, NOW, anchoredMarks)]),
+      nodes.map((member) => [member.id, layoutNodeText(member, diagram, layout.slots, NOW, anchoredSteps)]),
     );
-    const sessionLineEnds = new Map(
+    const sessionLineStarts = new Map(
       nodes.map((member) => [
         member.id,
         {
@@ -79,24 +79,24 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
       ]),
     );
     const scene: DiagramScene = {
-      diagram: diagram,
+      diagram,
       slots: layout.slots,
       texts,
       serverBoxes: layout.serverBoxes,
       now: NOW,
       watchArcs: layoutWatchArcs(diagram, layout.slots, "", NOW),
       sessionLines: layout.slots.hasSessionLines
-        ? layoutSessionLines(nodes, sessionLineEnds, layout.serverBoxes, "")
+        ? layoutSessionLines(nodes, sessionLineStarts, layout.serverBoxes, "")
         : [],
       bounds: { left: -10, right: layout.width + 10, top: -8, bottom: layout.height },
     };
-    const placed = layoutStepMarkers(anchoredMarks, scene);
+    const placed = layoutStepMarkers(anchoredSteps, scene);
     expect(findOverlaps(placed, findObstacles(scene))).toEqual([]);
-    // The sample's own marks come first, so all of them are placed.
-    const sampleMarks = anchoredMarks.filter(
-      (marker) => marker.mark.n < 10 && marker.anchor !== "none" && marker.anchor !== "ensemble",
+    // The sample's own steps come first, so all of them are placed.
+    const sampleSteps = anchoredSteps.filter(
+      (marker) => marker.step.n < 10 && marker.anchor !== "none" && marker.anchor !== "ensemble",
     );
-    expect(placed.filter((marker) => marker.mark.n < 10)).toHaveLength(sampleMarks.length);
+    expect(placed.filter((marker) => marker.step.n < 10)).toHaveLength(sampleSteps.length);
   });
 });
 
@@ -108,7 +108,7 @@ it("omits a marker rather than covering text", () => {
     bounds: { left: -50, right: 300, top: -50, bottom: 50 },
   };
   const request = (n: number, candidates: { x: number; y: number }[]) => ({
-    mark: mark(n),
+    step: step(n),
     radius: 8,
     candidates,
     lineId: "",
@@ -124,7 +124,7 @@ it("omits a marker rather than covering text", () => {
         request(3, [{ x: 62, y: 10 }]),
       ],
       obstacles,
-    ).map((marker) => [marker.mark.n, marker.center.x]),
+    ).map((marker) => [marker.step.n, marker.center.x]),
   ).toEqual([[2, 60]]);
 });
 
@@ -143,11 +143,9 @@ it("prefers a position away from unrelated lines", () => {
     { x: 10, y: 0 },
     { x: 90, y: 0 },
   ];
+  expect(placeMarkers([{ step: step(1), radius: 8, candidates, lineId: "own" }], obstacles)[0]!.center.x).toBe(10);
   expect(
-    placeMarkers([{ mark: mark(1), radius: 8, candidates: candidates, lineId: "own" }], obstacles)[0]!.center.x,
-  ).toBe(10);
-  expect(
-    placeMarkers([{ mark: mark(1), radius: 8, candidates: candidates.slice(0, 1), lineId: "own" }], obstacles)[0]!
+    placeMarkers([{ step: step(1), radius: 8, candidates: candidates.slice(0, 1), lineId: "own" }], obstacles)[0]!
       .center.x,
   ).toBe(40);
 });
@@ -155,7 +153,7 @@ it("prefers a position away from unrelated lines", () => {
 it("anchors ensemble events at the title and omits unrelated events", () => {
   const view = sample("sixteen");
   expect(
-    anchorMarks(getSelectedEntry(view.summary, null), view.diagram, view.timeline, ["1", "2", "3"]).map(describeAnchor),
+    anchorSteps(getSelectedEntry(view.summary, null), view.diagram, view.timeline, ["1", "2", "3"]).map(describeAnchor),
   ).toEqual(["1 disc node-16", "2 znode node-16", "3 disc node-16", "4 ensemble", "5 none"]);
   const lost = {
     id: "c",
@@ -166,13 +164,13 @@ it("anchors ensemble events at the title and omits unrelated events", () => {
       { n: 2, at: NOW, on: "server" as const, ref: "", label: "quorum lost" },
     ],
   };
-  expect(anchorMarks(lost, view.diagram, view.timeline, ["1", "2", "3"]).map(describeAnchor)).toEqual([
+  expect(anchorSteps(lost, view.diagram, view.timeline, ["1", "2", "3"]).map(describeAnchor)).toEqual([
     "1 server 3",
     "2 ensemble",
   ]);
 });
 
-it("marks each affected node, but marks mass reconnections at the ensemble", () => {
+it("anchors a step at each affected node, except for mass reconnections", () => {
   const view = sample("five");
   const notified = { n: 1, at: NOW, on: "node" as const, ref: "node-2", event: "m", also: ["node-3", "node-4"] };
   const timeline = (kind: "watch" | "reconnected") => ({
@@ -180,7 +178,7 @@ it("marks each affected node, but marks mass reconnections at the ensemble", () 
     events: { m: { id: "m", lane: "node-2", at: NOW, kind, label: "" } },
   });
   const anchorsFor = (marks: Mark[], kind: "watch" | "reconnected") =>
-    anchorMarks({ id: "c", at: NOW, parts: [], marks }, view.diagram, timeline(kind), ["1"]).map(describeAnchor);
+    anchorSteps({ id: "c", at: NOW, parts: [], marks }, view.diagram, timeline(kind), ["1"]).map(describeAnchor);
   expect(anchorsFor([notified], "watch")).toEqual(["1 disc node-2", "1 disc node-3", "1 disc node-4"]);
   const serverFailure: Mark = { n: 2, at: NOW, on: "server", ref: "1" };
   expect(anchorsFor([notified, serverFailure], "reconnected")).toEqual(["1 ensemble", "2 server 1"]);

@@ -42,7 +42,7 @@ const view = (overrides: Partial<ViewState> = {}): ViewState => ({
   ...overrides,
 });
 
-function drawn(state: ViewState): HTMLElement {
+function renderToElement(state: ViewState): HTMLElement {
   const element = document.createElement("div");
   render(renderSummary(state), element);
   return element;
@@ -52,18 +52,18 @@ describe("the summary", () => {
   it("shows the latest entry unless another is selected", () => {
     expect(getSummaryPosition(view())).toMatchObject({ index: 2, previousId: "b", nextId: null });
     expect(getSummaryPosition(view({ eventChainId: "a" }))).toMatchObject({ index: 0, previousId: null, nextId: "b" });
-    expect(getSummaryPosition(view({ eventChainId: "forgotten" }))).toMatchObject({ index: 2 });
+    expect(getSummaryPosition(view({ eventChainId: "unknown" }))).toMatchObject({ index: 2 });
     expect(getSummaryPosition(view({ summary: null }))).toBeNull();
   });
 
-  it("keeps a time and its unit on one line, and hides no character of a name", () => {
+  it("uses no-break spaces in durations but escapes them in names", () => {
     const parts = [
       { text: "It took 3.8 s, and only 32 ms for " },
       { text: "a\u00a0b", kind: "node" as const },
       { text: "." },
     ];
     const summary: Summary = { entries: { a: { id: "a", at: 1_000, parts } }, order: ["a"] };
-    expect(drawn(view({ summary: summary })).textContent).toContain(
+    expect(renderToElement(view({ summary })).textContent).toContain(
       "It took 3.8\u00a0s, and only 32\u00a0ms for a\\u00A0b.",
     );
   });
@@ -106,21 +106,21 @@ describe("the summary", () => {
     ] as const;
     const entries = { a: { id: "a", at: 0, parts: [...parts, { text: "and" }] } };
     expect(
-      drawn(view({ summary: { entries: entries, order: ["a"] } })).querySelector(".headline")!.textContent,
+      renderToElement(view({ summary: { entries, order: ["a"] } })).querySelector(".headline")!.textContent,
     ).toContain("hbase\u00a01 and");
   });
 
   it("does not escape the space after a name", () => {
     const parts = [{ text: "node-1", kind: "node" }, { text: " leads after 4 s." }] as const;
     expect(
-      drawn(view({ summary: { entries: { a: { id: "a", at: 0, parts: [...parts] } }, order: ["a"] } }))
+      renderToElement(view({ summary: { entries: { a: { id: "a", at: 0, parts: [...parts] } }, order: ["a"] } }))
         .querySelector(".headline")!
         .textContent.trim(),
     ).toBe("node-1 leads after 4\u00a0s.");
   });
 
   it("renders the sentence as text with step numbers, and escapes markup", () => {
-    const headline = drawn(view()).querySelector(".headline") as HTMLElement;
+    const headline = renderToElement(view()).querySelector(".headline") as HTMLElement;
     expect(headline.textContent?.replace(/\s+/g, " ").trim()).toBe(
       "node-2’s watch fired 1, and <b>it</b> now leads 2.",
     );
@@ -132,20 +132,22 @@ describe("the summary", () => {
   });
 
   it("keeps punctuation on the same line as the preceding name or number", () => {
-    const unbreakable = [...drawn(view()).querySelectorAll(".headline .nowrap")].map((run) => run.textContent?.trim());
+    const unbreakable = [...renderToElement(view()).querySelectorAll(".headline .nowrap")].map((run) =>
+      run.textContent?.trim(),
+    );
     expect(unbreakable).toEqual(["node-2’s", "fired\u00a01,", "leads\u00a02."]);
   });
 
   it("selects a node when its name is clicked", () => {
     const state = view();
-    drawn(state).querySelector<HTMLButtonElement>(".headline .name")?.click();
+    renderToElement(state).querySelector<HTMLButtonElement>(".headline .name")?.click();
     expect(state.dispatch).toHaveBeenCalledWith({ type: "select", selection: { kind: "node", id: "node-2" } });
   });
 
   it("shows the end of a finished entry and the start of an open one", () => {
     const timeLabel = (entry: object): string => {
       const entries = { a: { id: "a", at: 1_000, parts: [], ...entry } };
-      return drawn(view({ summary: { entries: entries, order: ["a"] }, now: 27_000 }))
+      return renderToElement(view({ summary: { entries, order: ["a"] }, now: 27_000 }))
         .querySelector(".summary-header")!
         .textContent!.replace(/\s+/g, " ")
         .trim();
@@ -175,34 +177,39 @@ describe("the summary", () => {
       group,
       followed: "/election",
     });
-    const mark = (overrides: Partial<Mark>): Mark => ({ n: 1, at: 0, on: "node", ref: "", ...overrides });
+    const step = (overrides: Partial<Mark>): Mark => ({ n: 1, at: 0, on: "node", ref: "", ...overrides });
     const entryIds = (state: ViewState): string[] => withGroupSummary(state).summary!.order;
 
     it("includes only entries about that group or about the ensemble", () => {
       const marks: Record<string, Mark[]> = {
-        main: [mark({ ref: "node-1", path: "/election/c_0" }), mark({ on: "server", ref: "1" })],
-        its: [mark({ ref: "0xa", path: "/election-ann/c_0" })],
-        ensemble: [mark({ on: "server", ref: "2" })],
+        main: [step({ ref: "node-1", path: "/election/c_0" }), step({ on: "server", ref: "1" })],
+        displayed: [step({ ref: "0xa", path: "/election-ann/c_0" })],
+        ensemble: [step({ on: "server", ref: "2" })],
       };
       const entries = Object.fromEntries(
-        Object.entries(marks).map(([id, of]): [string, SummaryEntry] => [id, { id, at: 0, parts: [], marks: of }]),
+        Object.entries(marks).map(([id, steps]): [string, SummaryEntry] => [
+          id,
+          { id, at: 0, parts: [], marks: steps },
+        ]),
       );
       const all = view({
-        summary: { entries: entries, order: ["its", "ensemble", "main"] },
+        summary: { entries, order: ["displayed", "ensemble", "main"] },
         diagram: diagramFor("/election-ann"),
       });
-      expect(entryIds(all)).toEqual(["its", "ensemble"]);
+      expect(entryIds(all)).toEqual(["displayed", "ensemble"]);
       expect(entryIds({ ...all, diagram: { ...diagramFor("/election"), followed: "/election" } })).toEqual([
-        "its",
+        "displayed",
         "ensemble",
         "main",
       ]);
       const quiet = withGroupSummary({
         ...all,
         diagram: diagramFor("/elsewhere"),
-        summary: { entries: entries, order: ["main"] },
+        summary: { entries, order: ["main"] },
       });
-      expect(drawn(quiet).querySelector(".headline")!.textContent.trim()).toBe("No recent events in /elsewhere.");
+      expect(renderToElement(quiet).querySelector(".headline")!.textContent.trim()).toBe(
+        "No recent events in /elsewhere.",
+      );
     });
 
     it("shows the classroom's own summary, with markers at the participants", () => {
@@ -216,7 +223,7 @@ describe("the summary", () => {
         },
       };
       const result = withGroupSummary(view({ classroom, diagram: diagramFor("/class") }));
-      expect(drawn(result).querySelector(".headline")!.textContent.trim().replace(/\s+/g, " ")).toBe(
+      expect(renderToElement(result).querySelector(".headline")!.textContent.trim().replace(/\s+/g, " ")).toBe(
         "ember crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone " +
           "can take over.",
       );
@@ -225,12 +232,12 @@ describe("the summary", () => {
   });
 
   it("offers to add a node only in the lab and with permission", () => {
-    expect(drawn(view()).querySelector(".add-node")).not.toBeNull();
-    expect(drawn(view({ permissions: new Set() })).querySelector(".add-node")).toBeNull();
+    expect(renderToElement(view()).querySelector(".add-node")).not.toBeNull();
+    expect(renderToElement(view({ permissions: new Set() })).querySelector(".add-node")).toBeNull();
     expect(
-      drawn(view({ status: { ...(view().status as NonNullable<ViewState["status"]>), lab: false } })).querySelector(
-        ".add-node",
-      ),
+      renderToElement(
+        view({ status: { ...(view().status as NonNullable<ViewState["status"]>), lab: false } }),
+      ).querySelector(".add-node"),
     ).toBeNull();
   });
 });

@@ -5,61 +5,61 @@ import { getAxisTicks, renderTimelineAxis } from "../../../src/features/overview
 import { getTimelineRange } from "../../../src/features/overview/timeline_range";
 import { createTimelineScale, findBursts } from "../../../src/features/overview/timeline_scale";
 
-const T = 1_700_000_000_000;
+const START_MS = 1_700_000_000_000;
 
 describe("findBursts", () => {
   it("groups unsorted events that are at most 50 ms apart", () => {
-    expect(findBursts([T + 26, T, T + 2, T + 14, T + 6, T + 4_000])).toEqual([
-      { start: T, end: T + 26, eventCount: 5 },
+    expect(findBursts([START_MS + 26, START_MS, START_MS + 2, START_MS + 14, START_MS + 6, START_MS + 4_000])).toEqual([
+      { start: START_MS, end: START_MS + 26, eventCount: 5 },
     ]);
-    expect(findBursts([T, T + 51])).toEqual([]);
-    expect(findBursts([T, T])).toEqual([]);
+    expect(findBursts([START_MS, START_MS + 51])).toEqual([]);
+    expect(findBursts([START_MS, START_MS])).toEqual([]);
   });
   it("does not treat a steady stream of writes as a burst", () => {
-    expect(findBursts(Array.from({ length: 400 }, (_, i) => T + i * 20))).toEqual([]);
+    expect(findBursts(Array.from({ length: 400 }, (_, i) => START_MS + i * 20))).toEqual([]);
   });
 });
 
 describe("createTimelineScale", () => {
-  const burst = { start: T + 10_000, end: T + 10_026, eventCount: 8 };
-  const scale = createTimelineScale(T, T + 24_000, 90, 912, [burst]);
+  const burst = { start: START_MS + 10_000, end: START_MS + 10_026, eventCount: 8 };
+  const scale = createTimelineScale(START_MS, START_MS + 24_000, 90, 912, [burst]);
 
   it("is monotonic and clamped to its edges", () => {
     let last = -Infinity;
-    for (let at = T; at <= T + 24_000; at += 1.5) {
+    for (let at = START_MS; at <= START_MS + 24_000; at += 1.5) {
       const x = scale.toX(at);
       expect(x).toBeGreaterThanOrEqual(last);
       last = x;
     }
-    expect(scale.toX(T)).toBe(90);
-    expect(scale.toX(T + 24_000)).toBe(912);
-    expect([scale.toX(T - 1), scale.toX(T + 99_000)]).toEqual([90, 912]);
+    expect(scale.toX(START_MS)).toBe(90);
+    expect(scale.toX(START_MS + 24_000)).toBe(912);
+    expect([scale.toX(START_MS - 1), scale.toX(START_MS + 99_000)]).toEqual([90, 912]);
   });
   it("magnifies a burst", () => {
     const [magnified] = scale.bursts;
     expect(magnified!.right - magnified!.left).toBeGreaterThan(200);
-    expect(scale.toX(T + 10_006) - scale.toX(T + 10_002)).toBeGreaterThan(8);
+    expect(scale.toX(START_MS + 10_006) - scale.toX(START_MS + 10_002)).toBeGreaterThan(8);
   });
   it("magnifies the burst with the highest priority if not all fit", () => {
     const many = Array.from({ length: 9 }, (_, i) => ({
-      start: T + 1_000 + i * 2_000,
-      end: T + 1_020 + i * 2_000,
+      start: START_MS + 1_000 + i * 2_000,
+      end: START_MS + 1_020 + i * 2_000,
       eventCount: 4,
     }));
-    const narrowScale = createTimelineScale(T, T + 24_000, 0, 300, many, (candidate) =>
+    const narrowScale = createTimelineScale(START_MS, START_MS + 24_000, 0, 300, many, (candidate) =>
       candidate === many[2] ? 9 : 1,
     );
     expect(narrowScale.bursts.some(({ start }) => start === many[2]!.start)).toBe(true);
     expect(narrowScale.bursts.reduce((sum, { left, right }) => sum + right - left, 0)).toBeLessThan(300 * 0.6);
   });
   it("handles bursts at both edges", () => {
-    const edge = createTimelineScale(T, T + 10_000, 0, 800, [
-      { start: T, end: T + 20, eventCount: 4 },
-      { start: T + 9_980, end: T + 10_000, eventCount: 4 },
+    const edge = createTimelineScale(START_MS, START_MS + 10_000, 0, 800, [
+      { start: START_MS, end: START_MS + 20, eventCount: 4 },
+      { start: START_MS + 9_980, end: START_MS + 10_000, eventCount: 4 },
     ]);
     expect(edge.bursts).toHaveLength(2);
     expect(edge.bursts[1]!.right).toBe(800);
-    expect(edge.toX(T + 10_000)).toBe(800);
+    expect(edge.toX(START_MS + 10_000)).toBe(800);
   });
   it("puts no tick inside a burst", () => {
     for (const { x } of getAxisTicks(scale, 70))
@@ -71,8 +71,8 @@ describe("createTimelineScale", () => {
 it("keeps the captions of adjacent bursts apart near the right edge", () => {
   for (const width of [560, 760, 912])
     for (const ageMs of [0, 100, 1_000]) {
-      const [end, second] = [T + 6_000, T + 6_000 - ageMs - 35];
-      const scale = createTimelineScale(T, end, 90, width, [
+      const [end, second] = [START_MS + 6_000, START_MS + 6_000 - ageMs - 35];
+      const scale = createTimelineScale(START_MS, end, 90, width, [
         { start: second - 95, end: second - 60, eventCount: 8 },
         { start: second, end: second + 35, eventCount: 8 },
       ]);
@@ -94,7 +94,7 @@ it("keeps the captions of adjacent bursts apart near the right edge", () => {
 it("keeps tick labels clear of the view switch on a phone", () => {
   const root = document.createElement("div");
   for (let offsetMs = 0; offsetMs < 10_000; offsetMs += 500) {
-    const scale = createTimelineScale(T + offsetMs, T + offsetMs + 30_000, 66, 358, []);
+    const scale = createTimelineScale(START_MS + offsetMs, START_MS + offsetMs + 30_000, 66, 358, []);
     render(svg`<svg>${renderTimelineAxis(scale, true)}</svg>`, root);
     expect(Number(root.querySelector(".tick-label")!.getAttribute("x"))).toBeGreaterThan(115);
   }
@@ -102,14 +102,17 @@ it("keeps tick labels clear of the view switch on a phone", () => {
 
 describe("getTimelineRange", () => {
   it("ends now and includes the latest entry while that is recent", () => {
-    expect(getTimelineRange({ at: T - 20_000 }, false, T)).toEqual({ start: T - 22_500, end: T });
-    expect(getTimelineRange({ at: T - 300_000 }, false, T).end).toBe(T);
-    expect(getTimelineRange(null, false, T)).toEqual({ start: T - 24_000, end: T });
+    expect(getTimelineRange({ at: START_MS - 20_000 }, false, START_MS)).toEqual({
+      start: START_MS - 22_500,
+      end: START_MS,
+    });
+    expect(getTimelineRange({ at: START_MS - 300_000 }, false, START_MS).end).toBe(START_MS);
+    expect(getTimelineRange(null, false, START_MS)).toEqual({ start: START_MS - 24_000, end: START_MS });
   });
   it("covers the whole of a selected entry", () => {
-    const range = getTimelineRange({ at: T - 100_000, end: T - 80_000 }, true, T);
-    expect(range.start).toBeLessThan(T - 100_000);
-    expect(range.end).toBeGreaterThan(T - 80_000);
-    expect(getTimelineRange({ at: T - 1_000, open: true }, true, T).end).toBe(T);
+    const range = getTimelineRange({ at: START_MS - 100_000, end: START_MS - 80_000 }, true, START_MS);
+    expect(range.start).toBeLessThan(START_MS - 100_000);
+    expect(range.end).toBeGreaterThan(START_MS - 80_000);
+    expect(getTimelineRange({ at: START_MS - 1_000, open: true }, true, START_MS).end).toBe(START_MS);
   });
 });

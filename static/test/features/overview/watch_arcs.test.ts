@@ -7,7 +7,7 @@ it("makes longer arcs higher, within the available height", () => {
   const slotCenter = (slot: number) => ({ x: 65 + slot * 130, y: 140 });
   const tops = [1, 2, 3, 4, 5, 6].map((distance) =>
     layoutArc(slotCenter(distance), slotCenter(0), 42, 90, 780).points.reduce(
-      (least, arc) => Math.min(least, arc.y),
+      (minY, point) => Math.min(minY, point.y),
       Infinity,
     ),
   );
@@ -15,7 +15,7 @@ it("makes longer arcs higher, within the available height", () => {
   expect(Math.min(...tops)).toBeGreaterThanOrEqual(140 - 42 - 90 - 1);
 });
 
-it("draws the chain, and a fired watch only until it has faded", () => {
+it("draws a fired watch until it has faded", () => {
   const nodes = chain([node(0), node(1), node(2, { fired: { on: "node-1", path: "/election/c", at: NOW - 4_000 } })]);
   const arcs = layoutWatchArcs(buildDiagram(nodes), layoutSlots(912, 3), "node-3", NOW);
   expect(arcs.filter((arc) => arc.kind === "watch")).toHaveLength(2);

@@ -45,19 +45,19 @@ describe("workload bars", () => {
         n_5: { node: "node-1", queue: 4, gone: true },
       },
     };
-    const loads = getWorkloadBars(value, fiveNodes);
-    expect([...loads.keys()]).toEqual(["node-1", "node-2", "node-3"]);
-    expect(loads.get("node-1")).toEqual({
+    const bars = getWorkloadBars(value, fiveNodes);
+    expect([...bars.keys()]).toEqual(["node-1", "node-2", "node-3"]);
+    expect(bars.get("node-1")).toEqual({
       fraction: 0.5,
       tone: "lead",
       variants: ["250 unassigned", "250 waiting", "250"],
     });
-    expect(loads.get("node-2")).toMatchObject({
+    expect(bars.get("node-2")).toMatchObject({
       fraction: 0.5,
       tone: "worker",
       variants: ["12 queued · 20/s", "12 · 20/s", "12"],
     });
-    expect(loads.get("node-3")).toMatchObject({ tone: "fail", variants: ["3 orphaned", "3 left", "3"] });
+    expect(bars.get("node-3")).toMatchObject({ tone: "fail", variants: ["3 orphaned", "3 left", "3"] });
   });
 
   it("fit into the space reserved under each row", () => {
@@ -69,13 +69,13 @@ describe("workload bars", () => {
       [360, 40],
     ] as const) {
       const plain = layoutSlots(width, count);
-      const loaded = withWorkloadSpace(plain);
-      expect(loaded.rowHeight).toBeGreaterThan(plain.rowHeight);
-      expect(loaded.height - plain.height).toBeCloseTo((loaded.workloadHeight ?? 0) * plain.rows);
+      const withBars = withWorkloadSpace(plain);
+      expect(withBars.rowHeight).toBeGreaterThan(plain.rowHeight);
+      expect(withBars.height - plain.height).toBeCloseTo((withBars.workloadHeight ?? 0) * plain.rows);
       for (const load of getWorkloadBars(workload(sample("forty").diagram), sample("forty").diagram).values()) {
-        expect(2 * getWorkloadBarHalfWidth(load, loaded)).toBeLessThanOrEqual(loaded.pitch);
+        expect(2 * getWorkloadBarHalfWidth(load, withBars)).toBeLessThanOrEqual(withBars.pitch);
         const element = document.createElementNS("http://www.w3.org/2000/svg", "svg");
-        render(svg`${renderWorkloadBar(load, loaded)}`, element as unknown as HTMLElement);
+        render(svg`${renderWorkloadBar(load, withBars)}`, element as unknown as HTMLElement);
         // With many nodes, the bar has no label.
         expect(element.querySelectorAll("text").length).toBe(plain.rows > 1 ? 0 : 1);
         const bar = element.querySelector(".load-full");
@@ -84,8 +84,8 @@ describe("workload bars", () => {
             Number(element.querySelector(".load-track")!.getAttribute("width")),
           );
       }
-      expect(getWorkloadBarTop(loaded) + (loaded.workloadHeight ?? 0)).toBeLessThanOrEqual(
-        loaded.rowHeight - loaded.arcHeight - loaded.ringRadius + 8,
+      expect(getWorkloadBarTop(withBars) + (withBars.workloadHeight ?? 0)).toBeLessThanOrEqual(
+        withBars.rowHeight - withBars.arcHeight - withBars.ringRadius + 8,
       );
     }
   });

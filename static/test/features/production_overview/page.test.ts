@@ -82,7 +82,7 @@ describe("the tiles", () => {
     expect(page.text(`${ZNODES_TILE} .tile-value`)).toContain("+230 in 4 min");
   });
 
-  it("date their values while the page is offline", async () => {
+  it("show the time of their values while the page is offline", async () => {
     const page = await mountOverview({ connection: OFFLINE });
     expect(page.texts(".tiles > li:not([data-tone=stale])")).toEqual([]);
     expect(page.text(".tile-value")).toMatch(/^5 of 5 as of \d\d:\d\d:\d\d$/);
