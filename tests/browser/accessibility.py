@@ -49,6 +49,6 @@ def find_accessibility_violations(page: Page, selector: str = "html", *, check_c
     if check_contrast:
         page.tab.emulate_media(color_scheme="light")
         violations += [
-            f"light: {fault}" for fault in page.tab.evaluate(RUN_AXE_SCRIPT, [selector, CONTRAST_ONLY_OPTIONS])
+            f"light: {violation}" for violation in page.tab.evaluate(RUN_AXE_SCRIPT, [selector, CONTRAST_ONLY_OPTIONS])
         ]
     return violations

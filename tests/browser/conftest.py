@@ -87,7 +87,7 @@ def demo(running_demo: Demo, lab_reset: LabReset) -> Demo:
 
 @pytest.fixture(autouse=True)
 def prepare_demo(request: pytest.FixtureRequest) -> None:
-    """Restore the servers and nodes before each test. In the high-availability deployment, also kill a process."""
+    """Restore the servers and nodes before each test. In the high-availability deployment, restart a process too."""
     if "demo" in request.fixturenames:
         request.getfixturevalue("lab_reset").restore_processes()
         if USE_HA_DEPLOYMENT:
@@ -133,7 +133,10 @@ def sign_in(chromium: Browser, link: str, base: str) -> StorageState:
 
 @pytest.fixture(scope="package")
 def contexts() -> dict[str, BrowserContext]:
-    """Idle browser contexts by their options. They are reused because creating one takes as long as a short test."""
+    """Maps context options, as JSON, to an idle browser context.
+
+    Contexts are reused, because creating one takes as long as a short test.
+    """
     return {}
 
 

@@ -46,7 +46,7 @@ class Demo(ManagedService):
             self._command.destroy()
 
     def manage(self, *arguments: str, typed: str = "") -> str:
-        """Run another management command against this demo, and return its output."""
+        """Run another management command against this demo, and return its output. ``typed`` is its standard input."""
         return manage(self.home, *arguments, stdin=typed)
 
     @property

@@ -45,7 +45,7 @@ class HaDeployment(Demo):
     def __init__(self, home: Path, nodes: int) -> None:
         super().__init__(home, nodes)
         self._exit_stack = ExitStack()
-        self._victims = cycle(PROCESS_NAMES)
+        self._restart_order = cycle(PROCESS_NAMES)
 
     def start(self) -> None:
         super().start()
@@ -84,8 +84,8 @@ class HaDeployment(Demo):
         process.wait()
 
     def restart_next_process(self) -> str:
-        """Restart the next of all the processes, and return its name."""
-        name = next(self._victims)
+        """Restart one process, and return its name. Successive calls cycle through all processes."""
+        name = next(self._restart_order)
         self._restart(name)
         return name
 
@@ -112,7 +112,7 @@ class HaDeployment(Demo):
         Yields:
             A function that returns whether each of them has been killed. It raises the error of a failed restart.
         """
-        killed: set[str] = set()
+        killed_names: set[str] = set()
         finished = threading.Event()
 
         def restart_until_finished() -> None:
@@ -120,12 +120,12 @@ class HaDeployment(Demo):
                 if finished.wait(KILL_INTERVAL_SECONDS):
                     return
                 self._restart(name)
-                killed.add(name)
+                killed_names.add(name)
 
         def has_killed_all() -> bool:
             if future.done():
                 future.result()
-            return killed == set(names)
+            return killed_names == set(names)
 
         with ThreadPoolExecutor(1) as thread:
             future = thread.submit(restart_until_finished)
@@ -137,25 +137,28 @@ class HaDeployment(Demo):
 
 
 class _Processes(TwoBridges):
+    """The two bridges, the web processes and nginx."""
+
     def __init__(self, demo: Demo, provider: FakeIdentityProvider, database: dict[str, str]) -> None:
-        folder = demo.home / "company"
-        run = demo.run_dir
-        folder.mkdir()
-        super().__init__(demo.lab.hosts, folder, settings=f'digest_file = "{run / credentials.FILE_NAME}"')
-        self.options = ("--lab", str(run))
+        directory = demo.home / "ha"
+        run_dir = demo.run_dir
+        directory.mkdir()
+        super().__init__(demo.lab.hosts, directory, settings=f'digest_file = "{run_dir / credentials.FILE_NAME}"')
+        self.options = ("--lab", str(run_dir))
         self.ports = dict(zip(WEB_NAMES, free_ports(len(WEB_NAMES)), strict=True))
-        self.nginx = Nginx(folder, *self.ports.values())
-        (folder / "secret").write_text(SECRET)
+        self.nginx = Nginx(directory, *self.ports.values())
+        (directory / "secret").write_text(SECRET)
         self.environment |= database | {
             "ZOOSCOPE_URL": f"https://{HOST}:{self.nginx.prefix_passing_port}/zooscope",
             "ZOOSCOPE_TRUSTED_PROXIES": "127.0.0.1",
             "ZOOSCOPE_GROUP_ROLES": "zk-admins=admin, staff=viewer",
             "ZOOSCOPE_OIDC_ISSUER": provider.address,
-            "ZOOSCOPE_OIDC_CLIENT_SECRET_FILE": str(folder / "secret"),
+            "ZOOSCOPE_OIDC_CLIENT_SECRET_FILE": str(directory / "secret"),
         }
         self.environment.pop("ZOOSCOPE_ORIGINS")
 
     def launch_named_bridge(self, name: str) -> None:
+        """Start a bridge or, unlike the base class, a web process."""
         if name in BRIDGE_NAMES:
             super().launch_named_bridge(name)
         else:

@@ -18,12 +18,12 @@ HOST = "tools.localhost"
 """Browsers resolve this name to the loopback address without DNS."""
 
 CONFIG_TEMPLATE = """
-daemon off; pid {folder}/pid; user {user};
+daemon off; pid {directory}/pid; user {user};
 events {{}}
 http {{
     access_log off;
-    client_body_temp_path {folder}/body; proxy_temp_path {folder}/proxy; fastcgi_temp_path {folder}/fastcgi;
-    uwsgi_temp_path {folder}/uwsgi; scgi_temp_path {folder}/scgi;
+    client_body_temp_path {directory}/body; proxy_temp_path {directory}/proxy; fastcgi_temp_path {directory}/fastcgi;
+    uwsgi_temp_path {directory}/uwsgi; scgi_temp_path {directory}/scgi;
     {servers}
 }}
 """
@@ -32,7 +32,7 @@ http {{
 class Nginx:
     """A reverse proxy for web processes. One of its ports passes the path prefix on, and the other strips it.
 
-    ``replacements`` maps text in the example configuration to the text that a user would put there.
+    ``replacements`` maps text in the example configuration to its replacement, as a user would edit the file.
     """
 
     def __init__(
@@ -52,6 +52,7 @@ class Nginx:
         }.items():
             assert placeholder in config
             config = config.replace(placeholder, value)
+        # A trailing slash in proxy_pass makes nginx strip the path prefix.
         stripping_config = config[config.index("\nserver {") :].replace("http://zooscope;", "http://zooscope/;")
         assert stripping_config not in config
         servers = "".join(
@@ -59,7 +60,7 @@ class Nginx:
             for text, port in ((config, self.prefix_passing_port), (stripping_config, self.prefix_stripping_port))
         )
         user = "root" if os.getuid() == 0 else "nobody"
-        (directory / "conf").write_text(CONFIG_TEMPLATE.format(folder=directory, user=user, servers=servers))
+        (directory / "conf").write_text(CONFIG_TEMPLATE.format(directory=directory, user=user, servers=servers))
         program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
         assert program, "Debian's package nginx is not installed: .ci/need nginx"
         self.log = directory / "log"

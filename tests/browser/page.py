@@ -55,7 +55,7 @@ class Page:
         self.base_url = base_url
         self.errors: list[str] = []
         self.expected_errors: set[str] = set()
-        self._requested_urls: set[str] = set()
+        self._urls_requested_by_test: set[str] = set()
         self.tab = context.new_page()
         self.tab.set_default_timeout(15_000 * TIMEOUT_SCALE)
         self.tab.on("console", self._on_console)
@@ -72,7 +72,7 @@ class Page:
         is_deleted_znode = "404" in message.text and re.search(r"/api/\w+\?path=", url)
         if (
             not is_deleted_znode
-            and url not in self._requested_urls
+            and url not in self._urls_requested_by_test
             and not any(part in message.text for part in self.expected_errors)
         ):
             self.errors.append(f"{message.type}: {message.text} {url}")
@@ -92,8 +92,8 @@ class Page:
         """Record an error for each link on the page that lacks the path prefix."""
         if self.tab.url.startswith(self.base_url):
             self.errors += [
-                f"leads to {text}"
-                for text in self.tab.evaluate(FIND_UNPREFIXED_URLS_SCRIPT, urlsplit(self.base_url).path + "/")
+                f"link without the path prefix: {url}"
+                for url in self.tab.evaluate(FIND_UNPREFIXED_URLS_SCRIPT, urlsplit(self.base_url).path + "/")
             ]
 
     @property
@@ -108,7 +108,7 @@ class Page:
 
     def request(self, method: str, path: str, body: object = None) -> Response:
         """Send a request as the front end would. An error status is returned instead of being recorded."""
-        self._requested_urls.add(self.base_url + path)
+        self._urls_requested_by_test.add(self.base_url + path)
         return Response(*self.tab.evaluate(FETCH_SCRIPT, [self.base_url + path, method, self.csrf_token, body]))
 
     def reset_context(self, state: StorageState) -> None:
@@ -116,7 +116,7 @@ class Page:
         initial_storage = {
             item["name"]: item["value"] for origin in state["origins"] for item in origin["localStorage"]
         }
-        self.tab.evaluate("kept => { localStorage.clear(); Object.assign(localStorage, kept); }", initial_storage)
+        self.tab.evaluate("items => { localStorage.clear(); Object.assign(localStorage, items); }", initial_storage)
         for tab in self.tab.context.pages:
             tab.close()
 

@@ -145,6 +145,11 @@ class SimulatedApplications:
         return self._sessions[key]
 
     def put(self, title: str, layout: Layout) -> None:
+        """Write an application's znodes.
+
+        ``layout`` maps each path to its owner and data. A positive owner is the number of the session that owns an
+        ephemeral znode, 0 means a persistent znode, and a negative owner deletes the znode.
+        """
         for path, (owner, data) in layout.items():
             client = self._session(title if owner > 0 else "", max(owner, 0))
             if owner < 0:
@@ -155,6 +160,7 @@ class SimulatedApplications:
                 client.set(path, data)
 
     def fail_over(self, case: Case) -> None:
+        """Close the session of the application's first process, and write the znodes of the state after that."""
         self._session(case.title, A).stop()
         self.put(case.title, case.after)
 

@@ -22,24 +22,26 @@ MEASURE_EXPAND_SCRIPT = """([name, timeoutMs]) => new Promise((resolve, reject) 
   poll();
 })"""
 
+# Inspects the visible rows in every frame, and collects the fields of `ScrollRecording` in ``window.recording``.
 RECORD_FRAMES_SCRIPT = """(selector) => {
   const list = document.querySelector(selector);
   const read = (row) => {
     const name = row.querySelector(".row-name")?.textContent.trim() ?? null;
     // A deleted child stays in the list, but has no position.
-    const place = row.hasAttribute("aria-posinset") ? Number(row.getAttribute("aria-posinset")) : null;
+    const position = row.hasAttribute("aria-posinset") ? Number(row.getAttribute("aria-posinset")) : null;
     const number = Number(/^n([0-9]{6})$/.exec(name)?.[1] ?? -1);
-    return { level: row.getAttribute("aria-level"), name, place, number };
+    return { level: row.getAttribute("aria-level"), name, position, number };
   };
-  // Positions and the numbers from `wide` must be consecutive (those children are never deleted). Names must ascend.
+  // Names must ascend, and positions must be consecutive. So must the numbers in names such as "n000042", because
+  // those children are never deleted.
   const isOrdered = (rows) => {
-    let place = null, name = null, number = -1;
+    let position = null, name = null, number = -1;
     for (const row of rows) {
-      if (row.place === 1) place = name = null, number = -1;
-      if (row.place !== null && place !== null && row.place !== place + 1) return false;
+      if (row.position === 1) position = name = null, number = -1;
+      if (row.position !== null && position !== null && row.position !== position + 1) return false;
       if (row.name !== null && name !== null && row.name <= name) return false;
       if (row.number >= 0 && number >= 0 && row.number !== number + 1) return false;
-      if (row.place !== null) place = row.place;
+      if (row.position !== null) position = row.position;
       if (row.number >= 0) number = row.number;
       name = row.name;
     }

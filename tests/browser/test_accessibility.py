@@ -177,5 +177,6 @@ def test_dialog_is_accessible_and_traps_and_restores_focus(operator: Page, open_
         assert page.tab.evaluate(is_focus_trapped), page.tab.evaluate("document.activeElement.outerHTML.slice(0, 200)")
     page.tab.keyboard.press("Escape")
     expect(dialog).to_have_count(0)
-    if open_dialog is not open_delete_dialog:
-        assert page.tab.evaluate("document.activeElement !== document.body") or open_dialog is open_shortcuts_dialog
+    # These two dialogs have no element to return the focus to: one opens from a menu that closes, the other by a key.
+    if open_dialog not in (open_delete_dialog, open_shortcuts_dialog):
+        assert page.tab.evaluate("document.activeElement !== document.body")

@@ -12,7 +12,7 @@ from tests.browser.page import Page
 
 
 @pytest.mark.thorough
-def test_try_it_out_writes_with_the_session(operator: Page, demo: Demo) -> None:
+def test_try_it_out_creates_znode_as_signed_in_user(operator: Page, demo: Demo) -> None:
     operator.tab.goto(f"{demo.base_url}/api/docs")
     operation = operator.tab.locator(".opblock-post[id$=znodes_create]")
     operation.locator(".opblock-summary-control").click()

@@ -34,11 +34,11 @@ def test_overview_shows_leader_and_quorum(operator: Page, demo: Demo) -> None:
         "the diagram shows all nodes", lambda: len(operator.nodes_in_state("alive", "leader")) == demo.node_count
     )
     with demo.zookeeper() as client:
-        first = min(client.get_children("/election"), key=lambda name: int(name[-10:]))
+        leader_znode = min(client.get_children("/election"), key=lambda name: int(name[-10:]))
     leader = operator.wait_until("a node is the leader", operator.leader)
-    assert first in operator.nodes()[leader]["label"]
-    expect(operator.row(first)).to_contain_text(leader)
-    expect(operator.row(first).locator(".crown")).to_be_visible()
+    assert leader_znode in operator.nodes()[leader]["label"]
+    expect(operator.row(leader_znode)).to_contain_text(leader)
+    expect(operator.row(leader_znode).locator(".crown")).to_be_visible()
     for number in "123":
         expect(operator.server(number)).to_be_visible()
     assert sum("quorum leader" in (operator.server(number).get_attribute("aria-label") or "") for number in "123") == 1
@@ -175,6 +175,7 @@ def test_name_takes_priority_in_narrow_row(operator: Page, demo: Demo) -> None:
         client.delete(f"/{longer_name}")
 
 
+# Returns whether a row's name fits without truncation, and the widths of the details that are partly cut off.
 MEASURE_ROW_SCRIPT = """(row) => {
     const name = row.querySelector('.row-name'), details = row.querySelector('.row-info');
     const box = details.getBoundingClientRect();
@@ -249,16 +250,16 @@ def test_node_actions_are_reachable_by_keyboard(operator: Page) -> None:
         tab.keyboard.press("Tab")
         if tab.evaluate("!!document.activeElement.closest('.slot-diagram .node')"):
             break
-    focused = "document.activeElement.getAttribute('aria-label') ?? ''"
+    focused_label_script = "document.activeElement.getAttribute('aria-label') ?? ''"
     assert tab.evaluate("!!document.activeElement.closest('.slot-diagram .node')"), "no node can be reached by Tab"
     for _ in range(12):
-        if tab.evaluate(focused).startswith(f"{name},"):
+        if tab.evaluate(focused_label_script).startswith(f"{name},"):
             break
         tab.keyboard.press("ArrowRight")
     tab.keyboard.press("Enter")
     expect(operator.find(".inspector .title")).to_contain_text(name)
     for _ in range(40):
-        if tab.evaluate(focused) == f"Kill {name}":
+        if tab.evaluate(focused_label_script) == f"Kill {name}":
             break
         tab.keyboard.press("Tab")
     tab.keyboard.press("Enter")
@@ -266,7 +267,7 @@ def test_node_actions_are_reachable_by_keyboard(operator: Page) -> None:
     expect(dialog).to_contain_text(f"Kill {name}?")
     tab.keyboard.press("Escape")
     expect(dialog).to_have_count(0)
-    assert tab.evaluate(focused) == f"Kill {name}", "the focus did not return to the button"
+    assert tab.evaluate(focused_label_script) == f"Kill {name}", "the focus did not return to the button"
     assert name in operator.nodes_in_state("alive")
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from kazoo.security import Permissions
 from playwright.sync_api import FilePayload, Locator, StorageState, expect
 
 from tests.benchmarks.trees import create_znodes, delete_subtree
@@ -158,8 +159,8 @@ def test_acl_is_described_and_editable(operator: Page, demo: Demo) -> None:
         expect(operator.find(".acl")).to_contain_text("digest:bob:•••")
         acl, _ = client.get_acls(f"{ROOT_PATH}/acl")
         assert [(entry.id.scheme, entry.id.id.partition(":")[0], entry.perms) for entry in acl] == [
-            ("world", "anyone", 31),
-            ("digest", "bob", 1),
+            ("world", "anyone", Permissions.ALL),
+            ("digest", "bob", Permissions.READ),
         ]
 
 

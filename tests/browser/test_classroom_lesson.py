@@ -35,10 +35,10 @@ def scan_qr_code(code: Locator, chromium: Browser) -> str:
     """Return the link that the QR code encodes."""
     size = int(str(code.get_attribute("viewBox")).split()[-1])
     path = code.locator("path").get_attribute("d")
-    camera = chromium.new_page()
-    camera.add_script_tag(path=JSQR_PATH)
-    link = str(camera.evaluate(DECODE_QR_SCRIPT, [size, path]))
-    camera.close()
+    scanner_tab = chromium.new_page()
+    scanner_tab.add_script_tag(path=JSQR_PATH)
+    link = str(scanner_tab.evaluate(DECODE_QR_SCRIPT, [size, path]))
+    scanner_tab.close()
     return link
 
 
@@ -50,9 +50,11 @@ class Participant:
         self.tab = page.tab
         self.tab.goto(link)
         expect(self.title).to_have_text(re.compile(r"You are \w+, \w+ in line|You lead"))
-        self.name = (
-            self.header.removeprefix("you are ") if self.is_leader() else str(self.title.text_content()).split()[2][:-1]
-        )
+        if self.is_leader():
+            self.name = self.header.removeprefix("you are ")
+        else:
+            # The title has the form "You are otter, 2nd in line".
+            self.name = str(self.title.text_content()).split()[2].removesuffix(",")
 
     @property
     def title(self) -> Locator:

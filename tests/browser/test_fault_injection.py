@@ -23,6 +23,7 @@ pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 # The allowed difference between a time in the UI and the time that the node logged.
 TOLERANCE_MS = 50.0 * TIMEOUT_SCALE
 
+# Maps each kind of fault to its API path and the fields of the request body. "{}" stands for the node's name.
 FAULT_REQUESTS: dict[str, dict[str, Any]] = {
     "cut": {"path": "links/cut", "from": "{}", "to": "ensemble"},
     "cut outward": {"path": "links/cut", "from": "{}", "to": "ensemble", "both": False},
@@ -271,15 +272,15 @@ def test_viewer_sees_faults_but_no_controls(lab: Lab, viewer: Page) -> None:
 def add_ten_nodes(lab: Lab) -> None:
     """Check that the limit of 40 nodes is enforced, and add 10 nodes through the UI."""
     initial_count = len(lab.nodes())
-    running = lab.fetch_snapshot("lab")["nodes"]
-    rejection = lab.post("nodes", {"count": 40 - running + 1})
-    assert rejection.status == 409 and f"Add at most {40 - running}" in rejection.value["problem"]["hint"]
+    running_count = lab.fetch_snapshot("lab")["nodes"]
+    rejection = lab.post("nodes", {"count": 40 - running_count + 1})
+    assert rejection.status == 409 and f"Add at most {40 - running_count}" in rejection.value["problem"]["hint"]
     page = lab.page.open("/lab")
     page.button("Add 10 nodes").click()
     lab.wait_for_candidates(initial_count + 10)
     page.wait_until(
         "the node count is updated",
-        lambda: f"{running + 10} of at most 40" in page.find(".lab-toolbar").first.inner_text(),
+        lambda: f"{running_count + 10} of at most 40" in page.find(".lab-toolbar").first.inner_text(),
     )
     page.open()
 

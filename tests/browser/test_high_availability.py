@@ -79,7 +79,7 @@ def test_writes_and_live_updates_survive_loss_of_any_process(chromium: Browser, 
 
 
 def click_until_registered(button: Locator) -> None:
-    """Click a button again if the click was lost.
+    """Click a button, and repeat the click until the page has registered it.
 
     A disconnection disables buttons and inserts a banner. If that happens while the mouse button is down, the browser
     does not activate the button.

@@ -81,7 +81,7 @@ MEASURE_FAILOVER_SCRIPT = """timeoutMs => {
 
 
 @pytest.mark.usefixtures("ready_deployment")
-def test_successor_leads_when_killed_leader_session_expires(operator: Page, demo: Demo) -> None:
+def test_successor_leads_after_session_of_killed_leader_expires(operator: Page, demo: Demo) -> None:
     operator.open()
     old_leader = operator.wait_until("a node is the leader", operator.leader)
     tick_seconds = demo.lab.tick_ms / 1000
@@ -102,7 +102,7 @@ def test_successor_leads_when_killed_leader_session_expires(operator: Page, demo
     )
     # The summary's numbered markers also appear in the other panels.
     markers = operator.wait_until(
-        "every panel shows markers", lambda: all((numbers := operator.marker_numbers()).values()) and numbers
+        "every panel shows markers", lambda: numbers if all((numbers := operator.marker_numbers()).values()) else None
     )
     assert markers["summary"] == {str(number + 1) for number in range(len(markers["summary"]))}
     for panel in ("diagram", "tree", "timeline"):

@@ -25,7 +25,8 @@ from zkbridge.launcher.readiness import free_ports
 
 pytestmark = [pytest.mark.thorough, pytest.mark.timeout(300 * TIMEOUT_SCALE)]
 
-# The same ensemble in watch mode, with the transaction stream, and without a history.
+# Maps each cluster's name to its options. All use the same ensemble: "watch" in watch mode, "stream" with the
+# transaction stream, and "bare" without a history.
 CLUSTERS = {"watch": "", "stream": 'learner = "plain"', "bare": "history_size_mb = 0"}
 CLUSTER_CONFIG = """
 [clusters.{name}]
@@ -37,15 +38,16 @@ redacted = ["/app/redacted"]
 """
 
 LARGE_VALUE = b"line of text\n" * 400 + b"needle"
+# The content of the hidden, redacted and unreadable znodes. No response may contain it.
 CANARY = "s3cr3t"
 GUARDED_ACL = [make_acl("world", "anyone", read=True)]
 
-Lines = dict[str, dict[str, Any]]
+ExportLinesByPath = dict[str, dict[str, Any]]
 
 
 @contextmanager
 def serve(chromium: Browser, home: Path, port: int, hosts: str) -> Iterator[Page]:
-    """Run ``zooscope serve``, and yield an operator's tab. The port selects the stored history."""
+    """Run ``zooscope serve``, and yield an operator's tab. A run on the same port reuses the stored history."""
     config = home / "zooscope.toml"
     config.write_text(
         "".join(CLUSTER_CONFIG.format(name=name, hosts=hosts, options=options) for name, options in CLUSTERS.items())
@@ -66,13 +68,14 @@ def serve(chromium: Browser, home: Path, port: int, hosts: str) -> Iterator[Page
 
 
 def get(page: Page, url: str) -> Any:
-    """Return the body of a GET response, which must not reveal anything that is concealed."""
+    """Return the body of a GET response, and assert that it does not contain `CANARY`."""
     text = page.tab.request.get(page.base_url + url).text()
     assert CANARY not in text and base64.b64encode(CANARY.encode()).decode() not in text, url
     return text if "/export" in url and text.startswith('{"zooscope"') else json.loads(text)
 
 
-def parse_export(text: str) -> tuple[dict[str, Any], Lines, dict[str, Any]]:
+def parse_export(text: str) -> tuple[dict[str, Any], ExportLinesByPath, dict[str, Any]]:
+    """Return the header, the znodes and the trailer of an export."""
     assert CANARY not in text
     header, *lines, trailer = map(json.loads, text.splitlines())
     return header, {line.pop("path"): line for line in lines}, trailer
@@ -191,10 +194,12 @@ def check_history(page: Page, earlier_ms: float) -> None:
         values = [base64.b64decode(change["data"]) for change in changes if change["path"] == "/app/config"]
         assert values == [b"first", b"second"]
         assert "/app/hidden" not in {change["path"] for change in changes}
-        past = f"{api}/recording/topic?at={earlier_ms:.0f}&topic="
-        assert base64.b64decode(get(page, f"{past}znode?path=%252Fapp%252Fconfig")["value"]["data"]) == b"first"
-        assert get(page, f"{past}znode?path=%252Fapp%252Flocked")["value"]["unreadable"]
-        assert get(page, f"{past}children?path=%252Fapp%252Flocked")["value"]["order"] == []
+        past_topic_url = f"{api}/recording/topic?at={earlier_ms:.0f}&topic="
+        assert (
+            base64.b64decode(get(page, f"{past_topic_url}znode?path=%252Fapp%252Fconfig")["value"]["data"]) == b"first"
+        )
+        assert get(page, f"{past_topic_url}znode?path=%252Fapp%252Flocked")["value"]["unreadable"]
+        assert get(page, f"{past_topic_url}children?path=%252Fapp%252Flocked")["value"]["order"] == []
     diff = run_job(page, "/api/jobs/diff-history", {"path": "/app/config", "from": earlier_ms, "to": 1e14})
     assert diff["report"]["differences"] == [{"path": "", "status": "changed", "differs": ["data"]}]
 
@@ -247,11 +252,11 @@ def check_zip(page: Page, cluster: str) -> None:
 def check_imports(page: Page, ensemble: RunningEnsemble, exports: dict[str, str]) -> None:
     with ensemble.client(20) as client:
         for name in ("bare", "without-acls"):
-            refused = run_job(page, "/api/jobs/import?path=/refused", exports[name])
-            assert refused["problem"]["code"] == "bad-acl" and not client.exists("/refused")
+            refused_job = run_job(page, "/api/jobs/import?path=/refused", exports[name])
+            assert refused_job["problem"]["code"] == "bad-acl" and not client.exists("/refused")
 
-        partial = run_job(page, "/api/jobs/import?path=/partial&acl=false", exports["bare"])
-        assert "4 znodes were skipped (2 unreadable, 1 missing from the last known state)" in partial["message"]
+        partial_job = run_job(page, "/api/jobs/import?path=/partial&acl=false", exports["bare"])
+        assert "4 znodes were skipped (2 unreadable, 1 missing from the last known state)" in partial_job["message"]
         assert sorted(client.get_children("/partial")) == ["config", "guarded"]
 
         assert run_job(page, "/api/jobs/import?path=/complete", exports["stream"])["state"] == "done"

@@ -107,7 +107,9 @@ def check_links_by_keyboard(page: Page) -> None:
         page.tab.go_back()
 
 
-def test_overview_shows_what_is_wrong_and_where(page: Page, servers: RunningEnsemble, sample: SampleCluster) -> None:
+def test_overview_reports_application_server_and_quorum_failures(
+    page: Page, servers: RunningEnsemble, sample: SampleCluster
+) -> None:
     page.open()
     check_healthy_cluster(page, servers, sample)
     check_links_by_keyboard(page)

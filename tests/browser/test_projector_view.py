@@ -25,6 +25,12 @@ DIAGRAM_FITS_SCRIPT = (
 TICK_FONT_SIZES_SCRIPT = """() => [...document.querySelectorAll('.axis .tick-label')].map((el) =>
     parseFloat(getComputedStyle(el).fontSize) * el.getScreenCTM().a)"""
 
+# Describes the timeline's lanes:
+#   none: whether the whole timeline is hidden.
+#   all: the number of lanes.
+#   seen, hidden: the names of the lanes that are fully visible, and of those that are out of view.
+#   more: the text of the label that lists the hidden lanes.
+#   covers: whether that label covers a lane.
 INSPECT_LANES_SCRIPT = """() => {
     const box = document.querySelector('.lanes-box').getBoundingClientRect();
     const more = document.querySelector('.lanes-more')?.getBoundingClientRect();
@@ -102,19 +108,19 @@ def test_projector_and_shortcut_buttons_are_available_on_small_screen(
 @pytest.mark.thorough
 def test_inspector_does_not_cover_diagram_and_stays_closed(open_page: OpenPage, operator_state: StorageState) -> None:
     page = open_page(operator_state, viewport=PROJECTOR_VIEWPORT).open()
-    details = page.find(".inspector")
+    inspector = page.find(".inspector")
     page.node(page.any_follower()).click()
     for name in ("Overview", "Servers", "Sessions", "Lab"):
         page.find(".top-bar .nav a", name).click()
-        expect(details.locator(".title")).to_contain_text("node-")
-        assert page.tab.evaluate(DIAGRAM_BOX_SCRIPT)["right"] <= details.evaluate(
+        expect(inspector.locator(".title")).to_contain_text("node-")
+        assert page.tab.evaluate(DIAGRAM_BOX_SCRIPT)["right"] <= inspector.evaluate(
             "el => el.getBoundingClientRect().left"
         ), name
     page.tab.keyboard.press("Escape")
-    expect(details).to_be_hidden()
+    expect(inspector).to_be_hidden()
     page.find(".top-bar .nav a", "Overview").click()
     expect(page.find(".slot-diagram .node").first).to_be_visible()
-    expect(details).to_be_hidden()
+    expect(inspector).to_be_hidden()
 
 
 @pytest.mark.thorough

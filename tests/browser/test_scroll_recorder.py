@@ -22,7 +22,7 @@ def record_scroll(chromium: Browser, rows: str) -> ScrollRecording:
     tab = chromium.new_page()
     try:
         tab.set_content(f'{STYLE}<div class="tree-rows">{rows}</div>')
-        return scroll(tab, 1_000, 4_000)
+        return scroll(tab, distance=1_000, speed=4_000)
     finally:
         tab.close()
 
@@ -73,7 +73,7 @@ def test_scroll_waits_for_final_position_on_busy_page(chromium: Browser) -> None
     try:
         tab.set_content(EMPTY_LIST_HTML)
         tab.evaluate(BUSY_LOOP_SCRIPT)
-        scroll(tab, 840, 4_000)
+        scroll(tab, distance=840, speed=4_000)
         assert tab.evaluate("document.querySelector('.tree-rows').scrollTop") == 840
     finally:
         tab.close()

@@ -69,7 +69,7 @@ def read_mntr(ensemble: RunningEnsemble) -> dict[str, float]:
 def read_series(page: Page, since_ms: float) -> dict[str, list[float]]:
     """Return the mean of each second since ``since_ms``, by the kind of series.
 
-    A busy machine can skip a second, which then repeats the previous value.
+    A busy machine can skip a second. The previous value is repeated for such a second.
     """
     means_by_kind: dict[str, list[float]] = {}
     for series in page.request("GET", "/api/ensemble/metrics").value["series"]:
@@ -80,7 +80,7 @@ def read_series(page: Page, since_ms: float) -> dict[str, list[float]]:
     return means_by_kind
 
 
-def test_charts_come_first_and_match_mntr(page: Page, ensemble: RunningEnsemble) -> None:
+def test_charts_match_mntr_and_are_visible_without_scrolling(page: Page, ensemble: RunningEnsemble) -> None:
     page.open("/servers")
     page.wait_until("rates are known", lambda: read_series(page, 0).get("connection_rate", [])[-1:] == [0], 30)
     started_ms = time.time() * 1000

@@ -139,7 +139,7 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
     rows = page.find(".row-table tbody tr")
     keyboard = page.tab.keyboard
 
-    # A problem moves to the top, and agrees with the status.
+    # A partition with a problem moves to the top of the table, and the application's status reports it too.
     application_row(page, "kafka").click()
     expect(page.find(".table-pagination")).to_contain_text("1\u201350 of 152")
     client.set(state_path, to_json(leader=1, isr=[1]))
@@ -165,7 +165,7 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
     keyboard.press("Escape")
     expect(page.find(".inspector")).to_be_hidden()
 
-    # A phone shows cards. A topic's count leads to its partitions.
+    # On a phone, the rows are cards. A topic's partition count links to its partitions.
     page.tab.set_viewport_size({"width": 390, "height": 844})
     page.button("Topics").click()
     rows.filter(has_text="audit").locator("[data-label=Partitions] a").click()
@@ -175,7 +175,7 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
     assert page.tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert find_accessibility_violations(page) == []
 
-    # No watch reports a changed ACL, but the rows are withheld at once.
+    # A topic's rows are withheld as soon as it becomes unreadable, although no watch reports the changed ACL.
     client.set_acls("/kafka/brokers/topics/audit", [make_acl("world", "anyone", admin=True)])
     response = page.request("GET", "/api/applications/table?path=/kafka&filter=audit").value
     assert [(row["state"], row["cells"]) for row in response["rows"]] == [("unknown", {"topic": "audit"})]

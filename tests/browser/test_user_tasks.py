@@ -1,4 +1,4 @@
-"""Common operator tasks. Each test performs one, and asserts how many steps it takes."""
+"""Common operator tasks. Each test performs one task, and asserts how many clicks and key presses it takes."""
 
 from __future__ import annotations
 
@@ -389,10 +389,10 @@ def test_find_busiest_session_and_its_znodes(operator: Page, client: KazooClient
 
 CLUSTERS_CONFIG = """
 [clusters.prod]
-zookeeper = "{hosts}{top}/prod"
+zookeeper = "{hosts}{root}/prod"
 
 [clusters.test]
-zookeeper = "{hosts}{top}/test"
+zookeeper = "{hosts}{root}/test"
 allow_changes = true
 """
 
@@ -403,7 +403,7 @@ def multi_cluster_page(demo: Demo, client: KazooClient, chromium: Browser, tmp_p
     for name in ("prod/app/jobs", "test"):
         client.ensure_path(f"{ROOT_PATH}/{name}")
     config = tmp_path / "zooscope.toml"
-    config.write_text(CLUSTERS_CONFIG.format(hosts=demo.lab.hosts, top=ROOT_PATH))
+    config.write_text(CLUSTERS_CONFIG.format(hosts=demo.lab.hosts, root=ROOT_PATH))
     (port,) = free_ports(1)
     command = Command(tmp_path, "serve", "--config", str(config), ZOOSCOPE_PORT=str(port))
     try:

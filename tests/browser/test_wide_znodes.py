@@ -17,6 +17,7 @@ from tests.browser.scrolling import measure_expand, scroll, toggle_row
 from tests.support.ensemble import TIMEOUT_SCALE
 
 CHILD_COUNT = 3_000
+ROW_HEIGHT_PX = 28
 
 # The page adjusts the scroll offset for rows that were inserted or removed above the viewport, which does not move the
 # visible rows. This sums the adjustments, to separate them from the distance scrolled.
@@ -52,14 +53,14 @@ def tree_page(viewer: Page) -> Page:
 
 def test_large_parent_expands_quickly_and_scrolls_without_gaps(tree_page: Page) -> None:
     assert measure_expand(tree_page.tab, "/wide", 5_000 * TIMEOUT_SCALE) < 1_000 * TIMEOUT_SCALE
-    frames = scroll(tree_page.tab, 20_000, 4_000)
+    frames = scroll(tree_page.tab, distance=20_000, speed=4_000)
     assert len(frames.at) > 10 and frames.distance_px > 19_000
     assert frames.uncovered == frames.disordered == 0
     expect(tree_page.find(".row.waiting")).to_have_count(0)
-    scroll(tree_page.tab, CHILD_COUNT * 28, 200_000)
+    scroll(tree_page.tab, distance=CHILD_COUNT * ROW_HEIGHT_PX, speed=200_000)
     expect(tree_page.row(f"n{CHILD_COUNT - 1:06}")).to_be_visible()
     expect(tree_page.find(".row.waiting")).to_have_count(0)
-    upward_frames = scroll(tree_page.tab, -20_000, 20_000)
+    upward_frames = scroll(tree_page.tab, distance=-20_000, speed=20_000)
     assert upward_frames.uncovered == upward_frames.disordered == 0
     collapse_parent(tree_page)
 
@@ -67,7 +68,7 @@ def test_large_parent_expands_quickly_and_scrolls_without_gaps(tree_page: Page) 
 @pytest.mark.thorough
 def test_visible_row_keeps_position_when_rows_above_change(tree_page: Page, demo: Demo) -> None:
     measure_expand(tree_page.tab, "/wide", 5_000 * TIMEOUT_SCALE)
-    scroll(tree_page.tab, 30 * 28, 4_000)
+    scroll(tree_page.tab, distance=30 * ROW_HEIGHT_PX, speed=4_000)
     anchor_row = tree_page.row("n000040")
     expect(anchor_row).to_be_visible()
     initial_box = anchor_row.bounding_box()
@@ -100,7 +101,7 @@ def test_list_scrolls_without_gaps_while_children_change(tree_page: Page, demo: 
         writer = threading.Thread(target=write_continuously)
         writer.start()
         try:
-            frames = scroll(tree_page.tab, 10_000, 4_000)
+            frames = scroll(tree_page.tab, distance=10_000, speed=4_000)
         finally:
             stopped.set()
             writer.join()
