@@ -34,12 +34,14 @@ export function application(
 
 /** Builds leader terms from [leader, hours ago] pairs, oldest first. An empty name is a leaderless period. */
 function leaderHistory(...terms: [leader: string, hours: number][]): Leadership[] {
-  return terms.map(([leader, hours], i) => ({
-    leader,
-    since: NOW - hours * HOUR_MS,
-    session: leader && (terms[i + 1] ? `0x${i}` : `0x1000${Number(/\d+$/.exec(leader)?.[0] ?? 1).toString(16)}`),
-    ...(terms[i + 1] ? { until: NOW - terms[i + 1]![1] * HOUR_MS } : {}),
-  }));
+  return terms.map(([leader, hours], i) => {
+    const since = NOW - hours * HOUR_MS;
+    const nextTerm = terms[i + 1];
+    if (nextTerm) return { leader, since, session: leader && `0x${i}`, until: NOW - nextTerm[1] * HOUR_MS };
+    // The current leader has the session of the member whose number ends its name.
+    const memberNumber = Number(/\d+$/.exec(leader)?.[0] ?? 1);
+    return { leader, since, session: leader && `0x1000${memberNumber.toString(16)}` };
+  });
 }
 
 const numbered = (name: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${name}${i + 1}`);
@@ -48,7 +50,7 @@ function groups(list: readonly Group[], terms: Record<string, Leadership[]> = {}
   return { groups: Object.fromEntries(list.map((group) => [group.path, group])), leader_history: terms };
 }
 
-const UNKNOWN: Group = {
+const UNRECOGNIZED_APPLICATION: Group = {
   path: "/legacy/sync",
   kind: "",
   layout: "",
@@ -59,20 +61,20 @@ const UNKNOWN: Group = {
 };
 
 function nineApplications(): Groups {
-  const lag = "pg1 is 3.2 GB behind.";
+  const lagProblem = "pg1 is 3.2 GB behind.";
   const orders = application("/service/orders-db", "Patroni", ["pg1", "pg2", "pg3"], 2, {
     role: "primary",
     state: "attention",
     subject: `pg3`,
     description: "is the primary.",
-    problems: [lag],
+    problems: [lagProblem],
   });
   orders.missing = [{ name: "pg4", since: NOW - 6.71 * HOUR_MS }];
   orders.members = orders.members.map((member, i) => ({
     ...member,
     note: ["replica, 3.2 GB behind", "replica, 0 bytes behind", "primary, 10.0.3.13:5432"][i]!,
   }));
-  const partitions = "14 partitions are under-replicated.";
+  const partitionProblem = "14 partitions are under-replicated.";
   return groups(
     [
       orders,
@@ -82,7 +84,7 @@ function nineApplications(): Groups {
         name: "events",
         state: "broken",
         description: "There is no controller.",
-        problems: [partitions],
+        problems: [partitionProblem],
       }),
       application("/solr", "Solr", ["10.0.0.11:8983_solr", "10.0.0.12:8983_solr", "10.0.0.13:8983_solr"], 0, {
         role: "overseer",
@@ -111,7 +113,7 @@ function nineApplications(): Groups {
       application("/dubbo/org.example.shop.OrderService", "Dubbo", numbered("10.0.0.", 14), null, {
         description: "14 members.",
       }),
-      UNKNOWN,
+      UNRECOGNIZED_APPLICATION,
     ],
     {
       "/service/orders-db": leaderHistory(["pg1", 21], ["", 6.71], ["pg3", 6.7]).map((term) =>
@@ -157,7 +159,7 @@ function hundredApplications(): Groups {
     description: "There is no leader.",
   };
   return groups(
-    [...list, ...services, UNKNOWN],
+    [...list, ...services, UNRECOGNIZED_APPLICATION],
     Object.fromEntries(
       list.map((group, i) => [
         group.path,

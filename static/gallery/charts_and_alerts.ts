@@ -17,11 +17,24 @@ const noise = (seed: number): number => {
 
 const formatValue = (value: number): string => String(Number(value.toPrecision(4)));
 
-function formatCell(mean: number, spread: number, isInteger: boolean): string {
+/** Formats a data point as "min/mean/max", or as one number if they are equal. `spread` is a fraction of the mean. */
+function formatCell(mean: number, spread: number, { isInteger = false } = {}): string {
   const [min, max] = [Math.max(0, mean * (1 - spread)), mean * (1 + spread)];
   const format = (value: number) => (isInteger ? String(Math.round(value)) : formatValue(value));
   return format(min) === format(max) ? format(mean) : `${format(min)}/${formatValue(mean)}/${format(max)}`;
 }
+
+const PERSISTENCE_FIELDS: Partial<Record<ChartSample, Partial<Charts>>> = {
+  full: { persistent: true },
+  problem: {
+    persistent: true,
+    problem: {
+      code: "not-persisted",
+      message: "Cannot save chart data: no space left on device. Keeping it in memory.",
+      hint: "Check the permissions and free space of history_dir.",
+    },
+  },
+};
 
 function buildCharts(span: keyof typeof SPAN_STEPS_MS, servers: number, sample: ChartSample): Charts {
   const step = SPAN_STEPS_MS[span];
@@ -41,52 +54,30 @@ function buildCharts(span: keyof typeof SPAN_STEPS_MS, servers: number, sample: 
     const progress = index / size;
     if (sample === "empty" || (sample === "young" && progress < 0.9)) continue;
     if (sample === "gaps" && ((progress > 0.2 && progress < 0.34) || (progress > 0.7 && progress < 0.715))) continue;
-    const cells = [
-      formatCell(
-        4 + 3 * Math.sin(progress * 19) + 60 * Number(noise(index) > 0.994) + 2 * noise(index + 7),
-        spread * 1.8,
-        true,
-      ),
-    ];
+    const spike = noise(index) > 0.994 ? 60 : 0;
+    const changeRate = 4 + 3 * Math.sin(progress * 19) + spike + 2 * noise(index + 7);
+    const cells = [formatCell(changeRate, spread * 1.8, { isInteger: true })];
     for (const kind of kinds) {
       for (const [serverIndex, id] of ids.entries()) {
-        const down = sample === "gaps" && id === "2" && progress > 0.45 && progress < 0.6;
+        const isDown = sample === "gaps" && id === "2" && progress > 0.45 && progress < 0.6;
+        const isLeader = id === "2";
         const seed = index * 31 + serverIndex * 7;
         const burst = noise(Math.floor(index / 6) + serverIndex) > 0.985 ? 1 : 0;
-        if (down) cells.push("-");
-        else if (kind === "latency")
-          cells.push(formatCell(0.4 + serverIndex * 0.23 + 0.1 * noise(seed) + 4 * burst, spread, false));
-        else if (kind === "lag")
-          cells.push(
-            serverIndex === 1
-              ? "0"
-              : formatCell(Math.round(3 * noise(seed) * Number(noise(seed + 1) > 0.6)) + 40 * burst, spread, true),
-          );
-        else if (kind === "connections")
-          cells.push(
-            String([3, 2, 2, 4, 1, 0, 5][serverIndex]! + Math.round(Math.sin(progress * 6 + serverIndex))).replace(
-              "-",
-              "",
-            ),
-          );
-        else cells.push(burst && sample !== "young" ? "3" : "0");
+        const latencyMs = 0.4 + serverIndex * 0.23 + 0.1 * noise(seed) + 4 * burst;
+        const lag = (noise(seed + 1) > 0.6 ? Math.round(3 * noise(seed)) : 0) + 40 * burst;
+        const connections = [3, 2, 2, 4, 1, 0, 5][serverIndex]! + Math.round(Math.sin(progress * 6 + serverIndex));
+        const cellsByKind = {
+          latency: formatCell(latencyMs, spread),
+          lag: isLeader ? "0" : formatCell(lag, spread, { isInteger: true }),
+          connections: String(Math.abs(connections)),
+          outstanding: burst && sample !== "young" ? "3" : "0",
+        };
+        cells.push(isDown ? "-" : cellsByKind[kind]);
       }
     }
     rows[String(last - size + 1 + index)] = cells.join(" ");
   }
-  const persistence =
-    sample === "problem"
-      ? {
-          persistent: true,
-          problem: {
-            code: "not-persisted",
-            message: "Cannot save chart data: no space left on device. Keeping it in memory.",
-            hint: "Check the permissions and free space of history_dir.",
-          },
-        }
-      : sample === "full"
-        ? { persistent: true }
-        : {};
+  const persistence = PERSISTENCE_FIELDS[sample];
   return { span, step, length: SPAN_LENGTHS_MS[span], lines: sample === "empty" ? [] : lines, rows, ...persistence };
 }
 
@@ -121,7 +112,7 @@ const resolvedAlert = (
   since: NOW - ageMs - 5000,
   fired_at: NOW - ageMs,
   ended_at: NOW - ageMs + durationMs,
-  message: message,
+  message,
 });
 
 export const ALERTS: Record<string, Alerts> = {

@@ -19,7 +19,7 @@ const QUESTION: Question = {
   participant_count: 200,
 };
 
-/** `questionState` is "open", "closed", "answered", or null for no question. */
+/** Builds the `classroom` topic. `questionState` is "open", "closed", "answered", or null for no question. */
 export function classroom(now: number, participantCount: number, questionState: string | null): Classroom {
   const participants = Array.from({ length: participantCount + 1 }, (_, i): [string, Phone] => {
     const at = now - 60_000;

@@ -8,21 +8,22 @@ import type {
   Server,
   Servers,
 } from "../src/live/protocol";
+import { type Overrides, withOverrides } from "./overrides";
 import { ensemble, NOW, server, type SampleParts } from "./samples";
 
-const WHITELIST: MissingMetrics = {
+const MNTR_NOT_WHITELISTED: MissingMetrics = {
   source: "mntr",
   reason: "mntr is not in 4lw.commands.whitelist",
   setting: "mntr in 4lw.commands.whitelist in zoo.cfg",
 };
-const PORT: MissingMetrics = {
+const ADMIN_PORT_UNKNOWN: MissingMetrics = {
   source: "AdminServer",
   reason: "the AdminServer port is not configured",
   setting: "admin_port in Zooscope's cluster settings (ZooKeeper's default is 8080)",
 };
 
-function detail(number: number, overrides: Partial<ServerDetail> = {}): ServerDetail {
-  return {
+function detail(number: number, overrides: Overrides<ServerDetail> = {}): ServerDetail {
+  const defaults: ServerDetail = {
     latency_min: 0,
     latency_max: [9, 31, 14, 22, 8, 17, 40][number - 1] ?? 9,
     source: "mntr",
@@ -34,8 +35,8 @@ function detail(number: number, overrides: Partial<ServerDetail> = {}): ServerDe
     max_files: 20_000,
     snapshot_zxid: "0x5000015f0",
     snapshot_at: NOW - 312_000,
-    ...overrides,
   };
+  return withOverrides(defaults, overrides);
 }
 
 /** Summarizes a majority quorum in the bridge's wording. */
@@ -53,12 +54,13 @@ function majorityQuorum(
     status: `${up.length} of ${voters.length} up`,
     verdict: hasQuorum ? `can lose ${up.length - required || "none"}` : "no quorum",
     sentences,
+    // This is the number of groups that are required. A majority quorum is a single group.
     required: 1,
     groups: [
       {
         name: "",
         weight: voters.length,
-        required: required,
+        required,
         up_weight: up.length,
         weights: Object.fromEntries(voters.map((member) => [member.id, 1])),
       },
@@ -92,95 +94,99 @@ const leaderTerms = (): Record<string, LeaderTerm> => ({
   3: { epoch: 5, leader: "2", since: NOW - 3_900_000, gap_low: 120, gap_high: 2_140 },
 });
 
+interface SampleOverrides {
+  /** Fields of the `servers` topic. */
+  serversTopic?: Partial<Servers>;
+  /** Fields of the quorum summary in the `servers` topic. */
+  quorumSummary?: Partial<QuorumSummary>;
+  /** Fields of the `ensemble` topic. */
+  ensembleTopic?: Partial<Ensemble>;
+}
+
+/** Builds the topics of the Servers page. `sentences` are the explanation of the quorum. */
 function ensembleSample(
   servers: Server[],
   sentences: string[],
-  overrides: Partial<Servers> = {},
-  quorum: Partial<QuorumSummary> = {},
-  ensembleOverrides: Partial<Ensemble> = {},
+  { serversTopic = {}, quorumSummary = {}, ensembleTopic = {} }: SampleOverrides = {},
 ): SampleParts {
-  const answering = servers.filter((member) => !["down", "looking"].includes(member.role));
+  const servingServers = servers.filter((member) => !["down", "looking"].includes(member.role));
   const details = Object.fromEntries(
-    answering.map((member, i) => [
+    servingServers.map((member, i) => [
       member.id,
-      detail(i + 1, member.role === "leading" ? { followers: answering.length - 1, observers: 0 } : {}),
+      detail(i + 1, member.role === "leading" ? { followers: servingServers.length - 1, observers: 0 } : {}),
     ]),
   );
   return {
-    ensemble: ensemble(servers, ensembleOverrides),
+    ensemble: ensemble(servers, ensembleTopic),
     topics: {
       servers: {
         details,
-        quorum: majorityQuorum(servers, sentences, quorum),
+        quorum: majorityQuorum(servers, sentences, quorumSummary),
         terms: leaderTerms(),
         observed_since: NOW - 7_400_000,
-        ...overrides,
+        ...serversTopic,
       },
     },
   };
 }
 
-const serversLedBy = (leaderIndex: number, count: number): Server[] =>
-  Array.from({ length: count }, (_, i) =>
-    server(i + 1, i === leaderIndex ? { role: "leading", lag: undefined as never } : {}),
-  );
+const LEADER: Overrides<Server> = { role: "leading", lag: undefined };
 
-const downServer = (overrides: Partial<Server> = {}): Partial<Server> => ({
+/** Returns the servers 1 to `count`, of which server number `leader` is the leader. */
+const buildServers = ({ count, leader }: { count: number; leader: number }): Server[] =>
+  Array.from({ length: count }, (_, i) => server(i + 1, i + 1 === leader ? LEADER : {}));
+
+const downServer = (overrides: Overrides<Server> = {}): Overrides<Server> => ({
   role: "down",
   since: NOW - 12_400,
   version: "",
   zxid: "",
   process: "",
   reason: "connection refused",
-  latency: undefined as never,
-  connections: undefined as never,
-  outstanding: undefined as never,
-  znodes: undefined as never,
-  lag: undefined as never,
+  latency: undefined,
+  connections: undefined,
+  outstanding: undefined,
+  znodes: undefined,
+  lag: undefined,
   ...overrides,
 });
 
 function threeServers(): SampleParts {
-  return ensembleSample(serversLedBy(1, 3), [
+  return ensembleSample(buildServers({ count: 3, leader: 2 }), [
     "A quorum is 2 of 3: more than half of the voters.",
     "The quorum survives the failure of any one server.",
   ]);
 }
 
 function singleServer(): SampleParts {
-  const standalone = server(1, { role: "standalone", lag: undefined as never });
-  return ensembleSample(
-    [standalone],
-    ["This is a single server, with no fault tolerance."],
-    { terms: { 1: { epoch: 0, leader: "1", since: NOW - 400_000, first_observed: true } } },
-    {},
-    { epoch: 0, leader: "1" },
-  );
+  const standalone = server(1, { role: "standalone", lag: undefined });
+  return ensembleSample([standalone], ["This is a single server, with no fault tolerance."], {
+    serversTopic: { terms: { 1: { epoch: 0, leader: "1", since: NOW - 400_000, first_observed: true } } },
+    ensembleTopic: { epoch: 0, leader: "1" },
+  });
 }
 
 function fiveServers(): SampleParts {
-  const list = serversLedBy(4, 5).map((member) =>
-    member.id === "2"
-      ? server(2, downServer({ process: "killed", reason: "its process was killed" }))
-      : member.id === "4"
-        ? server(4, downServer({ reason: "the service on this port is not ZooKeeper: it returned a web page" }))
-        : member,
-  );
-  return ensembleSample(list, [
+  const servers = [
+    server(1),
+    server(2, downServer({ process: "killed", reason: "its process was killed" })),
+    server(3),
+    server(4, downServer({ reason: "the service on this port is not ZooKeeper: it returned a web page" })),
+    server(5, LEADER),
+  ];
+  return ensembleSample(servers, [
     "A quorum is 3 of 5: more than half of the voters.",
     "If one more server fails, the quorum is lost: writes fail and sessions stop expiring.",
   ]);
 }
 
 function sevenServers(): SampleParts {
-  const list = serversLedBy(4, 7).map((member) =>
-    member.id === "6"
-      ? server(6, downServer())
-      : member.id === "7"
-        ? server(7, { role: "observing", voter: false, lag: 1_204, latency: 42.4 })
-        : member,
-  );
-  return ensembleSample(list, [
+  const servers = [
+    ...buildServers({ count: 5, leader: 5 }),
+    server(6, downServer()),
+    server(7, { role: "observing", voter: false, lag: 1_204, latency: 42.4 }),
+  ];
+  return ensembleSample(servers, [
     "A quorum is 4 of 6: more than half of the voters.",
     "The quorum survives the failure of any one server.",
     "6 voters tolerate no more failures than 5.",
@@ -189,36 +195,37 @@ function sevenServers(): SampleParts {
 }
 
 function noQuorum(): SampleParts {
-  const list = [
+  const servers = [
     server(1, downServer({ process: "killed", reason: "its process was killed" })),
     server(2, downServer({ process: "killed", reason: "its process was killed" })),
     server(3, {
       role: "looking",
       since: NOW - 11_200,
       reason: "",
-      lag: undefined as never,
+      lag: undefined,
       version: "",
       zxid: "",
-      latency: undefined as never,
-      connections: undefined as never,
-      outstanding: undefined as never,
-      znodes: undefined as never,
+      latency: undefined,
+      connections: undefined,
+      outstanding: undefined,
+      znodes: undefined,
     }),
   ];
   return {
     ...ensembleSample(
-      list,
+      servers,
       ["A quorum is 2 of 3: more than half of the voters.", "1 more server must come up to restore the quorum."],
       {
-        details: {},
-        leaderless_since: NOW - 12_400,
-        terms: {
-          ...leaderTerms(),
-          3: { ...leaderTerms()["3"]!, until: NOW - 12_400, reason: "its process was killed" },
+        serversTopic: {
+          details: {},
+          leaderless_since: NOW - 12_400,
+          terms: {
+            ...leaderTerms(),
+            3: { ...leaderTerms()["3"]!, until: NOW - 12_400, reason: "its process was killed" },
+          },
         },
+        ensembleTopic: { leader: "" },
       },
-      {},
-      { leader: "" },
     ),
     connection: {
       state: "NO QUORUM",
@@ -230,7 +237,7 @@ function noQuorum(): SampleParts {
 }
 
 /** Three groups. One server outweighs the rest of its group, and one has no weight. */
-function groups(): SampleParts {
+function weightedGroups(): SampleParts {
   const groupAndWeight: Record<string, [string, number]> = {
     1: ["1", 3],
     2: ["1", 1],
@@ -240,12 +247,10 @@ function groups(): SampleParts {
     6: ["3", 1],
     7: ["3", 0],
   };
-  const list = serversLedBy(3, 7).map((member) => ({
-    ...member,
-    group: groupAndWeight[member.id]![0],
-    weight: groupAndWeight[member.id]![1],
-    ...(member.id === "5" ? downServer() : {}),
-  }));
+  const servers = buildServers({ count: 7, leader: 4 }).map((member) => {
+    const [group, weight] = groupAndWeight[member.id]!;
+    return withOverrides(member, { group, weight, ...(member.id === "5" ? downServer() : {}) });
+  });
   const weights = (name: string): Record<string, number> =>
     Object.fromEntries(
       Object.entries(groupAndWeight)
@@ -253,34 +258,35 @@ function groups(): SampleParts {
         .map(([id, [, weight]]) => [id, weight]),
     );
   return ensembleSample(
-    list,
+    servers,
     [
       "A quorum is 2 of 3 groups. A group counts if it has more than half of its weight.",
       "The quorum depends on servers 1 and 6 and is lost if any one of them fails.",
       "In the best case, the quorum survives 4 failures.",
       "Server 7 weighs nothing in the vote.",
     ],
-    {},
     {
-      status: "6 of 7 up",
-      verdict: "can lose none",
-      required: 2,
-      worst: ["1"],
-      groups: [
-        { name: "1", weight: 5, required: 3, up_weight: 5, weights: weights("1") },
-        { name: "2", weight: 2, required: 2, up_weight: 1, weights: weights("2") },
-        { name: "3", weight: 1, required: 1, up_weight: 1, weights: weights("3") },
-      ],
-    },
-    {
-      quorum: {
-        size: 3,
+      quorumSummary: {
+        status: "6 of 7 up",
+        verdict: "can lose none",
         required: 2,
-        up: 2,
-        fault_tolerance: 0,
-        has_quorum: true,
-        message: "needs 2 of 3 groups, can lose none",
-        unit: "groups",
+        worst: ["1"],
+        groups: [
+          { name: "1", weight: 5, required: 3, up_weight: 5, weights: weights("1") },
+          { name: "2", weight: 2, required: 2, up_weight: 1, weights: weights("2") },
+          { name: "3", weight: 1, required: 1, up_weight: 1, weights: weights("3") },
+        ],
+      },
+      ensembleTopic: {
+        quorum: {
+          size: 3,
+          required: 2,
+          up: 2,
+          fault_tolerance: 0,
+          has_quorum: true,
+          message: "needs 2 of 3 groups, can lose none",
+          unit: "groups",
+        },
       },
     },
   );
@@ -288,7 +294,7 @@ function groups(): SampleParts {
 
 /** A cluster that responds only to `srvr`. */
 function srvrOnly(): SampleParts {
-  const list = serversLedBy(0, 3).map(({ recent_latency, requests, ...member }, i) => ({
+  const servers = buildServers({ count: 3, leader: 1 }).map(({ recent_latency, requests, ...member }, i) => ({
     ...member,
     address: `zk-${i + 1}.internal.example:2181`,
     process: "" as const,
@@ -296,13 +302,18 @@ function srvrOnly(): SampleParts {
     version: i ? "3.9.2" : "3.8.4",
   }));
   const details = Object.fromEntries(
-    list.map((member, i) => [member.id, { latency_min: 0, latency_max: 12 + i, missing: [WHITELIST, PORT] }]),
+    servers.map((member, i) => [
+      member.id,
+      { latency_min: 0, latency_max: 12 + i, missing: [MNTR_NOT_WHITELISTED, ADMIN_PORT_UNKNOWN] },
+    ]),
   );
   return {
     ...ensembleSample(
-      list,
+      servers,
       ["A quorum is 2 of 3: more than half of the voters.", "The quorum survives the failure of any one server."],
-      { details, terms: { 1: { epoch: 5, leader: "1", since: NOW - 400_000, first_observed: true } } },
+      {
+        serversTopic: { details, terms: { 1: { epoch: 5, leader: "1", since: NOW - 400_000, first_observed: true } } },
+      },
     ),
     status: null,
   };
@@ -329,7 +340,7 @@ function invalidResponses(): SampleParts {
   };
   topic.details["3"] = detail(3, {
     open_files: 18_000,
-    snapshot_at: undefined as never,
+    snapshot_at: undefined,
     snapshot_zxid: "",
     missing: [
       {
@@ -348,7 +359,7 @@ export const ENSEMBLE_SAMPLES: Record<string, () => SampleParts> = {
   "ens-5": fiveServers,
   "ens-7": sevenServers,
   "ens-noquorum": noQuorum,
-  "ens-groups": groups,
+  "ens-groups": weightedGroups,
   "ens-foreign": srvrOnly,
   "ens-odd": invalidResponses,
   "ens-selected": () => ({ ...threeServers(), selection: { kind: "server", id: "2" } }),

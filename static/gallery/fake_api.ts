@@ -46,7 +46,7 @@ export class FakeApi {
       const [status, value] = Array.isArray(response) ? (response as [number, object]) : [200, response];
       return new Response(JSON.stringify(value), { status });
     }
-    return new Response(JSON.stringify({ problem: { code: "failed", message: "Nobody is here.", hint: "" } }), {
+    return new Response(JSON.stringify({ problem: { code: "failed", message: "No handler matched.", hint: "" } }), {
       status: 500,
     });
   }) as typeof fetch;

@@ -10,8 +10,13 @@ interface StoredZnode {
   creationIndex: number;
 }
 
-/** The topics that the tree serves itself. */
-const TREE_TOPICS = new Set(["children", "znode", "search"]);
+interface ChangeOptions {
+  /** Whether subscribers see the change happen. */
+  notify: boolean;
+}
+
+/** How long a deleted znode stays in its parent's list. */
+const DELETED_CHILD_LIFETIME_MS = 10_000;
 
 export class FakeTree {
   readonly store: TopicStore;
@@ -43,7 +48,17 @@ export class FakeTree {
     this.store.opened();
   }
 
-  add(path: string, overrides: Partial<Row> = {}, data: string | Uint8Array = "", silent = true): void {
+  /** Adds a znode without notifying subscribers, as if it had always existed. */
+  add(path: string, overrides: Partial<Row> = {}, data: string | Uint8Array = ""): void {
+    this.insert(path, overrides, data, { notify: false });
+  }
+
+  /** Adds a znode as a live change: subscribers are notified, and the row is marked as just created. */
+  create(path: string, overrides: Partial<Row> = {}, data: string | Uint8Array = ""): void {
+    this.insert(path, overrides, data, { notify: true });
+  }
+
+  private insert(path: string, overrides: Partial<Row>, data: string | Uint8Array, { notify }: ChangeOptions): void {
     const parent = parentOf(path);
     const name = nameOf(path);
     const bytes = typeof data === "string" ? new TextEncoder().encode(data) : data;
@@ -54,12 +69,12 @@ export class FakeTree {
       size: bytes.length,
       ...overrides,
     };
-    if (!silent) Object.assign(row, { changed_at: this.now(), change: "created" });
+    if (notify) Object.assign(row, { changed_at: this.now(), change: "created" });
     const siblings = this.children.get(parent) ?? new Map<string, StoredZnode>();
     this.children.set(parent, siblings.set(name, { row, data: bytes, creationIndex: (this.createdCount += 1) }));
     this.deletedChildren.get(parent)?.delete(name);
-    this.updateChildCount(parent, silent);
-    this.notifyChanged(path, silent);
+    this.updateChildCount(parent, { notify });
+    this.recordChange(path, { notify });
   }
 
   write(path: string, data: string): void {
@@ -73,7 +88,7 @@ export class FakeTree {
       changed_at: this.now(),
       change: "data",
     };
-    this.notifyChanged(path);
+    this.recordChange(path);
   }
 
   remove(path: string): void {
@@ -91,26 +106,27 @@ export class FakeTree {
     this.deletedChildren.set(parent, deletedChildren.set(deletedChild.name, deletedChild));
     setTimeout(() => {
       if (deletedChildren.get(deletedChild.name) === deletedChild) deletedChildren.delete(deletedChild.name);
-      this.notifyChanged(path);
-    }, 10_000);
-    this.updateChildCount(parent, false);
-    this.notifyChanged(path);
+      this.recordChange(path);
+    }, DELETED_CHILD_LIFETIME_MS);
+    this.updateChildCount(parent, { notify: true });
+    this.recordChange(path);
   }
 
-  private updateChildCount(parent: string, silent: boolean): void {
+  private updateChildCount(parent: string, { notify }: ChangeOptions): void {
     const znode = this.children.get(parentOf(parent))?.get(nameOf(parent));
     if (!znode || parent === "/") return;
     znode.row = {
       ...znode.row,
       children: this.children.get(parent)?.size ?? 0,
-      ...(silent ? {} : { changed_at: this.now(), change: "children" as const }),
+      ...(notify ? { changed_at: this.now(), change: "children" as const } : {}),
     };
   }
 
-  private notifyChanged(path: string, silent = false): void {
+  /** Invalidates the cached order of the znode's siblings, and sends new snapshots of the affected topics. */
+  private recordChange(path: string, { notify }: ChangeOptions = { notify: true }): void {
     const parent = parentOf(path);
     this.revisions.set(parent, (this.revisions.get(parent) ?? 0) + 1);
-    if (silent) return;
+    if (!notify) return;
     for (const topic of this.open) {
       const topicPath = new URLSearchParams(topic.slice(topic.indexOf("?"))).get("path");
       if (topicPath === path || topicPath === parent || topicPath === parentOf(parent)) this.sendSnapshot(topic);
@@ -121,27 +137,32 @@ export class FakeTree {
     if (!this.open.has(topic)) return;
     const [name = ""] = topic.split("?");
     const query = new URLSearchParams(topic.slice(topic.indexOf("?")));
-    const other = this.getOtherTopic(name, query);
-    if (!other && !TREE_TOPICS.has(name)) return;
+    const otherData = this.getOtherTopic(name, query);
+    if (otherData) return this.publish(topic, otherData);
+    switch (name) {
+      case "children":
+        return this.publish(topic, this.listChildren(query));
+      case "znode":
+        return this.publish(topic, this.describeZnode(query.get("path") ?? "/"));
+      case "search":
+        return this.sendSearchResults(topic, query);
+    }
+  }
+
+  private publish(topic: string, data: object): void {
     const seq = (this.seqs.get(topic) ?? 0) + 1;
     this.seqs.set(topic, seq);
-    if (other) return this.store.handleFrame({ type: "snapshot", topic, epoch: 1, seq, data: other });
-    const data =
-      name === "children"
-        ? this.listChildren(query)
-        : name === "search"
-          ? this.search(query, 1)
-          : this.describeZnode(query.get("path") ?? "/");
-    if (name === "search") {
-      if (query.get("mode") === "regex" && !parseRegex(query.get("q") ?? "")) return this.sendRegexError(topic);
-      this.store.handleFrame({ type: "snapshot", topic, epoch: 1, seq, data: this.search(query, 0.4) });
-      setTimeout(
-        () => this.open.has(topic) && this.store.handleFrame({ type: "snapshot", topic, epoch: 1, seq: seq + 1, data }),
-        this.searchDurationMs,
-      );
-      return;
-    }
     this.store.handleFrame({ type: "snapshot", topic, epoch: 1, seq, data });
+  }
+
+  /** Sends partial results now, and the complete results after `searchDurationMs`. */
+  private sendSearchResults(topic: string, query: URLSearchParams): void {
+    if (query.get("mode") === "regex" && !parseRegex(query.get("q") ?? "")) return this.sendRegexError(topic);
+    const completeResults = this.search(query, { progress: 1 });
+    this.publish(topic, this.search(query, { progress: 0.4 }));
+    setTimeout(() => {
+      if (this.open.has(topic)) this.publish(topic, completeResults);
+    }, this.searchDurationMs);
   }
 
   private sendRegexError(topic: string): void {
@@ -154,26 +175,18 @@ export class FakeTree {
   }
 
   /** Returns the results after `progress` (0 to 1) of the tree has been searched. */
-  private search(query: URLSearchParams, progress: number): Search {
-    const q = query.get("q") ?? "";
-    const pattern =
-      query.get("mode") === "regex"
-        ? (parseRegex(q) ?? /$^/)
-        : new RegExp(
-            q
-              .replace(/[^\p{L}\p{N}*?]/gu, "\\$&")
-              .replace(/\*/g, "[^/]*")
-              .replace(/\?/g, "."),
-          );
+  private search(query: URLSearchParams, { progress }: { progress: number }): Search {
+    const searchText = query.get("q") ?? "";
+    const pattern = query.get("mode") === "regex" ? new RegExp(searchText) : globToRegex(searchText);
     const inData = query.get("in") === "data";
     const limit = Number(query.get("limit"));
     const all = [...this.children].flatMap(([parent, znodes]) =>
-      [...znodes.values()].map((znode) => ({ path: joinPath(parent, znode.row.name), leaf: znode })),
+      [...znodes.values()].map((znode) => ({ path: joinPath(parent, znode.row.name), znode })),
     );
     const searched = Math.round(all.length * progress);
     const hits: Record<string, Hit> = {};
     let matchCount = 0;
-    for (const { path, leaf: znode } of all.slice(0, searched)) {
+    for (const { path, znode } of all.slice(0, searched)) {
       const text = inData ? new TextDecoder().decode(znode.data.subarray(0, 200)) : path;
       const match = pattern.exec(text);
       if (!match) continue;
@@ -187,13 +200,13 @@ export class FakeTree {
         };
       matchCount += 1;
     }
-    const truncation = matchCount > limit ? { truncated: true } : {};
+    const isDone = progress === 1;
     return {
       hits,
       searched,
       total: all.length,
-      ...(progress === 1 ? { done: true } : {}),
-      ...(progress === 1 ? truncation : {}),
+      ...(isDone ? { done: true } : {}),
+      ...(isDone && matchCount > limit ? { truncated: true } : {}),
       ...(inData ? { preview: 1024 } : {}),
     };
   }
@@ -202,16 +215,16 @@ export class FakeTree {
     const path = query.get("path") ?? "/";
     const offset = Number(query.get("offset"));
     const limit = Number(query.get("limit"));
-    const all = this.getSortedNames(path, query.get("order") ?? "name", query.get("filter") ?? "");
-    const order = all.slice(offset, offset + limit);
+    const allNames = this.getSortedNames(path, query.get("order") ?? "name", query.get("filter") ?? "");
+    const pageNames = allNames.slice(offset, offset + limit);
     const siblings = this.children.get(path);
-    const rows = Object.fromEntries(order.map((name) => [name, siblings!.get(name)!.row]));
-    const deletedChildren = Object.fromEntries(this.deletedChildren.get(path) ?? []);
-    return { path, exists: true, total: all.length, offset, order, rows, deleted: deletedChildren };
+    const rows = Object.fromEntries(pageNames.map((name) => [name, siblings!.get(name)!.row]));
+    const deleted = Object.fromEntries(this.deletedChildren.get(path) ?? []);
+    return { path, exists: true, total: allNames.length, offset, order: pageNames, rows, deleted };
   }
 
-  private getSortedNames(path: string, order: string, filter: string): string[] {
-    const key = `${path} ${order} ${filter}`;
+  private getSortedNames(path: string, sortBy: string, filter: string): string[] {
+    const key = `${path} ${sortBy} ${filter}`;
     const revision = this.revisions.get(path) ?? 0;
     const cached = this.sortCache.get(key);
     if (cached?.revision === revision) return cached.names;
@@ -222,7 +235,7 @@ export class FakeTree {
       newest: (a, b) => b.creationIndex - a.creationIndex,
       size: (a, b) => (b.row.size ?? 0) - (a.row.size ?? 0),
     };
-    znodes.sort((a, b) => comparators[order]!(a, b) || (a.row.name < b.row.name ? -1 : 1));
+    znodes.sort((a, b) => comparators[sortBy]!(a, b) || (a.row.name < b.row.name ? -1 : 1));
     const names = znodes.map(({ row }) => row.name);
     this.sortCache.set(key, { revision, names });
     return names;
@@ -363,6 +376,12 @@ export class FakeTree {
 }
 
 const zxid = (counter: number): string => `0x5${(0x1a21 + counter).toString(16).padStart(8, "0")}`;
+
+/** Converts a glob to a regular expression: "*" matches within one path segment, and "?" matches one character. */
+function globToRegex(glob: string): RegExp {
+  const escapedGlob = glob.replace(/[^\p{L}\p{N}*?]/gu, "\\$&");
+  return new RegExp(escapedGlob.replace(/\*/g, "[^/]*").replace(/\?/g, "."));
+}
 
 function parseRegex(text: string): RegExp | null {
   try {

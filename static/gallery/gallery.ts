@@ -19,7 +19,7 @@ if (width) root.style.width = `${width}px`;
 
 let view: ViewState = {
   ...sample(query.get("sample") ?? "failover", { width: innerWidth, height: innerHeight }),
-  dispatch: dispatch,
+  dispatch,
 };
 if (query.has("chapter")) view.eventChainId = query.get("chapter");
 if (query.has("select")) view.selection = query.get("select") ? { kind: "node", id: query.get("select")! } : null;
@@ -29,7 +29,7 @@ const services = createServices({
   query: new Router(window, () => {}),
   fetch: new FakeApi().fetch,
   readClock: () => ({ now: view.now, serverNow: view.serverNow }),
-  dispatch: dispatch,
+  dispatch,
   onChange: draw,
 });
 const publishView = provideServices(root, services);

@@ -14,17 +14,33 @@ export const MEMBERS: ServerSpec[] = [1, 2, 3].map((n) => ({
   client: 2181,
 }));
 
+const UNREACHABLE_STATUS = "does not respond: connection refused at its client port 2181";
+
 const quorum = (size: number, up: number) => {
   const required = Math.floor(size / 2) + 1;
   return {
     size,
-    required: required,
+    required,
     up,
     fault_tolerance: Math.max(0, up - required),
     has_quorum: up >= required,
     message: `needs ${required} of ${size}, can lose ${up - required || "none"}`,
   };
 };
+
+/** Returns the reason why a request is refused, or null if it is accepted. */
+function getRefusal(refusalCode: string, unreachableId: string | undefined): object | null {
+  if (refusalCode) {
+    return {
+      code: refusalCode,
+      message: "The ACL of /zookeeper/config does not let Zooscope write it, so it may not reconfigure.",
+      hint: "docs/guide/reconfiguration.md has the steps.",
+    };
+  }
+  if (unreachableId === undefined) return null;
+  const message = `Server ${unreachableId} ${UNREACHABLE_STATUS}, so nothing was changed.`;
+  return { code: "invalid-state", message, hint: "Start it first." };
+}
 
 /** Computes the preview of `request`. If `refusalCode` is set, the request is refused with that code. */
 function buildPreview(request: ReconfigRequest, refusalCode = ""): object {
@@ -37,19 +53,9 @@ function buildPreview(request: ReconfigRequest, refusalCode = ""): object {
     ...add,
   ];
   const voters = after.filter(({ role }) => role !== "observer");
+  // A new server whose address ends in ".9" is treated as unreachable.
   const unreachableIds = add.filter(({ host }) => host.endsWith(".9")).map(({ id }) => id);
-  const text =
-    `Server ${unreachableIds[0]} does not respond: ` +
-    `connection refused at its client port 2181, so nothing was changed.`;
-  const refused = refusalCode
-    ? {
-        code: refusalCode,
-        message: "The ACL of /zookeeper/config does not let Zooscope write it, so it may not reconfigure.",
-        hint: "docs/guide/reconfiguration.md has the steps.",
-      }
-    : unreachableIds.length && !force
-      ? { code: "invalid-state", message: text, hint: "Start it first." }
-      : null;
+  const refused = getRefusal(refusalCode, force ? undefined : unreachableIds[0]);
   return {
     version: VERSION,
     before: MEMBERS,
@@ -61,7 +67,7 @@ function buildPreview(request: ReconfigRequest, refusalCode = ""): object {
       after.map(({ id }) => [
         id,
         unreachableIds.includes(id)
-          ? { message: "does not respond: ` + `connection refused at its client port 2181" }
+          ? { message: UNREACHABLE_STATUS }
           : { message: id === "2" ? "is the leader" : "is a follower, in sync", counts: true, in_sync: true },
       ]),
     ),

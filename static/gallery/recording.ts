@@ -15,16 +15,14 @@ export function sampleRecording(
   const gap = [now - 9 * HOUR_MS, now - 8.2 * HOUR_MS] as [number, number];
   const request = (url: RequestInfo | URL) => {
     const { pathname, searchParams: params } = new URL(url instanceof Request ? url.url : url, "http://zoo.test");
-    const [from, to, count] = ["from", "to", "parts"].map((name) => Number(params.get(name))) as [
-      number,
-      number,
-      number,
-    ];
-    const parts = Array.from({ length: count }, (_, i) => {
-      const at = from + ((to - from) * (i + 0.5)) / count;
-      return at < first || at > now || (at > gap[0] && at < gap[1])
-        ? 0
-        : Math.round(40 + 25 * Math.sin(at / 4e6) + 12 * Math.sin(i * 1.7));
+    const from = Number(params.get("from"));
+    const to = Number(params.get("to"));
+    const bucketCount = Number(params.get("parts"));
+    // The number of changes in each bucket follows two overlaid waves.
+    const parts = Array.from({ length: bucketCount }, (_, i) => {
+      const at = from + ((to - from) * (i + 0.5)) / bucketCount;
+      const isRecorded = at >= first && at <= now && !(at > gap[0] && at < gap[1]);
+      return isRecorded ? Math.round(40 + 25 * Math.sin(at / 4e6) + 12 * Math.sin(i * 1.7)) : 0;
     });
     const overview: Overview = {
       first,

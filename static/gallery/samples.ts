@@ -3,6 +3,7 @@ import { TopicStore } from "../src/live/store";
 import { ENSEMBLE_SAMPLES } from "./ensembles";
 import { APPLICATION_SAMPLES } from "./applications";
 import { PathPermissions } from "../src/live/permissions";
+import { type Overrides, withOverrides } from "./overrides";
 import { sampleRecording } from "./recording";
 import type { ConnectionStatus, Selection, ViewState } from "../src/live/view";
 import type {
@@ -32,12 +33,13 @@ export const NOW = new Date(2026, 2, 3, 10, 42, 18, 300).getTime();
 const ELECTION = "/election";
 const TIMEOUT_MS = 4000;
 
+/** Formats a sequence number with ten digits, as ZooKeeper does. */
 export const pad = (number: number): string => String(number).padStart(10, "0");
 
-export function node(slot: number, overrides: Partial<Node> = {}): Node {
+export function node(slot: number, overrides: Overrides<Node> = {}): Node {
   const name = overrides.name ?? `node-${slot + 1}`;
   const number = overrides.number ?? slot;
-  return {
+  const defaults: Node = {
     id: `node-${slot + 1}`,
     name,
     slot,
@@ -58,8 +60,8 @@ export function node(slot: number, overrides: Partial<Node> = {}): Node {
     pid: 4100 + slot,
     lab: true,
     actions: ["stop", "kill", "pause"],
-    ...overrides,
   };
+  return withOverrides(defaults, overrides);
 }
 
 /** Gives each candidate its queue position and predecessor, in order of sequence number. */
@@ -74,7 +76,7 @@ export function chain(nodes: Node[]): Node[] {
     const predecessor = queue[position - 2];
     return {
       ...node,
-      position: position,
+      position,
       ...(leader && node.state === "alive" ? { acknowledges: leader.id } : {}),
       ...(predecessor
         ? { watches: [predecessor.id] }
@@ -102,8 +104,8 @@ export function buildDiagram(nodes: Node[], overrides: Partial<Diagram> = {}): D
   };
 }
 
-export function server(number: number, overrides: Partial<Server> = {}): Server {
-  return {
+export function server(number: number, overrides: Overrides<Server> = {}): Server {
+  const defaults: Server = {
     id: String(number),
     address: `127.0.0.1:${2180 + number}`,
     role: "following",
@@ -120,8 +122,8 @@ export function server(number: number, overrides: Partial<Server> = {}): Server 
     process: "running",
     pid: 3900 + number,
     actions: ["kill"],
-    ...overrides,
   };
+  return withOverrides(defaults, overrides);
 }
 
 export function ensemble(servers: Server[], overrides: Partial<Ensemble> = {}): Ensemble {
@@ -131,7 +133,7 @@ export function ensemble(servers: Server[], overrides: Partial<Ensemble> = {}): 
   const hasQuorum = up >= required;
   const quorum: Quorum = {
     size: servers.length,
-    required: required,
+    required,
     up: running,
     fault_tolerance: Math.max(0, running - required),
     has_quorum: hasQuorum,
@@ -188,9 +190,10 @@ function spans(list: Span[]): Record<string, Span> {
 }
 
 /** Generates unrelated writes, so that the histogram is not empty. */
-function background(from: number, to: number): TimelineEvent[] {
+function backgroundWrites(from: number, to: number): TimelineEvent[] {
   const events: TimelineEvent[] = [];
   let seed = 7;
+  // The Park-Miller generator, so that the sample is the same on every run.
   const random = (): number => (seed = (seed * 16_807) % 2_147_483_647) / 2_147_483_647;
   for (let at = from, i = 0; at < to; i++) {
     at += 400 + random() * (i % 31 < 6 ? 900 : 6_000);
@@ -220,7 +223,7 @@ function quietTimeline(nodes: Node[]): Timeline {
   return {
     lanes: lanes(nodes),
     start: NOW - 600_000,
-    events: indexEvents(background(NOW - 600_000, NOW)),
+    events: indexEvents(backgroundWrites(NOW - 600_000, NOW)),
     spans: spans(
       nodes.map(
         (node) =>
@@ -372,7 +375,7 @@ function failoverTimeline(nodes: Node[]): Timeline {
   return {
     lanes: lanes(nodes),
     start,
-    events: indexEvents([...background(start, KILLED_AT - 700), ...all]),
+    events: indexEvents([...backgroundWrites(start, KILLED_AT - 700), ...all]),
     spans: spans(list),
   };
 }
@@ -446,10 +449,10 @@ function pausedSummary(id: string): Summary {
 const EMPTY_SUMMARY: Summary = { entries: {}, order: [] };
 
 function listChanges(timeline: Timeline | null): Changes {
-  const written = Object.values(timeline?.events ?? {})
+  const writeEvents = Object.values(timeline?.events ?? {})
     .filter((event) => event.path && ["created", "deleted", "data", "gap"].includes(event.kind))
     .sort((a, b) => a.at - b.at);
-  const list = written.map((event, i): Change => ({
+  const list = writeEvents.map((event, i): Change => ({
     id: i + 1,
     at: event.at,
     kind: event.kind as Change["kind"],
@@ -457,7 +460,7 @@ function listChanges(timeline: Timeline | null): Changes {
     zxid: event.zxid ?? "",
     certain: i % 9 !== 0,
     ...(event.kind === "data" ? { version: i, writes: i % 11 === 0 ? 3 : 1 } : {}),
-    ...(i ? { delta: event.at - written[i - 1]!.at } : {}),
+    ...(i ? { delta: event.at - writeEvents[i - 1]!.at } : {}),
   }));
   return { changes: Object.fromEntries(list.map((change) => [String(change.id), change])), last: list.length };
 }
@@ -550,7 +553,7 @@ export function view(
     unreachableBridges: [],
     runningActions: new Set(),
     ...size,
-    dispatch: dispatch,
+    dispatch,
   };
 }
 
@@ -610,7 +613,6 @@ function crowdedDiagram(count: number): SampleParts {
             cause: "kill -9",
             ended_at: NOW - 90_000,
             since: NOW - 86_000,
-            detected: 4_000,
             server: "",
             connection: "" as const,
             actions: ["dismiss"],
@@ -704,8 +706,9 @@ function paused(expiry: "server" | "estimated"): SampleParts {
   return { diagram: buildDiagram(nodes), timeline, summary: pausedSummary("node-1") };
 }
 
+/** Nodes that have died in different ways, one that is unresponsive, and one that is starting. */
 function dead(): SampleParts {
-  const down = (cause: string, detected: number | undefined): Partial<Node> => ({
+  const down = (cause: string, detectionMs: number | undefined): Partial<Node> => ({
     state: "dead",
     cause,
     ended_at: NOW - 60_000,
@@ -713,7 +716,7 @@ function dead(): SampleParts {
     connection: "",
     server: "",
     actions: ["dismiss"],
-    ...(detected === undefined ? {} : { detection_ms: detected }),
+    ...(detectionMs === undefined ? {} : { detection_ms: detectionMs }),
   });
   const nodes = chain([
     node(0, down("kill -9", 4_212)),
@@ -733,7 +736,7 @@ function dead(): SampleParts {
     node(6, {
       state: "starting",
       znode: "",
-      number: undefined as never,
+      number: undefined,
       session: "",
       server: "",
       connection: "",
@@ -747,14 +750,14 @@ function dead(): SampleParts {
 
 function noQuorum(): SampleParts {
   const since = NOW - 42_000;
-  const down: Partial<Server> = {
+  const down: Overrides<Server> = {
     role: "down",
     since,
     process: "killed",
     reason: "killed at 10:41:36",
     actions: ["start"],
-    latency: undefined as never,
-    connections: undefined as never,
+    latency: undefined,
+    connections: undefined,
   };
   const nodes = chain([0, 1, 2, 3, 4].map((i) => node(i, { connection: "suspended", last_seen_at: since })));
   return {
@@ -762,22 +765,23 @@ function noQuorum(): SampleParts {
     ensemble: ensemble([
       server(1, { ...down }),
       server(2, { ...down }),
-      server(3, { role: "looking", since, reason: "no leader is known to it", lag: undefined as never }),
+      server(3, { role: "looking", since, reason: "no leader is known to it", lag: undefined }),
     ]),
     timeline: quietTimeline(nodes),
     status: status({ state: "no-quorum", since }),
     connection: {
       state: "NO QUORUM",
       since,
-      reason: "1 of 3 servers is up; 2 are needed. Nothing can be written.",
+      reason: "1 of 3 servers is up; 2 are needed. Nothing can be writeEvents.",
       stale: false,
     },
   };
 }
 
+/** An ensemble that has lost its data. */
 function wiped(): SampleParts {
-  const text = "127.0.0.1:2181: the ensemble has lost changes: it is at zxid 0x0, and was at 0x500001a2f.",
-    since = NOW - 9_000;
+  const text = "127.0.0.1:2181: the ensemble has lost changes: it is at zxid 0x0, and was at 0x500001a2f.";
+  const since = NOW - 9_000;
   const hint =
     "It was restored or set up again, or lost its disks. Zooscope shows the state from before. If that was " +
     "meant, accept its present state.";
@@ -791,18 +795,12 @@ function wiped(): SampleParts {
 
 function servers(count: number): SampleParts {
   const parts = manyNodes(7);
-  const all = Array.from({ length: count }, (_, i) =>
-    server(
-      i + 1,
-      i === 4
-        ? { role: "leading" }
-        : i === 5
-          ? { role: "down", reason: "connection refused", process: "" }
-          : i === 6
-            ? { role: "observing", voter: false, lag: 12 }
-            : {},
-    ),
-  );
+  const overridesByNumber: Record<number, Overrides<Server>> = {
+    5: { role: "leading" },
+    6: { role: "down", reason: "connection refused", process: "" },
+    7: { role: "observing", voter: false, lag: 12 },
+  };
+  const all = Array.from({ length: count }, (_, i) => server(i + 1, overridesByNumber[i + 1]));
   return { ...parts, ensemble: ensemble(all) };
 }
 
@@ -862,6 +860,7 @@ function externalCluster(): SampleParts {
   };
 }
 
+/** Names that are very long, contain markup or control characters, or use other scripts. */
 function hostile(): SampleParts {
   const names = [
     "n".repeat(200),
@@ -872,22 +871,14 @@ function hostile(): SampleParts {
     "&amp;\"'</svg>",
     "node-7",
   ];
-  const nodes = chain(
-    names.map((name, i) =>
-      node(i, {
-        id: `h${i}`,
-        name,
-        numeral: i === 3 ? "工" : i === 0 ? "123" : String(i + 1),
-        number: i === 1 ? 2_147_483_647 : i,
-        znode:
-          i === 2
-            ? `/election/${"x".repeat(180)}${pad(i)}`
-            : i === 5
-              ? "/election/</text><script>"
-              : `/election/c_${pad(i === 1 ? 2_147_483_647 : i)}`,
-      }),
-    ),
-  );
+  const overridesByIndex: Record<number, Overrides<Node>> = {
+    0: { numeral: "123" },
+    1: { number: 2_147_483_647 },
+    2: { znode: `/election/${"x".repeat(180)}${pad(2)}` },
+    3: { numeral: "工" },
+    5: { znode: "/election/</text><script>" },
+  };
+  const nodes = chain(names.map((name, i) => node(i, { id: `h${i}`, name, ...overridesByIndex[i] })));
   const timeline = quietTimeline(nodes);
   timeline.events["x"] = {
     id: "x",
@@ -1028,7 +1019,6 @@ export const SAMPLES: Record<string, () => SampleParts> = {
       stale: false,
     },
   }),
-  held: () => ({ ...failover(), paused: { since: NOW, changes: 12 } }),
   "bridge-unavailable": () => ({
     ...failover(),
     connection: {

@@ -2,7 +2,7 @@
 import type { Check, ScenarioRun, Scenario, Scenarios, Step } from "../src/live/protocol";
 import { NOW } from "./samples";
 
-const DEFINITIONS: readonly [name: string, title: string, shows: string, hindered?: string][] = [
+const DEFINITIONS: readonly [name: string, title: string, description: string, blockedReason?: string][] = [
   [
     "single-point",
     "Single point of failure",
@@ -43,7 +43,7 @@ const availableScenarios = (overrides: Partial<Scenario> = {}): Record<string, S
       {
         name,
         title,
-        description: description,
+        description,
         requirements: "any number of servers",
         ...(blockedReason
           ? { blocked_reason: blockedReason, commands: ["zooscope demo --servers 1", `zooscope scenario ${name}`] }
@@ -62,17 +62,17 @@ const step = (
   result = "",
   state: Step["state"] = "done",
 ): Step => ({
-  description: description,
+  description,
   at: STARTED_AT + offsetMs,
   state,
-  result: result,
+  result,
   ...(durationMs === null ? {} : { duration_ms: durationMs }),
 });
 const check = (stepIndex: number, description: string, actual: string, expected = actual, passed = true): Check => ({
-  description: description,
+  description,
   expected,
-  actual: actual,
-  passed: passed,
+  actual,
+  passed,
   at: NOW,
   step: stepIndex,
 });
@@ -133,7 +133,7 @@ const pastRuns = (state: "passed" | "failed" | "canceled", message: string) => [
     user: "ann",
     started_at: STARTED_AT,
     ended_at: STARTED_AT + 5_240,
-    message: message,
+    message,
   },
 ];
 const scenarios = (overrides: Partial<Scenarios>): Scenarios => ({

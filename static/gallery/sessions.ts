@@ -6,27 +6,33 @@ import { NOW, pad } from "./samples";
 const sessionId = (n: number): string =>
   `0x${((n % 3) + 1).toString(16)}0003a7c5e${(n + 16).toString(16).padStart(4, "0")}`;
 
+/** The first sessions belong to the nodes of the election. Of the others, every fourth holds or waits for a lock. */
+const CANDIDATE_COUNT = 7;
+/** The index of Zooscope's own session. */
+const OWN_SESSION = 90_000;
+
+function getIdentity(n: number): { name: string; roles: GroupRole[] } {
+  if (n < CANDIDATE_COUNT) {
+    const roles: GroupRole[] = [
+      { group: "/election", kind: "election", path: `/election/c_${pad(n)}`, leads: n === 0 },
+      { group: "/service_registry", kind: "registry", path: `/service_registry/n_${pad(n)}` },
+    ];
+    return { name: `node-${n + 1}`, roles };
+  }
+  if (n % 4 !== 0) return { name: "", roles: [] };
+  const group = `/locks/shard-${n % 9}`;
+  const lock: GroupRole = { group, kind: "lock", path: `${group}/lock-${pad(n)}`, leads: n % 8 === 0 };
+  return { name: `10.0.${n % 7}.${n % 250}:9092`, roles: [lock] };
+}
+
+/** Returns the session with the index `n`. */
 export function session(n: number, overrides: Partial<Session> = {}): Session {
   const lastSeenAt = NOW - ((n * 377) % 3100) - 120;
-  const isCandidate = n < 7;
-  const roles: GroupRole[] = isCandidate
-    ? [
-        { group: "/election", kind: "election", path: `/election/c_${pad(n)}`, leads: n === 0 },
-        { group: "/service_registry", kind: "registry", path: `/service_registry/n_${pad(n)}` },
-      ]
-    : n % 4 === 0
-      ? [
-          {
-            group: `/locks/shard-${n % 9}`,
-            kind: "lock",
-            path: `/locks/shard-${n % 9}/lock-${pad(n)}`,
-            leads: n % 8 === 0,
-          },
-        ]
-      : [];
+  const isCandidate = n < CANDIDATE_COUNT;
+  const { name, roles } = getIdentity(n);
   return {
     id: sessionId(n),
-    name: isCandidate ? `node-${n + 1}` : n % 4 === 0 ? `10.0.${n % 7}.${n % 250}:9092` : "",
+    name,
     ...(isCandidate ? { node: `node-${n + 1}` } : {}),
     client: `10.0.${n % 7}.${n % 250}:${40_000 + n}`,
     server: String((n % 3) + 1),
@@ -39,7 +45,7 @@ export function session(n: number, overrides: Partial<Session> = {}): Session {
     ephemeral_count: roles.length,
     ephemerals: roles.map(({ path }) => path),
     role_count: roles.length,
-    roles: roles,
+    roles,
     ...overrides,
   };
 }
@@ -49,17 +55,16 @@ export function sampleSessions(count: number, kind = ""): Session[] {
   const sessions = Array.from({ length: count }, (_, n) => session(n));
   if (count > 2) {
     sessions[2] = session(2, { last_seen_at: NOW - 3_100, expires_at: NOW + 1_340, name: "node-3" });
-    const { connected: _, ...disconnected } = session(1, {
+    sessions[1] = session(1, {
       connected: false,
       last_seen_at: NOW - 2_200,
       expires_at: NOW + 2_440,
       client: "10.0.1.1:40001",
     });
-    sessions[1] = { ...disconnected, connected: false };
   }
   if (count)
     sessions.push(
-      session(90_000, {
+      session(OWN_SESSION, {
         name: "Zooscope",
         own: true,
         ephemeral_count: 0,
@@ -79,18 +84,18 @@ export function sampleSessions(count: number, kind = ""): Session[] {
   }));
 }
 
+function isInSubset(entry: Session, subset: string): boolean {
+  if (subset === "all") return true;
+  if (subset === "unconnected") return entry.connected === false;
+  return Boolean(subset === "owning" ? entry.ephemeral_count : entry.role_count);
+}
+
+/** Returns the value of the `sessions` topic. The kind "bare" simulates a cluster without AdminServer. */
 export function querySessions(sessions: readonly Session[], query: URLSearchParams, kind = ""): Sessions {
   const filter = (query.get("filter") ?? "").toLowerCase();
   const show = query.get("show") ?? "all";
   const matching = sessions.filter(
-    (entry) =>
-      (!filter || `${entry.name} ${entry.client} ${entry.id}`.toLowerCase().includes(filter)) &&
-      (show === "all" ||
-        (show === "unconnected"
-          ? entry.connected === false
-          : show === "owning"
-            ? !!entry.ephemeral_count
-            : !!entry.role_count)),
+    (entry) => `${entry.name} ${entry.client} ${entry.id}`.toLowerCase().includes(filter) && isInSubset(entry, show),
   );
   const offset = Number(query.get("offset") ?? 0);
   const page = matching.slice(offset, offset + Number(query.get("limit") ?? 100));
@@ -119,6 +124,12 @@ export function querySessions(sessions: readonly Session[], query: URLSearchPara
   };
 }
 
+function describeImpact(group: string, kind: string, isLeader = false): string {
+  if (isLeader) return `It leads in ${group}: node-2 (c_0000000001) is next in line.`;
+  if (kind === "election") return `1 of 7 candidates in ${group} goes. The leader does not change.`;
+  return `1 of 7 members in ${group} goes.`;
+}
+
 export function previewExpiry(sessions: readonly Session[], id: string): ExpiryPreview {
   const target = sessions.find((session) => session.id === id);
   if (!target) return { id, exists: false };
@@ -128,11 +139,7 @@ export function previewExpiry(sessions: readonly Session[], id: string): ExpiryP
     members: [path],
     left: 6,
     led: leads ?? false,
-    message: leads
-      ? `It leads in ${group}: node-2 (c_0000000001) is next in line.`
-      : kind === "election"
-        ? `1 of 7 candidates in ${group} goes. The leader does not change.`
-        : `1 of 7 members in ${group} goes.`,
+    message: describeImpact(group, kind, leads),
   }));
   return {
     id,
@@ -199,10 +206,10 @@ export const watchesHandler: RequestHandler = ({ pathname, query }) => {
     ],
     paths: path
       ? Object.fromEntries(Object.entries(paths).filter(([watchedPath]) => watchedPath === path))
-      : { "/": { count: 1, sessions: [sessionId(90_000)] }, ...paths },
+      : { "/": { count: 1, sessions: [sessionId(OWN_SESSION)] }, ...paths },
     sessions: {
       ...sessions,
-      [sessionId(90_000)]: { count: 1, paths: ["/"], name: "Zooscope", own: true, server: "1" },
+      [sessionId(OWN_SESSION)]: { count: 1, paths: ["/"], name: "Zooscope", own: true, server: "1" },
     },
     notes: [
       "These lists have the watches that clients set with exists and getData. ZooKeeper does not list a watch" +

@@ -15,7 +15,8 @@ import { Shell } from "../src/app/shell";
 import { TimeBarModel } from "../src/playback/time_bar_model";
 import { Router } from "../src/app/router";
 import { createServices, provideServices } from "../src/app/services";
-import type { ZnodeActionId, Command, ViewState } from "../src/live/view";
+import type { Workload } from "../src/live/protocol";
+import type { ZnodeActionId, Command, Selection, ViewState } from "../src/live/view";
 import { focusTreeSearch } from "../src/features/tree";
 import { currentTargets } from "../src/features/znodes";
 import { ReconfigDialog } from "../src/features/ensemble";
@@ -47,12 +48,11 @@ const page = PAGES.find(({ name }) => name === query.get("page"))?.name ?? "over
 const tree = FakeTree.sample(() => NOW);
 // &sessions=40 sets the number of sessions, and &kind=bare simulates a cluster without AdminServer.
 const sessions = sampleSessions(Number(query.get("sessions") ?? 3), query.get("kind") ?? "");
-tree.getOtherTopic = (name, params) =>
-  name === "sessions"
-    ? querySessions(sessions, params, query.get("kind") ?? "")
-    : name === "session"
-      ? previewExpiry(sessions, params.get("id") ?? "")
-      : null;
+tree.getOtherTopic = (name, params) => {
+  if (name === "sessions") return querySessions(sessions, params, query.get("kind") ?? "");
+  if (name === "session") return previewExpiry(sessions, params.get("id") ?? "");
+  return null;
+};
 // These pages read their topics from the sample instead of the tree.
 const store = page === "servers" || page === "alerts" || page === "lab" ? sampleView.store : tree.store;
 // &plots=full|gaps|young|empty|problem|average&servers=7&alerts=quiet|firing&span=24h fills the charts and alerts.
@@ -70,7 +70,7 @@ const services = createServices({
   query: new Router(window, () => {}),
   fetch: api.fetch,
   readClock: () => ({ now: view.now, serverNow: view.serverNow }),
-  dispatch: dispatch,
+  dispatch,
   onChange: () => requestAnimationFrame(draw),
 });
 const { toasts, dialogs, znodeActions, znodeSelection } = services;
@@ -79,7 +79,7 @@ let view: ViewState = {
   ...sampleView,
   group: query.get("group") ?? "",
   store,
-  dispatch: dispatch,
+  dispatch,
   page,
   presentationMode: query.has("present"),
 };
@@ -107,7 +107,8 @@ if (scenario) {
   store.handleFrame({ type: "snapshot", topic: "scenario", epoch: 1, seq: 1, data: { ...scenario() } });
   view = { ...view, permissions: new Set([...view.permissions, "scenario.run"]) };
 }
-// &page=class&phones=200&asked=open|closed|answered&own=maple&lecturer&follow
+// &page=classroom&phones=200 shows a class. With it, &asked=open|closed|answered adds a question, &own=maple names the
+// user's own phone, &lecturer makes the user the lecturer, and &follow shows that the lecturer is presenting.
 if (query.has("phones")) {
   const participation = {
     phone: query.get("own") ?? "",
@@ -118,7 +119,7 @@ if (query.has("phones")) {
   view = {
     ...view,
     classroom: classroom(NOW, Number(query.get("phones")), query.get("asked")),
-    participation: participation,
+    participation,
     following: {
       isLeading: query.has("lecturer") && query.has("follow"),
       isFollowing: false,
@@ -160,7 +161,7 @@ function dispatch(command: Command): void {
   if (command.type === "select" || command.type === "close-inspector") {
     const selection = command.type === "select" ? command.selection : null;
     tabs = updateTabs(tabs, selection);
-    view = { ...view, selection: selection };
+    view = { ...view, selection };
   } else if (command.type === "open-group") view = { ...view, group: command.path };
   else if (command.type === "show-event-chain") view = { ...view, eventChainId: command.id };
   else if (command.type === "navigate") view = { ...view, page: command.page };
@@ -211,27 +212,13 @@ if (workloadVariant !== null) {
     permissions: new Set([...view.permissions, "workload.run"]),
     status: { ...view.status!, lab: true },
   };
-  const violations = { violation_count: 1, violations: [{ task: 741, kind: "twice" as const, at: NOW }] };
-  const value =
-    workloadVariant === ""
-      ? workload(view.diagram)
-      : workloadVariant === "wrong"
-        ? workload(view.diagram, violations)
-        : workload(null, { state: "done", created: 5_000, done: 5_000, checked: 5_000, waiting: 0, rate: 0 });
+  const value = buildWorkload(workloadVariant);
   store.subscribe("workload", () => requestAnimationFrame(draw));
   // The delay lets the fake tree respond to its subscriptions first.
   setTimeout(() => store.handleFrame({ type: "snapshot", topic: "workload", epoch: 1, seq: 9, data: value }), 50);
 }
-const select = query.get("select");
-if (select)
-  dispatch({
-    type: "select",
-    selection: select.startsWith("/")
-      ? { kind: "znode", path: select }
-      : /^\d/.test(select)
-        ? { kind: "server", id: select }
-        : { kind: "node", id: select },
-  });
+const selectedId = query.get("select");
+if (selectedId) dispatch({ type: "select", selection: parseSelection(selectedId) });
 if (query.get("dialog") === "keys" || query.get("dialog") === "share")
   dispatch({ type: "open-dialog", name: query.get("dialog") as "keys" | "share" });
 const actionParts = query.get("act")?.split(" ");
@@ -247,6 +234,19 @@ draw();
 // &may grants write permissions. With it, &action=create&on=/a,/b opens that action's dialog,
 // &action=menu|reconfig|tray opens that element, and &job=1 opens a job.
 if (query.has("may")) void showZnodeActions();
+
+function buildWorkload(variant: string): Workload {
+  if (variant === "") return workload(view.diagram);
+  if (variant === "wrong")
+    return workload(view.diagram, { violation_count: 1, violations: [{ task: 741, kind: "twice", at: NOW }] });
+  return workload(null, { state: "done", created: 5_000, done: 5_000, checked: 5_000, waiting: 0, rate: 0 });
+}
+
+/** Parses a znode's path, a server's number or a node's name. */
+function parseSelection(id: string): Selection {
+  if (id.startsWith("/")) return { kind: "znode", path: id };
+  return /^\d/.test(id) ? { kind: "server", id } : { kind: "node", id };
+}
 
 async function showZnodeActions(): Promise<void> {
   await services.permissions.load(ZNODE_PERMISSIONS);

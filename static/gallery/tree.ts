@@ -18,7 +18,7 @@ let view: ViewState = {
   ...sample("failover", { width: innerWidth, height: innerHeight }),
   now: Date.now(),
   store: tree.store,
-  dispatch: dispatch,
+  dispatch,
   selection: { kind: "node", id: "node-4" },
 };
 const path = query.get("path");
@@ -28,7 +28,7 @@ const services = createServices({
   store: tree.store,
   query: new Router(window, () => {}),
   readClock: () => ({ now: view.now, serverNow: view.serverNow }),
-  dispatch: dispatch,
+  dispatch,
   onChange: () => requestAnimationFrame(draw),
 });
 const publishView = provideServices(root, services);
@@ -55,14 +55,12 @@ function draw(): void {
 
 draw();
 setInterval(draw, 1000);
-Object.assign(window, { forest: tree });
+// Lets a developer change the tree from the browser's console.
+Object.assign(window, { fakeTree: tree });
 if (query.has("live")) {
   let next = 20;
   setTimeout(() => tree.remove("/election/c_0000000007"), 300);
   setTimeout(() => tree.write("/config", '{"batch_size": 30}'), 400);
-  setTimeout(
-    () => tree.add(`/election/c_${formatSequence(10)}`, { kind: "ephemeral", owner_name: "node-2" }, "", false),
-    500,
-  );
-  setInterval(() => tree.add(`/tasks/task-${formatSequence(100_000 + (next += 1))}`, {}, "", false), 700);
+  setTimeout(() => tree.create(`/election/c_${formatSequence(10)}`, { kind: "ephemeral", owner_name: "node-2" }), 500);
+  setInterval(() => tree.create(`/tasks/task-${formatSequence(100_000 + (next += 1))}`), 700);
 }

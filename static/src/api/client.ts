@@ -1,3 +1,4 @@
+// The REST client. Each write has a CSRF token and a request ID, and is never retried.
 import { type ActionBody, type ActionMethod, actionUrl, type ClassroomAction, type ClassroomBody } from "./actions";
 import { clusterUrl } from "./urls";
 import { csrfToken } from "./csrf";
@@ -5,14 +6,12 @@ import type { Problem } from "../live/protocol";
 import type { ActionResult, Me } from "./endpoints";
 import type { ApiPath, Failure, HttpMethod, Outcome, RequestOf, ResponseOf } from "./types";
 
-// The REST client. Each write has a CSRF token and a request ID, and is never retried.
-
-/** Longer than the 10 s for which the web process waits for the bridge, so that its error response arrives first. */
+/** Must exceed the 10 s that the web process waits for the bridge, so that the web process reports a timeout first. */
 const DEFAULT_TIMEOUT_MS = 15_000;
 
 const FILE_TIMEOUT_MS = 600_000;
 
-/** These actions wait for a server to start or for an election. */
+/** Longer timeouts for the actions that wait for a server to start or for an election. */
 export const ACTION_TIMEOUTS_MS: Readonly<Record<string, number>> = {
   "server.add": 55_000,
   "server.wipe": 55_000,
@@ -95,7 +94,7 @@ export class ApiClient {
   }
 
   private async send<Value>(
-    verb: HttpMethod,
+    method: HttpMethod,
     url: string,
     body?: object,
     {
@@ -107,15 +106,15 @@ export class ApiClient {
     }: RequestOptions = {},
   ): Promise<Outcome<Value>> {
     // A write that gets no response may still have been applied.
-    const noResponseProblem = verb === "GET" ? NO_RESPONSE : UNKNOWN_OUTCOME;
+    const noResponseProblem = method === "GET" ? NO_RESPONSE : UNKNOWN_OUTCOME;
     let response: Response;
     try {
       response = await this.fetcher(clusterUrl(url), {
-        method: verb,
+        method: method,
         credentials: "same-origin",
         headers: {
           Accept: "application/json",
-          ...(verb === "GET" ? {} : { "X-CSRFToken": csrfToken(), "X-Request-Id": generateRequestId() }),
+          ...(method === "GET" ? {} : { "X-CSRFToken": csrfToken(), "X-Request-Id": generateRequestId() }),
           ...(body ? { "Content-Type": body instanceof Blob ? body.type : "application/json" } : {}),
         },
         ...(body ? { body: body instanceof Blob ? body : JSON.stringify(body) } : {}),

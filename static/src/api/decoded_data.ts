@@ -7,7 +7,7 @@ export type DecodedData = Omit<Decoded, "length">;
 /** The decoder name that asks for the format to be detected. */
 export const AUTO_DECODER = "auto";
 
-/** Decoders for encodings other than UTF-8 are named by this prefix and the encoding's `TextDecoder` label. */
+/** The decoder for an encoding other than UTF-8 is named with this prefix and a `TextDecoder` label: "text-gbk". */
 export const TEXT_DECODER_PREFIX = "text-";
 
 /** Validates a response. Returns null if it is malformed. */

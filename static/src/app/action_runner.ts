@@ -22,11 +22,11 @@ export class ActionRunner {
     const view = this.getView();
     const action = findAction(method);
     if (!action || !view.permissions.has(action.permission ?? method)) return;
-    const warning = (method === "link.cut" && lab?.getQuorumWarning(view.lab, body as PartitionRequest)) || "";
+    const warning = method === "link.cut" && lab ? lab.getQuorumWarning(view.lab, body as PartitionRequest) : "";
     // Only the start of a rolling restart is confirmed. Requests for its later steps have a body.
     const continuesRestart = method === ROLLING_RESTART.method && body !== undefined;
-    const pausesQuorum = method === "server.pause" && getConfirmation(request, view)?.losesQuorum;
-    if ((action.needsConfirmation && !continuesRestart) || warning || pausesQuorum)
+    const pauseLosesQuorum = method === "server.pause" && getConfirmation(request, view)?.losesQuorum;
+    if ((action.needsConfirmation && !continuesRestart) || warning || pauseLosesQuorum)
       this.confirm({ ...request, warning });
     else void this.send(request);
   }
@@ -47,8 +47,8 @@ export class ActionRunner {
     const { api, toasts } = this.services;
     const outcome = await api.run(method, id, body);
     if (!outcome) return;
-    // The bridge may reject an action as a risk to the quorum that the page did not foresee. The user can then confirm
-    // and force it, unless it was already forced or removes a server.
+    // The bridge rejects an action that would lose the quorum, even if the page did not foresee that. The user can then
+    // confirm and force the action, unless it was already forced or it removes a server.
     const canForce = method !== "server.remove" && !(body && "force" in body);
     if (outcome.problem?.code === "would-lose-quorum" && canForce)
       return this.confirm({ ...request, warning: outcome.problem.message });

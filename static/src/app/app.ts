@@ -53,8 +53,8 @@ const NAVIGATION_COMMANDS = new Set<Command["type"]>([
 ]);
 
 /**
- * Some values, such as the zxid, change with every transaction. Such minor changes render the page at most once per
- * this interval.
+ * Some values, such as the zxid, change with every transaction. Such minor changes are rendered after this delay, so
+ * that many of them share one render.
  */
 const MINOR_CHANGE_DELAY_MS = 1_000;
 
@@ -68,7 +68,7 @@ export class App {
   readonly timeTravel: TimeTravel;
   private readonly actionRunner: ActionRunner;
   private labController: LabController | null = null;
-  /** Whether the URL asked to follow the lecturer. `labController` takes over once it is loaded. */
+  /** Whether to follow the lecturer once the lab code has loaded. After that, `labController` holds this state. */
   private followOnLoad = false;
   private permissions = NO_PERMISSIONS;
   private unsubscribeFromSecurity: (() => void) | null = null;
@@ -234,7 +234,7 @@ export class App {
         navigation.eventChainId = command.id;
         return;
       case "toggle-presentation":
-        // The diagram shows servers, which a data directory does not have.
+        // Presentation mode is unavailable for a data directory, which has no servers to show in the diagram.
         return navigation.setPresentationMode(!navigation.presentationMode && !this.view().status?.data_directory);
       case "toggle-pause":
         timeTravel.player.toggle(this.view().now, { hasRecording: timeTravel.timeBar.overview !== null });
@@ -420,7 +420,7 @@ export class App {
           this.reportLoadError,
         );
       case "question":
-        return this.labController?.handleCommand(command);
+        return this.labController?.openQuestionDialog();
     }
   }
 }

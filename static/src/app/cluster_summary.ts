@@ -122,7 +122,10 @@ function describeLeadership(view: ViewState): TemplateResult {
   return html`${leaderLink} leads ${others}${succession}.`;
 }
 
-/** Returns a clause that names the leader of the election that the summary reports on, or "" if there is none. */
+/**
+ * Returns a clause such as "; node-1 is the leader of /election", or "". It names the leader of the group that the
+ * timeline shows.
+ */
 function describeFollowedLeader(view: ViewState): string {
   const { followed = "", followed_leader: leader = "" } = view.diagram ?? {};
   return followed && leader ? `; ${escapeInvisible(leader)} is the leader of ${escapeInvisible(followed)}` : "";

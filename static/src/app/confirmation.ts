@@ -44,8 +44,8 @@ export function getConfirmation(request: ActionRequest, view: ViewState): Confir
   if (method.startsWith("server.")) return getServerConfirmation(`${action.label} server ${id}`, request, view);
   const node = view.diagram?.nodes[id];
   if (!node || !view.diagram) return null;
-  const explain = method === "node.stop" ? describeNodeStop : describeNodeKill;
-  return buildConfirmation(`${action.label} ${truncateName(node.name)}`, [explain(node, view.diagram)]);
+  const describeAction = method === "node.stop" ? describeNodeStop : describeNodeKill;
+  return buildConfirmation(`${action.label} ${truncateName(node.name)}`, [describeAction(node, view.diagram)]);
 }
 
 function buildConfirmation(label: string, paragraphs: string[], { losesQuorum = false } = {}): Confirmation {

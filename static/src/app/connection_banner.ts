@@ -48,19 +48,19 @@ function renderAcceptButton({
   </button>`;
 }
 
-/** Says what is still available during an outage. The lab's overview has no room for this. */
+/** Explains what is still available during an outage. The note is omitted on the lab's overview, for lack of space. */
 function renderOutageNote(view: ViewState): TemplateResult | typeof nothing {
   const { status, connection, permissions, recording, dispatch } = view;
   const staleSince = getStaleSince(view);
   if (staleSince === null || connection.stale || (status?.lab && view.page === "overview")) return nothing;
   if (status?.znodes) {
-    return html`<span class="band-note"
+    return html`<span class="outage-note"
       ><b>${formatStaleLabel(view)}</b> You can still browse, search and export.</span
     >`;
   }
   const seek = (): void => dispatch({ type: "seek", at: staleSince });
   const exportUrl = clusterUrl(withQuery("/api/export", { path: "/" }));
-  return html`<span class="band-note">
+  return html`<span class="outage-note">
     Zooscope was started during the outage. Its history ends at ${formatPointInTime(staleSince, view.serverNow)}.
     ${recording ? html`<button class="btn-small" @click=${seek}>Show last recorded state</button>` : nothing}
     ${permissions.has("subtree.export") ? html`<a class="btn-small" href=${exportUrl} download>Export it</a>` : nothing}

@@ -5,7 +5,7 @@ import type { GroupSubscription } from "./group_subscription";
 import { NO_TABS, type InspectorTabs, updateTabs } from "./inspector_tabs";
 import type { Route } from "./router";
 
-/** In session storage, so that presentation mode survives a reload but does not affect other tabs. */
+/** Presentation mode is kept in session storage, so that it survives a reload but does not affect other tabs. */
 const PRESENTATION_STORAGE_KEY = "zooscope.presentation";
 
 /**

@@ -12,13 +12,16 @@ export interface Route {
   /** The displayed point in time, in ms since the epoch. NaN if the URL's value is invalid. */
   at?: number;
   /**
-   * The lecturer's playback: it left `at` at the time `since` on the bridge's clock. Only URLs sent to a class have
-   * it.
+   * The lecturer's running playback, which was at the position `at` when the bridge's clock read `since`. Only URLs
+   * that are sent to a class have this parameter.
    */
   play?: { since: number; speed: number };
   /** Start following the lecturer. It is removed from the URL once the page has loaded. */
   follow?: true;
 }
+
+/** A timestamp of this size or more is invalid. It is more than 30,000 years in the future. */
+const MAX_TIMESTAMP_MS = 1e15;
 
 /** Parses a URL, ignoring invalid parameters. */
 export function parseRoute(url: URL): Route {
@@ -38,7 +41,7 @@ export function parseRoute(url: URL): Route {
     page,
     selection,
     ...(page === "overview" && group?.startsWith("/") ? { group } : {}),
-    ...(at === 0 ? {} : { at: at > 0 && at < 1e15 ? at : NaN }),
+    ...(at === 0 ? {} : { at: at > 0 && at < MAX_TIMESTAMP_MS ? at : NaN }),
     ...(since > 0 && speed > 0 ? { play: { since, speed } } : {}),
     ...(url.searchParams.has("follow") ? { follow: true } : {}),
   };
@@ -89,7 +92,8 @@ export class Router extends Observable implements QueryParams {
     const params = isSamePage ? this.pageParams : new URLSearchParams();
     if (route.group !== current.group) for (const name of GROUP_PARAMS) params.delete(name);
     const url = appendParams(formatRoute(route), params);
-    if (isSamePage && (!route.group || route.group === current.group)) this.window.history.replaceState(null, "", url);
+    const opensGroup = route.group && route.group !== current.group;
+    if (isSamePage && !opensGroup) this.window.history.replaceState(null, "", url);
     else this.window.history.pushState(null, "", url);
     if (!isSamePage) this.notify();
   }

@@ -31,8 +31,8 @@ const PAGE_LOAD_FAILURE = html`<p class="render-failure" role="alert">
 </p>`;
 
 /**
- * The page layout. It must be a direct child of `#app`, because it sets the `data-*` attributes that the style sheets
- * need on its parent.
+ * The page layout. It must be a direct child of `#app`, because it sets `data-*` attributes on its parent, and the
+ * style sheets look for them on `#app`.
  */
 @customElement("zs-shell")
 export class Shell extends AppComponent {
@@ -115,7 +115,10 @@ export class Shell extends AppComponent {
   }
 }
 
-/** Returns the value of `data-page`. Without a lab, the overview's URL leads to pages with the layout of other pages. */
+/**
+ * Returns the name of the layout, which is the value of `data-page`. It is usually the page's name. Outside the lab,
+ * the overview has two layouts: "production" for the list of applications, and "application" for one of them.
+ */
 function getLayout(view: ViewState): string {
   if (showsApplicationPage(view)) return "application";
   return view.page === "overview" && showsApplicationList(view) ? "production" : view.page;
@@ -208,7 +211,7 @@ function renderPage(view: ViewState): unknown {
   return html`${page.labOnly ? nothing : lab?.renderScenarioBar(view)}${page.render()}${question}`;
 }
 
-/** The overview and the tree have no visible title, but screen readers need one. */
+/** Renders a heading for screen readers, because the overview and the tree have no visible title. */
 function renderHiddenHeading(view: ViewState): TemplateResult {
   return html`<h1 class="visually-hidden">${getPage(view.page).title}</h1>`;
 }

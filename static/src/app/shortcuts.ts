@@ -75,7 +75,7 @@ export function getShortcutSections(view: ViewState): ShortcutSection[] {
   const addSection = (title: string, shortcuts: readonly Shortcut[]) =>
     sections.push({ title, shortcuts: [...shortcuts] });
   if (view.recording) addSection("In the time bar", TIME_BAR_SHORTCUTS);
-  if (view.pathPermissions.hasAny) {
+  if (view.pathPermissions.canDoMoreThanRead) {
     addSection("For the selected znode", ZNODE_SHORTCUTS);
     addSection("In the tree", TREE_SHORTCUTS);
   }

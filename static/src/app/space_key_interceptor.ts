@@ -11,7 +11,7 @@ const BUTTONS = "button, a[href], summary, [role=button], [role=tab]";
  */
 export class SpaceKeyInterceptor {
   private clickedButton: Element | null = null;
-  /** Browsers click on `keyup`, so that event must be intercepted too. */
+  /** Whether to intercept the next `keyup` too, because that is the event on which browsers press the button. */
   private interceptKeyUp = false;
 
   constructor(

@@ -11,6 +11,7 @@ import { formatDecimal, formatZxid, pluralize } from "../format/numbers";
 import { AppComponent } from "../ui/app_component";
 import { ClockController } from "../ui/clock_controller";
 import { icon } from "../ui/icons";
+import { onPlainClick } from "../ui/on_plain_click";
 import { timeZone } from "../format/time_zone";
 import type { PageName, ViewState } from "../live/view";
 import "../features/jobs";
@@ -136,12 +137,8 @@ export function renderPageLinks(view: ViewState): TemplateResult {
   return html`<nav class="nav" aria-label="Pages">${pages.map(link)}</nav>`;
 }
 
-const navigateOnClick = (view: ViewState, page: PageName) => (event: MouseEvent) => {
-  // Leave modified clicks and other mouse buttons to the browser, which opens a new tab or window for them.
-  if (event.ctrlKey || event.metaKey || event.shiftKey || event.button !== 0) return;
-  event.preventDefault();
-  view.dispatch({ type: "navigate", page });
-};
+const navigateOnClick = (view: ViewState, page: PageName) =>
+  onPlainClick(() => view.dispatch({ type: "navigate", page }));
 
 function renderZxid(view: ViewState): TemplateResult | typeof nothing {
   if (!view.status?.zxid) return nothing;

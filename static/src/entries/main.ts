@@ -1,4 +1,4 @@
-// The live page.
+// The entry point of the live dashboard.
 import { start } from "../app/start";
 import { webSocketUrl } from "../api/urls";
 import { LiveSocket } from "../live/socket";

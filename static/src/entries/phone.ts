@@ -1,4 +1,4 @@
-// The entry point of the page with which a student's phone joins a class.
+// The entry point of the page that students open on their phones to join a class.
 import { render } from "lit";
 import { ApiClient } from "../api/client";
 import { saveCsrfToken } from "../api/csrf";

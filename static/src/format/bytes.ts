@@ -1,4 +1,4 @@
-// Base64 conversion and comparison of byte arrays.
+// Helpers for byte arrays: base64 and hex conversion, comparison, and hex dumps.
 
 export function fromBase64(text: string): Uint8Array {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));

@@ -1,8 +1,9 @@
-// The reasons why a past value cannot be shown or restored. docs/reference/api.md lists them too.
-import { REDACTED_MESSAGE } from "./names";
+// The reasons why a znode's value cannot be shown or restored. docs/reference/api.md lists them too.
 import type { Znode } from "../live/protocol";
 
 export type MissingReason = Exclude<Znode["missing_reason"], "" | undefined>;
+
+export const REDACTED_MESSAGE = "The data of this znode is redacted.";
 
 export const MISSING_VALUE_MESSAGES: Record<MissingReason, string> = {
   pending: "Zooscope has not fetched this value yet.",

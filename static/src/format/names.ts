@@ -67,7 +67,7 @@ const SUFFIX_LENGTH = 10;
 /** The last segment of a path is kept whole up to this length. */
 const MAX_LAST_SEGMENT_LENGTH = 18;
 
-// Truncation must not split a surrogate pair.
+// These two helpers keep truncation from splitting a surrogate pair, such as an emoji.
 const alignToCodePoint = (text: string, index: number): number =>
   /[\udc00-\udfff]/.test(text[index] ?? "") ? index - 1 : index;
 const trimLoneSurrogates = (text: string): string => text.replace(/^[\udc00-\udfff]|[\ud800-\udbff]$/g, "");
@@ -91,14 +91,20 @@ export function truncateName(name: string, maxLength = 40, siblings: readonly st
   if (text.length <= maxLength) return text;
   const half = Math.floor((maxLength - 1) / 2); // One character is reserved for the ellipsis.
   const distinctStart = Math.min(findDistinctPart(text, siblings), text.length - half);
-  // If everything from the distinct part to the end fits, the result is "start…distinct part and rest". Otherwise it
-  // is "…distinct part…end".
-  const tailStart = text.length - distinctStart < maxLength ? distinctStart : text.length - half;
-  const headStart = tailStart === distinctStart ? 0 : distinctStart;
-  const leadingEllipsis = headStart > 0 ? "…" : "";
-  const headLength = maxLength - 1 - leadingEllipsis.length - (text.length - tailStart);
-  const head = trimLoneSurrogates(text.slice(headStart, headStart + headLength));
-  return `${leadingEllipsis}${head}…${trimLoneSurrogates(text.slice(tailStart))}`;
+  const restLength = text.length - distinctStart;
+  // Everything from the distinct part to the end fits: "start…distinct part and rest".
+  if (restLength < maxLength) return keepEnds(text, restLength, maxLength);
+  // The name begins with its distinct part: "distinct part…end".
+  if (distinctStart === 0) return keepEnds(text, half, maxLength);
+  // The distinct part is in the middle: "…distinct part…end".
+  return `…${keepEnds(text.slice(distinctStart), half, maxLength - 1)}`;
+}
+
+/** Shortens `text` to `maxLength` characters: its start, an ellipsis, and its last `tailLength` characters. */
+function keepEnds(text: string, tailLength: number, maxLength: number): string {
+  const head = text.slice(0, maxLength - 1 - tailLength);
+  const tail = text.slice(text.length - tailLength);
+  return `${trimLoneSurrogates(head)}…${trimLoneSurrogates(tail)}`;
 }
 
 /**
@@ -130,20 +136,20 @@ export function renderTruncatedName(
 export function renderTruncatedSentence(sentence: string): unknown[] {
   // Because the pattern has a capturing group, the long names end up at the odd indexes.
   const chunks = escapeInvisible(sentence).split(/(\S{24,}[^\s.,;:])/);
-  const longNames = chunks.filter((_, i) => i % 2);
+  const longNames = chunks.filter((_, i) => i % 2 !== 0);
   return chunks.map((chunk, i) => (i % 2 !== 0 ? renderTruncatedName(chunk, longNames) : chunk));
 }
 
-/**
- * Matches the sequence number at the end of a name. ZooKeeper formats it with "%010d".
- *
- * The first alternative is a negative number, which occurs after the counter overflows. Its "-" must not follow a
- * letter or digit, because there it is a separator: "lock-0000000003" ends in 3.
- *
- * The second alternative is ten digits. Its lookbehind excludes a 13-digit timestamp in ms (15… to 19…), with which
- * applications such as HBase end their names.
- */
-const SEQUENCE_SUFFIX = /(?<![\p{L}\p{N}])-(?:[12]\d{9}|\d{9})$|(?<!(?<!\d)1[5-9]\d)\d{10}$/u;
+/** A "-" that is a minus sign. After a letter or digit, it is a separator instead: "lock-0000000003" ends in 3. */
+const MINUS_SIGN = "(?<![\\p{L}\\p{N}])-";
+/** ZooKeeper's counter becomes negative when it overflows. It then ranges from -2147483648 to -000000001. */
+const NEGATIVE_NUMBER = `${MINUS_SIGN}(?:[12]\\d{9}|\\d{9})`;
+/** The first 3 digits of a 13-digit timestamp in ms. Applications such as HBase end their names with one. */
+const TIMESTAMP_START = "(?<!\\d)1[5-9]\\d";
+/** Ten digits that are not the end of a timestamp. */
+const POSITIVE_NUMBER = `(?<!${TIMESTAMP_START})\\d{10}`;
+/** Matches the sequence number at the end of a name. ZooKeeper formats it with "%010d". */
+const SEQUENCE_SUFFIX = new RegExp(`${NEGATIVE_NUMBER}$|${POSITIVE_NUMBER}$`, "u");
 
 /** A sequential name in three parts: "lock-0000000042" is "lock-", "00000000" and "42". */
 export interface SequentialName {
@@ -185,22 +191,3 @@ export function renderZnodePath(path: string): TemplateResult {
   });
   return html`<bdi class="path" data-tooltip=${escapeInvisible(path)}>${segments}</bdi>`;
 }
-
-const KIND_LABELS = {
-  persistent: "persistent",
-  ephemeral: "ephemeral",
-  container: "container",
-  ttl: "TTL",
-  unknown: "",
-} as const;
-
-/** Formats a kind such as "ephemeral sequential". Returns "" if it is unknown. */
-export function formatZnodeKind(kind: keyof typeof KIND_LABELS, sequential = false): string {
-  return `${KIND_LABELS[kind]}${sequential ? " sequential" : ""}`.trim();
-}
-
-export const REDACTED_MESSAGE = "The data of this znode is redacted.";
-
-/** host:port as in a connect string, with brackets around an IPv6 address. */
-export const formatHostPort = (host: string, port: number): string =>
-  host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;

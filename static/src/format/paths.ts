@@ -1,8 +1,7 @@
+// Manipulation and validation of znode paths.
 import { escapeInvisible } from "./names";
 import { formatCount } from "./numbers";
 import { encode } from "../live/topics";
-
-// Manipulation and validation of znode paths.
 
 export const ROOT = "/";
 
@@ -26,7 +25,7 @@ export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
 }
 
-/** The paths of all ancestors, from '/' to the parent. None for '/'. */
+/** The paths of all ancestors, from '/' to the parent. The list is empty for '/'. */
 export function ancestorsOf(path: string): string[] {
   const ancestors: string[] = [];
   for (let ancestor = path; ancestor !== ROOT;) {
@@ -88,7 +87,8 @@ export function decodeName(name: string): DecodedName | null {
   const text = tryDecode(name);
   if (text === null || text === name) return null;
   const [url, query] = splitOnce(text, "?");
-  if (query === undefined || !/^[A-Za-z][A-Za-z0-9+.-]*:\/\//.test(url)) return { text, parameters: [] };
+  const hasScheme = /^[A-Za-z][A-Za-z0-9+.-]*:\/\//.test(url);
+  if (query === undefined || !hasScheme) return { text, parameters: [] };
   const parameters = query.split("&").map((pair) => {
     const [key, value = ""] = splitOnce(pair, "=");
     return { name: tryDecode(key) ?? key, value: tryDecode(value) ?? value };

@@ -10,8 +10,8 @@ export function formatList(items: readonly string[]): string {
 }
 
 /**
- * Use curly apostrophes, and no-break spaces before units. Apply this after `escapeInvisible`, which would escape
- * those spaces.
+ * Makes apostrophes curly, and puts a no-break space between a number and its unit of time. Call this after
+ * `escapeInvisible`, which would escape those spaces.
  */
 export function applyTypography(text: string): string {
   return text.replace(/(?<=^|\w)'/g, "’").replace(/(?<=\d) (?=(ms|s|min)\b)/g, "\u00a0");

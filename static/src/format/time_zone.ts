@@ -12,12 +12,12 @@ function loadTimeZone(): TimeZone {
   }
 }
 
-let current = loadTimeZone();
+let selectedZone = loadTimeZone();
 
-export const timeZone = (): TimeZone => current;
+export const timeZone = (): TimeZone => selectedZone;
 
 export function saveTimeZone(zone: TimeZone): void {
-  current = zone;
+  selectedZone = zone;
   localStorage.setItem(STORAGE_KEY, zone);
 }
 
@@ -25,14 +25,14 @@ export function saveTimeZone(zone: TimeZone): void {
  * Switches zones and reloads the page, because tree rows and charts cache formatted times. The URL preserves the view.
  */
 export function switchTimeZone(zone: TimeZone): void {
-  if (zone === current) return;
+  if (zone === selectedZone) return;
   saveTimeZone(zone);
   location.reload();
 }
 
 /** The zone's offset from UTC at the given time, in ms. */
 export function utcOffsetMs(timeMs: number): number {
-  return current === "utc" ? 0 : -new Date(timeMs).getTimezoneOffset() * 60_000;
+  return selectedZone === "utc" ? 0 : -new Date(timeMs).getTimezoneOffset() * 60_000;
 }
 
 /** Returns a Date whose UTC fields (`getUTCHours()` and so on) hold the wall-clock time in the selected zone. */
@@ -42,7 +42,7 @@ export function toWallClock(timeMs: number): Date {
 
 /** The inverse of `toWallClock`. Returns ms since 1970, or NaN for an invalid Date. */
 export function fromWallClock(wall: Date): number {
-  if (current === "utc") return wall.getTime();
+  if (selectedZone === "utc") return wall.getTime();
   return new Date(
     wall.getUTCFullYear(),
     wall.getUTCMonth(),
@@ -62,8 +62,8 @@ export function zoneName(timeMs: number): string {
   return `UTC${offset < 0 ? "-" : "+"}${hoursAndMinutes}`;
 }
 
-/** Format the value of a datetime-local input: "2026-12-23T10:42:09". */
+/** Formats the value of a datetime-local input: "2026-12-23T10:42:09". */
 export const toInputValue = (timeMs: number): string => toWallClock(timeMs).toISOString().slice(0, 19);
 
-/** Parse the value of a datetime-local input. Returns NaN if it is empty or invalid. */
+/** Parses the value of a datetime-local input. Returns NaN if it is empty or invalid. */
 export const fromInputValue = (value: string): number => (value ? fromWallClock(new Date(`${value}Z`)) : NaN);

@@ -2,7 +2,7 @@
 import { formatDecimal, pluralize } from "./numbers";
 import { toWallClock, zoneName } from "./time_zone";
 
-/** Format a completed duration: '0.4 ms', '14 ms', '4.2 s', '12 s', '3 min', '2 h 10 min', '3 days'. */
+/** Formats a completed duration: '0.4 ms', '14 ms', '4.2 s', '12 s', '3 min', '2 h 10 min', '3 days'. */
 export function formatDuration(ms: number): string {
   // The thresholds are just below a whole unit, so that a value is not rounded up to "1,000 ms" or "60 s".
   if (ms < 950) return `${formatDecimal(Math.max(0, ms))} ms`;
@@ -15,7 +15,7 @@ export function formatDuration(ms: number): string {
   return pluralize(Math.round(hours / 24), "day");
 }
 
-/** Format an ongoing duration in whole units: '7 s', '3 min', '5 h', '2 days'. */
+/** Formats an ongoing duration in whole units: '7 s', '3 min', '5 h', '2 days'. */
 export function formatAge(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   if (seconds < 60) return `${seconds} s`;
@@ -29,7 +29,7 @@ export function formatTimeAgo(ms: number): string {
   return ms < 1000 ? "just now" : `${formatAge(ms)} ago`;
 }
 
-/** Format the remaining time, with tenths below ten seconds: '0.4 s', '4.0 s', '32 s', '5 min'. */
+/** Formats the remaining time, with tenths below ten seconds: '0.4 s', '4.0 s', '32 s', '5 min'. */
 export function formatCountdown(ms: number): string {
   return ms < 9_950 ? `${(Math.max(0, ms) / 1000).toFixed(1)} s` : formatDuration(ms);
 }

@@ -5,7 +5,7 @@ import type { ServerClock } from "./server_clock";
 import type { TopicStore } from "./store";
 import type { ClusterSummary, ConnectionStatus } from "./view";
 
-/** Slightly longer than the timeout, so that the data counts as stale when the timer fires. */
+/** Slightly longer than the heartbeat timeout, so that the data counts as stale when the timer fires. */
 const SILENCE_CHECK_INTERVAL_MS = HEARTBEAT_TIMEOUT_MS + 50;
 
 export interface ConnectionMonitorOptions {
@@ -32,7 +32,7 @@ export class ConnectionMonitor {
   /** The current time on the bridge's clock, in ms. For a data directory, time stops at the last transaction. */
   get serverNow(): number {
     const lastTransactionAt = this.options.store.latest("status")?.data_directory?.at;
-    // The duration of a lost connection to Zooscope is measured in real time.
+    // While the connection to Zooscope is lost, time runs even for a data directory, so that the outage is timed.
     if (lastTransactionAt && !this.status.stale) return lastTransactionAt;
     return Date.now() + this.options.clock.offset;
   }

@@ -24,7 +24,7 @@ const BRIDGE_MESSAGES = {
 
 /**
  * Explains why no current data arrives. Returns "" if the connection is healthy, and during the first connection
- * attempt. An open socket can time out too, because browsers do not detect a lost network.
+ * attempt. An open socket counts as lost if its frames have stopped, because browsers do not detect a lost network.
  */
 export function describeConnectionLoss(
   socket: SocketState,

@@ -2,14 +2,11 @@
 import type { ApiClient } from "../api/client";
 import { truncateName } from "../format/names";
 import { pluralize } from "../format/numbers";
-import { isUnder, ROOT, SYSTEM_PATH } from "../format/paths";
+import { isInSubtree, isUnder, ROOT, SYSTEM_PATH } from "../format/paths";
 import type { Granted } from "../api/endpoints";
 
 /** These permissions change nothing, so they are valid on protected paths too. */
 const READ_ONLY_PERMISSIONS: ReadonlySet<string> = new Set(["subtree.export"]);
-
-/** Whether `path` is `prefix` itself or one of its descendants. */
-const covers = (prefix: string, path: string): boolean => prefix === path || isUnder(path, prefix);
 
 /** Answers what the user is allowed to do at a znode path. */
 export class PathPermissions {
@@ -27,9 +24,9 @@ export class PathPermissions {
 
   /** Checks a permission at a path. */
   allows(permission: string, path: string): boolean {
-    if (!this.grants.some((grant) => grant.permission === permission && covers(grant.prefix, path))) return false;
+    if (!this.grants.some((grant) => grant.permission === permission && isInSubtree(grant.prefix, path))) return false;
     if (READ_ONLY_PERMISSIONS.has(permission)) return true;
-    return !this.protectedPrefixes.some((prefix) => covers(prefix, path));
+    return !this.protectedPrefixes.some((prefix) => isInSubtree(prefix, path));
   }
 
   /** Checks a permission for the whole subtree at a path. */
@@ -38,7 +35,7 @@ export class PathPermissions {
     if (READ_ONLY_PERMISSIONS.has(permission)) return true;
     // A subtree must not contain a protected path. An import may contain /zookeeper, because it skips those znodes.
     const exemptPrefix = permission === "subtree.import" ? SYSTEM_PATH : "";
-    return !this.protectedPrefixes.some((prefix) => prefix !== exemptPrefix && covers(path, prefix));
+    return !this.protectedPrefixes.some((prefix) => prefix !== exemptPrefix && isInSubtree(path, prefix));
   }
 
   allowsAnywhere(permission: string): boolean {
@@ -48,8 +45,8 @@ export class PathPermissions {
   /** Whether protection is the only reason why the user cannot change this path. */
   isProtected(path: string): boolean {
     return (
-      this.protectedPrefixes.some((prefix) => covers(prefix, path)) &&
-      this.writablePrefixes.some((prefix) => covers(prefix, path))
+      this.protectedPrefixes.some((prefix) => isInSubtree(prefix, path)) &&
+      this.writablePrefixes.some((prefix) => isInSubtree(prefix, path))
     );
   }
 
@@ -62,8 +59,8 @@ export class PathPermissions {
     return prefixes.filter((path) => !prefixes.some((other) => isUnder(path, other)));
   }
 
-  /** Whether the user has any znode permission beyond read access. */
-  get hasAny(): boolean {
+  /** Whether the user can do more with znodes than read them, such as change, export or copy them. */
+  get canDoMoreThanRead(): boolean {
     return (
       this.copyTargets.length > 0 ||
       this.grants.some(({ permission }) => /^(znode|subtree|identity)\./.test(permission))
@@ -79,14 +76,14 @@ export function formatPrefixes(prefixes: readonly string[]): string {
 }
 
 /** Loads the user's name and permissions. Returns null if the request fails. */
-export async function fetchPermissions(api: ApiClient): Promise<{ user: string; permits: PathPermissions } | null> {
+export async function fetchPermissions(api: ApiClient): Promise<{ user: string; paths: PathPermissions } | null> {
   const { ok, value } = await api.request("GET", "/api/me");
   if (!ok) return null;
   const grants = value.grants;
   const protectedPrefixes = value.protected;
   return {
     user: value.user,
-    permits: new PathPermissions(grants, protectedPrefixes, value.has_zookeeper_auth, value.copy_targets ?? []),
+    paths: new PathPermissions(grants, protectedPrefixes, value.has_zookeeper_auth, value.copy_targets ?? []),
   };
 }
 

@@ -1,4 +1,4 @@
-// Names of the topics about sessions, as in zkbridge/protocol/topics.py.
+// Builds the keys of the topics about sessions. The counterpart is zkbridge/protocol/topics.py.
 import { encode, type TopicKey } from "./topics";
 
 export const SESSION_ORDERS = [

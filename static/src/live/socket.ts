@@ -23,7 +23,7 @@ const IDLE_TIMEOUT_MS = 4 * HEARTBEAT_TIMEOUT_MS;
 const CLOSE_UNAUTHENTICATED = 4401;
 const CLOSE_BAD_ORIGIN = 4403;
 
-/** When the web process restarts, clients spread their reconnects over `RESTART_JITTER_MS`. */
+/** The close code of a web process that restarts. Clients then spread their reconnects over `RESTART_JITTER_MS`. */
 const CLOSE_SERVICE_RESTART = 1012;
 const RESTART_JITTER_MS = 5_000;
 

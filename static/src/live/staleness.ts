@@ -1,13 +1,13 @@
-// During an outage, the bridge answers reads from the last known state.
+// Labels stale data. During an outage of the ensemble, the bridge answers reads from the last known state.
 import { formatPointInTime } from "../format/times";
 import type { ViewState } from "./view";
 
-/** Returns when the last known state was last current, or null unless the page shows that state. */
+/** Returns the time at which the displayed data became stale. Returns null for live data and during time travel. */
 export function getStaleSince({ status, playback }: ViewState): number | null {
   return playback ? null : (status?.stale_since ?? null);
 }
 
-/** Returns a sentence that marks the last known state, or "". */
+/** Returns a sentence that says since when the data is stale, or "" if it is not stale. */
 export function formatStaleLabel(view: ViewState): string {
   const staleSince = getStaleSince(view);
   return staleSince === null ? "" : `Stale: last known state, from ${formatPointInTime(staleSince, view.serverNow)}.`;

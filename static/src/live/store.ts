@@ -177,7 +177,7 @@ export class TopicStore {
     if (!entry || frame.topic === undefined) return;
     if (frame.type === "error") {
       entry.problem = frame.problem;
-      // After "failed", the subscription continues. Every other error ends it.
+      // The subscription continues after an error with the code "failed". Every other error ends it.
       if (frame.problem.code !== "failed") this.handleUnsubscribed(frame.topic, entry);
       this.notifyListeners(entry);
     } else if (frame.type === "snapshot") {
@@ -235,7 +235,7 @@ export class TopicStore {
     callListeners(entry.listeners, value, isJump);
   }
 
-  /** Displays the latest values again and notifies all listeners. See `pin` for `isJump`. */
+  /** Displays the latest values again and notifies all listeners. With `isJump`, they first receive null. */
   unfreeze(isJump = false): void {
     this.frozen = false;
     this.onNewTopic = null;

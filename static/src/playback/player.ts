@@ -31,7 +31,8 @@ const PREFETCH_WINDOW_MS = 5_000;
  * available only in the live view.
  */
 const HISTORY_TOPICS = /^(children|znode|changes)\?/;
-const UNRECORDED = {
+/** The result for a topic that is available only in the live view. */
+const LIVE_ONLY_RESULT = {
   value: null,
   problem: {
     code: "unrecorded",
@@ -46,7 +47,7 @@ export interface PlayerOptions {
   /** The present, in ms on the bridge's clock. */
   getServerNow: () => number;
   onChange: () => void;
-  /** A recording file has no live view to return to. */
+  /** Whether the page is a recording file, which has no live view to return to. */
   isRecordingFile?: boolean;
   onReachedLive: () => void;
   /** Called when a point in time cannot be loaded. */
@@ -142,7 +143,7 @@ export class Player {
       if (this.at === null) break;
       if (this.seekTarget === seekTarget) this.seekTarget = null;
       if (segment) {
-        const displayAt = seekTarget.after ? segment.firstFrameAfterEvent(seekTarget.at) : seekTarget.at;
+        const displayAt = seekTarget.after ? segment.getEventDisplayTime(seekTarget.at) : seekTarget.at;
         this.show(segment, displayAt, { isJump: true });
         this.eventAt = seekTarget.after ? seekTarget.at : null;
       } else if (!this.currentSegment) this.goLive();
@@ -239,8 +240,8 @@ export class Player {
     this.at = displayedAt;
     this.eventAt = null;
     this.currentSegment = segment;
-    const state = [segment.value("status", displayedAt)?.["zxid"], segment.value("timeline", displayedAt)];
-    if (state.some((value, i) => value !== this.treeVersion[i])) this.treeVersion = state;
+    const treeVersion = [segment.value("status", displayedAt)?.["zxid"], segment.value("timeline", displayedAt)];
+    if (treeVersion.some((value, i) => value !== this.treeVersion[i])) this.treeVersion = treeVersion;
     for (const topic of this.options.store.topics)
       if (segment.has(topic)) this.options.store.pin(topic, segment.value(topic, displayedAt), null, { isJump });
     if (isJump) {
@@ -288,7 +289,7 @@ export class Player {
       const { at, historyVersion } = this;
       const { value, problem } = HISTORY_TOPICS.test(topic)
         ? await this.options.recording.topic(topic, at)
-        : UNRECORDED;
+        : LIVE_ONLY_RESULT;
       // Discard the result if the user has moved to another time. During playback, a slightly late value is acceptable.
       if (this.at === at || this.playing) {
         // Deleting first moves the topic to the end of the map's order.

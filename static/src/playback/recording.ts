@@ -76,10 +76,10 @@ export class Segment {
   }
 
   /**
-   * Returns when the event at `at` first became visible. That is the next frame of the timeline or the next frame that
-   * changes the classroom's leader, whichever is later.
+   * Returns the time at which the event at `at` first became visible. That is the time of the next timeline frame, or
+   * of the next frame that gives the classroom a new leader, whichever is later.
    */
-  firstFrameAfterEvent(at: number): number {
+  getEventDisplayTime(at: number): number {
     const nextFrameTime = (topic: string, matches: (frame: Frame) => boolean): number => {
       const match = this.tracks.get(topic)?.frames.find((frame) => frame.at >= at && matches(frame));
       return match && match.at - at < MAX_EVENT_DISPLAY_DELAY_MS ? match.at : at;

@@ -1,6 +1,6 @@
 import type { Overview, RecordingSegment } from "../api/endpoints";
 import type { Children, Row } from "../live/protocol";
-import { parseSequentialName } from "../format/names";
+import { sequenceNumber } from "../format/names";
 import { isUnder } from "../format/paths";
 import { type PastChange, Segment } from "./recording";
 import { type ChildOrder, encode, znodeTopic } from "../live/topics";
@@ -25,8 +25,8 @@ function decompress(line: string): Response {
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip")));
 }
 
-function notFound(text: string, hint = ""): Response {
-  return Response.json({ problem: { code: "not-recorded", message: text, hint } }, { status: 404 });
+function notFound(message: string, hint = ""): Response {
+  return Response.json({ problem: { code: "not-recorded", message, hint } }, { status: 404 });
 }
 
 /**
@@ -116,6 +116,7 @@ export class RecordingFile {
     });
   }
 
+  /** Answers `/api/history`. The argument holds the query parameters, of which `q` is the search text. */
   private history({
     path = "",
     recursive,
@@ -145,15 +146,10 @@ export class RecordingFile {
 
 type AllChildren = Omit<Children, "order" | "offset">;
 
-function sequenceNumber(name: string): number {
-  const match = parseSequentialName(name);
-  return match ? Number(match.zeros + match.digits) : Infinity;
-}
-
 /** The ascending sort key for each order. Ties are broken by name. */
 const SORT_KEYS: Record<ChildOrder, (row: Row) => number | bigint> = {
   name: () => 0,
-  number: ({ name }) => sequenceNumber(name),
+  number: ({ name }) => sequenceNumber(name) ?? Infinity,
   newest: ({ czxid }) => -BigInt(czxid || 0),
   size: ({ size = 0 }) => -size,
 };

@@ -32,7 +32,7 @@ export class TimeBarModel {
   /** The summary's event chain IDs, joined. When they change, a new event has occurred. */
   private eventChainIds = "";
   private lastEventAt = 0;
-  /** A data directory has no overview until its history has been loaded. */
+  /** Whether the history of a data directory is still loading. The overview is requested again once it has loaded. */
   private isHistoryLoading = false;
 
   constructor(
@@ -116,6 +116,7 @@ export class TimeBarModel {
     const from = Math.floor(window.from / bucketMs) * bucketMs;
     const to = Math.ceil(window.to / bucketMs) * bucketMs;
     const includesNow = to >= now;
+    // A window that includes the present moves constantly, so its position is not part of the key.
     const key = `${bucketMs} ${includesNow ? "" : from} ${this.isHistoryLoading}`;
     const last = this.lastRequest;
     if (last?.key === key) {

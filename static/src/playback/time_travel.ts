@@ -5,7 +5,7 @@ import { formatExactTime } from "./point_in_time";
 import type { Recording } from "./recording";
 import { TimeBarModel } from "./time_bar_model";
 
-/** A larger difference between the requested and the displayed time is explained in a toast. */
+/** If the displayed time differs from the requested time by more than this, a toast explains why. */
 const SEEK_TOLERANCE_MS = 2_000;
 /** An event this soon after the end of an event chain still belongs to it. */
 const EVENT_CHAIN_GRACE_MS = 2_000;
@@ -14,7 +14,7 @@ export interface TimeTravelOptions {
   store: TopicStore;
   recording: Recording;
   toasts: ToastQueue;
-  /** A recording file has no live view to return to. */
+  /** Whether the page is a recording file, which has no live view to return to. */
   isRecordingFile: boolean;
   getServerNow: () => number;
   onChange: () => void;

@@ -19,13 +19,13 @@ function copyBySelection(text: string): boolean {
   // While a dialog is open, nothing outside it can be selected.
   (document.querySelector("dialog[open]") ?? document.body).append(textarea);
   textarea.select();
-  let copied = false;
+  let wasCopied = false;
   try {
-    copied = document.execCommand("copy");
+    wasCopied = document.execCommand("copy");
   } catch {
-    copied = false;
+    wasCopied = false;
   }
   textarea.remove();
   if (previousFocus instanceof HTMLElement) previousFocus.focus();
-  return copied;
+  return wasCopied;
 }

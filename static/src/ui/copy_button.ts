@@ -12,7 +12,7 @@ const FEEDBACK = { copied: "Copied", failed: "Copy failed. Select the text inste
 export class CopyButton extends Component {
   @property() name = "";
   @property() label = "";
-  /** A function, because converting a large value is only worthwhile on a click. */
+  /** Returns the text to copy. It is a function, so that a large value is converted only on a click. */
   @property({ attribute: false }) getText: () => string = () => "";
   @state() private result: keyof typeof FEEDBACK | null = null;
   private timer: ReturnType<typeof setTimeout> | undefined;

@@ -14,7 +14,7 @@ export interface FormOptions<Result> {
 }
 
 /**
- * The submission state of a dialog's form. The field values are state of the host.
+ * The submission state of a dialog's form. The host component holds the values of the fields.
  *
  * Only one request runs at a time. An error is shown above the buttons until the next edit. An unknown outcome is also
  * reported in a toast, which is updated once the outcome is known.
@@ -27,9 +27,9 @@ export class FormController<Result = unknown> {
     private readonly host: AppComponent,
     private readonly options: FormOptions<Result>,
   ) {
-    // An edit clears the error, which renders the form. If the edited field has not stored its new value by then, that
-    // render resets it. So react only to the event on which the field stores its value: "change" for choices, and
-    // "input" for text.
+    // An edit clears the error, which renders the form again. That render would undo the edit if the field had not
+    // stored its new value yet. The error is therefore cleared only by the event on which the field stores its value:
+    // "change" for choices, and "input" for text.
     const clearProblem = ({ type, target }: Event): void => {
       const isChoice = (target as Element).matches("select, [type=checkbox], [type=radio], [type=file]");
       const isValueStored = isChoice ? type === "change" : type === "input";

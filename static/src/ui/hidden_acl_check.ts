@@ -6,7 +6,7 @@ import { note } from "./form";
 
 /**
  * Warns if a subtree has ACLs with password digests that Zooscope cannot read. An export or copy cannot preserve such
- * ACLs, and they cannot be restored after a deletion. The check is not repeated, because it reads every ACL.
+ * ACLs, and they cannot be restored after a deletion. The check runs only once, because it reads every ACL.
  */
 export class HiddenAclCheck {
   private readonly task;

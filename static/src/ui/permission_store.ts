@@ -20,10 +20,10 @@ export class PermissionStore extends Observable {
   async load(names: Iterable<string>, hasSeveralClusters = false): Promise<void> {
     const requestId = ++this.latestRequestId;
     const fallback = permissionsFromNames(names);
-    if (fallback.hasAny || hasSeveralClusters) {
+    if (fallback.canDoMoreThanRead || hasSeveralClusters) {
       const response = await fetchPermissions(this.api);
       if (requestId !== this.latestRequestId) return;
-      this.paths = response?.permits ?? fallback;
+      this.paths = response?.paths ?? fallback;
       this.user = response?.user ?? "";
     } else {
       this.paths = PathPermissions.NONE;

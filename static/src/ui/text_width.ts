@@ -82,7 +82,7 @@ export function truncateNameToWidth(
   return truncateToWidth(name, width, fontSize, { bold });
 }
 
-/** Returns the first variant that fits into `width`, or "". Pass the longest first. */
+/** Returns the first of the text `variants` that fits into `width`, or "". Order them from longest to shortest. */
 export function firstFit(variants: readonly string[], width: number, fontSize: number, { bold = false } = {}): string {
   return variants.find((variant) => textWidth(variant, fontSize, { bold }) <= width) ?? "";
 }

@@ -43,7 +43,7 @@ export class ToastQueue extends Observable {
     this.show({ id, tone, title, text, at: Date.now(), ...options });
   }
 
-  /** Dismisses the earlier results of an action that has been retried. */
+  /** Dismisses the toasts about earlier attempts of an action. */
   dismissFor(action: string): void {
     this.retain((toast) => toast.action !== action);
   }

@@ -6,21 +6,26 @@ import { ToastQueue } from "../../src/ui/toasts";
 import { POLL_TIMEOUT_MS, reportOutcome } from "../../src/api/outcomes";
 
 interface SentRequest {
-  address: string;
+  url: string;
   method: string | undefined;
   headers: Record<string, string>;
   body: unknown;
 }
 
-function createClient(respond: (address: string) => Promise<Response>) {
-  const sent: SentRequest[] = [];
-  const fetcher = ((address: string, init?: RequestInit) => {
-    sent.push({ address, method: init?.method, headers: init?.headers as Record<string, string>, body: init?.body });
-    return respond(address);
+function createClient(respond: (url: string) => Promise<Response>) {
+  const sentRequests: SentRequest[] = [];
+  const fetcher = ((url: string, init?: RequestInit) => {
+    sentRequests.push({
+      url,
+      method: init?.method,
+      headers: init?.headers as Record<string, string>,
+      body: init?.body,
+    });
+    return respond(url);
   }) as typeof fetch;
-  let busyChanges = 0;
-  const client = new ApiClient(() => busyChanges++, fetcher);
-  return { api: client, sent, drawn: () => busyChanges };
+  let busyChangeCount = 0;
+  const client = new ApiClient(() => busyChangeCount++, fetcher);
+  return { client, sentRequests, getBusyChangeCount: () => busyChangeCount };
 }
 
 const json = (status: number, body: unknown) => Promise.resolve(new Response(JSON.stringify(body), { status }));
@@ -37,48 +42,50 @@ describe("ApiClient", () => {
 
   it("sends the CSRF token and a request ID", async () => {
     saveCsrfToken("the-token");
-    const { api: client, sent } = createClient(() => json(200, { result: "ok" }));
+    const { client, sentRequests } = createClient(() => json(200, { result: "ok" }));
     const outcome = await client.run("node.kill", "node-3");
     expect(outcome).toEqual({ ok: true, problem: null, value: { result: "ok" }, auditId: null });
-    expect(sent[0]).toMatchObject({
-      address: "/api/nodes/node-3/kill",
+    expect(sentRequests[0]).toMatchObject({
+      url: "/api/nodes/node-3/kill",
       method: "POST",
       headers: { "X-CSRFToken": "the-token" },
     });
-    expect(sent[0]?.headers["X-Request-Id"]).toMatch(
+    expect(sentRequests[0]?.headers["X-Request-Id"]).toMatch(
       /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/,
     );
   });
 
   it("sends the body as JSON", async () => {
-    const { api: client, sent } = createClient(() => json(200, { result: "ok" }));
+    const { client, sentRequests } = createClient(() => json(200, { result: "ok" }));
     await client.run("server.kill", "1", { force: true });
-    expect(sent[0]).toMatchObject({ body: '{"force":true}', headers: { "Content-Type": "application/json" } });
+    expect(sentRequests[0]).toMatchObject({ body: '{"force":true}', headers: { "Content-Type": "application/json" } });
   });
 
   it("marks a running action as busy and ignores duplicates", async () => {
     let finish: (response: Response) => void = () => {};
-    const { api: client, sent, drawn: busyChanges } = createClient(() => new Promise((resolve) => (finish = resolve)));
+    const { client, sentRequests, getBusyChangeCount } = createClient(
+      () => new Promise((resolve) => (finish = resolve)),
+    );
     const first = client.run("node.kill", "node-3");
     expect(client.busy.has("node.kill node-3")).toBe(true);
     expect(await client.run("node.kill", "node-3")).toBeNull();
     finish(new Response("{}", { status: 200 }));
     await first;
     expect(client.busy.size).toBe(0);
-    expect(sent).toHaveLength(1);
-    expect(busyChanges()).toBe(2);
+    expect(sentRequests).toHaveLength(1);
+    expect(getBusyChangeCount()).toBe(2);
   });
 
   it("returns the server's problem", async () => {
     const problem = { code: "would-lose-quorum", message: "1 of 3 would be left.", hint: "Start server 3 first." };
-    const { api: client } = createClient(() => json(409, { problem }));
+    const { client } = createClient(() => json(409, { problem }));
     expect(await client.run("server.kill", "1")).toMatchObject({ ok: false, problem });
   });
 
   it("reports an unknown outcome without retrying when there is no response", async () => {
-    const { api: client, sent } = createClient(() => Promise.reject(new TypeError("network")));
+    const { client, sentRequests } = createClient(() => Promise.reject(new TypeError("network")));
     expect((await client.run("node.kill", "node-3"))?.problem?.code).toBe("unknown");
-    expect(sent).toHaveLength(1);
+    expect(sentRequests).toHaveLength(1);
   });
 
   it.each([
@@ -86,24 +93,24 @@ describe("ApiClient", () => {
     [403, "not-permitted"],
     [500, "failed"],
   ])("maps status %i without a problem to %s", async (status, code) => {
-    const { api: client } = createClient(() => Promise.resolve(new Response("<h1>no</h1>", { status })));
+    const { client } = createClient(() => Promise.resolve(new Response("<h1>no</h1>", { status })));
     expect((await client.run("node.kill", "node-3"))?.problem?.code).toBe(code);
   });
 
   it("supports all methods and sends a Blob unchanged", async () => {
-    const { api: client, sent } = createClient(() => json(200, {}));
+    const { client, sentRequests } = createClient(() => json(200, {}));
     await client.request("PUT", "/api/acl", { query: { path: "/a" }, body: { acl: [], aversion: 0 } });
     const file = new Blob(["{}\n"], { type: "application/x-ndjson" });
     await client.request("POST", "/api/jobs/import", { query: { path: "/a" }, body: file });
     await client.request("GET", "/api/jobs");
-    expect(sent.map(({ method }) => method)).toEqual(["PUT", "POST", "GET"]);
-    expect(sent[1]).toMatchObject({ body: file, headers: { "Content-Type": "application/x-ndjson" } });
-    expect(sent[2]?.headers["X-CSRFToken"]).toBeUndefined();
+    expect(sentRequests.map(({ method }) => method)).toEqual(["PUT", "POST", "GET"]);
+    expect(sentRequests[1]).toMatchObject({ body: file, headers: { "Content-Type": "application/x-ndjson" } });
+    expect(sentRequests[2]?.headers["X-CSRFToken"]).toBeUndefined();
   });
 
   it("keeps the other fields of an error response", async () => {
     const problem = { code: "wrong-version", message: "It was changed.", hint: "" };
-    const { api: client } = createClient(() => json(409, { problem, current: { version: 8 } }));
+    const { client } = createClient(() => json(409, { problem, current: { version: 8 } }));
     expect(await client.request("PUT", "/api/znodes")).toMatchObject({
       ok: false,
       problem,
@@ -112,7 +119,7 @@ describe("ApiClient", () => {
   });
 
   it("treats a truncated response as unknown for a write and as failed for a read", async () => {
-    const { api: client } = createClient(() => Promise.resolve(new Response('{"result": "o', { status: 200 })));
+    const { client } = createClient(() => Promise.resolve(new Response('{"result": "o', { status: 200 })));
     expect((await client.request("POST", "/api/znodes")).problem?.code).toBe("unknown");
     expect((await client.request("GET", "/api/me")).problem?.code).toBe("failed");
   });
@@ -126,8 +133,8 @@ describe("an unknown outcome", () => {
       { verdict: "" },
       { verdict: "applied", verdict_message: "It is there, made in the same transaction." },
     ];
-    const { api: client, sent } = createClient((address) =>
-      address === "/api/znodes" ? json(504, { problem, audit_id: 7 }) : json(200, verdicts.shift()),
+    const { client, sentRequests } = createClient((url) =>
+      url === "/api/znodes" ? json(504, { problem, audit_id: 7 }) : json(200, verdicts.shift()),
     );
     const toasts = new ToastQueue();
     const outcome = await client.request("POST", "/api/znodes");
@@ -135,7 +142,7 @@ describe("an unknown outcome", () => {
     expect(toasts.items).toMatchObject([{ tone: "unknown", title: "Create /a: outcome unknown." }]);
     await vi.advanceTimersByTimeAsync(4_000);
     expect(await reported).toMatchObject({ verdict: "applied" });
-    expect(sent.map(({ method, address }) => `${method} ${address}`)).toEqual([
+    expect(sentRequests.map(({ method, url }) => `${method} ${url}`)).toEqual([
       "POST /api/znodes",
       "GET /api/actions/7",
       "GET /api/actions/7",
@@ -146,12 +153,12 @@ describe("an unknown outcome", () => {
   });
 
   it("stays unknown if there is no verdict within five minutes", async () => {
-    const { api: client, sent } = createClient(() => json(200, { verdict: "" }));
+    const { client, sentRequests } = createClient(() => json(200, { verdict: "" }));
     const toasts = new ToastQueue();
     const reported = reportOutcome(client, toasts, "Create /a", { ok: false, problem, value: {}, auditId: 7 });
     await vi.advanceTimersByTimeAsync(POLL_TIMEOUT_MS + 20_000);
     expect(await reported).toBeNull();
     expect(toasts.items[0]?.tone).toBe("unknown");
-    expect(sent.length).toBeLessThan(30);
+    expect(sentRequests.length).toBeLessThan(30);
   });
 });

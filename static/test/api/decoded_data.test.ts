@@ -17,13 +17,16 @@ test("parseDecodedData rejects malformed responses", () => {
     choices: [],
   };
   expect(parseDecodedData(response)?.layers).toEqual(response.layers);
-  for (const broken of [
+  for (const malformedResponse of [
     {},
     { ...response, layers: null },
     { ...response, text: null },
     { ...response, choices: [{ name: 1 }] },
     { ...response, decoder: 1 },
   ])
-    expect(parseDecodedData(broken as object)).toBeNull();
+    expect(parseDecodedData(malformedResponse as object)).toBeNull();
+});
+
+test("toHex reverses fromHex", () => {
   expect(toHex(fromHex("00ff10"))).toBe("00ff10");
 });

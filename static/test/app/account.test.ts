@@ -5,9 +5,9 @@ import { renderAccountMenu } from "../../src/app/account_menu";
 import { saveCsrfToken } from "../../src/api/csrf";
 import type { ViewState } from "../../src/live/view";
 
-function drawn(more: Partial<ViewState>): HTMLElement {
+function renderMenu(overrides: Partial<ViewState>): HTMLElement {
   const root = document.createElement("div");
-  render(renderAccountMenu({ ...view({}), ...more }), root);
+  render(renderAccountMenu({ ...view({}), ...overrides }), root);
   return root;
 }
 
@@ -19,7 +19,7 @@ describe("the account menu", () => {
   });
 
   it("names the user and signs out with the CSRF token", () => {
-    const root = drawn({ user: "ann", role: "operator" });
+    const root = renderMenu({ user: "ann", role: "operator" });
     expect(root.querySelector(".account-identity")?.textContent).toContain("ann");
     const form = root.querySelector("form");
     expect([form?.getAttribute("action"), form?.method, form?.querySelector("input")?.value]).toEqual([
@@ -30,25 +30,25 @@ describe("the account menu", () => {
   });
 
   it("links to the audit log only with permission", () => {
-    expect(links(drawn({ role: "operator", permissions: new Set(["audit.read"]) }))).toContain("/audit");
-    expect(links(drawn({ role: "viewer", permissions: new Set() }))).toEqual(["/tokens", "/api/docs", "/login"]);
+    expect(links(renderMenu({ role: "operator", permissions: new Set(["audit.read"]) }))).toContain("/audit");
+    expect(links(renderMenu({ role: "viewer", permissions: new Set() }))).toEqual(["/tokens", "/api/docs", "/login"]);
   });
 
   it("offers a password change only to users with a password", () => {
-    expect(links(drawn({ role: "operator" }))).not.toContain("/password");
+    expect(links(renderMenu({ role: "operator" }))).not.toContain("/password");
     document.body.innerHTML = '<div id="app" data-password></div>';
-    expect(links(drawn({ role: "operator" }))).toContain("/password");
+    expect(links(renderMenu({ role: "operator" }))).toContain("/password");
     document.body.innerHTML = '<div id="app" data-base="/c/b" data-password></div>';
-    expect(links(drawn({ role: "operator" }))).toContain("/c/b/password");
+    expect(links(renderMenu({ role: "operator" }))).toContain("/c/b/password");
     document.body.innerHTML = "";
   });
 
   it("mentions read-only mode", () => {
-    expect(drawn({ role: "operator", readOnly: true }).textContent).toContain("--allow-changes");
-    expect(drawn({ role: "operator", readOnly: false }).textContent).not.toContain("--allow-changes");
+    expect(renderMenu({ role: "operator", readOnly: true }).textContent).toContain("--allow-changes");
+    expect(renderMenu({ role: "operator", readOnly: false }).textContent).not.toContain("--allow-changes");
   });
 
   it("is absent until the role is known", () => {
-    expect(drawn({ role: "" }).children.length).toBe(0);
+    expect(renderMenu({ role: "" }).children.length).toBe(0);
   });
 });

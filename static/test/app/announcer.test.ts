@@ -5,6 +5,7 @@ import type { ViewState } from "../../src/live/view";
 import { NOW, sample } from "../../gallery/samples";
 import { mount } from "../support/mount";
 
+/** Returns a function that publishes a view state, and returns the polite and the assertive announcement. */
 async function mountAnnouncer(): Promise<(view: ViewState) => Promise<string[]>> {
   const page = await mount(html`<zs-announcer></zs-announcer>`, { view: { summary: null } });
   return async (view) => {
@@ -13,14 +14,14 @@ async function mountAnnouncer(): Promise<(view: ViewState) => Promise<string[]>>
   };
 }
 
-function viewWithEvent(text: string, clock: number, overrides: Partial<ViewState> = {}): ViewState {
-  const summary = { order: ["a"], entries: { a: { id: "a", at: NOW, parts: [{ kind: "text", text: text }] } } };
+function viewWithEvent(text: string, serverNow: number, overrides: Partial<ViewState> = {}): ViewState {
+  const summary = { order: ["a"], entries: { a: { id: "a", at: NOW, parts: [{ kind: "text", text }] } } };
   return {
     ...sample("five"),
-    serverNow: clock,
+    serverNow,
     connection: { state: "LIVE", since: NOW, reason: "", stale: false },
     ...overrides,
-    summary: summary,
+    summary,
   } as unknown as ViewState;
 }
 
@@ -46,7 +47,7 @@ it("throttles a sentence that keeps changing", async () => {
 it("announces a lost quorum at once, and not again when only the reason changes", async () => {
   const announce = await mountAnnouncer();
   const lost = (reason: string) =>
-    viewWithEvent("x", NOW, { connection: { state: "NO QUORUM", since: NOW, reason: reason, stale: false } });
+    viewWithEvent("x", NOW, { connection: { state: "NO QUORUM", since: NOW, reason, stale: false } });
   expect((await announce(viewWithEvent("x", NOW)))[1]).toBe("Live");
   expect((await announce(lost("1 of 3 serves.")))[1]).toBe("NO QUORUM. 1 of 3 serves.");
   expect((await announce(lost("None serves.")))[1]).toBe("NO QUORUM. 1 of 3 serves.");

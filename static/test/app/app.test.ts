@@ -3,6 +3,7 @@ import type { Frame } from "../../src/api/endpoints";
 import { permissionsFromNames } from "../../src/live/permissions";
 import { ServerClock } from "../../src/live/server_clock";
 import { HEARTBEAT_TIMEOUT_MS, type SocketState } from "../../src/live/connection_status";
+import type { Hello } from "../../src/live/protocol";
 import type { ViewState } from "../../src/live/view";
 import { TopicStore } from "../../src/live/store";
 import type { ConfirmDialog } from "../../src/app/confirm_dialog";
@@ -25,7 +26,7 @@ const PERMISSIONS = ["node.add", "node.kill", "node.pause", "server.kill"];
 let topicRequests: string[];
 let posts: string[];
 let respond: () => Promise<Response>;
-let state: SocketState;
+let socketState: SocketState;
 /** The frames of the fake recording. */
 let frames: Frame[];
 let store: TopicStore;
@@ -36,8 +37,7 @@ let services: Services;
 
 await loadLab();
 
-/** Submits the open dialog. */
-function submit(): void {
+function submitDialog(): void {
   const root = document.body.appendChild(document.createElement("div"));
   provideServices(root, services)(app.view());
   const dialog = root.appendChild(services.dialogs.current as ConfirmDialog);
@@ -46,8 +46,10 @@ function submit(): void {
   root.remove();
 }
 
-const snapshot = (topic: string, data: object, seq = 1) =>
+const sendSnapshot = (topic: string, data: object, seq = 1) =>
   app.connection.handleFrame({ type: "snapshot", topic, epoch: 1, seq, data });
+const sendHello = (fields: Partial<Hello>) =>
+  app.connection.handleFrame({ type: "hello", run: "r", cluster: "demo", at: Date.now(), ...fields });
 const sendHeartbeat = (received = Date.now()) =>
   app.connection.handleFrame({ type: "heartbeat", at: received, viewers: 4 }, received);
 
@@ -56,7 +58,7 @@ beforeEach(() => {
   topicRequests = [];
   posts = [];
   respond = () => Promise.resolve(new Response("{}", { status: 200 }));
-  state = { kind: "open", since: Date.now() };
+  socketState = { kind: "open", since: Date.now() };
   store = new TopicStore((op, topic) => topicRequests.push(`${op} ${topic}`));
   store.opened();
   const router = new Router(window, (route) => app.openRoute(route));
@@ -77,41 +79,26 @@ beforeEach(() => {
     router,
     recording: sampleRecording(Date.now(), (frames = [])),
     clock: new ServerClock(),
-    getSocketState: () => state,
+    getSocketState: () => socketState,
     theme: new ThemeSwitcher(document.documentElement),
     onChange: () => {},
     role: "",
   };
   app = new App(options);
   app.start();
-  app.connection.handleFrame({
-    type: "hello",
-    run: "r",
-    cluster: "demo",
-    at: Date.now(),
-    role: "operator",
-    permissions: PERMISSIONS,
-  });
+  sendHello({ role: "operator", permissions: PERMISSIONS });
   sendHeartbeat();
-  snapshot("status", { state: "live", since: Date.now() - 1_000, cluster: "demo", epoch: 1, lab: true });
-  snapshot("diagram", buildDiagram([node(0), node(1)]));
+  sendSnapshot("status", { state: "live", since: Date.now() - 1_000, cluster: "demo", epoch: 1, lab: true });
+  sendSnapshot("diagram", buildDiagram([node(0), node(1)]));
 });
 
 it("hides the successor while a question is open", () => {
-  app.connection.handleFrame({
-    type: "hello",
-    run: "r",
-    cluster: "demo",
-    at: Date.now(),
-    role: "operator",
-    permissions: PERMISSIONS,
-    lab: true,
-  });
-  snapshot("diagram", { ...buildDiagram([node(0), node(1)]), next: "node-2" }, 2);
+  sendHello({ role: "operator", permissions: PERMISSIONS, lab: true });
+  sendSnapshot("diagram", { ...buildDiagram([node(0), node(1)]), next: "node-2" }, 2);
   const question = { id: "q", text: "Who is the next leader?", options: { a: "node-2" } };
-  snapshot("classroom", { admission: "open", question: { ...question, open: true } });
+  sendSnapshot("classroom", { admission: "open", question: { ...question, open: true } });
   expect(app.view().diagram!.next).toBe("");
-  snapshot("classroom", { admission: "open", question }, 2);
+  sendSnapshot("classroom", { admission: "open", question }, 2);
   expect(app.view().diagram!.next).toBe("node-2");
 });
 
@@ -119,7 +106,7 @@ describe("App in presentation mode", () => {
   beforeEach(() => sessionStorage.clear());
 
   /** Simulates a reload in the same tab. */
-  const reloaded = (): App => {
+  const reloadApp = (): App => {
     const reloadedApp = new App(options);
     reloadedApp.start();
     return reloadedApp;
@@ -127,12 +114,12 @@ describe("App in presentation mode", () => {
 
   it("keeps the mode across a reload until it is turned off", () => {
     app.dispatch({ type: "toggle-presentation" });
-    expect(reloaded().view().presentationMode).toBe(true);
+    expect(reloadApp().view().presentationMode).toBe(true);
     app.dispatch({ type: "toggle-presentation" });
-    expect(reloaded().view().presentationMode).toBe(false);
+    expect(reloadApp().view().presentationMode).toBe(false);
     app.dispatch({ type: "toggle-presentation" });
     app.dispatch({ type: "navigate", page: "znodes" });
-    expect(reloaded().view().presentationMode).toBe(false);
+    expect(reloadApp().view().presentationMode).toBe(false);
   });
 
   it("clears the selection on Escape, and then leaves the mode", () => {
@@ -153,8 +140,8 @@ describe("App with an application list", () => {
     members: [{ path: "/kafka/brokers/ids/1", session: "0x1" }],
   };
   beforeEach(() => {
-    snapshot("status", { state: "live", since: Date.now() - 1_000, cluster: "production", epoch: 1 }, 2);
-    snapshot("groups", {
+    sendSnapshot("status", { state: "live", since: Date.now() - 1_000, cluster: "production", epoch: 1 }, 2);
+    sendSnapshot("groups", {
       groups: { "/kafka": kafka },
       leader_history: { "/hbase": [{ leader: "hm1", since: 1, session: "0x2" }] },
     });
@@ -196,14 +183,7 @@ describe("App", () => {
   });
 
   it("dismisses dead nodes one by one and stops at the first error", async () => {
-    app.connection.handleFrame({
-      type: "hello",
-      run: "r",
-      cluster: "demo",
-      at: Date.now(),
-      role: "operator",
-      permissions: ["node.dismiss"],
-    });
+    sendHello({ role: "operator", permissions: ["node.dismiss"] });
     app.dispatch({ type: "dismiss-nodes", ids: ["node-1", "node-2"] });
     await waitFor(() => expect(posts).toEqual(["/api/nodes/node-1/dismiss", "/api/nodes/node-2/dismiss"]));
     posts.length = 0;
@@ -225,7 +205,7 @@ describe("App", () => {
     app.dispatch({ type: "select", selection: { kind: "node", id: "node-2" } });
     app.dispatch({ type: "navigate", page: "lab" });
     expect(app.view().selection).toEqual({ kind: "node", id: "node-2" });
-    snapshot("diagram", buildDiagram([node(0)]), 2);
+    sendSnapshot("diagram", buildDiagram([node(0)]), 2);
     app.dispatch({ type: "navigate", page: "overview" });
     expect(app.view().selection).toBeNull();
     expect(location.search).toBe("");
@@ -254,7 +234,7 @@ describe("App", () => {
     app.dispatch({ type: "run-action", method: "node.kill", id: "node-1" });
     expect(posts).toEqual([]);
     expect(services.dialogs.current).toMatchObject({ kind: "confirm", request: { method: "node.kill", id: "node-1" } });
-    submit();
+    submitDialog();
     expect(services.dialogs.current).toBeNull();
     app.dispatch({ type: "run-action", method: "node.pause", id: "node-2" });
     expect(posts).toEqual(["/api/nodes/node-1/kill", "/api/nodes/node-2/pause"]);
@@ -264,19 +244,11 @@ describe("App", () => {
     const WARNING = "At most 1 of 3 servers could still reach each other, and a quorum needs 2.";
     const body = { from: "server-1", to: "ensemble", both: true, seconds: 30 };
     beforeEach(() => {
-      app.connection.handleFrame({
-        type: "hello",
-        run: "r",
-        cluster: "demo",
-        at: Date.now(),
-        role: "operator",
-        lab: true,
-        permissions: [...PERMISSIONS, "link.cut"],
-      });
+      sendHello({ role: "operator", lab: true, permissions: [...PERMISSIONS, "link.cut"] });
     });
 
     it("needs exactly one confirmation", () => {
-      snapshot("lab", {
+      sendSnapshot("lab", {
         faults: {},
         links: {},
         processes: {},
@@ -307,7 +279,7 @@ describe("App", () => {
         title: "Partition the link between server 1 and the other servers?",
         losesQuorum: true,
       });
-      submit();
+      submitDialog();
       expect(posts).toHaveLength(2);
     });
 
@@ -331,23 +303,15 @@ describe("App", () => {
         }),
       );
       expect(toasts.items).toEqual([]);
-      submit();
+      submitDialog();
       await waitFor(() => expect(toasts.items).toHaveLength(1));
       expect(services.dialogs.current).toBeNull();
     });
   });
 
   it("reports what was healed and what remains", async () => {
-    app.connection.handleFrame({
-      type: "hello",
-      run: "r",
-      cluster: "demo",
-      at: Date.now(),
-      role: "operator",
-      lab: true,
-      permissions: [...PERMISSIONS, "lab.heal"],
-    });
-    snapshot("lab", { faults: {}, links: {}, processes: {}, ended: { "node-2": { at: 1, how: "killed" } } });
+    sendHello({ role: "operator", lab: true, permissions: [...PERMISSIONS, "lab.heal"] });
+    sendSnapshot("lab", { faults: {}, links: {}, processes: {}, ended: { "node-2": { at: 1, how: "killed" } } });
     respond = () => Promise.resolve(new Response(JSON.stringify({ result: "ok", links: 2, resumed: 1, started: 0 })));
     app.dispatch({ type: "run-action", method: "lab.heal", id: "" });
     await waitFor(() =>
@@ -367,29 +331,22 @@ describe("App", () => {
   });
 
   it("dismisses an error when its cause ends or a retry succeeds", async () => {
-    const refuse = (code: string) =>
+    const respondWithProblem = (code: string) =>
       (respond = () =>
         Promise.resolve(
           new Response(JSON.stringify({ problem: { code, message: "Why.", hint: "" } }), { status: 503 }),
         ));
-    const status = (seq: number, state: string) =>
-      snapshot("status", { state, since: Date.now(), cluster: "demo", epoch: 1, lab: true }, seq);
-    refuse("not-possible");
+    const sendStatus = (seq: number, state: string) =>
+      sendSnapshot("status", { state, since: Date.now(), cluster: "demo", epoch: 1, lab: true }, seq);
+    respondWithProblem("not-possible");
     app.dispatch({ type: "run-action", method: "node.add", id: "" });
     await waitFor(() => expect(toasts.items).toHaveLength(1));
-    status(2, "stale");
-    refuse("not-live");
-    app.connection.handleFrame({
-      type: "hello",
-      run: "r",
-      cluster: "demo",
-      at: Date.now(),
-      role: "operator",
-      permissions: [...PERMISSIONS, "node.dismiss"],
-    });
+    sendStatus(2, "stale");
+    respondWithProblem("not-live");
+    sendHello({ role: "operator", permissions: [...PERMISSIONS, "node.dismiss"] });
     app.dispatch({ type: "dismiss-nodes", ids: ["node-3"] });
     await waitFor(() => expect(toasts.items).toHaveLength(2));
-    status(3, "live");
+    sendStatus(3, "live");
     expect(toasts.items).toMatchObject([{ title: "Add node: failed." }]);
     respond = () => Promise.resolve(new Response("{}"));
     app.dispatch({ type: "run-action", method: "node.add", id: "" });
@@ -406,8 +363,8 @@ describe("App", () => {
   it("pauses without a recording and shows the latest values on resume", () => {
     app.dispatch({ type: "toggle-pause" });
     const { now } = app.view();
-    snapshot("diagram", buildDiagram([node(0)]), 2);
-    snapshot("workload", { state: "creating" });
+    sendSnapshot("diagram", buildDiagram([node(0)]), 2);
+    sendSnapshot("workload", { state: "creating" });
     expect(Object.keys(app.view().diagram?.nodes ?? {})).toHaveLength(2);
     expect(app.view()).toMatchObject({ now, frozen: true, playback: { playing: false } });
     expect(store.value("workload")).toEqual({ state: "creating" });
@@ -420,7 +377,7 @@ describe("App", () => {
   it("disables actions during time travel but still reports the live status", () => {
     services.permissions.paths = permissionsFromNames(["znode.set", "znode.create"]);
     app.dispatch({ type: "toggle-pause" });
-    snapshot("status", { state: "no-quorum", since: Date.now(), cluster: "demo", epoch: 1 }, 2);
+    sendSnapshot("status", { state: "no-quorum", since: Date.now(), cluster: "demo", epoch: 1 }, 2);
     expect(app.view()).toMatchObject({
       connection: { state: "LIVE" },
       playback: { liveStatus: { state: "NO QUORUM" } },
@@ -451,53 +408,45 @@ describe("App", () => {
   });
 
   it("follows the lecturer's playback and stops with it", async () => {
-    app.connection.handleFrame({
-      type: "hello",
-      run: "r",
-      cluster: "demo",
-      at: Date.now(),
-      role: "viewer",
-      permissions: [],
-      lab: true,
-    });
+    sendHello({ role: "viewer", permissions: [], lab: true });
     app.timeTravel.timeBar.update(app.view(), false);
     await waitFor(() => expect(app.view().recording).not.toBeNull());
     app.dispatch({ type: "follow-class", on: true });
     const at = Date.now() - 3_600_000;
     // The lecturer has been playing for 10 s at 10x speed.
-    snapshot("classroom", { admission: "open", follow_url: `/?at=${at}&play=${Date.now() - 10_000},10` });
+    sendSnapshot("classroom", { admission: "open", follow_url: `/?at=${at}&play=${Date.now() - 10_000},10` });
     await waitFor(() => expect(app.view()).toMatchObject({ playback: { playing: true } }));
     await waitFor(() => expect(app.view().now).toBeGreaterThan(at + 100_300));
     expect(app.view().now).toBeLessThan(at + 200_000);
-    snapshot("classroom", { admission: "open", follow_url: `/?at=${at}` }, 2);
+    sendSnapshot("classroom", { admission: "open", follow_url: `/?at=${at}` }, 2);
     await waitFor(() => expect(app.view()).toMatchObject({ now: at, playback: { playing: false } }));
   });
 
   it("notifies the class once when playback starts and once when it stops", async () => {
-    const shown: string[] = [];
+    const sharedUrls: string[] = [];
     vi.spyOn(services.api, "runClassroomAction").mockImplementation((_, body) => {
-      shown.push((body as { url: string }).url);
+      sharedUrls.push((body as { url: string }).url);
       return new Promise(() => {});
     });
-    app.connection.handleFrame({ type: "hello", run: "r", cluster: "demo", at: Date.now(), lab: true });
+    sendHello({ lab: true });
     app.timeTravel.timeBar.update(app.view(), false);
     await waitFor(() => expect(app.view().recording).not.toBeNull());
     const at = Date.now() - 3_600_000;
     app.dispatch({ type: "lead-class", on: true });
     app.dispatch({ type: "seek", at });
-    await waitFor(() => expect(shown).toEqual(["/", `/?at=${at}`]));
+    await waitFor(() => expect(sharedUrls).toEqual(["/", `/?at=${at}`]));
     app.dispatch({ type: "toggle-pause" });
-    await waitFor(() => expect(shown.at(-1)).toMatch(/^\/\?at=\d+&play=\d+,1$/));
+    await waitFor(() => expect(sharedUrls.at(-1)).toMatch(/^\/\?at=\d+&play=\d+,1$/));
     await waitFor(() => expect(app.view().now).toBeGreaterThan(at + 500));
     app.dispatch({ type: "toggle-pause" });
-    await waitFor(() => expect(shown.at(-1)).toBe(`/?at=${Math.ceil(app.view().now)}`));
-    expect(shown).toHaveLength(4);
+    await waitFor(() => expect(sharedUrls.at(-1)).toBe(`/?at=${Math.ceil(app.view().now)}`));
+    expect(sharedUrls).toHaveLength(4);
   });
 
   it("queues rapid steps to previous events", async () => {
     for (let i = 0; i < 3; i += 1) app.dispatch({ type: "step-event", direction: -1 });
-    const third = Date.now() - 12.5 * 3_600_000;
-    await waitFor(() => expect(Math.abs(app.view().now - third)).toBeLessThan(60_000));
+    const thirdLastEventAt = Date.now() - 12.5 * 3_600_000;
+    await waitFor(() => expect(Math.abs(app.view().now - thirdLastEventAt)).toBeLessThan(60_000));
   });
 
   it("shows the main group at a time before the open group existed", async () => {
@@ -523,7 +472,7 @@ describe("App", () => {
     expect(location.search).toBe("");
     expect(toasts.items).toHaveLength(1);
     app.dispatch({ type: "go-live" });
-    expect(toasts.items, "what was said of a moment goes with it").toEqual([]);
+    expect(toasts.items, "returning to the live view dismisses the notice").toEqual([]);
   });
 
   it("stops the displayed time when no data arrives", () => {
@@ -535,37 +484,30 @@ describe("App", () => {
   });
 
   it("does not report live from a previous connection's status", () => {
-    state = { kind: "waiting", since: Date.now(), retryAt: Date.now() + 300, reason: "Gone." };
+    socketState = { kind: "waiting", since: Date.now(), retryAt: Date.now() + 300, reason: "Gone." };
     app.connection.handleClose();
     expect(app.view().connection.state).toBe("OFFLINE");
-    state = { kind: "open", since: Date.now() };
+    socketState = { kind: "open", since: Date.now() };
     store.opened();
     sendHeartbeat();
     expect(app.view().connection.state).toBe("CONNECTING");
-    snapshot("status", { state: "live", since: 0, cluster: "demo", epoch: 2 });
+    sendSnapshot("status", { state: "live", since: 0, cluster: "demo", epoch: 2 });
     expect(app.view().connection).toMatchObject({ state: "CONNECTING", stale: true });
-    snapshot("diagram", buildDiagram([node(0)]));
+    sendSnapshot("diagram", buildDiagram([node(0)]));
     expect(app.view().connection).toMatchObject({ state: "LIVE", stale: false });
   });
 
   it("does not report live from a previous bridge run", () => {
     app.connection.handleFrame({ type: "heartbeat", at: Date.now(), bridge: "down", since: Date.now() });
     expect(app.view().connection.state).toBe("BRIDGE DOWN");
-    app.connection.handleFrame({
-      type: "hello",
-      run: "r2",
-      cluster: "demo",
-      at: Date.now(),
-      role: "operator",
-      permissions: PERMISSIONS,
-    });
+    sendHello({ run: "r2", role: "operator", permissions: PERMISSIONS });
     sendHeartbeat();
     expect(app.view().connection).toMatchObject({ state: "CONNECTING", stale: true });
-    snapshot("diagram", buildDiagram([node(0)]));
+    sendSnapshot("diagram", buildDiagram([node(0)]));
     expect(app.view().connection.state).toBe("CONNECTING");
-    snapshot("status", { state: "connecting", since: Date.now(), cluster: "demo", epoch: 0 });
+    sendSnapshot("status", { state: "connecting", since: Date.now(), cluster: "demo", epoch: 0 });
     expect(app.view().connection.state).toBe("CONNECTING");
-    snapshot("status", { state: "live", since: Date.now(), cluster: "demo", epoch: 1 }, 2);
+    sendSnapshot("status", { state: "live", since: Date.now(), cluster: "demo", epoch: 1 }, 2);
     expect(app.view().connection.state).toBe("LIVE");
   });
 
@@ -573,21 +515,13 @@ describe("App", () => {
     app.connection.handleFrame({ type: "heartbeat", at: Date.now(), bridge: "down", since: Date.now() });
     sendHeartbeat();
     expect(app.view().connection.state).toBe("CONNECTING");
-    snapshot("status", { state: "live", since: Date.now(), cluster: "demo", epoch: 1 });
-    snapshot("diagram", buildDiagram([node(0)]));
+    sendSnapshot("status", { state: "live", since: Date.now(), cluster: "demo", epoch: 1 });
+    sendSnapshot("diagram", buildDiagram([node(0)]));
     expect(app.view().connection.state).toBe("LIVE");
   });
 
   it("stays live when only the permissions change", () => {
-    app.connection.handleFrame({
-      type: "hello",
-      run: "r",
-      cluster: "demo",
-      at: Date.now(),
-      role: "viewer",
-      user: "bob",
-      read_only: true,
-    });
+    sendHello({ role: "viewer", user: "bob", read_only: true });
     expect(app.view()).toMatchObject({ role: "viewer", user: "bob", readOnly: true, connection: { state: "LIVE" } });
   });
 
@@ -610,26 +544,27 @@ describe("App", () => {
 });
 
 describe("keyboard shortcuts", () => {
-  const press = (key: string, target: Element, more: KeyboardEventInit = {}) => {
+  /** Presses a key on `target`, and returns whether that counts as a shortcut. */
+  const press = (key: string, target: Element, eventOptions: KeyboardEventInit = {}) => {
     let isShortcut = false;
     const listen = (event: Event) => (isShortcut = isShortcutEvent(event as KeyboardEvent));
     window.addEventListener("keydown", listen, { once: true });
-    target.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true, cancelable: true, ...more }));
+    target.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true, cancelable: true, ...eventOptions }));
     window.removeEventListener("keydown", listen);
     return isShortcut;
   };
 
   it("ignore typing, button presses and modifier keys", () => {
     document.body.innerHTML = "<input><button></button><dialog><p></p></dialog><div></div>";
-    const [input, button, inDialog, ground] = ["input", "button", "dialog p", "div"].map(
+    const [input, button, inDialog, plainElement] = ["input", "button", "dialog p", "div"].map(
       (name) => document.querySelector(name) as Element,
     ) as [Element, Element, Element, Element];
     expect(press("p", input)).toBe(false);
     expect(press("Escape", input)).toBe(true);
     expect(press(" ", button)).toBe(false);
     expect(press("p", button)).toBe(true);
-    expect(press(" ", ground)).toBe(true);
-    expect(press("p", ground, { ctrlKey: true })).toBe(false);
+    expect(press(" ", plainElement)).toBe(true);
+    expect(press("p", plainElement, { ctrlKey: true })).toBe(false);
     document.querySelector("dialog")?.setAttribute("open", "");
     expect(press("Escape", inDialog)).toBe(false);
     expect(press("Escape", document.body)).toBe(false);
@@ -648,37 +583,30 @@ describe("keyboard shortcuts", () => {
     const listed = (): string[] =>
       getShortcutSections(app.view()).flatMap(({ shortcuts }) => shortcuts.map((item) => item.keys[0] ?? ""));
     expect(listed()).toContain("a");
-    app.connection.handleFrame({
-      type: "hello",
-      run: "r",
-      cluster: "demo",
-      at: Date.now(),
-      role: "viewer",
-      permissions: [],
-    });
+    sendHello({ role: "viewer", permissions: [] });
     expect(listed()).not.toContain("a");
     for (const key of ["n", "e", "m", "F2", "Del", "Insert"]) expect(listed()).not.toContain(key);
   });
 
   it("do not list letter keys as znode actions in the tree", () => {
     services.permissions.paths = permissionsFromNames(["znode.set", "subtree.move", "znode.create"]);
-    const parts = (key: string) =>
+    const getSectionTitles = (key: string) =>
       getShortcutSections(app.view())
         .filter(({ shortcuts }) => shortcuts.some((item) => item.keys[0] === key))
         .map(({ title }) => title);
-    expect(parts("m")).toEqual(["For the selected znode"]);
-    expect(parts("F2")).toEqual(["For the selected znode", "In the tree"]);
-    expect(parts("a…z")).toEqual(["In the tree"]);
-    expect(parts("e")).toEqual([]);
+    expect(getSectionTitles("m")).toEqual(["For the selected znode"]);
+    expect(getSectionTitles("F2")).toEqual(["For the selected znode", "In the tree"]);
+    expect(getSectionTitles("a…z")).toEqual(["In the tree"]);
+    expect(getSectionTitles("e")).toEqual([]);
     services.editor.open = () => {};
-    expect(parts("e")).toEqual(parts("m"));
+    expect(getSectionTitles("e")).toEqual(getSectionTitles("m"));
   });
 });
 
 describe("the diagram's clock interval", () => {
   it("is short only during a countdown", () => {
     expect(getClockIntervalMs(app.view())).toBe(1_000);
-    snapshot("diagram", buildDiagram([node(0, { state: "paused", expires_at: Date.now() + 3_000 })]), 3);
+    sendSnapshot("diagram", buildDiagram([node(0, { state: "paused", expires_at: Date.now() + 3_000 })]), 3);
     expect(getClockIntervalMs(app.view())).toBe(100);
   });
 });
@@ -708,11 +636,11 @@ describe("change notifications", () => {
 
   it("reports a new summary at once on the overview, and within a second on other pages", () => {
     const getView = trackView();
-    snapshot("summary", { entries: {}, order: [] });
+    sendSnapshot("summary", { entries: {}, order: [] });
     expect(getView().summary).not.toBeNull();
     app.dispatch({ type: "navigate", page: "znodes" });
     const view = getView();
-    snapshot("summary", { entries: {}, order: [] }, 2);
+    sendSnapshot("summary", { entries: {}, order: [] }, 2);
     expect(getView()).toBe(view);
     vi.advanceTimersByTime(1_000);
     expect(getView()).not.toBe(view);
@@ -729,7 +657,8 @@ describe("change notifications", () => {
 
   it("reports a new zxid within a second", () => {
     const getView = trackView();
-    for (const seq of [2, 3]) snapshot("status", { state: "live", since: 0, cluster: "demo", zxid: `0x${seq}` }, seq);
+    for (const seq of [2, 3])
+      sendSnapshot("status", { state: "live", since: 0, cluster: "demo", zxid: `0x${seq}` }, seq);
     vi.advanceTimersByTime(1_000);
     expect(getView().status?.zxid).toBe("0x3");
   });
@@ -737,25 +666,25 @@ describe("change notifications", () => {
 
 describe("the open group", () => {
   const group = (path: string) => ({ path, kind: "election", layout: "course", members: [], leader: "" });
-  const groups = (seq: number, ...paths: string[]) =>
-    snapshot("groups", { groups: Object.fromEntries(paths.map((path) => [path, group(path)])) }, seq);
+  const sendGroups = (seq: number, ...paths: string[]) =>
+    sendSnapshot("groups", { groups: Object.fromEntries(paths.map((path) => [path, group(path)])) }, seq);
 
   it("falls back to the main group when it is deleted", () => {
-    groups(1, "/election", "/election_herd");
+    sendGroups(1, "/election", "/election_herd");
     app.dispatch({ type: "open-group", path: "/election_herd" });
     expect(topicRequests.at(-1)).toBe("subscribe diagram?group=%2Felection_herd");
-    snapshot("diagram?group=%2Felection_herd", { ...buildDiagram([]), group: "/election_herd" });
-    groups(2, "/election");
+    sendSnapshot("diagram?group=%2Felection_herd", { ...buildDiagram([]), group: "/election_herd" });
+    sendGroups(2, "/election");
     expect(topicRequests.at(-1)).toBe("subscribe diagram");
     expect(toasts.items.at(-1)).toMatchObject({ title: "/election_herd no longer exists." });
-    snapshot("diagram", buildDiagram([node(0), node(1)]), 2);
+    sendSnapshot("diagram", buildDiagram([node(0), node(1)]), 2);
     expect(app.view().diagram?.group).toBe("/election");
     expect(location.search).toBe("");
   });
 
   it("switches to a new scenario's group and can be reopened", () => {
-    const scenario = (seq: number, startedAt: number) =>
-      snapshot(
+    const sendScenario = (seq: number, startedAt: number) =>
+      sendSnapshot(
         "scenario",
         {
           available: {},
@@ -770,30 +699,22 @@ describe("the open group", () => {
         },
         seq,
       );
-    const chosen = "subscribe diagram?group=%2Fstudents%2Felection";
-    app.connection.handleFrame({
-      type: "hello",
-      run: "r",
-      cluster: "demo",
-      at: Date.now(),
-      role: "operator",
-      permissions: PERMISSIONS,
-      lab: true,
-    });
-    groups(1, "/election", "/students/election");
+    const openGroupRequest = "subscribe diagram?group=%2Fstudents%2Felection";
+    sendHello({ role: "operator", permissions: PERMISSIONS, lab: true });
+    sendGroups(1, "/election", "/students/election");
     app.dispatch({ type: "open-group", path: "/students/election" });
-    scenario(1, 100);
-    expect(topicRequests.at(-1), "of a run that had begun before").toBe(chosen);
-    scenario(2, 200);
+    sendScenario(1, 100);
+    expect(topicRequests.at(-1), "a run that had already started does not switch the group").toBe(openGroupRequest);
+    sendScenario(2, 200);
     expect(topicRequests.at(-1)).toBe("subscribe diagram");
     expect(location.search).toBe("");
     app.dispatch({ type: "open-group", path: "/students/election" });
-    scenario(3, 200);
-    expect(topicRequests.at(-1)).toBe(chosen);
+    sendScenario(3, 200);
+    expect(topicRequests.at(-1)).toBe(openGroupRequest);
   });
 
-  it("is kept in the address, and read from it", () => {
-    groups(1, "/election", "/service_registry");
+  it("is written to the URL and restored from it", () => {
+    sendGroups(1, "/election", "/service_registry");
     app.dispatch({ type: "open-group", path: "/service_registry" });
     expect(location.search).toBe("?group=%2Fservice_registry");
     app.dispatch({ type: "select", selection: { kind: "server", id: "1" } });

@@ -32,12 +32,12 @@ const renderSwitcher = (clusters = listClusters(hello, heartbeat), page: "overvi
 
 describe("the cluster switcher", () => {
   it("lists the clusters of the hello with the states of the heartbeat", () => {
-    expect(listClusters(hello, heartbeat).map(({ name, state: word, isCurrent: here }) => [name, word, here])).toEqual([
+    expect(listClusters(hello, heartbeat).map(({ name, state, isCurrent }) => [name, state, isCurrent])).toEqual([
       ["prod", "LIVE", true],
       ["test-1", "NO QUORUM", false],
       ["old", "CONNECTING", false],
     ]);
-    expect(listClusters(hello, null).every(({ state: word }) => word === "CONNECTING")).toBe(true);
+    expect(listClusters(hello, null).every(({ state }) => state === "CONNECTING")).toBe(true);
     expect(listClusters({ ...hello, clusters: [] }, heartbeat)).toEqual([]);
   });
 
@@ -62,7 +62,7 @@ describe("the cluster switcher", () => {
     );
   });
 
-  it("closes on Escape, restoring the focus, and when it loses the focus", () => {
+  it("closes on Escape or when the focus leaves it", () => {
     const details = renderSwitcher().querySelector("details") as HTMLDetailsElement;
     details.open = true;
     details

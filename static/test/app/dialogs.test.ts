@@ -8,18 +8,18 @@ const loadInvite = () => Promise.resolve({ url: "", problem: null });
 it("shows toasts inside the open dialog, where they can be clicked", async () => {
   const page = await mount(null);
   const { dialogs, toasts } = page.services;
-  const surroundingText = async (): Promise<string> => {
+  const getTextOfToastDialog = async (): Promise<string> => {
     await page.settle();
     return page.find(".toast").closest("dialog")?.textContent ?? "";
   };
   toasts.add("problem", "It failed.", "");
-  expect(await surroundingText()).toBe("");
+  expect(await getTextOfToastDialog()).toBe("");
   dialogs.open(new ShortcutsDialog());
-  expect(await surroundingText()).toContain("Keyboard shortcuts");
+  expect(await getTextOfToastDialog()).toContain("Keyboard shortcuts");
   dialogs.open(new ShareDialog(loadInvite));
-  expect(await surroundingText()).toContain("Invite viewers");
+  expect(await getTextOfToastDialog()).toContain("Invite viewers");
   dialogs.close();
-  expect(await surroundingText()).toBe("");
+  expect(await getTextOfToastDialog()).toBe("");
 });
 
 it("offers links to the page and to the point in time", async () => {

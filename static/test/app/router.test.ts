@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { parseRoute, formatRoute, type Route } from "../../src/app/router";
 
-const read = (address: string) => parseRoute(new URL(address, "http://zoo.test"));
+const parse = (url: string) => parseRoute(new URL(url, "http://zoo.test"));
 
 describe("router", () => {
   const routes: [string, Route][] = [
@@ -23,22 +23,22 @@ describe("router", () => {
       { page: "znodes", selection: { kind: "znode", path: "/election/c_0000000003" } },
     ],
   ];
-  it.each(routes)("reads and writes %s", (address, route) => {
-    expect(read(address)).toEqual(route);
-    expect(formatRoute(route)).toBe(address);
+  it.each(routes)("parses and formats %s", (url, route) => {
+    expect(parse(url)).toEqual(route);
+    expect(formatRoute(route)).toBe(url);
   });
 
   it("preserves special characters in a path", () => {
     const route: Route = { page: "znodes", selection: { kind: "znode", path: "/a b/<x>&?#%2F/\u202e" } };
-    expect(read(formatRoute(route))).toEqual(route);
+    expect(parse(formatRoute(route))).toEqual(route);
   });
 
   it("ignores invalid parameters", () => {
-    expect(read("/znodes/?node=node-2")).toEqual({ page: "znodes", selection: null });
-    expect(read("/?group=relative")).toEqual({ page: "overview", selection: null });
-    expect(read("/znodes?group=%2Fa")).toEqual({ page: "znodes", selection: null });
-    expect(read("/?znode=relative")).toEqual({ page: "overview", selection: null });
-    expect(read("/?at=yesterday")).toEqual({ page: "overview", selection: null, at: NaN });
-    expect(read("/elsewhere?node=")).toEqual({ page: "overview", selection: null });
+    expect(parse("/znodes/?node=node-2")).toEqual({ page: "znodes", selection: null });
+    expect(parse("/?group=relative")).toEqual({ page: "overview", selection: null });
+    expect(parse("/znodes?group=%2Fa")).toEqual({ page: "znodes", selection: null });
+    expect(parse("/?znode=relative")).toEqual({ page: "overview", selection: null });
+    expect(parse("/?at=yesterday")).toEqual({ page: "overview", selection: null, at: NaN });
+    expect(parse("/elsewhere?node=")).toEqual({ page: "overview", selection: null });
   });
 });

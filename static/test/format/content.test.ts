@@ -48,7 +48,8 @@ test("formatJson keeps every token as written", () => {
       '  "id": 9007199254740993,\n  "a": null\n}',
   );
   expect(formatJson('{"a":"x, {y}: [\\"z\\"]"}')).toBe('{\n  "a": "x, {y}: [\\"z\\"]"\n}');
-  for (const bad of ["{", "{a:1}", "[1,]", "true", '"text"', "", "alert(1)"]) expect(formatJson(bad)).toBeNull();
+  for (const invalidText of ["{", "{a:1}", "[1,]", "true", '"text"', "", "alert(1)"])
+    expect(formatJson(invalidText)).toBeNull();
 });
 
 test("formatJson agrees with JSON.stringify on random values", () => {
@@ -90,15 +91,15 @@ test("splitLines escapes bidirectional controls and keeps whitespace", () => {
 
 test("findMatch uses the context to locate a match", () => {
   const text = formatJson('{"portal":1,"port":{"to":[80]}}')!;
-  const marked = (before: string, match: string, after: string) =>
+  const getHighlightedText = (before: string, match: string, after: string) =>
     splitLines(text, findMatch({ before, match, after }, text)).map((line) =>
       line
         .filter(({ isMatch }) => isMatch)
         .map(({ text }) => text)
         .join(""),
     );
-  expect(marked('{"portal":1,"', "port", '":{"')).toEqual(["", "", "port", "", "", "", "", ""]);
-  expect(marked("", '"port":{"to"', ":[80]")).toEqual(["", "", '"port": {', '    "to"', "", "", "", ""]);
+  expect(getHighlightedText('{"portal":1,"', "port", '":{"')).toEqual(["", "", "port", "", "", "", "", ""]);
+  expect(getHighlightedText("", '"port":{"to"', ":[80]")).toEqual(["", "", '"port": {', '    "to"', "", "", "", ""]);
   expect(findMatch({ before: "", match: "gone", after: "" }, text)).toBeNull();
   expect(findMatch({ before: "", match: " ", after: "" }, text)).toBeNull();
   expect(findMatch({ before: "(", match: "a.*", after: "[" }, "a.b (a.*[")).toEqual([5, 8]);

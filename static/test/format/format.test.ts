@@ -2,12 +2,12 @@ import { render } from "lit";
 import { describe, expect, test } from "vitest";
 import {
   escapeInvisible,
-  formatZnodeKind,
   parseSequentialName,
   renderZnodePath,
   sequenceNumber,
   splitEscapedRuns,
 } from "../../src/format/names";
+import { formatZnodeKind } from "../../src/format/znode_kind";
 import {
   formatBytes,
   formatCount,

@@ -18,12 +18,16 @@ describe("a long name", () => {
     expect(pods.map((pod) => truncateName(pod, 20, pods))).toEqual(["…0.kafka-h…ter.local", "…1.kafka-h…ter.local"]);
     const sessions = ["0x200a3c4d0010003", "0x200b7d4d0010003"];
     expect(new Set(sessions.map((id) => truncateName(id, 12, sessions))).size).toBe(2);
-    for (let maxLength = 3; maxLength < 60; maxLength++)
-      for (const name of [...pods, "🦓".repeat(50)])
-        expect([
-          truncateName(name, maxLength, pods).length <= maxLength,
-          /\p{Cs}/u.test(truncateName(name, maxLength, pods)),
-        ]).toEqual([true, false]);
+  });
+
+  it("fits the maximum length without splitting a surrogate pair", () => {
+    for (let maxLength = 3; maxLength < 60; maxLength++) {
+      for (const name of [...pods, "🦓".repeat(50)]) {
+        const truncatedName = truncateName(name, maxLength, pods);
+        expect(truncatedName.length).toBeLessThanOrEqual(maxLength);
+        expect(truncatedName).not.toMatch(/\p{Cs}/u);
+      }
+    }
   });
 
   it("remains complete for screen readers and the clipboard", () => {

@@ -5,14 +5,14 @@ import { formatConnectionState } from "../../src/app/connection_indicator";
 import type { Status } from "../../src/live/protocol";
 
 const NOW = 1_000_000;
-const status = (state: Status["state"], more: Partial<Status> = {}): Status => ({
+const status = (state: Status["state"], overrides: Partial<Status> = {}): Status => ({
   state,
   since: NOW - 5_000,
   cluster: "demo",
   epoch: 1,
-  ...more,
+  ...overrides,
 });
-const inputs = (more: Partial<ConnectionInputs> = {}): ConnectionInputs => ({
+const inputs = (overrides: Partial<ConnectionInputs> = {}): ConnectionInputs => ({
   socket: { kind: "open", since: NOW - 60_000 },
   heartbeat: { frame: { type: "heartbeat", at: NOW }, received: NOW - 400 },
   status: status("live"),
@@ -20,7 +20,7 @@ const inputs = (more: Partial<ConnectionInputs> = {}): ConnectionInputs => ({
   outdated: false,
   offset: 0,
   now: NOW,
-  ...more,
+  ...overrides,
 });
 
 it("reports a lost connection 3 s after the last heartbeat, even if the socket is open", () => {
@@ -44,19 +44,17 @@ describe("getConnectionStatus", () => {
     ["no-quorum", "NO QUORUM"],
     ["read-only", "READ-ONLY"],
     ["connecting", "CONNECTING"],
-  ] as const)("says of status %s: %s", (state, label) => {
+  ] as const)("maps the status %s to %s", (state, label) => {
     const result = getConnectionStatus(inputs({ status: status(state) }));
     expect(result).toMatchObject({ state: label, since: NOW - 5_000, stale: false });
   });
 
   it.each(["live", "catching-up", "read-only"] as const)(
-    "says of status %s that it connects while anything shown is old",
+    "reports the status %s as CONNECTING while any value is outdated",
     (state) => {
       const since = NOW - 300;
       const heartbeat = { frame: { type: "heartbeat" as const, at: NOW, since }, received: NOW - 100 };
-      expect(
-        getConnectionStatus(inputs({ status: status(state), outdated: true, heartbeat: heartbeat })),
-      ).toMatchObject({
+      expect(getConnectionStatus(inputs({ status: status(state), outdated: true, heartbeat }))).toMatchObject({
         state: "CONNECTING",
         since,
         stale: true,
@@ -83,8 +81,8 @@ describe("getConnectionStatus", () => {
       hasWarning: true,
       reason: "The ensemble has lost changes. It was restored.",
     });
-    expect(getConnectionStatus(inputs())).not.toHaveProperty("warned");
-    expect(getConnectionStatus(inputs({ status: status("stale", { problem }) }))).not.toHaveProperty("warned");
+    expect(getConnectionStatus(inputs())).not.toHaveProperty("hasWarning");
+    expect(getConnectionStatus(inputs({ status: status("stale", { problem }) }))).not.toHaveProperty("hasWarning");
   });
 
   it("is stale after 3 s without a heartbeat", () => {
@@ -118,16 +116,16 @@ describe("getConnectionStatus", () => {
   });
 
   it("explains how to start a bridge that has never responded", () => {
-    const why = (command: string) =>
+    const getReason = (command: string) =>
       getConnectionStatus(
         inputs({
           heartbeat: { frame: { type: "heartbeat", at: NOW, bridge: "down", since: NOW, command }, received: NOW },
         }),
       ).reason;
-    expect(why("zooscope bridge --cluster prod")).toMatch(
+    expect(getReason("zooscope bridge --cluster prod")).toMatch(
       /It has never responded\..*: zooscope bridge --cluster prod$/,
     );
-    expect(why("")).not.toContain("yet");
+    expect(getReason("")).not.toContain("never responded");
   });
 
   it("is stale if the bridge is unresponsive", () => {

@@ -1,15 +1,15 @@
 import { describe, expect, it } from "vitest";
 import { applyPatch, type JsonObject } from "../../src/live/merge_patch";
 
-// The same cases as the tests of zkbridge's own: value, patch, result.
+// Each case is [description, value, patch, expected result]. zkbridge tests its merge patch with the same cases.
 const CASES: [string, JsonObject, JsonObject, JsonObject][] = [
-  ["nothing", { a: 1 }, {}, { a: 1 }],
+  ["an empty patch", { a: 1 }, {}, { a: 1 }],
   ["a new key", { a: 1 }, { b: 2 }, { a: 1, b: 2 }],
   ["a changed key", { a: 1 }, { a: 2 }, { a: 2 }],
   ["a removed key", { a: 1, b: 2 }, { a: null }, { b: 2 }],
-  ["a key that was not there removed", { a: 1 }, { b: null }, { a: 1 }],
+  ["the removal of a missing key", { a: 1 }, { b: null }, { a: 1 }],
   ["an inner key", { a: { b: 1, c: 2 } }, { a: { b: 3 } }, { a: { b: 3, c: 2 } }],
-  ["an inner key removed", { a: { b: 1, c: 2 } }, { a: { b: null } }, { a: { c: 2 } }],
+  ["the removal of an inner key", { a: { b: 1, c: 2 } }, { a: { b: null } }, { a: { c: 2 } }],
   ["an array, as a whole", { a: [1, 2, 3] }, { a: [4] }, { a: [4] }],
   ["an object over a scalar", { a: 1 }, { a: { b: 2 } }, { a: { b: 2 } }],
   ["an object over an array", { a: [1] }, { a: { b: 2 } }, { a: { b: 2 } }],
@@ -40,7 +40,10 @@ describe("applyPatch", () => {
     const after = applyPatch({ rows: {} }, patch) as { rows: Record<string, unknown> };
     expect(Object.keys(after.rows).sort()).toEqual(["__proto__", "constructor"]);
     expect(({} as Record<string, unknown>)["name"]).toBeUndefined();
-    const gone = applyPatch(after as unknown as JsonObject, JSON.parse('{"rows": {"__proto__": null}}') as JsonObject);
-    expect(Object.keys(gone["rows"] as object)).toEqual(["constructor"]);
+    const afterRemoval = applyPatch(
+      after as unknown as JsonObject,
+      JSON.parse('{"rows": {"__proto__": null}}') as JsonObject,
+    );
+    expect(Object.keys(afterRemoval["rows"] as object)).toEqual(["constructor"]);
   });
 });

@@ -28,7 +28,7 @@ describe("PathPermissions", () => {
     expect(permissions.allowsInSubtree("subtree.export", "/")).toBe(true);
     expect(
       permissionsFromNames(["subtree.import"]).allowsInSubtree("subtree.import", "/"),
-      "it leaves out /zookeeper",
+      "an import skips /zookeeper",
     ).toBe(true);
     expect(permissionsFromNames(["subtree.import"]).allowsInSubtree("subtree.import", "/zookeeper")).toBe(false);
   });
@@ -36,7 +36,7 @@ describe("PathPermissions", () => {
   it("report a path as protected only if the user could otherwise change it", () => {
     expect(permissions.isProtected("/app/kept/x")).toBe(true);
     expect(permissions.isProtected("/app/other")).toBe(false);
-    expect(permissionsFromNames(["subtree.export"]).isProtected("/zookeeper"), "they could not change it anyway").toBe(
+    expect(permissionsFromNames(["subtree.export"]).isProtected("/zookeeper"), "the user has no write permission").toBe(
       false,
     );
     expect(permissionsFromNames(["znode.set"]).isProtected("/zookeeper/quota")).toBe(true);
@@ -56,10 +56,10 @@ describe("PathPermissions", () => {
     expect(formatPrefixes(["/a", "/b", "/c", "/d", "/e"])).toBe("under /a, /b, /c and 2 other paths");
   });
 
-  it("are empty for a viewer", () => {
-    expect(permissionsFromNames([]).hasAny).toBe(false);
-    expect(permissionsFromNames(["node.kill", "audit.read"]).hasAny).toBe(false);
-    expect(permissionsFromNames(["znode.set"]).hasAny).toBe(true);
+  it("allow only reading unless there is a znode permission", () => {
+    expect(permissionsFromNames([]).canDoMoreThanRead).toBe(false);
+    expect(permissionsFromNames(["node.kill", "audit.read"]).canDoMoreThanRead).toBe(false);
+    expect(permissionsFromNames(["znode.set"]).canDoMoreThanRead).toBe(true);
   });
 
   it("limit the actions for several znodes to bulk actions", () => {

@@ -33,7 +33,7 @@ class FakeSocket {
 
 const events = { opened: vi.fn(), closed: vi.fn(), frame: vi.fn(), changed: vi.fn() };
 let socket: LiveSocket;
-const last = () => FakeSocket.all.at(-1) as FakeSocket;
+const latestSocket = () => FakeSocket.all.at(-1) as FakeSocket;
 
 beforeEach(() => {
   vi.setSystemTime(1_000_000);
@@ -57,35 +57,35 @@ describe("LiveSocket", () => {
   });
 
   it("acknowledges at once after 16 frames", () => {
-    last().open();
-    for (let i = 0; i < 15; i++) last().receive({ type: "heartbeat", at: 0 });
-    expect(last().sent).toEqual([]);
-    last().receive({ type: "heartbeat", at: 0 });
-    expect(last().sent).toEqual([{ op: "ack", n: 16 }]);
+    latestSocket().open();
+    for (let i = 0; i < 15; i++) latestSocket().receive({ type: "heartbeat", at: 0 });
+    expect(latestSocket().sent).toEqual([]);
+    latestSocket().receive({ type: "heartbeat", at: 0 });
+    expect(latestSocket().sent).toEqual([{ op: "ack", n: 16 }]);
   });
 
   it("acknowledges fewer frames within half a second, and only once", () => {
-    last().open();
-    last().receive({ type: "heartbeat", at: 0 });
+    latestSocket().open();
+    latestSocket().receive({ type: "heartbeat", at: 0 });
     vi.advanceTimersByTime(500);
-    expect(last().sent).toEqual([{ op: "ack", n: 1 }]);
+    expect(latestSocket().sent).toEqual([{ op: "ack", n: 1 }]);
     vi.advanceTimersByTime(2_000);
-    expect(last().sent).toHaveLength(1);
+    expect(latestSocket().sent).toHaveLength(1);
   });
 
   it("reconnects and restarts the frame count", () => {
-    last().open();
-    last().receive({ type: "hello", run: "a", cluster: "demo", at: 0 });
-    last().drop();
+    latestSocket().open();
+    latestSocket().receive({ type: "hello", run: "a", cluster: "demo", at: 0 });
+    latestSocket().drop();
     expect(events.closed).toHaveBeenCalledOnce();
     expect(socket.state).toMatchObject({ kind: "waiting", since: 1_000_000 });
     vi.advanceTimersByTime(300);
     expect(FakeSocket.all).toHaveLength(2);
     expect(socket.state).toMatchObject({ kind: "connecting", isReconnect: true, since: 1_000_000 });
-    last().open();
-    last().receive({ type: "heartbeat", at: 0 });
+    latestSocket().open();
+    latestSocket().receive({ type: "heartbeat", at: 0 });
     vi.advanceTimersByTime(500);
-    expect(last().sent).toEqual([{ op: "ack", n: 1 }]);
+    expect(latestSocket().sent).toEqual([{ op: "ack", n: 1 }]);
     expect(events.opened).toHaveBeenCalledTimes(2);
   });
 
@@ -96,9 +96,9 @@ describe("LiveSocket", () => {
       [1, 5_300],
     ] as const) {
       vi.spyOn(Math, "random").mockReturnValue(random);
-      last().open();
-      last().receive({ type: "hello", run: "a", cluster: "demo", at: 0 });
-      last().drop(1012);
+      latestSocket().open();
+      latestSocket().receive({ type: "hello", run: "a", cluster: "demo", at: 0 });
+      latestSocket().drop(1012);
       expect(socket.state).toMatchObject({ kind: "waiting", retryAt: Date.now() + delay });
       vi.advanceTimersByTime(delay);
     }
@@ -107,8 +107,8 @@ describe("LiveSocket", () => {
   it("keeps backing off if the server accepts but sends nothing", () => {
     vi.spyOn(Math, "random").mockReturnValue(1);
     for (const delay of [300, 600, 1_200]) {
-      last().open();
-      last().drop();
+      latestSocket().open();
+      latestSocket().drop();
       const before = FakeSocket.all.length;
       vi.advanceTimersByTime(delay - 1);
       expect(FakeSocket.all).toHaveLength(before);
@@ -118,60 +118,60 @@ describe("LiveSocket", () => {
   });
 
   it("closes a connection that is idle for 12 s", () => {
-    last().open();
+    latestSocket().open();
     vi.advanceTimersByTime(12_600);
     expect(events.closed).toHaveBeenCalledOnce();
     expect(socket.state.kind).not.toBe("open");
   });
 
   it("does not retry when unauthenticated, and shows the server's reason", () => {
-    last().open();
-    last().receive({
+    latestSocket().open();
+    latestSocket().receive({
       type: "error",
       problem: { code: "not-authenticated", message: "Your session has ended.", hint: "Open a join link again." },
     });
-    last().drop(4401);
+    latestSocket().drop(4401);
     expect(socket.state).toMatchObject({ kind: "refused", reason: "Your session has ended. Open a join link again." });
     vi.advanceTimersByTime(60_000);
     expect(FakeSocket.all).toHaveLength(1);
   });
 
   it("does not retry when the origin is rejected, and shows the server's reason", () => {
-    last().open();
-    last().receive({
+    latestSocket().open();
+    latestSocket().receive({
       type: "error",
       problem: { code: "bad-request", message: "Not this address.", hint: "See ZOOSCOPE_ORIGINS." },
     });
-    last().drop(4403);
+    latestSocket().drop(4403);
     expect(socket.state).toMatchObject({ kind: "refused", reason: "Not this address. See ZOOSCOPE_ORIGINS." });
   });
 
   it("suspects a proxy unless a connection has succeeded before", () => {
-    last().drop();
+    latestSocket().drop();
     expect(socket.state).toMatchObject({ reason: expect.stringContaining("a proxy may block WebSockets") });
     vi.advanceTimersByTime(300);
-    last().open();
-    last().receive({ type: "hello", run: "a", cluster: "c", at: 0 });
-    last().drop();
+    latestSocket().open();
+    latestSocket().receive({ type: "hello", run: "a", cluster: "c", at: 0 });
+    latestSocket().drop();
     expect(socket.state).toMatchObject({ reason: "Zooscope cannot be reached." });
   });
 
   it("retries once after losing authentication, in case of a new session", () => {
-    last().open();
-    last().receive({ type: "hello", run: "a", cluster: "c", at: 0 });
-    const turnedAway = () => {
-      last().receive({
+    latestSocket().open();
+    latestSocket().receive({ type: "hello", run: "a", cluster: "c", at: 0 });
+    const rejectAsUnauthenticated = () => {
+      latestSocket().receive({
         type: "error",
         problem: { code: "not-authenticated", message: "Your session has ended.", hint: "" },
       });
-      last().drop(4401);
+      latestSocket().drop(4401);
     };
-    turnedAway();
+    rejectAsUnauthenticated();
     expect(socket.state).toMatchObject({ kind: "waiting", reason: "Your session has ended." });
     vi.advanceTimersByTime(1_000);
     expect(FakeSocket.all).toHaveLength(2);
-    last().open();
-    turnedAway();
+    latestSocket().open();
+    rejectAsUnauthenticated();
     expect(socket.state).toMatchObject({ kind: "refused", reason: "Your session has ended." });
     vi.advanceTimersByTime(60_000);
     expect(FakeSocket.all).toHaveLength(2);
@@ -179,19 +179,19 @@ describe("LiveSocket", () => {
 
   it("reconnects at once when the network returns", () => {
     for (let i = 0; i < 6; i++) {
-      last().drop();
+      latestSocket().drop();
       vi.advanceTimersByTime(10_000);
     }
-    last().drop();
+    latestSocket().drop();
     const before = FakeSocket.all.length;
     window.dispatchEvent(new Event("online"));
     expect(FakeSocket.all).toHaveLength(before + 1);
   });
 
   it("delivers frames and ignores invalid JSON", () => {
-    last().open();
-    last().onmessage?.({ data: "{" });
-    last().receive({ type: "heartbeat", at: 5 });
+    latestSocket().open();
+    latestSocket().onmessage?.({ data: "{" });
+    latestSocket().receive({ type: "heartbeat", at: 5 });
     expect(events.frame.mock.calls).toEqual([[{ type: "heartbeat", at: 5 }]]);
   });
 });

@@ -4,8 +4,8 @@ import type { Delta, Snapshot } from "../../src/live/protocol";
 
 let requests: string[];
 let store: TopicStore;
-const seen: unknown[] = [];
-const listener = (value: unknown) => void seen.push(value);
+const receivedValues: unknown[] = [];
+const listener = (value: unknown) => void receivedValues.push(value);
 
 const snapshot = (data: object, seq = 1, epoch = 1, topic = "diagram"): Snapshot => ({
   type: "snapshot",
@@ -24,20 +24,20 @@ const delta = (patch: object, seq: number, epoch = 1, topic = "diagram"): Delta 
 
 beforeEach(() => {
   requests = [];
-  seen.length = 0;
+  receivedValues.length = 0;
   store = new TopicStore((op, topic) => requests.push(`${op} ${topic}`));
   store.opened();
 });
 
 describe("TopicStore", () => {
   it("shares one subscription among listeners and ends it with the last", () => {
-    const first = store.subscribe("diagram", listener);
-    const second = store.subscribe("diagram", listener);
+    const unsubscribeFirst = store.subscribe("diagram", listener);
+    const unsubscribeSecond = store.subscribe("diagram", listener);
     expect(requests).toEqual(["subscribe diagram"]);
-    first();
-    first();
+    unsubscribeFirst();
+    unsubscribeFirst(); // A repeated call has no effect.
     expect(requests).toHaveLength(1);
-    second();
+    unsubscribeSecond();
     expect(requests).toEqual(["subscribe diagram", "unsubscribe diagram"]);
     expect(store.value("diagram")).toBeNull();
   });
@@ -47,35 +47,35 @@ describe("TopicStore", () => {
     store.handleFrame(snapshot({ a: 1 }));
     store.handleFrame(delta({ b: 2 }, 2));
     expect(store.value("diagram")).toEqual({ a: 1, b: 2 });
-    expect(seen).toEqual([{ a: 1 }, { a: 1, b: 2 }]);
+    expect(receivedValues).toEqual([{ a: 1 }, { a: 1, b: 2 }]);
   });
 
   it("stores volatile metrics without notifying listeners, unless the key is a node ID", () => {
     store.subscribe("diagram", listener);
     store.handleFrame(snapshot({ nodes: { a: { last_seen_at: 1 } } }));
     store.handleFrame(delta({ nodes: { a: { last_seen_at: 2 } } }, 2));
-    expect(seen).toHaveLength(1);
+    expect(receivedValues).toHaveLength(1);
     expect(store.value("diagram")).toEqual({ nodes: { a: { last_seen_at: 2 } } });
     store.handleFrame(delta({ nodes: { last_seen_at: { slot: 1 } } }, 3));
     store.handleFrame(delta({ nodes: { last_seen_at: null } }, 4));
-    expect(seen).toHaveLength(3);
+    expect(receivedValues).toHaveLength(3);
   });
 
   it("gives a new listener the current value at once", () => {
     store.subscribe("diagram", () => {});
     store.handleFrame(snapshot({ a: 1 }));
     store.subscribe("diagram", listener);
-    expect(seen).toEqual([{ a: 1 }]);
+    expect(receivedValues).toEqual([{ a: 1 }]);
   });
 
   it.each([
     ["a gap", delta({ a: 3 }, 3)],
     ["a repeat", delta({ a: 3 }, 1)],
     ["another epoch", delta({ a: 3 }, 2, 2)],
-  ])("asks for a snapshot after %s, once, and takes no delta until it comes", (_, bad) => {
+  ])("requests one snapshot after %s, and ignores deltas until it arrives", (_, unexpectedDelta) => {
     store.subscribe("diagram", listener);
     store.handleFrame(snapshot({ a: 1 }));
-    store.handleFrame(bad);
+    store.handleFrame(unexpectedDelta);
     store.handleFrame(delta({ a: 4 }, 4));
     expect(requests).toEqual(["subscribe diagram", "subscribe diagram"]);
     expect(store.value("diagram")).toEqual({ a: 1 });
@@ -88,7 +88,7 @@ describe("TopicStore", () => {
     store.subscribe("diagram", listener);
     store.handleFrame(delta({ a: 3 }, 12));
     expect(requests).toEqual(["subscribe diagram"]);
-    expect(seen).toEqual([]);
+    expect(receivedValues).toEqual([]);
   });
 
   it("drops frames of topics without listeners", () => {
@@ -121,7 +121,7 @@ describe("TopicStore", () => {
 
   it("keeps a topic's error until a snapshot arrives", () => {
     store.subscribe("diagram", listener);
-    store.handleFrame({ type: "error", topic: "diagram", problem: { code: "bad-topic", message: "No." } });
+    store.handleFrame({ type: "error", topic: "diagram", problem: { code: "unexpectedDelta-topic", message: "No." } });
     expect(store.problem("diagram")?.message).toBe("No.");
     store.handleFrame(snapshot({}));
     expect(store.problem("diagram")).toBeNull();
@@ -136,7 +136,7 @@ describe("TopicStore", () => {
       problem: { code: "too-many", message: "Others need the room." },
     });
     expect(store.value("diagram")).toBeNull();
-    expect(seen).toEqual([{ a: 1 }, null]);
+    expect(receivedValues).toEqual([{ a: 1 }, null]);
     store.handleFrame(delta({ a: 2 }, 2));
     expect(store.value("diagram")).toBeNull();
     expect(requests).toHaveLength(1);
@@ -154,10 +154,10 @@ describe("TopicStore", () => {
     store.handleFrame(delta({ a: 3 }, 3));
     expect(store.value("diagram")).toEqual({ a: 1 });
     expect(store.latest("diagram")).toEqual({ a: 3 });
-    expect(seen).toEqual([{ a: 1 }]);
+    expect(receivedValues).toEqual([{ a: 1 }]);
     store.unfreeze();
     expect(store.value("diagram")).toEqual({ a: 3 });
-    expect(seen).toEqual([{ a: 1 }, { a: 3 }]);
+    expect(receivedValues).toEqual([{ a: 1 }, { a: 3 }]);
     expect(requests).toEqual(["subscribe diagram"]);
   });
 
@@ -167,17 +167,17 @@ describe("TopicStore", () => {
     store.handleFrame(snapshot({ a: 1 }));
     store.handleFrame(delta({ a: 2 }, 2));
     expect(store.value("diagram")).toEqual({ a: 1 });
-    expect(seen).toEqual([{ a: 1 }]);
+    expect(receivedValues).toEqual([{ a: 1 }]);
   });
 
   it("shows pinned values while frozen and gives live listeners the latest", () => {
-    const dialog: unknown[] = [];
+    const liveValues: unknown[] = [];
     store.subscribe("diagram", listener);
-    store.live.subscribe("diagram", (value) => dialog.push(value));
+    store.live.subscribe("diagram", (value) => liveValues.push(value));
     store.handleFrame(snapshot({ a: 3 }));
-    const opened: string[] = [];
+    const newTopics: string[] = [];
     store.freeze((topic) => {
-      opened.push(topic);
+      newTopics.push(topic);
       store.pin(topic, { of: topic }, null, { isJump: true });
     });
     store.pin("diagram", { a: 1 }, null, { isJump: true });
@@ -186,12 +186,12 @@ describe("TopicStore", () => {
     expect(store.value("diagram")).toEqual({ a: 2 });
     store.subscribe("summary", listener);
     store.live.subscribe("groups", () => {});
-    expect(opened).toEqual(["summary"]);
+    expect(newTopics).toEqual(["summary"]);
     expect(store.topics).toEqual(["diagram", "summary"]);
     store.unfreeze(true);
     // Null signals a jump in time.
-    expect(seen).toEqual([{ a: 3 }, null, { a: 1 }, { a: 2 }, { of: "summary" }, null, { a: 4 }, null]);
-    expect(dialog).toEqual([{ a: 3 }, { a: 4 }]);
+    expect(receivedValues).toEqual([{ a: 3 }, null, { a: 1 }, { a: 2 }, { of: "summary" }, null, { a: 4 }, null]);
+    expect(liveValues).toEqual([{ a: 3 }, { a: 4 }]);
   });
 
   it("ignores a snapshot that is not an object", () => {

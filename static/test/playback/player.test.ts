@@ -5,53 +5,58 @@ import { ApiClient } from "../../src/api/client";
 import { Recording } from "../../src/playback/recording";
 import { TopicStore } from "../../src/live/store";
 
-const T = 1_800_000_000_000;
+const START_MS = 1_800_000_000_000;
 /** Segments last ten seconds. Nothing was recorded between 20 and 60 s. */
-const BEGINS = [0, 10_000, 60_000, 70_000];
+const SEGMENT_OFFSETS_MS = [0, 10_000, 60_000, 70_000];
 
 let requests: string[];
 let store: TopicStore;
 let player: Player;
-let stage: unknown[];
-/** The latency of history queries, in ms. */
-let slow: number;
+let displayedTimes: unknown[];
+let historyLatencyMs: number;
 /** The end of the recorded data. */
 let recordedUntil: number;
 
-/** One value every 100 ms, containing its own time. */
+/** Returns the segment for a time. It has a diagram frame every 100 ms, whose value is the frame's own offset. */
 function segmentAt(at: number): object {
-  const begin = BEGINS.find((item) => at < T + item + 10_000) ?? 70_000;
+  const begin = SEGMENT_OFFSETS_MS.find((item) => at < START_MS + item + 10_000) ?? 70_000;
   const frames: Frame[] = [
-    { at: T + begin, topic: "diagram", data: { at: begin } },
-    { at: T + begin, topic: "status", data: { zxid: "0x1" } },
+    { at: START_MS + begin, topic: "diagram", data: { at: begin } },
+    { at: START_MS + begin, topic: "status", data: { zxid: "0x1" } },
   ];
   for (let i = 100; i < 10_000; i += 100)
-    frames.push({ at: T + begin + i, topic: "diagram", patch: { at: begin + i } });
-  return { begin: T + begin, end: T + Math.min(recordedUntil, begin + 10_000), complete: begin < 70_000, frames };
+    frames.push({ at: START_MS + begin + i, topic: "diagram", patch: { at: begin + i } });
+  return {
+    begin: START_MS + begin,
+    end: START_MS + Math.min(recordedUntil, begin + 10_000),
+    complete: begin < 70_000,
+    frames,
+  };
 }
 
 beforeEach(() => {
-  vi.setSystemTime(T + 80_000);
+  vi.setSystemTime(START_MS + 80_000);
   requests = [];
-  stage = [];
-  slow = 0;
+  displayedTimes = [];
+  historyLatencyMs = 0;
   recordedUntil = 80_000;
   const request = async (url: RequestInfo | URL) => {
     const { pathname, searchParams } = new URL(url instanceof Request ? url.url : url, "http://zoo.test");
     const at = Number(searchParams.get("at"));
-    requests.push(`${pathname.replace("/api/recording", "")} ${at - T}`.trim());
+    requests.push(`${pathname.replace("/api/recording", "")} ${at - START_MS}`.trim());
     const value = pathname.endsWith("topic")
-      ? { value: { topic: searchParams.get("topic"), at: at - T } }
+      ? { value: { topic: searchParams.get("topic"), at: at - START_MS } }
       : segmentAt(at);
-    if (slow && pathname.endsWith("topic")) await new Promise((resolve) => setTimeout(resolve, slow));
+    if (historyLatencyMs && pathname.endsWith("topic"))
+      await new Promise((resolve) => setTimeout(resolve, historyLatencyMs));
     return Object.assign(new Response(), { json: async () => value });
   };
   store = new TopicStore(() => {});
   store.opened();
-  store.subscribe("diagram", (value) => stage.push((value as { at: number } | null)?.at));
+  store.subscribe("diagram", (value) => displayedTimes.push((value as { at: number } | null)?.at));
   store.subscribe("children?path=%2F", () => {});
   store.handleFrame({ type: "snapshot", topic: "diagram", epoch: 1, seq: 1, data: { at: 80_000 } });
-  stage.length = 0;
+  displayedTimes.length = 0;
   player = new Player({
     store,
     recording: new Recording(new ApiClient(() => {}, request)),
@@ -67,21 +72,21 @@ afterEach(() => {
 
 it("waits for a time that has not been recorded yet", async () => {
   recordedUntil = 72_000;
-  const seeking = player.seekTo(T + 75_000);
+  const seeking = player.seekTo(START_MS + 75_000);
   await vi.advanceTimersByTimeAsync(3_000);
   expect(store.value("diagram")).toEqual({ at: 80_000 });
   recordedUntil = 80_000;
   await vi.advanceTimersByTimeAsync(500);
   await seeking;
-  expect([player.at, store.value("diagram")]).toEqual([T + 75_000, { at: 75_000 }]);
+  expect([player.at, store.value("diagram")]).toEqual([START_MS + 75_000, { at: 75_000 }]);
 });
 
 it("shows recorded topics and loads the others from the history", async () => {
-  await player.seekTo(T + 5_050);
-  expect([player.at, store.value("diagram")]).toEqual([T + 5_050, { at: 5_000 }]);
+  await player.seekTo(START_MS + 5_050);
+  expect([player.at, store.value("diagram")]).toEqual([START_MS + 5_050, { at: 5_000 }]);
   await vi.advanceTimersByTimeAsync(1_000);
   expect(store.value("children?path=%2F")).toEqual({ topic: "children?path=%2F", at: 5_050 });
-  await player.seekTo(T + 2_000);
+  await player.seekTo(START_MS + 2_000);
   expect(store.value("diagram")).toEqual({ at: 2_000 });
   expect(requests.filter((item) => !item.includes("topic"))).toEqual(["5050"]);
   player.goLive();
@@ -89,37 +94,37 @@ it("shows recorded topics and loads the others from the history", async () => {
 });
 
 it("seeks to the nearest recorded time", async () => {
-  await player.seekTo(T + 30_000);
-  expect(player.at).toBe(T + 60_000);
+  await player.seekTo(START_MS + 30_000);
+  expect(player.at).toBe(START_MS + 60_000);
 });
 
 it("plays in real time with one request per segment, across a gap and back to live", async () => {
-  await player.seekTo(T + 9_000);
+  await player.seekTo(START_MS + 9_000);
   player.play();
   await vi.advanceTimersByTimeAsync(500);
-  expect(stage.slice(-3)).toEqual([9_300, 9_400, 9_500]);
+  expect(displayedTimes.slice(-3)).toEqual([9_300, 9_400, 9_500]);
   player.speed = 10;
   await vi.advanceTimersByTimeAsync(1_500);
-  expect(player.at! - T).toBeGreaterThan(60_000);
+  expect(player.at! - START_MS).toBeGreaterThan(60_000);
   player.speed = 60;
   await vi.advanceTimersByTimeAsync(2_000);
   expect(player.at).toBeNull();
   expect(store.value("diagram")).toEqual({ at: 80_000 });
-  expect(requests.filter((item) => !item.includes("topic")).length).toBeLessThanOrEqual(BEGINS.length + 1);
+  expect(requests.filter((item) => !item.includes("topic")).length).toBeLessThanOrEqual(SEGMENT_OFFSETS_MS.length + 1);
   // The tree did not change.
   expect(requests.filter((item) => item.includes("topic")).length).toBeLessThanOrEqual(3);
 });
 
 it("loads only the last target of a drag", async () => {
-  void player.seekTo(T + 1_000);
-  for (let at = 12_000; at < 18_000; at += 100) void player.seekTo(T + at);
+  void player.seekTo(START_MS + 1_000);
+  for (let at = 12_000; at < 18_000; at += 100) void player.seekTo(START_MS + at);
   await vi.advanceTimersByTimeAsync(100);
-  expect(player.at).toBe(T + 17_900);
+  expect(player.at).toBe(START_MS + 17_900);
   expect(requests.filter((item) => !item.includes("topic"))).toEqual(["17900"]);
 });
 
 it("loads a topic that is subscribed to during time travel", async () => {
-  await player.seekTo(T + 5_000);
+  await player.seekTo(START_MS + 5_000);
   store.subscribe("status", () => {});
   store.subscribe("znode?path=%2Fa", () => {});
   expect([store.value("status"), store.value("znode?path=%2Fa")]).toEqual([{ zxid: "0x1" }, null]);
@@ -129,14 +134,14 @@ it("loads a topic that is subscribed to during time travel", async () => {
 
 it("clears the previous tree if the history is slow", async () => {
   const at = () => (store.value("children?path=%2F") as { at?: number } | null)?.at ?? null;
-  await player.seekTo(T + 5_000);
+  await player.seekTo(START_MS + 5_000);
   await vi.advanceTimersByTimeAsync(1_000);
-  slow = 2_000;
-  await player.seekTo(T + 6_000);
+  historyLatencyMs = 2_000;
+  await player.seekTo(START_MS + 6_000);
   expect(at()).toBe(5_000);
   await vi.advanceTimersByTimeAsync(500);
   expect(at()).toBeNull();
-  await player.seekTo(T + 7_000);
+  await player.seekTo(START_MS + 7_000);
   await vi.advanceTimersByTimeAsync(2_000);
   expect(at()).toBeNull();
   await vi.advanceTimersByTimeAsync(2_000);

@@ -19,7 +19,7 @@ it.each([
   ["25:00", null],
   ["nonsense 03:12", null],
   ["3 Xyz 03:12", null],
-])("reads '%s'", (text, timestamp) => expect(parsePointInTime(text, NOW)).toBe(timestamp));
+])("parses '%s'", (text, timestamp) => expect(parsePointInTime(text, NOW)).toBe(timestamp));
 
 it("parses its own output", () => {
   for (const timestamp of [NOW, at(2, 3, 12, 9), at(1, 0, 0), new Date(2025, 10, 5, 3, 12, 9).getTime()])

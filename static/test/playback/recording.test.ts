@@ -30,13 +30,13 @@ it("returns the same object while the value is unchanged", () => {
   expect(segment.value("diagram", 1_005)).toBe(segment.value("diagram", 1_009));
 });
 
-it("finds the first frame after an event", () => {
-  expect(segment.firstFrameAfterEvent(4_000)).toBe(4_050);
-  expect(segment.firstFrameAfterEvent(1_500)).toBe(1_500);
+it("returns the time of the first frame after an event", () => {
+  expect(segment.getEventDisplayTime(4_000)).toBe(4_050);
+  expect(segment.getEventDisplayTime(1_500)).toBe(1_500);
 });
 
 it("waits for a class's new leader, not just the watch notification", () => {
-  const phones: Frame[] = [
+  const classroomFrames: Frame[] = [
     { at: 990, topic: "classroom", data: { leader: "fern" } },
     { at: 2_003, topic: "classroom", patch: { leader: null } },
     { at: 2_040, topic: "classroom", patch: { leader: "otter" } },
@@ -45,7 +45,7 @@ it("waits for a class's new leader, not just the watch notification", () => {
     begin: 990,
     end: 5_000,
     complete: true,
-    frames: [...phones, { at: 2_010, topic: "timeline", data: {} }],
+    frames: [...classroomFrames, { at: 2_010, topic: "timeline", data: {} }],
   });
-  expect(lesson.value("classroom", lesson.firstFrameAfterEvent(2_001.5))).toEqual({ leader: "otter" });
+  expect(lesson.value("classroom", lesson.getEventDisplayTime(2_001.5))).toEqual({ leader: "otter" });
 });

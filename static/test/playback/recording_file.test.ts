@@ -1,15 +1,16 @@
 import { expect, test } from "vitest";
 import { RecordingFile } from "../../src/playback/recording_file";
+// `whole` lists all children of a znode, and `windows` maps topics to the pages that the server returns for them.
 import windows from "./windows.json";
 
-async function packed(value: unknown): Promise<string> {
+async function gzipToBase64(value: unknown): Promise<string> {
   const body = new Response(JSON.stringify(value)).body!.pipeThrough(new CompressionStream("gzip"));
   const bytes = new Uint8Array(await new Response(body).arrayBuffer());
   return btoa(String.fromCharCode(...bytes));
 }
 
 const change = (at: number, path: string, kind = "data") => ({ at, path, kind, writes: 2 });
-const HEAD = {
+const HEADER = {
   version: "1",
   cluster: "demo",
   label: "",
@@ -31,22 +32,27 @@ const HEAD = {
   ],
 };
 
-async function file(...end: string[]): Promise<RecordingFile | null> {
+/** Builds and reads a recording file. Its last line is "end", unless the file is truncated. */
+async function readFile({ isTruncated = false } = {}): Promise<RecordingFile | null> {
   const tree = [
     { at: 10, topic: "children?path=%2Fapp", data: windows.whole },
     { at: 20, topic: "children?path=%2Fapp", patch: { rows: { a: null } } },
   ];
   const segment = async (begin: number, to: number) =>
-    `${begin},${to},${await packed({ begin, end: to, complete: true, frames: [] })}`;
+    `${begin},${to},${await gzipToBase64({ begin, end: to, complete: true, frames: [] })}`;
   return RecordingFile.read(
-    [await packed(HEAD), await packed({ frames: tree }), await segment(10, 20), await segment(25, 30), ...end].join(
-      "\n",
-    ),
+    [
+      await gzipToBase64(HEADER),
+      await gzipToBase64({ frames: tree }),
+      await segment(10, 20),
+      await segment(25, 30),
+      ...(isTruncated ? [] : ["end"]),
+    ].join("\n"),
   );
 }
 
-async function request(address: string): Promise<any> {
-  return (await (await file("end"))!.fetch(`#${address}`)).json();
+async function request(url: string): Promise<any> {
+  return (await (await readFile())!.fetch(`#${url}`)).json();
 }
 
 test("paginates children in the same way as the server", async () => {
@@ -72,5 +78,5 @@ test("serves segments, overviews and znode history", async () => {
 });
 
 test("rejects a truncated file", async () => {
-  expect(await file()).toBeNull();
+  expect(await readFile({ isTruncated: true })).toBeNull();
 });

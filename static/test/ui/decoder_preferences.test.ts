@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { getPreferredDecoder, setPreferredDecoder } from "../../src/ui/decoder_preferences";
 
-test("a preference applies to siblings, and the oldest ones are evicted", () => {
+test("a preference applies to siblings, except for an encoding or under the root", () => {
   localStorage.clear();
   setPreferredDecoder("/config/a", "msgpack");
   expect([
@@ -18,8 +18,14 @@ test("a preference applies to siblings, and the oldest ones are evicted", () => 
   expect([getPreferredDecoder("/top"), getPreferredDecoder("/other")]).toEqual(["hex", "auto"]);
   setPreferredDecoder("/config/c", "auto");
   expect([getPreferredDecoder("/config/a"), getPreferredDecoder("/config/b")]).toEqual(["text-gbk", "auto"]);
+});
+
+test("the oldest preferences are evicted", () => {
   for (let index = 0; index < 300; index += 1) setPreferredDecoder(`/many/${index}/x`, "cbor");
   expect([getPreferredDecoder("/many/0/x"), getPreferredDecoder("/many/299/y")]).toEqual(["auto", "cbor"]);
+});
+
+test("invalid stored preferences are ignored", () => {
   localStorage.setItem("zooscope-decoders", '{"broken":');
   expect(getPreferredDecoder("/many/299/x")).toBe("auto");
 });

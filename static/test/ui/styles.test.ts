@@ -4,7 +4,7 @@ import { styles } from "../../src/ui/icons";
 
 it("sets each property and removes omitted ones", () => {
   const root = document.createElement("div");
-  const draw = (given: Record<string, string>) => render(html`<p style=${styles(given)}></p>`, root);
+  const draw = (properties: Record<string, string>) => render(html`<p style=${styles(properties)}></p>`, root);
   draw({ height: "28px", "--in": "2" });
   const { style } = root.querySelector("p") as HTMLElement;
   expect([style.height, style.getPropertyValue("--in")]).toEqual(["28px", "2"]);

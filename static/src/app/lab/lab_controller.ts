@@ -1,6 +1,7 @@
 import type { ActionBody, ClassroomAction, ClassroomBody } from "../../api/actions";
 import { reportOutcome } from "../../api/outcomes";
 import { ClassParticipation, LecturerSync, QuestionDialog, RECENT_RUN_MS } from "../../features/classroom";
+import type { Classroom, Scenarios } from "../../live/protocol";
 import type { Command } from "../../live/view";
 import type { TimeTravel } from "../../playback/time_travel";
 import type { Services } from "../../ui/services";
@@ -35,6 +36,10 @@ export class LabController {
   readonly following: LecturerSync;
   /** The playback position that was last sent to the followers. */
   private sharedPlayback: Pick<Route, "at" | "play"> = {};
+  private hideRunTimer: ReturnType<typeof setTimeout> | undefined;
+  /** When the latest scenario run started, or 0 if none has run. It is undefined until the topic has a value. */
+  private lastRunStartedAt: number | undefined;
+  private hasClass = false;
 
   constructor(private readonly options: LabControllerOptions) {
     this.participation = new ClassParticipation(options.services.api, options.onChange);
@@ -45,40 +50,18 @@ export class LabController {
   }
 
   start(): void {
-    const { services, navigation, timeTravel, isLecturer, onChange } = this.options;
-    services.store.subscribe("lab", onChange);
+    const { services, onChange } = this.options;
+    const { store } = services;
+    store.subscribe("lab", onChange);
+    store.subscribe("scenario", (scenarios) => this.renderRun(scenarios));
+    store.live.subscribe("scenario", (scenarios) => this.showGroupOfNewRun(scenarios));
+    store.subscribe("classroom", (classroom) => this.loadParticipation(classroom));
+    // Use the live value, so that a follower still follows the lecturer during time travel.
+    store.live.subscribe("classroom", (classroom) => this.followLecturer(classroom));
+  }
 
-    let expiryTimer: ReturnType<typeof setTimeout> | undefined;
-    services.store.subscribe("scenario", (scenarios) => {
-      // A finished run is hidden after `RECENT_RUN_MS`. The topic does not change at that time, so schedule a render.
-      clearTimeout(expiryTimer);
-      if (scenarios?.current?.ended_at) expiryTimer = setTimeout(onChange, RECENT_RUN_MS + CLOCK_TOLERANCE_MS);
-      onChange();
-    });
-
-    let lastStartedAt: number | undefined;
-    services.store.live.subscribe("scenario", (scenarios) => {
-      if (!scenarios) return;
-      const startedAt = scenarios.current?.started_at ?? 0;
-      const isNewRun = lastStartedAt !== undefined && startedAt > lastStartedAt;
-      // A running scenario's group becomes the main group, so switch to the main group ("") to show it.
-      if (isNewRun && navigation.group.path && timeTravel.isLive) navigation.switchGroup("");
-      lastStartedAt = startedAt;
-    });
-
-    let hadClass = false;
-    services.store.subscribe("classroom", (classroom) => {
-      const hasClass = Boolean(classroom?.admission);
-      if (hasClass && !hadClass) void this.participation.load(isLecturer());
-      hadClass = hasClass;
-      onChange();
-    });
-
-    // Use the live value, so that a follower still receives the lecturer's moves during time travel.
-    services.store.live.subscribe("classroom", (classroom) => {
-      this.following.update(classroom);
-      onChange();
-    });
+  openQuestionDialog(): void {
+    this.options.services.dialogs.open(new QuestionDialog());
   }
 
   handleCommand(command: Command): void {
@@ -97,8 +80,6 @@ export class LabController {
         return this.following.setFollowing(command.on);
       case "answer-question":
         return void this.answerQuestion(command.question, command.option);
-      case "open-dialog":
-        return dialogs.open(new QuestionDialog());
     }
   }
 
@@ -112,6 +93,37 @@ export class LabController {
     const driftMs = play?.speed === speed ? (route.at - at) / speed - (now - play.since) : Infinity;
     if (Math.abs(driftMs) > MAX_PLAYBACK_DRIFT_MS) this.sharedPlayback = { at: route.at, play: { since: now, speed } };
     this.following.setLocalUrl(formatRoute({ ...route, ...this.sharedPlayback }));
+  }
+
+  /** Renders the page now, and again when a finished run must be hidden. The topic does not change at that time. */
+  private renderRun(scenarios: Scenarios | null): void {
+    const { onChange } = this.options;
+    clearTimeout(this.hideRunTimer);
+    if (scenarios?.current?.ended_at) this.hideRunTimer = setTimeout(onChange, RECENT_RUN_MS + CLOCK_TOLERANCE_MS);
+    onChange();
+  }
+
+  /** Switches to the main group ("") when a run starts, because a running scenario's group becomes the main group. */
+  private showGroupOfNewRun(scenarios: Scenarios | null): void {
+    if (!scenarios) return;
+    const { navigation, timeTravel } = this.options;
+    const startedAt = scenarios.current?.started_at ?? 0;
+    const isNewRun = this.lastRunStartedAt !== undefined && startedAt > this.lastRunStartedAt;
+    if (isNewRun && navigation.group.path && timeTravel.isLive) navigation.switchGroup("");
+    this.lastRunStartedAt = startedAt;
+  }
+
+  /** Loads the user's own state in the class when a class begins. */
+  private loadParticipation(classroom: Classroom | null): void {
+    const hasClass = Boolean(classroom?.admission);
+    if (hasClass && !this.hasClass) void this.participation.load(this.options.isLecturer());
+    this.hasClass = hasClass;
+    this.options.onChange();
+  }
+
+  private followLecturer(classroom: Classroom | null): void {
+    this.following.update(classroom);
+    this.options.onChange();
   }
 
   private async runWorkloadAction(

@@ -4,7 +4,7 @@ import { pollVerdict, type Verdict } from "../../api/outcomes";
 import type { Failure } from "../../api/types";
 import { type AclEntry, isMaskedDigest } from "../../format/acl";
 import { bytesEqual, fromBase64, toBase64 } from "../../format/bytes";
-import { REDACTED_MESSAGE } from "../../format/names";
+import { REDACTED_MESSAGE } from "../../format/missing_value";
 import type { Problem, Znode } from "../../live/protocol";
 
 export interface VersionedData {

@@ -3,7 +3,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { ACTION_TIMEOUTS_MS } from "../../api/client";
 import type { Preview, ReconfigRequest, ServerSpec } from "../../api/endpoints";
-import { escapeInvisible, formatHostPort } from "../../format/names";
+import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { Problem, Quorum } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
@@ -257,4 +257,9 @@ function renderQuorum(label: string, quorum: Quorum): TemplateResult {
     <dt>${label}</dt>
     <dd><b>${pluralize(quorum.size, "voter")}</b> ${escapeInvisible(quorum.message)}</dd>
   </div>`;
+}
+
+/** Formats host:port as in a connect string, with brackets around an IPv6 address. */
+function formatHostPort(host: string, port: number): string {
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

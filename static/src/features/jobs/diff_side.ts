@@ -2,8 +2,7 @@
 import type { ApiClient } from "../../api/client";
 import type { AclEntry } from "../../format/acl";
 import { fromBase64 } from "../../format/bytes";
-import { MISSING_VALUE_MESSAGES, type MissingReason } from "../../format/missing_value";
-import { REDACTED_MESSAGE } from "../../format/names";
+import { MISSING_VALUE_MESSAGES, type MissingReason, REDACTED_MESSAGE } from "../../format/missing_value";
 import { formatPointInTime } from "../../format/times";
 import type { Znode } from "../../live/protocol";
 import { znodeTopic } from "../../live/topics";

@@ -43,7 +43,7 @@ export class JobService extends Observable {
     dialogs: DialogManager,
   ) {
     super();
-    permissions.subscribe(() => (permissions.paths.hasAny ? void this.refresh() : this.reset()));
+    permissions.subscribe(() => (permissions.paths.canDoMoreThanRead ? void this.refresh() : this.reset()));
     dialogs.subscribe(() => {
       if (dialogs.current) this.setTrayOpen(false);
     });

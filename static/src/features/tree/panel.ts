@@ -93,7 +93,7 @@ export class TreePanel extends AppComponent {
   private renderScroller(): TemplateResult {
     const { tree, permissions, znodeSelection } = this.services;
     // Rows have checkboxes for bulk actions only if the user may change at least one path.
-    const canCheck = permissions.paths.hasAny;
+    const canCheck = permissions.paths.canDoMoreThanRead;
     const checked = znodeSelection.size ? "some" : "none";
     return html`<div class="tree-rows" @scroll=${{ handleEvent: tree.handleScroll, passive: true }}>
       <div class="tree-canvas">

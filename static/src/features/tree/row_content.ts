@@ -3,14 +3,9 @@
 // The summary is the sentence in the overview's headline. Its numbered steps can refer to znodes, whose rows then show
 // the numbers. A znode is "unreadable" if Zooscope has no access to it, and "redacted" if Zooscope hides its data.
 import { html, nothing, type TemplateResult } from "lit";
-import {
-  escapeInvisible,
-  formatZnodeKind,
-  parseSequentialName,
-  REDACTED_MESSAGE,
-  renderTruncatedName,
-  renderZnodeName,
-} from "../../format/names";
+import { escapeInvisible, parseSequentialName, renderTruncatedName, renderZnodeName } from "../../format/names";
+import { formatZnodeKind } from "../../format/znode_kind";
+import { REDACTED_MESSAGE } from "../../format/missing_value";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import type { Row } from "../../live/protocol";
 import { glyph, icon } from "../../ui/icons";

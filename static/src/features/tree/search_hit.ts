@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
-import { escapeInvisible, formatZnodeKind, parseSequentialName, renderEscaped } from "../../format/names";
+import { escapeInvisible, parseSequentialName, renderEscaped } from "../../format/names";
+import { formatZnodeKind } from "../../format/znode_kind";
 import { nameOf } from "../../format/paths";
 import { glyph } from "../../ui/icons";
 import { FIELD_LABELS } from "./search_status";

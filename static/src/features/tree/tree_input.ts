@@ -39,7 +39,7 @@ export class TreeInput {
   /** The multiple selection, or null if the user cannot run bulk actions. */
   private get selection(): ZnodeSelection | null {
     const { permissions, znodeSelection } = this.host.services;
-    return permissions.paths.hasAny ? znodeSelection : null;
+    return permissions.paths.canDoMoreThanRead ? znodeSelection : null;
   }
 
   readonly handleClick = (event: MouseEvent): void => {

@@ -452,7 +452,7 @@ export class VirtualTree {
       stepsByPath: getStepsByPath(highlights),
       isExpanded: this.isExpanded,
       activeLine: this.activeLine,
-      checkedPaths: permissions.paths.hasAny ? znodeSelection : null,
+      checkedPaths: permissions.paths.canDoMoreThanRead ? znodeSelection : null,
     };
   }
 

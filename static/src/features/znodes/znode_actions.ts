@@ -71,7 +71,7 @@ export class ZnodeActions extends Observable {
   /** Returns the actions that the user is allowed to run on all paths. There are none during time travel. */
   available(paths: readonly string[]): ZnodeAction[] {
     const { permissions, store, editor } = this.services;
-    if (!permissions.paths.hasAny || store.frozen) return [];
+    if (!permissions.paths.canDoMoreThanRead || store.frozen) return [];
     return permittedActions(permissions.paths, paths).filter(({ id }) => id !== "edit" || editor.open !== null);
   }
 

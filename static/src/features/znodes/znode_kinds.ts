@@ -1,4 +1,4 @@
-import { formatZnodeKind } from "../../format/names";
+import { formatZnodeKind } from "../../format/znode_kind";
 import type { Znode } from "../../live/protocol";
 
 type ZnodeKind = NonNullable<Znode["kind"]>;

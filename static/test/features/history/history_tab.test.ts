@@ -130,7 +130,7 @@ it("restores a deleted znode once its parent exists, without ACLs if they were n
   expect(page.text(".dialog")).toContain("/app does not exist. Restore it first");
   expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
   expect(requests).toEqual([]);
-  page.forest.add("/app", {}, "", false);
+  page.forest.create("/app");
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
   expect(page.text(".dialog")).toContain("Any client can modify these znodes until you set their ACLs");
   expect(page.text(".dialog")).not.toMatch(/import|dry run/i);

@@ -104,7 +104,7 @@ test("keeps the visible rows in place while children are inserted above", async 
   const moved: number[] = [];
   // The drift is corrected once per second, possibly while changes are still pending.
   for (let at = 0; at < 300; at += 1) {
-    forest.add(`/wide/n-${formatSequence(3)}-${at}`, {}, "", false);
+    forest.create(`/wide/n-${formatSequence(3)}-${at}`);
     vi.advanceTimersByTime(7);
     if (getScreenY() !== before) moved.push(getScreenY() - before);
   }
@@ -122,7 +122,7 @@ test("rows follow the scroll distance exactly when frames are slow and children 
     const scrollTop = step * 25 * 28;
     scroller.scrollTop = scrollTop;
     scroller.dispatchEvent(new Event("scroll"));
-    for (let at = 0; at < 10; at += 1) forest.add(`/wide/a-${step}-${at}`, {}, "", false);
+    for (let at = 0; at < 10; at += 1) forest.create(`/wide/a-${step}-${at}`);
     vi.advanceTimersByTime(300);
     expect(scroller.scrollTop).toBe(scrollTop);
     // Four lines precede the first child.
@@ -149,7 +149,7 @@ test("subscribes at once on expansion, and renders only rows that scroll into vi
   expect(first[0]).toBe(`n-${formatSequence(60 - 12 - 4)}`);
   expect(scroll(64)).toEqual(first);
   expect(scroll(72)[0]).toBe(`n-${formatSequence(72 - 12 - 4)}`);
-  forest.add("/wide/a", {}, "", false);
+  forest.create("/wide/a");
   await page.advance();
   expect(rows()).toHaveLength(first.length);
   expect(row(`n-${formatSequence(72)}`).getAttribute("aria-posinset")).toBe("74");
@@ -186,7 +186,7 @@ test("fast scrolling applies changes less often, and unsubscribes from the pages
   for (let frame = 1; frame <= 40; frame += 1) {
     scroller.scrollTop = frame * 200;
     scroller.dispatchEvent(new Event("scroll"));
-    forest.add(`/wide/z-${frame}`, {}, "", false);
+    forest.create(`/wide/z-${frame}`);
     vi.advanceTimersByTime(50);
     heights.add(root.querySelector<HTMLElement>(".tree-canvas")!.style.height);
     expect(root.querySelector(".row.waiting")).toBeNull();
@@ -225,7 +225,7 @@ test("keeps the height of the row container when one child is added", async () =
   const getHeights = (): string[] =>
     [".tree-canvas", ".tree-block"].map((selector) => root.querySelector<HTMLElement>(selector)!.style.height);
   expect(getHeights()).toEqual([`${1004 * 28}px`, `${1000 * 28}px`]);
-  forest.add("/wide/new", {}, "", false);
+  forest.create("/wide/new");
   await page.advance();
   expect(getHeights()).toEqual([`${1005 * 28}px`, `${1000 * 28}px`]);
 });
@@ -288,7 +288,7 @@ test("marks created, changed and deleted znodes with a sign as well as a color",
   await page.advance();
   toggle("/election");
   await page.advance();
-  forest.add(`/election/c_${formatSequence(3)}`, { kind: "ephemeral" }, "", false);
+  forest.create(`/election/c_${formatSequence(3)}`, { kind: "ephemeral" });
   forest.remove(`/election/c_${formatSequence(1)}`);
   forest.write("/config", "{}");
   await page.advance();
@@ -444,7 +444,7 @@ test("explains an invalid or missing path", async () => {
   expect(await goToPath("//wide")).toContain("contains '//'");
   expect(await goToPath("/wide/a/b")).toBe("/wide/a/b does not exist. Its nearest ancestor is /wide.");
   expect(page.view.selection).toBeNull();
-  for (const path of ["/wide/a", "/wide/a/b"]) forest.add(path, {}, "", false);
+  for (const path of ["/wide/a", "/wide/a/b"]) forest.create(path);
   for (let step = 0; step < 8; step += 1) {
     await page.advance(100);
     await Promise.resolve();
@@ -526,7 +526,7 @@ describe("multiple selection", () => {
     await click("/wide", { shiftKey: true });
     expect(checkedPaths()).toEqual(["/config", "/election/c_0000000001", "/election/c_0000000002", "/wide"]);
     expect(root.querySelector(".bulk-actions")?.textContent).toContain("4 selected");
-    forest.add("/aaa", {}, "", false);
+    forest.create("/aaa");
     forest.remove("/election/c_0000000002");
     await page.advance();
     expect(checkedPaths()).toEqual(["/config", "/election/c_0000000001", "/wide"]);

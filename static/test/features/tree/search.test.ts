@@ -130,8 +130,8 @@ test("arrow keys move through the hits, and Enter opens one", async () => {
 });
 
 test("reveals a hit under parents that were never expanded", async () => {
-  for (let at = 0; at < 60; at += 1) forest.add(`/a${at}`, {}, "", false);
-  for (const path of ["/z", "/z/y", "/z/y/x"]) forest.add(path, {}, "", false);
+  for (let at = 0; at < 60; at += 1) forest.create(`/a${at}`);
+  for (const path of ["/z", "/z/y", "/z/y/x"]) forest.create(path);
   for (let at = 0; at < 240; at += 1) forest.add(`/z/y/x/leaf-${at}`);
   await page.advance(1000);
   type("leaf-37");

@@ -105,7 +105,7 @@ describe("DataTab", () => {
     expect(requests.at(-1)?.body?.as).toBe("cbor");
     const earlierRequestCount = requests.length;
     for (let index = 0; index < 20; index += 1) {
-      forest.add("/config/b", {}, fakeGzip(String(index)), false);
+      forest.create("/config/b", {}, fakeGzip(String(index)));
       await advance(50);
     }
     await advance(600);

@@ -23,7 +23,7 @@ describe("DeleteDialog", () => {
     page.forest.add("/app", {}, "one");
     await page.runAction("delete", "/app");
     page.forest.remove("/app");
-    page.forest.add("/app", {}, "other data", false);
+    page.forest.create("/app", {}, "other data");
     await page.settle();
     expect(page.text('[data-tone="unknown"]')).toContain("This znode was deleted and re-created");
     expect(page.button("Delete").disabled).toBe(true);

@@ -85,7 +85,7 @@ it("shows JSON, keeps the last value after deletion, and recovers when the znode
   expect(page.find(".znode-pane").className).toContain("past");
   expect(page.text(".code")).toBe('{"a":1}');
 
-  page.forest.add("/app", {}, "[]", false);
+  page.forest.create("/app", {}, "[]");
   await page.settle();
   expect(page.text()).not.toContain("Deleted");
   await page.click("Stat");
