@@ -6,7 +6,7 @@ import { applyPatch, type JsonObject } from "../live/merge_patch";
 import type { Frame, Overview, RecordedChange, RecordingSegment } from "../api/endpoints";
 import type { Outcome } from "../api/types";
 
-/** The value at every nth frame stays cached, so that seeking backward does not replay from the start. */
+/** Once computed, the value at every nth frame is kept, so that seeking backward does not replay from the start. */
 const KEYFRAME_INTERVAL = 50;
 
 /** A frame that comes this long after an event, or later, is assumed to be unrelated to it. */
@@ -27,8 +27,10 @@ class Track {
     while (baseIndex >= 0 && !this.values.has(baseIndex) && !this.frames[baseIndex]!.data) baseIndex--;
     if (baseIndex < 0) return null;
     let value = this.values.get(baseIndex) ?? (this.frames[baseIndex]!.data as JsonObject);
-    for (let i = baseIndex + 1; i <= targetIndex; i++)
+    for (let i = baseIndex + 1; i <= targetIndex; i++) {
       value = applyPatch(value, (this.frames[i]!.patch ?? {}) as JsonObject);
+      if (i % KEYFRAME_INTERVAL === 0) this.values.set(i, value);
+    }
     // Of the computed values, keep only the keyframes and the one that was read last.
     const wasKeyframe = this.lastReadIndex % KEYFRAME_INTERVAL === 0;
     if (!wasKeyframe) this.values.delete(this.lastReadIndex);

@@ -26,6 +26,23 @@ it("returns the value at any time, in any order", () => {
   expect(segment.value("groups", 1_500)).toBeNull();
 });
 
+it("applies only the patches since the last keyframe when seeking backward", () => {
+  let patchCount = 0;
+  const countedFrames = patches.map(({ at, topic, patch }) => ({
+    at,
+    topic,
+    get patch() {
+      patchCount += 1;
+      return patch!;
+    },
+  }));
+  const countedSegment = new Segment({ ...segment.data, frames: [frames[0]!, ...countedFrames] });
+  countedSegment.value("diagram", patches[290]!.at);
+  patchCount = 0;
+  expect(countedSegment.value("diagram", patches[280]!.at)).toMatchObject({ n: 280 });
+  expect(patchCount).toBeLessThan(50);
+});
+
 it("returns the same object while the value is unchanged", () => {
   expect(segment.value("diagram", 1_005)).toBe(segment.value("diagram", 1_009));
 });
