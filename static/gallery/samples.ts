@@ -772,7 +772,7 @@ function noQuorum(): SampleParts {
     connection: {
       state: "NO QUORUM",
       since,
-      reason: "1 of 3 servers is up; 2 are needed. Nothing can be writeEvents.",
+      reason: "1 of 3 servers is up; 2 are needed. Nothing can be written.",
       stale: false,
     },
   };

@@ -110,7 +110,7 @@ export class ApiClient {
     let response: Response;
     try {
       response = await this.fetcher(clusterUrl(url), {
-        method: method,
+        method,
         credentials: "same-origin",
         headers: {
           Accept: "application/json",

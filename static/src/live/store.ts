@@ -1,6 +1,3 @@
-import { nothing } from "lit";
-import { AsyncDirective } from "lit/async-directive.js";
-import { directive, type Part } from "lit/directive.js";
 import type { Delta, Problem, Snapshot, ErrorFrame } from "./protocol";
 import type { TopicKey, TopicValue } from "./topics";
 import { type JsonObject, isObject, applyPatch } from "./merge_patch";
@@ -264,42 +261,3 @@ function callListeners(listeners: ReadonlySet<Listener>, value: JsonObject | nul
 function displayedValue(entry: Entry): JsonObject | null {
   return entry.pinned ? entry.pinned.value : entry.value;
 }
-
-/** Keeps a subscription open for as long as its template is in the document. It renders nothing. */
-class FollowDirective extends AsyncDirective {
-  private unsubscribe: (() => void) | null = null;
-  private store: TopicStore | null = null;
-  private topic: TopicKey | null = null;
-  private onChange: () => void = () => {};
-
-  render(_store: TopicStore, _topic: TopicKey, _changed: () => void): unknown {
-    return nothing;
-  }
-
-  override update(_part: Part, [store, topic, changed]: [TopicStore, TopicKey, () => void]): unknown {
-    this.onChange = changed;
-    if (store !== this.store || topic !== this.topic) {
-      this.unsubscribe?.();
-      this.store = store;
-      this.topic = topic;
-      this.subscribe();
-    }
-    return nothing;
-  }
-
-  protected override disconnected(): void {
-    this.unsubscribe?.();
-    this.unsubscribe = null;
-  }
-
-  protected override reconnected(): void {
-    this.subscribe();
-  }
-
-  private subscribe(): void {
-    this.unsubscribe = this.isConnected ? this.store!.subscribe(this.topic!, () => this.onChange()) : null;
-  }
-}
-
-/** Subscribes to a topic from a template function. Components use `TopicController` instead. */
-export const follow = directive(FollowDirective);
