@@ -1,4 +1,5 @@
 import type { Entry } from "../api/endpoints";
+import { formatList } from "./text";
 
 /** An ACL entry as the API returns it. Digests are masked: "bob:•••". */
 export type AclEntry = Omit<Entry, "description">;
@@ -52,8 +53,7 @@ export function describePermissions(perms: string, verb = "can"): string {
   if (granted.length === 0) return "has no permissions";
   if (granted.length === ACL_PERMISSIONS.length) return "has all permissions";
   const abilities = granted.flatMap((permission) => permission.abilities);
-  if (abilities.length === 1) return `${verb} ${abilities[0]}`;
-  return `${verb} ${abilities.slice(0, -1).join(", ")} and ${abilities.at(-1)}`;
+  return `${verb} ${formatList(abilities)}`;
 }
 
 /** Compares two ACLs, ignoring the order of entries and permissions. */

@@ -2,7 +2,7 @@
 import type { ApiClient } from "../api/client";
 import { truncateName } from "../format/names";
 import { pluralize } from "../format/numbers";
-import { isInSubtree, isUnder, ROOT, SYSTEM_PATH } from "../format/paths";
+import { isInSubtree, ROOT, subtreeRoots, SYSTEM_PATH } from "../format/paths";
 import type { Granted } from "../api/endpoints";
 
 /** These permissions change nothing, so they are valid on protected paths too. */
@@ -55,8 +55,7 @@ export class PathPermissions {
     const writeGrants = this.grants.filter(
       ({ permission }) => /^(znode|subtree)\./.test(permission) && !READ_ONLY_PERMISSIONS.has(permission),
     );
-    const prefixes = [...new Set(writeGrants.map(({ prefix }) => prefix))];
-    return prefixes.filter((path) => !prefixes.some((other) => isUnder(path, other)));
+    return subtreeRoots([...new Set(writeGrants.map(({ prefix }) => prefix))]);
   }
 
   /** Whether the user can do more with znodes than read them, such as change, export or copy them. */
@@ -79,11 +78,9 @@ export function formatPrefixes(prefixes: readonly string[]): string {
 export async function fetchPermissions(api: ApiClient): Promise<{ user: string; paths: PathPermissions } | null> {
   const { ok, value } = await api.request("GET", "/api/me");
   if (!ok) return null;
-  const grants = value.grants;
-  const protectedPrefixes = value.protected;
   return {
     user: value.user,
-    paths: new PathPermissions(grants, protectedPrefixes, value.has_zookeeper_auth, value.copy_targets ?? []),
+    paths: new PathPermissions(value.grants, value.protected, value.has_zookeeper_auth, value.copy_targets ?? []),
   };
 }
 

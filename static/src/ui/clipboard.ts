@@ -23,7 +23,7 @@ function copyBySelection(text: string): boolean {
   try {
     wasCopied = document.execCommand("copy");
   } catch {
-    wasCopied = false;
+    // The browser does not support the command.
   }
   textarea.remove();
   if (previousFocus instanceof HTMLElement) previousFocus.focus();

@@ -15,7 +15,7 @@ import "./dialog.css";
 @customElement("zs-dialog-host")
 export class DialogHost extends AppComponent {
   @query("dialog") private element!: HTMLDialogElement;
-  private displayedDialog: DialogContent | null = null;
+  private displayed: DialogContent | null = null;
 
   constructor() {
     super();
@@ -72,8 +72,8 @@ export class DialogHost extends AppComponent {
     // The content must exist before `showModal` looks for the autofocus element.
     if (current) await current.updateComplete;
     if (current !== this.services.dialogs.current || !this.isConnected) return;
-    const isReplacement = current !== this.displayedDialog;
-    this.displayedDialog = current;
+    const isReplacement = current !== this.displayed;
+    this.displayed = current;
     // Close the element instead of removing it, so that the browser restores the previous focus.
     if (!current) return element.open ? element.close() : undefined;
     if (!element.open) element.showModal();
@@ -104,7 +104,7 @@ export class DialogHost extends AppComponent {
    * ignored if another dialog has opened in the meantime.
    */
   private handleClose(): void {
-    if (!this.element.open && this.displayedDialog === this.services.dialogs.current) this.services.dialogs.close();
+    if (!this.element.open && this.displayed === this.services.dialogs.current) this.services.dialogs.close();
   }
 
   /** A click on the backdrop closes a dialog that has no fields. */
