@@ -106,6 +106,7 @@ export class UsagePage extends AppComponent {
       .filter((subtree) => getValue(subtree) > 0)
       .sort((a, b) => getValue(b) - getValue(a) || (a.path < b.path ? -1 : 1));
     const [largest] = subtrees;
+    if (!largest && !needsHistory) return html`<p class="usage-empty">There are no subtrees to show.</p>`;
     if (!largest) {
       const subject = sortId === "growth" ? "No growth was" : "No writes were";
       return html`<p class="usage-empty">${subject} recorded in this time range.</p>`;

@@ -54,6 +54,11 @@ describe("UsagePage", () => {
     expect(rows[0]).toContain("none ever deleted");
   });
 
+  it("does not mention writes if there are no subtrees to sort by size", async () => {
+    const page = await mountPage({ ...USAGE, subtrees: [] });
+    expect(page.text(".usage-empty")).toBe("There are no subtrees to show.");
+  });
+
   it("shows the top writer, or that it is unknown", async () => {
     const page = await mountPage(USAGE);
     await page.click("Most writes");
