@@ -134,8 +134,8 @@ class AclChange:
             message += f" Only the ZooKeeper superuser can now change the ACL of {format_count(locked_out)} of them."
         if uncertain:
             message += (
-                f" Zooscope can change the ACL of {format_count(uncertain)} of them again only if a new entry matches "
-                "its identity."
+                f" Zooscope may have lost admin access to {format_count(uncertain)} of them. It keeps access only if "
+                "one of the new ACL entries matches its credentials."
             )
         return message
 

@@ -258,4 +258,4 @@ class FilteredDeletion:
             return f" {history_error} Do not rely on it to restore the data or the ACLs."
         labels = {0: "none", total: "all"}
         data, acls = (labels.get(count, format_count(count)) for count in self._restorable.values())
-        return f" The history could restore {data} of their values and {acls} of their ACLs."
+        return f" The history could restore {data} of the deleted values and {acls} of the ACLs."

@@ -79,7 +79,7 @@ def test_filtered_delete_and_restore(operator: Page, client: KazooClient) -> Non
     assert find_accessibility_violations(operator, "dialog[open]") == []
     keyboard.press("Enter")
     expect(dialog(operator)).to_contain_text("3 znodes would be deleted. Would skip 1 znode (1 ephemeral).")
-    expect(dialog(operator)).to_contain_text("The history could restore all of their values")
+    expect(dialog(operator)).to_contain_text("The history could restore all of the deleted values")
 
     client.set(f"{ROOT_PATH}/job-2", b"still in use")
     press_button(operator, "Delete 3 znodes")

@@ -60,7 +60,8 @@ async def test_acl_job_warns_if_zooscope_may_lose_admin_access() -> None:
     outcome = await AclChange(make_context(tree), "/a", [AclEntry("digest", "bob:hash", "ra")], "replace").run()
     assert outcome.message == (
         "Changed the ACL of 7 of 8 znodes; 1 could not be changed. "
-        "Zooscope can change the ACL of 7 of them again only if a new entry matches its identity."
+        "Zooscope may have lost admin access to 7 of them. "
+        "It keeps access only if one of the new ACL entries matches its credentials."
     )
 
 

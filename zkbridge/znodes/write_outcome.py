@@ -116,7 +116,8 @@ def _set_data_outcome(change: SetData, baseline: WriteBaseline, znode: Znode) ->
     writes = version_distance(znode.version, expected)
     if version_distance(version_before, expected) > 0 or writes <= 0:
         return _not_applied(
-            f"{label} is at version {znode.version}, and no write was applied to version {expected} after the request."
+            f"{label} is at version {znode.version}. This request expected version {expected}, and cannot have "
+            "produced the current version."
         )
     if writes > 1:
         return _undetermined(
@@ -136,8 +137,8 @@ def _set_acl_outcome(change: SetAcl, before: Stat, znode: Znode, acl: list[AclEn
     changes = version_distance(znode.aversion, expected)
     if version_distance(before.aversion, expected) > 0 or changes <= 0:
         return _not_applied(
-            f"The ACL of {label} is at version {znode.aversion}, and no change was applied to version "
-            f"{expected} after the request."
+            f"The ACL of {label} is at version {znode.aversion}. This request expected version {expected}, and cannot "
+            "have produced the current version."
         )
     if changes > 1:
         return _undetermined(
@@ -202,7 +203,8 @@ def _create_outcome(change: CreateZnode, baseline: WriteBaseline, current: Curre
         return _not_applied(f"Another client created {label} after the request: {mismatch}.")
     if mismatch:
         return _undetermined(
-            f"Another client created {label} after the request: {mismatch}. This request may have created it first."
+            f"Another client created {label} after the request: {mismatch}. This request may have created an earlier "
+            "znode at that path, which was then deleted."
         )
     if znode.is_unreadable:
         return _undetermined(f"{label} was created after the request, but Zooscope cannot read it.")
@@ -215,7 +217,9 @@ def _sequential_create_outcome(change: CreateZnode, baseline: WriteBaseline, cur
     if paths is None:
         if current.parent is None and count_siblings_created(change.path, baseline, current) == 0:
             return _not_applied(f"The parent {shorten_path(parent_of(change.path))} does not exist.")
-        return _undetermined(f"Too many siblings of {label} changed after the request to identify it.")
+        return _undetermined(
+            f"Cannot identify {label}, because too many of its siblings have changed since the request."
+        )
     baseline_zxid = int(baseline.zxid, 16)
     owner = _expected_owner(change, baseline)
     matches: list[Path] = []

@@ -49,7 +49,7 @@ def test_dry_run_predicts_delete_and_restore(ensemble: RunningEnsemble, learner:
         dry_run = api.wait_for_job(api.post(URL, {**request, "dry_run": True}))
         assert dry_run["message"] == (
             "600 znodes would be deleted. Would skip 3 znodes (2 unreadable, 1 ephemeral). The history could restore "
-            f"all of their values and {'all' if learner else 'none'} of their ACLs. Nothing was changed."
+            f"all of the deleted values and {'all' if learner else 'none'} of the ACLs. Nothing was changed."
         )
         client.set("/q/n003", b"changed")
         client.delete("/q/n004")
