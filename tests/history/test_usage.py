@@ -37,9 +37,11 @@ def make_tree() -> Tree:
     return tree
 
 
-def make_commands(recorder: FakeRecorder, hidden: PathFilter = PathFilter()) -> UsageCommands:  # noqa: B008
+def make_commands(recorder: FakeRecorder, hidden: PathFilter | None = None, tree: Tree | None = None) -> UsageCommands:
     live_sessions = {7: Session("0x7", "node-7", client="10.0.0.7:1")}
-    return UsageCommands(recorder, make_tree(), hidden, lambda: 5_000_000.0, lambda sessions: live_sessions, "/chroot")  # type: ignore[arg-type]
+    tree = make_tree() if tree is None else tree
+    hidden = PathFilter() if hidden is None else hidden
+    return UsageCommands(recorder, tree, hidden, lambda: 5_000_000.0, lambda sessions: live_sessions, "/chroot")  # type: ignore[arg-type]
 
 
 async def test_usage_reports_size_and_writes_per_subtree(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -94,6 +96,15 @@ async def test_results_are_cached_per_time_range() -> None:
     assert (await commands.read(ReadUsage(hours=24))) is not first
     with pytest.raises(CommandError):
         await commands.read(ReadUsage(hours=-1))
+
+
+async def test_cache_is_cleared_if_one_znode_becomes_unreadable_as_another_becomes_readable() -> None:
+    tree = make_tree()
+    tree.apply({"/a": Znode(is_unreadable=True), "/b": Znode()})
+    commands = make_commands(FakeRecorder(), tree=tree)
+    cached_usage = await commands.read(ReadUsage())
+    tree.apply({"/a": Znode(), "/b": Znode(is_unreadable=True)})
+    assert await commands.read(ReadUsage()) is not cached_usage
 
 
 async def test_usage_omits_hidden_znodes() -> None:

@@ -67,7 +67,7 @@ class UsageCommands:
         self._find_live_sessions = find_live_sessions
         self._chroot_bytes = len(chroot.encode())
         self._lock = asyncio.Lock()
-        self._access_version = (0, 0)
+        self._access_version: tuple[int, frozenset[Path]] = (0, frozenset())
         # Maps the requested number of hours to (expiry time, result).
         self._cache: dict[int, tuple[float, Usage]] = {}
 
@@ -79,7 +79,7 @@ class UsageCommands:
         if not 0 <= hours <= MAX_USAGE_HOURS:
             raise CommandError("bad-request", f"'hours' must be from 0 to {MAX_USAGE_HOURS:,}.")
         async with self._lock:  # Concurrent requests share one computation.
-            access_version = (self._tree.generation, len(self._tree.unreadable))
+            access_version = (self._tree.generation, frozenset(self._tree.unreadable))
             if access_version != self._access_version:  # Cached answers may name znodes that are protected now.
                 self._access_version = access_version
                 self._cache.clear()
