@@ -270,6 +270,8 @@ async def _stream_events(
     request: ApiRequest, parameters: dict[str, Any], after: str, changes: list[PastChange], requester: Claimant
 ) -> AsyncIterator[bytes]:
     """Yield server-sent events until the client disconnects or a bridge call fails."""
+    if not open_streams.has_capacity(requester):
+        return  # A concurrent request took the last slot. The client gets an error when it reconnects.
     stream_id = object()
     open_streams.assign(stream_id, requester)
     try:
@@ -281,7 +283,7 @@ async def _stream_events(
                 yield f"id: {after}\ndata: {msgspec.json.encode(serialize_change(change)).decode()}\n\n".encode()
             idle_polls = 0 if changes else idle_polls + 1
             if idle_polls % KEEPALIVE_IDLE_POLLS == KEEPALIVE_IDLE_POLLS - 1:
-                yield b": still here\n\n"
+                yield b": keepalive\n\n"
             if not changes:
                 await asyncio.sleep(STREAM_POLL_INTERVAL_SECONDS)
             changes = await _read_changes(request, {**parameters, "after": after})

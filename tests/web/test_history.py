@@ -126,6 +126,17 @@ async def test_streams_per_user_are_limited(
     assert (await viewer.browser.get("/api/history/stream?path=/a")).status_code == 200
 
 
+async def test_concurrent_requests_cannot_exceed_the_stream_limit(
+    viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(history, "open_streams", FairPool(4, 1))
+    hub.outcome = msgspec.to_builtins(History([]))
+    # Both requests are accepted, because a stream takes its slot only when the response starts.
+    first, second = [(await viewer.browser.get("/api/history/stream?path=/a")).streaming_content for _ in range(2)]
+    assert await anext(first) == b": changes\n\n"
+    assert await anext(second, None) is None
+
+
 def past_entry(path: str, **fields: Any) -> SubtreeEntry:
     return SubtreeEntry(
         path, "persistent", 0, -1, "", "0x5", **{"data": path.encode(), "acl": list(OPEN_ACL), **fields}
