@@ -109,7 +109,7 @@ class LabServerCommands:
             if config.voters == [server_id]:
                 raise CommandError(
                     "would-lose-quorum",
-                    f"Server {server_id} is the only voting member. Removing it would lose all data.",
+                    f"Server {server_id} is the only voting member. Wiping it would lose all data.",
                     "Add another server first.",
                 )
             await wipe_server()
