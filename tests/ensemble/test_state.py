@@ -125,12 +125,22 @@ def test_stale_leader_is_ignored_while_its_successor_is_unresponsive() -> None:
 def test_restored_ensemble_with_an_earlier_epoch_is_accepted_after_a_delay() -> None:
     ensemble_state = EnsembleState(1000)
     ensemble_state.add_probes((probe("1", "leader", 6 << 32), probe("2", "follower", 6 << 32)), 0.0)
-    for at in range(1_000, 12_000, 1_000):
+    for at in range(1_000, 13_000, 1_000):
         ensemble_state.add_probes(
             (probe("1", "leader", 2 << 32, at=at), probe("2", "follower", 2 << 32, at=at)), float(at)
         )
-        assert ensemble_state.leader == ("1" if at >= 10_000 else "") and ensemble_state.quorum().has_quorum
+        assert ensemble_state.leader == ("1" if at >= 11_000 else "") and ensemble_state.quorum().has_quorum
     assert ensemble_state.epoch() == 2
+
+
+def test_deposed_leader_is_not_believed_after_a_clock_jump() -> None:
+    ensemble_state = EnsembleState(1000)
+    ensemble_state.add_probes((probe("1", ""), probe("2", "leader", 6 << 32), probe("3", "follower", 6 << 32)), 0.0)
+    # Server 1 resumes from a pause. Each jump of the clock makes the replies of the other servers look outdated.
+    for at in (3_600_000.0, 7_200_000.0):
+        deposed_leader = probe("1", "leader", 5 << 32, at=at)
+        ensemble_state.add_probes((deposed_leader, probe("2", "leader", 6 << 32), probe("3", "follower", 6 << 32)), at)
+        assert ensemble_state.leader == ""
 
 
 def test_higher_epoch_wins_if_two_servers_claim_to_lead() -> None:

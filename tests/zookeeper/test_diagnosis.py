@@ -24,7 +24,14 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import ClusterCredentials
-from zkbridge.zookeeper.diagnosis import DiagnosisMemory, NoSessionGranted
+from zkbridge.zookeeper.diagnosis import (
+    DATA_LOSS_CONFIRMATION_MS,
+    Attempt,
+    DataLossFilter,
+    DiagnosisCode,
+    DiagnosisMemory,
+    NoSessionGranted,
+)
 from zkbridge.zookeeper.errors import NO_NODE, SASL_REQUIRED, UNIMPLEMENTED
 from zkbridge.zookeeper.session import Session
 
@@ -137,3 +144,18 @@ def test_outdated_diagnosis_is_not_retained(results: list[Problem | None]) -> No
         memory.update(result)
     timeout = Problem("no-answer", "C.")
     assert memory.update(timeout) == timeout
+
+
+def test_data_loss_is_reported_only_if_it_persists() -> None:
+    data_loss_filter = DataLossFilter()
+
+    def get_reported_code(code: DiagnosisCode, now_ms: float) -> str:
+        (attempt,) = data_loss_filter.apply([Attempt("zk1", 2181, code, "")], now_ms)
+        return attempt.code
+
+    # A deposed leader responds once, and then steps down.
+    assert get_reported_code("moved-backwards", 0) == "session-refused"
+    assert get_reported_code("no-quorum", 1_000) == "no-quorum"
+    # A restored ensemble keeps responding in the same way.
+    assert get_reported_code("moved-backwards", 10_000) == "session-refused"
+    assert get_reported_code("moved-backwards", 10_000 + DATA_LOSS_CONFIRMATION_MS) == "moved-backwards"

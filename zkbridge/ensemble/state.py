@@ -86,8 +86,8 @@ class LatencyTracker:
         return latency if latency is not None and 0 <= now - latency.at <= MAX_LATENCY_AGE_MS else None
 
 
-# For this long after a leader was seen, claims to lead an earlier epoch are ignored.
-STALE_LEADER_WINDOW_MS = 10_000
+# A server that claims to lead an earlier epoch than the last known one is believed only after this long.
+EARLIER_EPOCH_CONFIRMATION_MS = 10_000
 
 MAX_TRACKED_EPOCHS = 16
 
@@ -151,9 +151,11 @@ class EnsembleState:
         self._roles: dict[str, tuple[Role, Ms]] = {}  # The role of each server, and since when it has had that role.
         self._evidence = ServerEvidence()
         self._last_leader = ""
-        # The latest epoch in which a leader was seen, and when.
+        # The latest epoch in which a leader was seen.
         self._last_epoch = 0
-        self._last_epoch_seen_at = 0.0
+        # How long a server has continuously claimed to lead an earlier epoch, and when the roles were last updated.
+        self._earlier_epoch_claim_ms: float | None = None
+        self._roles_updated_at = 0.0
         # The latest epoch that is known to be over.
         self._ended_epoch = -1
         # The result of testing whether the followers of an unresponsive leader can commit. None if no test was needed.
@@ -575,22 +577,24 @@ class EnsembleState:
     def _resolve_leader(self, roles: dict[str, Role], now: Ms) -> str:
         """Return the leader, and change stale claimants in ``roles`` to 'looking'.
 
-        If two servers claim to lead, the higher epoch wins: the other has not noticed its loss yet. A claim for a
-        recently ended epoch is also stale, even if the successor does not respond. A claim that persists is accepted,
+        If two servers claim to lead, the higher epoch wins: the other has not noticed its loss yet. A claim for an
+        epoch that has ended is also stale, even if the successor does not respond. A claim that persists is accepted,
         because it means that the ensemble was restored from a backup.
         """
         claimants = [server_id for server_id, role in roles.items() if role in ("leading", "standalone")]
         leader = max(claimants, key=self._epoch_of, default="")
-        if (
-            leader
-            and roles[leader] == "leading"
-            and self._epoch_of(leader) < self._last_epoch
-            and now - self._last_epoch_seen_at < STALE_LEADER_WINDOW_MS
-        ):
+        elapsed_ms = now - self._roles_updated_at
+        self._roles_updated_at = now
+        if not leader or roles[leader] != "leading" or self._epoch_of(leader) >= self._last_epoch:
+            self._earlier_epoch_claim_ms = None
+        elif self._earlier_epoch_claim_ms is None:
+            self._earlier_epoch_claim_ms = 0.0
+        elif 0 <= elapsed_ms <= MAX_PROBE_AGE_MS:  # A larger step means that the clock jumped or the bridge was paused.
+            self._earlier_epoch_claim_ms += elapsed_ms
+        if self._earlier_epoch_claim_ms is not None and self._earlier_epoch_claim_ms < EARLIER_EPOCH_CONFIRMATION_MS:
             leader = ""
         elif leader:
             self._last_epoch = self._epoch_of(leader)
-            self._last_epoch_seen_at = now
         for server_id in claimants:
             if server_id != leader and roles[server_id] == "leading":
                 roles[server_id] = "looking"

@@ -82,6 +82,9 @@ PROBE_TIMEOUT_SECONDS = 1.0
 
 STALL_SAMPLE_INTERVAL_SECONDS = 0.5
 
+# A deposed leader steps down within one tick of resuming from a pause. The default tickTime is 2 or 3 seconds.
+DATA_LOSS_CONFIRMATION_MS = 3_000.0
+
 STANDALONE_STALLED_HINT = (
     "The disk that holds the transaction log (dataLogDir, or else dataDir) may be stalled. Check it, and look for "
     "fsync warnings in the server's log. Zooscope keeps retrying."
@@ -138,6 +141,37 @@ class DiagnosisMemory:
 
     def clear(self) -> None:
         self._precise = None
+
+
+class DataLossFilter:
+    """Report lost transactions only after the evidence has persisted for `DATA_LOSS_CONFIRMATION_MS`.
+
+    A leader that was replaced while it was paused briefly reports that it still leads, with an old zxid. A single
+    reply from such a server looks the same as one from an ensemble that was restored from a backup.
+    """
+
+    def __init__(self) -> None:
+        self._suspected_since_ms: float | None = None
+
+    def apply(self, attempts: list[Attempt], now_ms: float) -> list[Attempt]:
+        """Return one round of attempts, with a neutral diagnosis in place of any unconfirmed data loss."""
+        if not any(attempt.code == "moved-backwards" for attempt in attempts):
+            self.clear()
+            return attempts
+        if self._suspected_since_ms is None:
+            self._suspected_since_ms = now_ms
+        if now_ms - self._suspected_since_ms >= DATA_LOSS_CONFIRMATION_MS:
+            return attempts
+        message = "the server is behind the zxid that Zooscope has already seen"
+        return [
+            Attempt(attempt.host, attempt.port, "session-refused", message)
+            if attempt.code == "moved-backwards"
+            else attempt
+            for attempt in attempts
+        ]
+
+    def clear(self) -> None:
+        self._suspected_since_ms = None
 
 
 def summarize_attempts(attempts: Sequence[Attempt]) -> Problem | None:

@@ -12,6 +12,7 @@ import asyncio
 import logging
 import random
 import socket
+import time
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Protocol
 
@@ -24,7 +25,7 @@ from zkbridge.protocol.base import Ms, Problem
 from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, DigestCredentials, check_admitted
 from zkbridge.zookeeper.connection import ConnectionLostError, GrantedSession, ReplyCallback, Traffic, WireConnection
-from zkbridge.zookeeper.diagnosis import Attempt, DiagnosisMemory, NoSessionGranted
+from zkbridge.zookeeper.diagnosis import Attempt, DataLossFilter, DiagnosisMemory, NoSessionGranted
 from zkbridge.zookeeper.errors import CONNECTION_LOSS
 from zkbridge.zookeeper.filter import SessionFilter
 from zkbridge.zookeeper.multi_read import MultiReadSplitter
@@ -137,6 +138,7 @@ class Session:
         self._password = NO_PASSWORD
         self._last_address: tuple[str, int] | None = None
         self._diagnoses = DiagnosisMemory()
+        self._data_loss_filter = DataLossFilter()
         self._retry_delay_seconds = 0.0
         self._has_drop_problem = False
         self._was_stable = False
@@ -281,6 +283,7 @@ class Session:
         )
         attempts.sort(key=lambda attempt: order.index((attempt.host, attempt.port)))
         self.failed_round_started_at = started_at
+        attempts = self._data_loss_filter.apply(attempts, time.monotonic() * 1000)
         self.set_problem(diagnosis.summarize_attempts(attempts))
         return False
 
@@ -413,6 +416,7 @@ class Session:
         self._connection = connection
         self._has_drop_problem = False
         self.failed_round_started_at = 0
+        self._data_loss_filter.clear()
         self._splitter = MultiReadSplitter(connection.send_all)
         self.epoch += 1
         self.traffic.watches = 0
