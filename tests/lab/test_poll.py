@@ -54,6 +54,14 @@ def test_invalid_options_are_rejected(options: list[str]) -> None:
         Poll().ask(AskQuestion("Which?", options))
 
 
+def test_voting_stays_open_if_the_correct_option_is_invalid() -> None:
+    poll = Poll()
+    poll.ask(AskQuestion("Which?", ["Yes", "No"]))
+    with pytest.raises(CommandError, match="no such option"):
+        poll.close(CloseVoting("z"))
+    assert get_question(poll).open
+
+
 def test_open_question_has_no_field_that_reveals_the_answer() -> None:
     poll = Poll()
     poll.ask(AskQuestion("Which?", ["Yes", "No"], source="scenario"))

@@ -71,10 +71,10 @@ class Poll(msgspec.Struct):
     def close(self, request: CloseVoting) -> None:
         if self.question is None:
             raise CommandError("invalid-state", "There is no question.")
+        if request.correct and request.correct not in self.question.options:
+            raise CommandError("bad-request", "This question has no such option.")
         self.question = msgspec.structs.replace(self.question, open=False)
         if request.correct:
-            if request.correct not in self.question.options:
-                raise CommandError("bad-request", "This question has no such option.")
             explanation = request.explanation.strip()[:MAX_TEXT_LENGTH]
             self.question = msgspec.structs.replace(self.question, correct=request.correct, explanation=explanation)
 
