@@ -183,7 +183,7 @@ def test_migrate_and_links_set_up_state_directory(tmp_path: Path) -> None:
     assert links[0]["operator"] != links[1]["operator"] and links[0]["viewer"] == links[1]["viewer"]
     assert json.loads(revoked.stdout.split("\n")[1])["viewer"] != links[0]["viewer"]
     assert (run / "secret-key").read_text() == key
-    assert key.strip() not in load_settings(ZOOSCOPE_STATE_DIR=str(tmp_path)).stdout
+    assert json.loads(load_settings(ZOOSCOPE_STATE_DIR=str(run)).stdout)["SECRET_KEY"] == key.strip()
     *invalid_results, audit, permit_all, once, twice, user_list = rest
     assert all(result.returncode and result.stderr for result in invalid_results)
     assert len(invalid_results) == len(invalid_commands)

@@ -178,7 +178,8 @@ async def test_wiped_server_recovers_the_same_tree(demo: Command, operator: Sign
         assert demo.running()[f"server-{server_id}"] != before
         assert await query_mode(member.host, member.port) == "follower"
         assert any(file.name.startswith("snapshot.") for file in data.iterdir()) and logs
-        assert _read_tree(f"{member.host}:{member.port}") == _read_tree(description.read(demo.path).hosts)
+        peer = next(other for other in description.read(demo.path).members if other.id != server_id)
+        assert _read_tree(f"{member.host}:{member.port}") == _read_tree(f"{peer.host}:{peer.port}")
         await browser.until(
             "the wiped server is a follower", lambda: shown_servers(browser)[server_id]["role"] == "following", 10
         )
