@@ -1,4 +1,7 @@
-"""Assemble and run the bridge process, which mirrors one cluster and publishes its topics."""
+"""Assemble and run the bridge, which is the process that talks to one ZooKeeper cluster.
+
+The bridge mirrors the cluster's tree and publishes topics, which are the values that browsers subscribe to.
+"""
 
 from __future__ import annotations
 
@@ -45,9 +48,9 @@ class BridgeConfig:
 
     Attributes:
         name: The cluster's display name.
-        socket: The Unix socket on which web processes connect.
+        socket: The Unix socket that web processes connect to.
         allow_changes: Whether users may write to the cluster.
-        remote: How web processes on other hosts connect, if there are any.
+        remote: The settings for connections from web processes on other hosts, or None if all web processes are local.
     """
 
     name: str
@@ -63,9 +66,10 @@ class BridgeConfig:
 
 
 class Features:
-    """Construct the state and the topics of all features. This performs no I/O, so tests can drive the inputs.
+    """All features of the bridge, with their state and topics.
 
-    Within a `zkbridge.runtime.signals.Phase`, features receive each input in the order in which they are constructed.
+    The constructor performs no I/O, so tests can send the input signals themselves. The order of construction matters:
+    within each `zkbridge.runtime.signals.Phase`, a feature that was constructed earlier receives a signal earlier.
     """
 
     def __init__(self, context: Context, alert_rules: Mapping[str, Rule] = DEFAULT_RULES) -> None:
@@ -102,7 +106,7 @@ class Features:
 
 
 class Extension(Protocol):
-    """An optional package that adds topics, commands and inputs to a bridge, such as the lab."""
+    """An optional package, such as the demo lab, that adds topics, commands and inputs to a bridge."""
 
     def get_profile(self, hidden: PathFilter) -> ClusterProfile: ...
 

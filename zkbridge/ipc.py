@@ -1,7 +1,7 @@
-"""Communication with Zooscope's helper processes, over pipes and Unix sockets.
+"""Inter-process communication with Zooscope's helper processes, over pipes and Unix sockets.
 
-Each message is MessagePack, preceded by its length as a 4-byte big-endian integer. The receiver validates it with a
-typed `msgspec.msgpack.Decoder`, so a message can never run code or have an unexpected shape.
+Each message is encoded with MessagePack and preceded by its length as a 4-byte big-endian integer. The receiver
+validates messages with a typed `msgspec.msgpack.Decoder`, so a message can never run code or have an unexpected shape.
 """
 
 from __future__ import annotations
@@ -37,12 +37,12 @@ def encode(message: object) -> bytes:
 
 
 async def send(writer: asyncio.StreamWriter, message: object) -> None:
-    """Write a message, and wait while the receiver is too far behind.
+    """Write a message. If the write buffer is full, wait for it to drain.
 
     Raises:
         ConnectionError: The stream is closed.
     """
-    if writer.is_closing():  # uvloop would raise RuntimeError instead.
+    if writer.is_closing():  # With uvloop, writing to a closed stream would raise RuntimeError.
         raise ConnectionResetError("The stream is closed.")
     writer.write(encode(message))
     await writer.drain()
@@ -75,9 +75,9 @@ def send_blocking(stream: IO[bytes], message: object) -> None:
 
 
 def iter_messages(stream: IO[bytes], decoder: Decoder[MessageT]) -> Iterator[MessageT]:
-    """Yield the messages of a blocking stream until it ends, discarding a truncated last message.
+    """Yield messages from a blocking stream until it ends. If the last message is truncated, discard it.
 
-    There is no size limit, because a child process uses this to read from its parent.
+    There is no size limit, because child processes use this function to read from their parent, which they trust.
     """
     while len(header := stream.read(_HEADER.size)) == _HEADER.size:
         (length,) = _HEADER.unpack(header)
@@ -100,11 +100,12 @@ async def listen(
 ) -> asyncio.Server:
     """Listen on a Unix socket, replacing any socket that a previous process left behind.
 
-    ``handler`` is called for each connection, which is closed when it returns. It need not handle a client that
-    disconnects or sends an invalid message.
+    ``handler`` is called for each connection, and the connection is closed when the handler returns. The handler does
+    not need to catch the errors raised when a client disconnects or sends an invalid message.
     """
-    # This set keeps the handler tasks alive, because the event loop holds only weak references to tasks. They are
-    # created here because `start_unix_server` would log an error for each of its own that is canceled at shutdown.
+    # If `start_unix_server` created the handler tasks, it would log an error for each task that is canceled at
+    # shutdown, so `accept` creates them instead. This set keeps the tasks alive, because the event loop holds only weak
+    # references to them.
     tasks: set[asyncio.Task[None]] = set()
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -120,7 +121,10 @@ async def listen(
 
 
 def build_child_environment(inherited: Iterable[str] = ()) -> dict[str, str]:
-    """Return an environment with this process's import path and the ``inherited`` variables, but no secrets."""
+    """Return an environment that contains only this process's import path and the ``inherited`` variables.
+
+    All other variables are left out, because they may contain secrets.
+    """
     environment = {name: os.environ[name] for name in inherited if name in os.environ}
     environment["PYTHONPATH"] = os.pathsep.join(path for path in sys.path if path)
     return environment

@@ -37,7 +37,7 @@ class AppriseTarget(NamedTuple):
     """A destination for notifications.
 
     Attributes:
-        name: The receiver name by which rules refer to the target, or '' if it has no name.
+        name: The name that selects this target in an alert rule, or '' if the target is unnamed.
         url: The Apprise URL, which is a secret.
     """
 
@@ -75,7 +75,11 @@ def validate_targets(targets: Sequence[AppriseTarget]) -> None:
 
 
 class AppriseOutbox(Outbox):
-    """Deliver to one target. ``number`` is its position in the configuration, and labels an unnamed target."""
+    """Deliver notifications to one target.
+
+    Args:
+        number: The target's position in the configuration. It is used in the label if the target has no name.
+    """
 
     def __init__(
         self, target: AppriseTarget, number: int, on_status: Callable[[Delivery], None], clock: Callable[[], Ms]
@@ -134,8 +138,8 @@ def _combine_deliveries(deliveries: Sequence[Delivery]) -> Delivery:
 def format_notification(message: Mapping[str, Any]) -> dict[str, str]:
     """Convert a webhook message to an Apprise notification.
 
-    Anyone can choose a znode name, so the text must not be able to mention a whole chat channel. Apprise escapes
-    mentions for only some services, so a zero-width space is inserted into each one.
+    The text can contain untrusted znode names, and a name such as '@all' would notify a whole chat channel. Apprise
+    escapes such mentions for only some services, so this function disables each mention with a zero-width space.
     """
     is_resolved = message["state"] == "resolved"
     title = f"[{'RESOLVED' if is_resolved else 'FIRING'}] {message['alert']} on {message['cluster']} (Zooscope)"

@@ -1,8 +1,8 @@
-"""Send one notification through Apprise. This is a separate process because Apprise's plugins use 45 MB.
+"""Send one notification through Apprise. This runs in a separate process because Apprise uses 45 MB of memory.
 
-The process reads a JSON object with the keys ``addresses``, ``title``, ``body`` and ``type`` from stdin. If there is no
-title, it only validates the URLs. It prints the indexes of the URLs that failed or are unsupported. It never prints a
-URL, because URLs are secrets.
+The process reads a JSON object with the keys ``addresses``, ``title``, ``body`` and ``type`` from stdin. ``addresses``
+is a list of Apprise URLs. If there is no title, the process only validates the URLs. It prints the indexes of the URLs
+that failed or are unsupported. It never prints the URLs themselves, because they contain credentials.
 """
 
 import json

@@ -48,7 +48,7 @@ class AlertCommands:
         return RuleTestResult(describe_rule(rule), breaches is not None, breaches or [], delivery_errors)
 
     def _parse_rules(self, tables: Mapping[str, Any]) -> dict[str, Rule]:
-        """Parse the rules, and raise `CommandError` if one is invalid for this cluster."""
+        """Parse the rules. Raise `CommandError` if a rule is invalid or cannot be used on this cluster."""
         try:
             rules = parse_rules(tables)
         except InvalidRuleError as error:

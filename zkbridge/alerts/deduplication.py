@@ -1,8 +1,9 @@
 """Deduplicate alert notifications across restarts and across bridges.
 
-A transition is an alert firing or resolving. The transitions of each alert are counted, and the ID of a message is
-derived from that count. When several bridges watch one cluster, all of them count transitions, but only one, the
-sender, sends notifications. All bridges start from the same `AlertSnapshot`, so they give a message the same ID.
+A *transition* occurs when an alert fires or resolves. The transitions of each alert are counted, and the ID of a
+message is derived from that count. When several bridges watch one cluster, all of them count transitions, but only one
+sends notifications. That bridge is called the *sender*. All bridges start from the same saved state (`AlertSnapshot`),
+so they derive the same ID for each message.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ class AlertSnapshot(msgspec.Struct, frozen=True):
     undelivered: list[dict[str, Any]] = []
     # Changes whenever a bridge becomes the sender, so that no message ID is reused even if a count was lost.
     run_id: str = ""
-    # The number of notified transitions, by alert key. An odd count means that the alert is firing.
+    # The number of handled transitions, by alert key. An odd count means that the alert is firing.
     transition_counts: dict[str, int] = {}
     edited_rules: EditedRules | None = None
 
@@ -52,7 +53,7 @@ class PendingTransition(msgspec.Struct, frozen=True):
 
 
 class Deduplicator:
-    """Count the transitions of each alert, and ignore those that were already notified."""
+    """Count the transitions of each alert, and ignore those for which a notification has already been sent."""
 
     def __init__(self) -> None:
         self.run_id = new_run_id()
@@ -89,11 +90,11 @@ class Deduplicator:
         return self._get_count(key) % 2 == 1
 
     def discard_pending(self, before_ms: Ms) -> None:
-        """Discard old transitions, which the sender has either notified or never observed."""
+        """Discard the transitions before ``before_ms``. The sender has either reported them or never observed them."""
         self.pending = [transition for transition in self.pending if transition.event.at >= before_ms]
 
     def build_messages(self, cluster: str) -> list[dict[str, Any]]:
-        """Return a message for each pending transition, except those that a silence has caused."""
+        """Return a message for each pending transition. An alert that ended because it was silenced gets no message."""
         return [
             build_message(transition.event, cluster, self._message_id(transition))
             for transition in self.pending
@@ -152,7 +153,7 @@ def get_alert_key(alert: Alert | AlertEvent) -> str:
 
 
 def _path_in_key(key: str) -> str:
-    """Return the path at the end of an alert key such as 'members:/a' or 'health:size:/a', or '/' if there is none."""
+    """Return the path in an alert key such as 'members:/a' or 'health:size:/a'. Return '/' if the key has no path."""
     return "/" + key.partition(":/")[2]
 
 

@@ -1,4 +1,4 @@
-"""Sample the cluster once a second for the ``alerts`` and ``charts`` topics."""
+"""Sample the cluster's metrics once a second to update the charts and evaluate the alert rules."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class AlertMonitor:
     See `zkbridge.alerts.rules.RuleInputs` for the arguments.
 
     Attributes:
-        restored: Sent with the alerts that were firing when the previous run ended.
+        restored: A signal that `restore` sends with the alerts that were firing when the bridge last stopped.
     """
 
     def __init__(
@@ -115,12 +115,12 @@ class AlertMonitor:
             self.alerts_changed.send()
 
     def set_rules(self, rules: Mapping[str, Rule], edited_at: Ms | None, now_ms: Ms) -> None:
-        """Replace the rules. ``edited_at`` is when a user saved them, or None if they come from the configuration."""
+        """Replace the rules. ``edited_at`` is when a user saved the rules, or None for the configured rules."""
         self.alerts.set_rules(rules, now_ms, edited_at)
         self.alerts_changed.send()
 
     def restore(self, alerts: Sequence[Alert], now_ms: Ms) -> None:
-        """Restore the alerts that were firing when the previous run ended."""
+        """Restore the alerts that were firing when the bridge last stopped."""
         self.alerts.restore(alerts, now_ms)
         self.restored.send(alerts)
         self.alerts_changed.send()

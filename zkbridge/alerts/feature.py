@@ -89,7 +89,7 @@ class AlertsFeature:
         services.on_cleanup.connect(service.close)
 
     def _count_members(self, path: Path) -> int | None:
-        """Return the size of the group at ``path``, or None if an ACL keeps Zooscope from listing it."""
+        """Return the size of the group at ``path``, or None if an ACL prevents Zooscope from listing it."""
         tree = self._context.tree
         # If the path is not in the tree, an unreadable ancestor may be the reason, so find the closest known znode.
         existing_path = path
@@ -139,8 +139,8 @@ class AlertsFeature:
     def _on_alerts_restored(self, alerts: Sequence[Alert]) -> None:
         """Handle the alerts that were firing before the bridge restarted.
 
-        Their znodes may have become unreadable since, so the ACLs must be checked again. If one of the alerts reports
-        a lost quorum, the ensemble state takes the start time of the outage from it.
+        The znodes that these alerts refer to may have become unreadable in the meantime, so their ACLs must be checked
+        again. If an alert reports a lost quorum, its start time is restored as the start time of the outage.
         """
         self._needs_acl_recheck = True
         rules = self.monitor.alerts.rules

@@ -1,4 +1,9 @@
-"""Deliver alert notifications, and persist the alert state."""
+"""Deliver alert notifications, and persist the alert state.
+
+A notification is sent for each transition, which means that an alert fires or resolves. If several bridges monitor one
+cluster, they elect a "sender" to send the notifications, and the other bridges are on standby. In this module, a
+"snapshot" is the saved alert state (`AlertSnapshot`), not a ZooKeeper snapshot.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +51,7 @@ class MonitoringConfig(msgspec.Struct, frozen=True):
         cluster: The cluster's name in URLs.
         webhook: The webhook URL, which is a secret, or '' if there is no webhook.
         apprise_targets: The email, chat and pager destinations.
-        election: The znode path under which bridges elect the one that sends alerts, or '' to hold no election.
+        election: The path of the znode under which the bridges elect the sender, or '' to disable the election.
     """
 
     cluster: str = ""
@@ -83,7 +88,7 @@ class MonitoringService:
         self._edited_rules: EditedRules | None = None
         self._deduplicator = Deduplicator()
         self._election = election
-        # This bridge's candidate znode when it last took over as the sender.
+        # The candidate znode that this bridge had when it last became the sender.
         self._sender_znode = ""
         # A fingerprint of the snapshot that was last written to ZooKeeper, used to skip redundant writes.
         self._shared_fingerprint: tuple[object, ...] = ()
@@ -104,7 +109,7 @@ class MonitoringService:
         return election is None or (election.is_sender and election.elected_znode == self._sender_znode)
 
     async def open(self) -> None:
-        """Load the alert state of the previous run, unless that has already succeeded."""
+        """Load the alert state that was saved before the bridge restarted. Do nothing if it is already loaded."""
         if self._store is not None and not self._store.is_loaded:
             self._resume(await self._store.load(self._hidden))
 
@@ -127,7 +132,7 @@ class MonitoringService:
         return self._edited_rules
 
     async def change_rules(self, rules: Mapping[str, Rule] | None, user: str) -> None:
-        """Apply and save new rules. None restores the configured ones.
+        """Apply and save new rules. If ``rules`` is None, restore the rules from the configuration.
 
         Raises:
             CommandError: Another bridge is the sender, and therefore owns the rules.
@@ -140,7 +145,11 @@ class MonitoringService:
         await self.process()
 
     async def send_test(self, name: str, rule: Rule, user: str) -> dict[str, str]:
-        """Send a test notification to the rule's receivers. Map each receiver to its error, or to '' on success."""
+        """Send a test notification to the rule's receivers.
+
+        Returns:
+            An error message for each receiver, keyed by the receiver's label. The message is '' if delivery succeeded.
+        """
         now = self._clock()
         text = f"Test notification for the rule {name}, sent by {user}. {rule.text}".strip()
         event = AlertEvent("firing", name, rule.severity, "", now, now, text, None)
@@ -166,7 +175,7 @@ class MonitoringService:
             self._monitor.set_rules(edited_rules.rules, edited_rules.at, self._clock())
 
     def _resume(self, snapshot: AlertSnapshot | None) -> None:
-        """Continue from the snapshot that a previous run saved on disk."""
+        """Continue from the snapshot that was saved on disk before the bridge restarted."""
         if snapshot is None:
             return
         self._apply_rules(snapshot.edited_rules)
@@ -200,13 +209,14 @@ class MonitoringService:
     async def process(self) -> None:
         """Send notifications for new transitions.
 
-        To survive a crash, messages are saved before they are sent: on disk, and in ZooKeeper if there is an election.
+        Messages are saved on disk before they are sent, so that they survive a crash. If the bridges hold an election,
+        the messages are also saved in ZooKeeper.
         """
         async with self._lock:
             await self._process()
 
     async def _process(self) -> None:
-        await self.open()  # Retry loading, since the previous bridge process may have held the database until now.
+        await self.open()  # Retry loading, because the previous bridge process may have had the database locked.
         self._collect_events()
         if self._election is not None:
             self._monitor.set_sender(self._election.sender)
@@ -221,7 +231,8 @@ class MonitoringService:
         """Save the snapshot, then queue its new messages. Return False if this bridge may no longer be the sender."""
         for alert in self._alerts.value().firing.values():
             if not (alert.unknown or alert.recovering):
-                # The previous sender may have missed this alert. If it did not, the deduplicator ignores the event.
+                # The previous sender may have missed this alert. If a notification was already sent, the deduplicator
+                # ignores the event.
                 self._deduplicator.observe(to_firing_event(alert))
         messages = self._deduplicator.build_messages(self._cluster)
         for payload in messages:
@@ -248,7 +259,7 @@ class MonitoringService:
         return True
 
     async def _stand_by(self, election: SenderElection) -> None:
-        """Follow the sender's snapshot, and retain recent transitions in case this bridge takes over."""
+        """Apply the sender's latest snapshot, and retain recent transitions in case this bridge becomes the sender."""
         now = self._clock()
         if not election.is_current:
             self._out_of_sync_at_ms = now
@@ -265,7 +276,7 @@ class MonitoringService:
             await self._store.save(self._build_snapshot([]))
 
     async def _take_over(self, election: SenderElection) -> bool:
-        """Continue from the previous sender's snapshot. Return False if this must be retried."""
+        """Become the sender, continuing from the previous sender's snapshot. Return False if the attempt failed."""
         sender_znode = election.elected_znode
         snapshot = await election.read()
         if snapshot is None or not election.is_writable:
@@ -287,7 +298,10 @@ class MonitoringService:
             self._deduplicator.observe(event)
 
     def _build_snapshot(self, messages: list[dict[str, Any]], run_id: str = "") -> AlertSnapshot:
-        """Return the current state, with ``messages`` added to the queued ones. Only the sender passes ``run_id``."""
+        """Return a snapshot of the current state, in which ``messages`` are appended to the undelivered messages.
+
+        Only the sender passes ``run_id``.
+        """
         queued = [*self._webhook.queued, *messages] if self._webhook is not None else []
         is_committing = messages or run_id
         counts = self._deduplicator.get_counts_with_pending() if is_committing else self._deduplicator.committed_counts

@@ -32,7 +32,8 @@ class RuleInputs(msgspec.Struct, frozen=True):
         count_members: Returns the size of the group at a path, or None if Zooscope cannot list it.
         churn: How many sessions started and ended recently, or None if that is not measured.
         findings: The findings of the health checks, except those that viewers may not see.
-        check_results: The results of the health checks, which tell whether a missing finding has been resolved.
+        check_results: The results of the health checks. They show whether a finding that has disappeared was
+            resolved, or merely could not be checked.
     """
 
     session: SessionStatus
@@ -105,7 +106,7 @@ def _check_server_down(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
 
 
 def _check_outside_quorum(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
-    """Find voters that are missing from the quorum in a way that ``server-down`` and ``no-quorum`` do not report."""
+    """Find voters that are outside the quorum. Skip the cases that the server-down and no-quorum rules report."""
     ensemble = inputs.ensemble
     if ensemble is None:
         return None
@@ -211,7 +212,7 @@ def _check_applications(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
 
 def _check_findings(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
     evaluations = {}
-    # A lost quorum has a rule of its own, and should not page twice.
+    # Skip the finding about a lost quorum. The no-quorum rule already reports it, and one alert is enough.
     findings = [finding for finding in inputs.findings if finding.check != QUORUM_LOST.id]
     # The number of alerts per rule is limited, so the most severe findings come first.
     for finding in sorted(findings, key=lambda finding: SEVERITIES.index(finding.severity), reverse=True):
@@ -232,7 +233,10 @@ def _check_findings(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
 
 
 def _check_missing_finding(finding_id: str, inputs: RuleInputs) -> Evaluation:
-    """Evaluate a finding that is no longer reported. It is resolved only if its check had the data to detect it."""
+    """Evaluate a finding that is no longer reported.
+
+    The finding counts as resolved only if its health check had the data that it needs to detect the problem.
+    """
     if not inputs.session.is_serving:
         return NO_DATA
     check, _, subject = finding_id.partition(":")
@@ -265,7 +269,7 @@ def _check_session_churn(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
         f"more than {_format_number(rule.above)}."
     )
     evaluation = _check_threshold(rule, churn.ended, message)
-    # A lower bound can show that the threshold is exceeded, but never that the count is below it.
+    # An incomplete count is only a lower bound, so it can trigger an alert but cannot resolve one.
     return {"": evaluation if evaluation.is_breached or churn.complete else NO_DATA}
 
 
@@ -403,7 +407,7 @@ def describe_resolution(
     Args:
         rule: The alert's rule, or None if it was deleted.
         subject: What the alert was about.
-        value: The measurement when it resolved.
+        value: The measured value at the time the alert was resolved.
         duration_ms: How long the condition lasted.
         is_subject_gone: Whether the subject no longer exists.
     """

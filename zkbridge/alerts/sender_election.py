@@ -1,10 +1,11 @@
-"""Elect the one bridge that sends alerts when several watch the same cluster.
+"""Elect one bridge to send alerts when several bridges monitor the same cluster.
 
 This is ZooKeeper's standard leader election recipe: each bridge creates an ephemeral sequential znode, and the lowest
 number wins. No extra watch is needed, because the mirror has the whole tree.
 
-A sibling znode holds the `AlertSnapshot`. The sender writes it in a transaction that also checks its own candidate
-znode, which fences off a bridge whose session has expired.
+The bridges share their alert state, an `AlertSnapshot`, in a znode next to the candidate znodes. The sender writes that
+state in a transaction that also checks that the sender's candidate znode exists. A bridge whose session has expired
+therefore cannot overwrite the state.
 
 No election is possible without a quorum, so the last elected bridge keeps sending during an outage.
 """
@@ -47,8 +48,8 @@ RETRY_DELAY_SECONDS = 1.0
 # If polls are further apart than this, the process may have been suspended, and another bridge may have been elected.
 SUSPEND_THRESHOLD_MS: Ms = 2_000.0
 
-# A larger snapshot cannot have come from a bridge, and is ignored. Writing its content back could exceed the servers'
-# request size limit, in which case every attempt would drop the connection.
+# An `AlertSnapshot` larger than this is ignored, because no bridge would have written it. Writing it back could exceed
+# the request size limit, and the server would then drop the connection on every attempt.
 MAX_SNAPSHOT_BYTES = 500_000
 
 CREATOR_ONLY_ACL = (AclEntry("auth", "", "cdrwa"),)
@@ -88,12 +89,12 @@ class SenderElection:
 
     @property
     def is_writable(self) -> bool:
-        """Whether the snapshot can be read and written."""
+        """Whether the session is connected to a server that accepts writes."""
         return self._session.connected and not self._session.read_only
 
     @property
     def is_sender(self) -> bool:
-        """Whether this bridge must send alerts now. False while that is uncertain."""
+        """Whether this bridge is responsible for sending alerts. False if the bridge is not sure that it is elected."""
         if not self.elected_znode or self._clock() - self._polled_at_ms > SUSPEND_THRESHOLD_MS:
             return False
         if not self._session.connected:
@@ -133,7 +134,7 @@ class SenderElection:
                 self._task.cancel()
 
     def poll(self) -> None:
-        """Update who is elected. While the tree is not current, the last known result stands."""
+        """Update the election result from the tree. If the tree is out of date, keep the last known result."""
         now = self._clock()
         if now - self._polled_at_ms > SUSPEND_THRESHOLD_MS:
             self._resumed_at_ms = now
@@ -173,7 +174,8 @@ class SenderElection:
     async def _join(self) -> None:
         """Confirm that the session is alive, and create its candidate znode if there is none.
 
-        An earlier create may have succeeded although its response was lost, so the mirror catches up first.
+        An earlier create request may have succeeded even though its response was lost. To avoid a duplicate znode, this
+        method waits for the mirror to catch up before it creates one.
         """
         with self._logging_errors("join the alert sender election"):
             started_at_ms = self._clock()
@@ -207,12 +209,12 @@ class SenderElection:
                 raise
 
     async def read_if_changed(self) -> AlertSnapshot | None:
-        """Return the snapshot if it has changed since the last read and is readable, otherwise None."""
+        """Return the shared alert state. Return None if it is unchanged since the last read or cannot be read."""
         znode = self._tree.get(self._snapshot_path) if self.is_current else None
         return await self.read() if znode is not None and znode.mzxid != self._last_read_zxid else None
 
     async def read(self) -> AlertSnapshot | None:
-        """Return the current snapshot, or None if it cannot be read."""
+        """Return the shared alert state, or None if it cannot be read."""
         with self._logging_errors("read the shared alert state"):
             await self._sync()
             try:
@@ -233,7 +235,11 @@ class SenderElection:
         return None
 
     async def write(self, snapshot: AlertSnapshot) -> bool:
-        """Write the snapshot if this bridge is still elected. Return False if it is not, or if that is unknown."""
+        """Write the shared alert state if this bridge is still elected.
+
+        Returns:
+            Whether the bridge may send alerts. False if it is no longer elected or if the outcome is unknown.
+        """
         if not self.elected_znode:
             return False
         to_absolute = self._session.hosts.to_absolute

@@ -1,7 +1,7 @@
 """The lifecycle of one alert: inactive, pending, firing.
 
 The states and the ``for`` duration follow Prometheus alerting rules. In addition, a firing alert resolves only after
-its clear condition has held for some time, so that a value near the threshold does not flap.
+its clearing condition has held for some time. This keeps the alert from flapping when a value is near the threshold.
 """
 
 from __future__ import annotations
@@ -19,7 +19,8 @@ MAX_EVALUATION_GAP_MS = 5_000.0
 class Evaluation(msgspec.Struct, frozen=True):
     """The result of evaluating a rule once for one subject.
 
-    Between the alert threshold and the clear threshold, both flags are False. Without data, both are None.
+    ``is_breached`` and ``is_cleared`` are both False if the value is between the alert threshold and the clearing
+    threshold. Both are None if there is no data.
     """
 
     is_breached: bool | None = None
@@ -28,13 +29,13 @@ class Evaluation(msgspec.Struct, frozen=True):
     # Describes the breach in one sentence.
     message: str = ""
     is_subject_gone: bool = False
-    # When the condition began. If it is None, the time of the first breached evaluation is used.
+    # When the breach began. If this is None, the time of the first evaluation that found the breach is used.
     since_ms: Ms | None = None
-    # The znodes that the message is derived from. It is left empty if the subject is itself a path.
+    # The znodes that the message is derived from. This field is left empty if the subject is itself a znode path.
     sources: Sources = Sources()
-    # A user has silenced the subject, so its alert ends without a notification.
+    # True if a user has silenced the subject. The alert then ends without a notification.
     is_silenced: bool = False
-    # There is no data although Zooscope is connected, so the input may be gone for good.
+    # True if there is no data even though Zooscope is connected. Whatever the rule measures may no longer exist.
     is_input_missing: bool = False
 
     @property
@@ -47,7 +48,7 @@ INPUT_MISSING = Evaluation(is_input_missing=True)
 SUBJECT_GONE = Evaluation(is_breached=False, is_cleared=True, is_subject_gone=True)
 SILENCED = Evaluation(is_breached=False, is_cleared=True, is_silenced=True)
 
-# The latency evaluation of a server without recent or outstanding requests. An idle server is not slow.
+# The result of a latency rule for a server with no recent or outstanding requests. An idle server is not slow.
 IDLE = Evaluation(is_breached=False, is_cleared=True)
 
 AlertStatus = Literal["inactive", "pending", "firing"]
@@ -58,7 +59,7 @@ class AlertState:
 
     Args:
         for_ms: How long the rule must stay breached before the alert fires.
-        clear_for_ms: How long it must stay cleared before the alert resolves.
+        clear_for_ms: How long the clearing condition must hold before the alert resolves.
     """
 
     def __init__(self, for_ms: Ms, clear_for_ms: Ms) -> None:
@@ -70,7 +71,8 @@ class AlertState:
         self.input_missing_ms: Ms = 0
         self._last_evaluation_ms: Ms | None = None
         self._held_ms: Ms = 0
-        # Whether the timed condition already held at the last evaluation. Only then does the elapsed time count.
+        # Whether the condition being timed held at the previous evaluation. The time between two evaluations counts
+        # only if the condition held at both.
         self._is_timing = False
 
     def restore(self, active_since_ms: Ms, fired_at_ms: Ms) -> None:
@@ -81,9 +83,9 @@ class AlertState:
         self._reset_timer()
 
     def update(self, evaluation: Evaluation, now_ms: Ms) -> Literal["", "firing", "resolved"]:
-        """Apply one evaluation, and return the resulting transition, or ''.
+        """Apply one evaluation, and return the resulting transition, or '' if the alert neither fired nor resolved.
 
-        Missing data pauses the timer. It never fires or resolves an alert.
+        An evaluation without data pauses the timer, and never causes the alert to fire or resolve.
         """
         elapsed_ms = now_ms - self._last_evaluation_ms if self._last_evaluation_ms is not None else 0.0
         self._last_evaluation_ms = now_ms

@@ -1,4 +1,4 @@
-"""Persist firing alerts, edited rules and queued messages, so that a restarted bridge can continue."""
+"""Persist firing alerts, edited rules and queued messages, so that they survive a restart of the bridge."""
 
 from __future__ import annotations
 
@@ -17,12 +17,13 @@ logger = logging.getLogger(__name__)
 
 
 class AlertStore:
-    """Load and save the `AlertSnapshot` in the cluster's database. The history retention limit does not apply to it.
+    """Load and save the alert state, an `AlertSnapshot`, in the cluster's database.
 
-    Alerts must be sent even if the disk fails, so a failure is logged once and not raised.
+    The history retention limit does not apply to the alert state. Alerts must be sent even if the disk fails, so
+    storage errors are logged once and never raised.
 
     Attributes:
-        is_loaded: Whether `load` has succeeded. Until then nothing is saved, because that would overwrite the state.
+        is_loaded: Whether `load` has succeeded. Nothing is saved before then, to avoid overwriting the stored state.
     """
 
     def __init__(self, database: Database) -> None:
@@ -53,7 +54,7 @@ class AlertStore:
         saved = (snapshot, self._database.reset_count)
         if not self.is_loaded or saved == self._last_saved:
             return
-        # If the write times out, it may still complete later, so the stored content is unknown until it succeeds.
+        # Treat the stored content as unknown until a write succeeds. A write that times out may still complete later.
         self._last_saved = None
         try:
             await self._database.call(self._write, snapshot)
@@ -64,7 +65,7 @@ class AlertStore:
         self._has_logged_failure = False
 
     def save_in_background(self, snapshot: AlertSnapshot) -> None:
-        """Queue the final save before the database is closed."""
+        """Queue a save without waiting for it. Use this for the final save, before the database is closed."""
         if self.is_loaded:
             self._database.call_in_background(self._write, snapshot)
 
@@ -73,7 +74,7 @@ class AlertStore:
         visible = without_hidden(stored, hidden)
         if visible != stored:
             self._write(visible)
-            # Force a checkpoint, because the hidden paths stay in the file and its write-ahead log until one runs.
+            # Force a checkpoint to remove the hidden paths from the database file and its write-ahead log.
             with self._database.transaction() as connection:
                 connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()
         return visible

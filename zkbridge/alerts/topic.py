@@ -1,4 +1,8 @@
-"""The ``alerts`` topic: evaluate the rules, track the firing alerts, and emit their transitions."""
+"""The ``alerts`` topic: evaluate the alert rules, and emit an event whenever an alert fires or resolves.
+
+A rule has a separate alert for each *subject*, such as a server, a path or a health finding. A *breach* is an
+evaluation in which the rule's condition is met.
+"""
 
 from __future__ import annotations
 
@@ -20,11 +24,11 @@ MAX_UNDRAINED_EVENTS = 1_000
 
 MAX_SUBJECTS_PER_RULE = 200
 
-# The alert for a finding ends once its health check has had no input for this long. Without this limit, the alert would
-# fire forever, because users cannot silence a finding that is no longer listed.
+# The alert for a health finding ends once the health check has been unable to evaluate the finding for this long.
+# Without this limit, the alert would fire forever, because users cannot silence a finding that is no longer listed.
 MAX_INPUT_MISSING_MS = 3_600_000
 
-# The message of a firing alert is updated at most this often, although its value changes constantly.
+# The measured value of a firing alert can change constantly, so the alert's message is updated at most this often.
 MESSAGE_REFRESH_MS = 5_000.0
 
 
@@ -41,7 +45,8 @@ class AlertEvent(msgspec.Struct, frozen=True):
     message: str
     value: float | None
     sources: Sources = Sources()
-    # The alert was silenced, or can no longer be evaluated. Receivers are not notified, because the problem may remain.
+    # True if the alert ended because it was silenced or can no longer be evaluated. Receivers are not notified in that
+    # case, because the problem may still exist.
     is_silenced: bool = False
 
 
@@ -74,7 +79,8 @@ class AlertsTopic:
         self.sender: Sender = ""
         # When a user last saved the rules in the dashboard.
         self.rules_edited_at: Ms | None = None
-        # Maps each rule name to its receivers. Deleted rules are kept, because their alerts still have to be resolved.
+        # Maps each rule name to its receivers. The entries of deleted rules are kept, because their receivers must
+        # still be told that the alerts have resolved.
         self._receivers: dict[str, tuple[str, ...]] = {}
         self._inputs: RuleInputs | None = None
         self._value = Value()
@@ -103,7 +109,7 @@ class AlertsTopic:
         return self._rules[rule].text if rule in self._rules else ""
 
     def preview(self, rule: Rule) -> list[str] | None:
-        """Evaluate a rule without tracking it. Return the messages of its breaches, or None if there is no data."""
+        """Evaluate a rule without firing alerts. Return the message of each breach, or None if there is no data."""
         evaluations = RULE_KINDS[rule.kind].evaluate(rule, self._inputs) if self._inputs is not None else None
         if evaluations is None or not any(evaluation.has_data for evaluation in evaluations.values()):
             return None
@@ -117,14 +123,14 @@ class AlertsTopic:
         return self._rebuild()
 
     def list_firing(self) -> list[Alert]:
-        """Return the firing alerts with their original messages, for `restore`."""
+        """Return the firing alerts in the form that `restore` expects. Each has the message of its last breach."""
         return [
             msgspec.structs.replace(firing_alert.alert, message=firing_alert.cause, recovering=False)
             for firing_alert in self._firing.values()
         ]
 
     def restore(self, alerts: Iterable[Alert], now_ms: Ms) -> None:
-        """Restore firing alerts. Those whose rule no longer exists resolve immediately."""
+        """Restore firing alerts. If an alert's rule no longer exists, resolve the alert immediately."""
         for alert in alerts:
             rule = self._rules.get(alert.rule)
             if rule is None:
@@ -143,7 +149,8 @@ class AlertsTopic:
     def retain(self, is_allowed: Callable[[Sources], bool], now_ms: Ms) -> None:
         """Resolve and drop the alerts about paths that ``is_allowed`` rejects.
 
-        An alert about the path in a rule is kept, because a user typed that path and it reveals nothing.
+        An alert is kept if its subject is a path that a rule specifies. A user entered that path, so showing it reveals
+        nothing from the tree.
         """
         rule_paths = {rule.path for rule in self._rules.values()}
 
@@ -180,7 +187,7 @@ class AlertsTopic:
         return self._rebuild()
 
     def set_sender(self, sender: Sender) -> bool:
-        """Set which instance sends alerts, and return whether the topic's value has changed."""
+        """Set which Zooscope instance sends notifications, and return whether the topic's value has changed."""
         self.sender = sender
         return self._rebuild()
 
@@ -248,7 +255,7 @@ class AlertsTopic:
             firing_alert = self._firing.pop(key)
             alert = firing_alert.alert
             self._resolved_count += 1
-            # The condition ended when it first cleared, not when the clear period elapsed.
+            # Report the time at which the breach ended. The alert itself resolves only `rule.clear_for` seconds later.
             ended_at_ms = max(alert.since, firing_alert.flipped_at_ms if firing_alert.is_breached is False else now_ms)
             self._resolved[self._resolved_count] = ResolvedAlert(
                 name,
@@ -272,7 +279,7 @@ class AlertsTopic:
     def _refresh(
         rule: Rule, subject: str, firing_alert: FiringAlert, evaluation: Evaluation, now_ms: Ms
     ) -> FiringAlert:
-        """Update the display of a firing alert, which may already be recovering."""
+        """Return a firing alert with its message and value updated from the latest evaluation."""
         has_flipped = evaluation.is_breached is not firing_alert.is_breached
         if not has_flipped and 0 <= now_ms - firing_alert.updated_at_ms < MESSAGE_REFRESH_MS:
             return firing_alert

@@ -37,11 +37,11 @@ class Outbox(ABC):
     """A queue of messages for one destination.
 
     Args:
-        name: Describes the destination in log messages.
+        name: A description of the destination, for log messages.
         on_status: Called with the delivery status whenever it may have changed.
     """
 
-    # The name by which a rule's `to` option refers to this destination, or '' if it has no name.
+    # The name that selects this destination in an alert rule's `to` option, or '' if the destination is unnamed.
     receiver: str
     # The name that is shown to users. It must not contain the URL, which is a secret.
     label: str
@@ -56,7 +56,7 @@ class Outbox(ABC):
         self._failing_since_ms: Ms | None = None
         self._last_error = ""
         self._has_delivered = False
-        # Checked before each attempt. Messages stay queued while it returns False.
+        # This function is called before each delivery attempt. While it returns False, messages stay in the queue.
         self.can_send: Callable[[], bool] = lambda: True
 
     @abstractmethod

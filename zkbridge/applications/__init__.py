@@ -1,6 +1,12 @@
 """Recognize the applications that use ZooKeeper, and derive their members, leader and health from the tree.
 
-`declarations` defines how an application is described, `registry` lists the declarations, and `detector` evaluates them
-as the tree changes. `dependencies`, `decoding` and `budget` keep that evaluation incremental and bounded. `tables` and
-`row_cache` provide an application's details. Each other module declares one or more applications.
+A declaration describes the znodes of one application, such as Kafka, and how to interpret them.
+
+- `declarations` defines the API for writing declarations, and `registry` lists all declarations.
+- `detector` evaluates the declarations as the tree changes.
+- `dependencies` tracks the znodes that each evaluation read, so that it is repeated only when they change.
+- `decoding` and `budget` limit the memory and CPU time of an evaluation.
+- `tables` and `row_cache` provide the tables that show an application's details.
+
+The remaining modules contain the declarations.
 """

@@ -1,4 +1,7 @@
-"""Limit the CPU time that evaluating applications takes from the bridge's event loop."""
+"""Limit the CPU time that the bridge's event loop spends on evaluating applications.
+
+To evaluate an application, such as Kafka, is to derive its status from its znodes. This work is done in time slices.
+"""
 
 from __future__ import annotations
 
@@ -7,24 +10,25 @@ from contextlib import contextmanager
 
 from zkbridge.protocol.base import Ms
 
-# The fraction of wall-clock time that applications may use on average.
+# The fraction of wall-clock time that evaluation may use on average.
 CPU_SHARE = 1 / 3
 MAX_SLICE_MS = 100.0
-# Every slice has at least this much time, so that a failover in a cheap application is shown at once even while an
-# expensive application uses up the budget.
+# Every slice gets at least this much time. A failover in an application that is cheap to evaluate is therefore shown
+# immediately, even if an expensive application has used up the budget.
 MIN_SLICE_MS = 10.0
-# The minimum length of the first slice after the whole tree was read, when every application has to be evaluated.
+# After the whole tree has been read, every application must be evaluated. The next slice gets at least this much time.
 RESCAN_SLICE_MS = 400.0
-# When a slice runs too long, later slices are shortened to make up for it, by at most this much in total.
+# When a slice runs too long, later slices are shortened to compensate. This is the maximum total reduction.
 MAX_DEBT_MS = 2_000.0
-# An application whose evaluation takes longer than this is expensive: it is evaluated last and has no minimum slice.
+# An application is expensive if its evaluation takes longer than this. Expensive applications are evaluated last, and
+# are not entitled to the minimum slice.
 EXPENSIVE_MS = 5.0
 
 
 class CpuBudget:
     """A token bucket of CPU time, spent in slices and shared among applications.
 
-    A step that has started cannot be interrupted, so a slice can overrun by one step. Later slices are then shorter.
+    The budget is checked only between units of work, so a slice can run too long. Later slices are then shorter.
 
     Args:
         cpu_clock: Returns the CPU time of the current thread in seconds.
@@ -52,7 +56,7 @@ class CpuBudget:
 
     @contextmanager
     def measure(self, path: str) -> Iterator[None]:
-        """Record the cost of the application at ``path``, which determines its next `rank`."""
+        """Measure the CPU time spent evaluating the application at ``path``, and update the application's `rank`."""
         start_ms = self._used_ms()
         yield
         cost_ms = self._used_ms() - start_ms
@@ -65,7 +69,10 @@ class CpuBudget:
         self._expensive_ranks.pop(path, None)
 
     def rank(self, path: str) -> float:
-        """Return 0 for a cheap application, or else a sort key that rotates among the expensive ones."""
+        """Return the sort key that determines the order of evaluation. It is 0 for a cheap application.
+
+        The key of an expensive application increases after each evaluation, so expensive applications take turns.
+        """
         return self._expensive_ranks.get(path, 0.0)
 
     def admits(self, path: str) -> bool:
@@ -75,7 +82,7 @@ class CpuBudget:
 
     @property
     def is_exhausted(self) -> bool:
-        """Whether an application that was admitted has to stop after its current step."""
+        """Whether the current slice is used up. An evaluation that is in progress should then stop."""
         return self._used_ms() >= max(self._balance_ms, MIN_SLICE_MS)
 
     def _used_ms(self) -> float:

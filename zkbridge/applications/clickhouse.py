@@ -1,6 +1,7 @@
 """Recognize ClickHouse replicated tables. Each server owns one ephemeral znode per replica.
 
-There is no leader. A table's `leader_election` znode decides only which replica schedules merges.
+No server is reported as the leader, because a table's `leader_election` znode decides only which replica schedules
+merges.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ REPLICAS = Table(
 
 
 def _count_replica(replica: ZnodeView) -> dict[tuple[str, str], int]:
-    """Count a '…/replicas/NAME' znode under its table and under its server.
+    """Count a '…/replicas/SERVER' znode toward the totals for its table and for its server.
 
     A table is identified by its UUID, which all shards share, or by its path if it has no UUID.
     """
@@ -56,7 +57,7 @@ def _count_active(is_active: ZnodeView) -> dict[tuple[str, str], int]:
     return {("active", is_active.parent.name): 1}
 
 
-def _measure_log_end(log: ZnodeView) -> int | None:
+def _find_log_end(log: ZnodeView) -> int | None:
     """Return the index that follows the newest entry of a table's replication log, or None if it is unknown."""
     names = log.names
     if len(names) != log.child_count:
@@ -66,7 +67,10 @@ def _measure_log_end(log: ZnodeView) -> int | None:
 
 
 def _measure_log_lag(pointer: ZnodeView, log_end: int | None) -> int | None:
-    """Return how many log entries a replica has not copied to its queue. An empty pointer means none were copied."""
+    """Return how many log entries a replica has yet to copy to its queue, or None if the number is unknown.
+
+    An empty ``log_pointer`` znode means that the replica has not copied any entries.
+    """
     text = pointer.text
     is_empty = bool(pointer) and not pointer.is_unreadable and not pointer.znode.data_length
     if log_end is None or not (text.isdecimal() or is_empty):
@@ -80,7 +84,7 @@ def _list_rows(root: ZnodeView, replicas: ZnodeView) -> Iterator[Row]:
     if replicas.is_unreadable:
         yield from (listing.make_unknown_row(replicas.path, table) for listing in (SHARDS, REPLICAS))
         return
-    log_end = _measure_log_end(replicas.parent["log"])
+    log_end = _find_log_end(replicas.parent["log"])
     states: Counter[str] = Counter()
     queue_sizes = []
     for name in sorted(replicas.names, key=make_sort_key):

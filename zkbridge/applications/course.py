@@ -1,7 +1,7 @@
-"""Recognize the znode layouts that are used for teaching.
+"""Recognize the znodes of example applications that are used for teaching.
 
-These are the election and the service registry of the lab's nodes, which follow the course that the lab accompanies,
-and the master-worker example from the O'Reilly ZooKeeper book.
+The leader election and the service registry come from the course that the demo lab accompanies. The lab's client
+processes implement both. The master-worker example comes from the O'Reilly ZooKeeper book.
 """
 
 from __future__ import annotations

@@ -1,7 +1,10 @@
-"""The API for declaring an application: patterns that recognize its znodes, and a function that reads its status.
+"""The API for teaching Zooscope to recognize an application that uses ZooKeeper, such as Kafka or HBase.
 
-Members are sessions, not paths. The leader is the session that owns the leader znode, so the leader can change when
-that znode is deleted and recreated.
+A `Declaration` consists of patterns that match the application's znodes, and a function that reads the application's
+status from those znodes. The function reads from the mirror, which is the in-memory copy of the znode tree.
+
+An application's members are identified by session rather than by path. The leader is the session that owns the leader
+znode, so the leader can change when that znode is deleted and recreated.
 """
 
 from __future__ import annotations
@@ -20,7 +23,7 @@ from zkbridge.model.znode import Znode, join, name_of, parent_of
 from zkbridge.protocol.groups import GroupKind
 from zkbridge.protocol.znodes import get_sequence_number
 
-# Matches the counter that ZooKeeper appends to a sequential znode. It is negative after an overflow.
+# Matches the counter that ZooKeeper appends to the name of a sequential znode. The counter is negative after overflow.
 SEQUENCE = r"(?:(?<!\d)\d{10}|-[12]?\d{9})"
 
 UUID = r"[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}"
@@ -30,14 +33,15 @@ HEX = r"[0-9a-f]{32}"
 _LITERAL = re.compile(r"[\w-]+")
 
 _ABSENT = Znode()
-# Lists of znodes are cut off at this length, because a declaration cannot be interrupted and takes 50 µs per znode.
+# Lists of znodes are truncated to this length, because a declaration's functions take about 50 µs per znode and cannot
+# be interrupted.
 MAX_LISTED_ZNODES = 20_000
-# Protobuf data is cut off at this size, because parsing it in Python is slow. Real messages are about 100 bytes long.
+# Protobuf data is truncated to this size, because parsing it in Python is slow. Real messages are about 100 bytes long.
 _MAX_PROTOBUF_BYTES = 1_024
 
 
 class ReadContext:
-    """Record what one call of a declaration accesses, so that it can be called again when any of that changes."""
+    """Record the znodes that a declaration's function accesses, so that it can be called again when they change."""
 
     def __init__(
         self,
@@ -54,15 +58,15 @@ class ReadContext:
         self.decoder = decoder
         self.decode_budget_bytes = decode_budget_bytes
         self.max_listed_znodes = MAX_LISTED_ZNODES
-        # Whether any data was malformed or exceeded the budget.
+        # True if any data was malformed, exceeded `decode_budget_bytes`, or was dropped by `truncate`.
         self.has_rejected_data = False
-        # Whether a list of znodes was cut off, so that nothing can be concluded from a znode's absence.
+        # True if a list of znodes was truncated. A znode that is missing from the list may then still exist.
         self.is_truncated = False
-        # The paths that the declaration accessed. A trailing '/' means that it listed the znode's children.
+        # The paths that the declaration accessed. A trailing '/' means that the znode's children were listed.
         self.accessed_paths: set[str] = set()
         # Znodes whose full data is needed but has not been fetched.
         self.incomplete_paths: set[str] = set()
-        # Znodes whose data was read. The result may be shown only while they remain readable.
+        # Znodes whose data was read. The declaration's result may be shown only while these znodes remain readable.
         self.data_sources: set[str] = set()
 
     def truncate(self, paths: list[str]) -> list[str]:
@@ -72,10 +76,10 @@ class ReadContext:
 
 
 class ZnodeView:
-    """A znode, as a declaration accesses it.
+    """The read-only interface through which a declaration accesses a znode.
 
-    ``view["a/b"]`` is the znode at that relative path, and is falsy if it does not exist. Iterating over a view yields
-    its ephemeral children, sorted by name.
+    ``view["a/b"]`` returns a view of the znode at that relative path. A view is falsy if its znode does not exist.
+    Iterating over a view yields the znode's ephemeral children, sorted by name.
     """
 
     __slots__ = ("_context", "_znode", "path")
@@ -131,12 +135,12 @@ class ZnodeView:
 
     @property
     def is_live(self) -> bool:
-        """Whether the znode exists and may be ephemeral. The owner of an unreadable znode can be unknown."""
+        """True if the znode is ephemeral. Also true if it is unreadable, because its owner may then be unknown."""
         return bool(self.owner) or self.is_unreadable
 
     @property
     def owner(self) -> int:
-        """The session that owns the znode, or 0 if it is not ephemeral."""
+        """The session that owns the znode, or 0 if the znode is not ephemeral."""
         return self.znode.owner if self.znode.kind == "ephemeral" else 0
 
     @property
@@ -146,13 +150,13 @@ class ZnodeView:
 
     @property
     def data_prefix(self) -> bytes:
-        """The start of the data, which is all that the mirror stores."""
+        """The beginning of the znode's data. The mirror stores only this prefix."""
         self._context.data_sources.add(self.path)
         return self.znode.data
 
     @property
     def text(self) -> str:
-        """Up to 200 characters of the data if it is one line of text other than JSON, otherwise ''."""
+        """The first 200 characters of the data. Empty if the data is JSON or is not a single line of text."""
         try:
             text = self.data_prefix[:800].decode().strip()
         except UnicodeDecodeError:
@@ -163,8 +167,8 @@ class ZnodeView:
     def data(self) -> bytes:
         """The full data.
 
-        If the mirror holds only a prefix, that is returned, and the application's status is 'unknown' until the rest
-        has been fetched.
+        If the full data has not been fetched yet, this returns only the prefix. The application's status is then
+        'unknown' until the rest has been fetched.
         """
         znode = self.znode
         data = self.data_prefix
@@ -178,10 +182,10 @@ class ZnodeView:
 
     @property
     def json(self) -> Mapping[str, Any]:
-        """The data as a JSON object, which may be compressed with gzip or zlib.
+        """The data, parsed as a JSON object. Data compressed with gzip or zlib is decompressed first.
 
-        Empty if the znode has no data. Also empty if the data has not been fetched, is malformed or exceeds the budget;
-        the application's status is then incomplete.
+        The result is empty if the znode has no data. It is also empty if the data has not been fetched, is malformed or
+        is too large to decode. In those three cases, the application's status is marked as incomplete.
         """
         context = self._context
         data = self.data
@@ -209,8 +213,8 @@ class ZnodeView:
 def _extract_strings(message: bytes, depth: int = 4) -> Iterator[str]:
     """Yield the strings in a protobuf message without knowing its schema.
 
-    Each field is a varint tag followed by a varint (wire type 0), 8 bytes (1), length-prefixed bytes (2) or 4 bytes
-    (5).
+    Each field starts with a varint tag that contains the wire type. The wire type determines what follows: a varint for
+    type 0, 8 bytes for type 1, length-prefixed bytes for type 2, and 4 bytes for type 5.
     """
     offset = 0
 
@@ -250,15 +254,15 @@ def _extract_strings(message: bytes, depth: int = 4) -> Iterator[str]:
 class ApplicationStatus(NamedTuple):
     """The result of a declaration's ``read`` function."""
 
-    # The ephemeral znode and the name of each member. An empty name falls back to the znode's name, unless the znode is
-    # sequential. A session that owns several of these znodes is listed once, under its first znode.
+    # An (ephemeral znode, name) pair for each member. If the name is empty and the znode is not sequential, the znode's
+    # name is used. A session that owns several of these znodes is listed only once, under its first znode.
     members: Iterable[tuple[ZnodeView, str]]
-    # The session that owns this znode is the leader. While the znode does not exist, there is no leader. None means
-    # that the application does not use a leader znode; in an ordered application, the first member then leads.
+    # The session that owns this znode is the leader. While the znode does not exist, there is no leader. Use None if
+    # the application has no leader znode. In that case, the first member leads if `Declaration.is_ordered` is set.
     leader: ZnodeView | None = None
-    # Defaults to the name of the application's root znode.
+    # The application's display name. Defaults to the name of its root znode.
     name: str = ""
-    # A short note for each member, by the path of its znode.
+    # A short note for each member, keyed by the path of the member's znode.
     notes: Mapping[str, str] = {}
     # Members that can take over from the leader.
     standby: Sequence[ZnodeView] = ()
@@ -266,11 +270,12 @@ class ApplicationStatus(NamedTuple):
     message: str = ""
     # A sentence for each problem that needs attention.
     problems: Sequence[str] = ()
-    # Names of members that the application's own znodes list. They are reported as missing while absent.
+    # The names of the members that should exist according to the application's znodes. Absent ones are reported.
     expected_members: Iterable[str] = ()
     # A sentence that explains why no member could take over from the leader, or ''.
     no_failover: str = ""
-    # A sentence for each problem that makes data unavailable. The application is broken, and an alert fires.
+    # A sentence for each problem that makes data unavailable. Any entry marks the application as broken and fires an
+    # alert.
     critical: Sequence[str] = ()
 
 
@@ -292,40 +297,41 @@ class Declaration(msgspec.Struct, frozen=True, eq=False):
     patterns: str
     kind: GroupKind
     # Called with the root znode and the znodes that match `patterns`, sorted by sequence number or name. Returns None
-    # if they belong to a different application.
+    # if the znodes turn out to belong to a different application.
     read: Callable[[ZnodeView, list[ZnodeView]], ApplicationStatus | None] = read_text_names
     # Patterns for persistent znodes that identify the application even while it has no members.
     anchors: str = ""
-    # For applications with very many znodes: maps a pattern to a function that returns counts for one matching znode.
-    # `ZnodeView.totals` has the sums. Only the znodes that change are counted again.
+    # Maps a pattern to a function that returns counts for one matching znode. The sums are available as
+    # `ZnodeView.totals`. This suits applications with very many znodes, because only changed znodes are recounted.
     counters: Mapping[str, Callable[[ZnodeView], Mapping[Any, int]]] = {}
-    # Whether the members are queued by sequence number: the first one leads, and the others watch a predecessor.
+    # Whether the members are queued by sequence number: the first one leads, and the rest watch their predecessors.
     is_ordered: bool = False
-    # For read-write locks: members whose znode name contains this text are readers. They share the lock, and wait only
-    # for writers with lower sequence numbers.
+    # For read-write locks: members whose znode name contains this text are readers. Readers share the lock and wait
+    # only for writers with lower sequence numbers.
     reader_marker: str = ""
-    # The application's term for its leader, such as 'master', or '' if it has none.
+    # The application's term for its leader, such as 'master'. Empty if the application has no such term.
     role: str = ""
-    # Returns the leader's member name from the leader znode's data, or ''. Used while the leader's session has no
-    # member znode, as happens during startup and shutdown.
+    # Extracts the leader's name from the data of the leader znode, or returns ''. This is used while the leader's
+    # session has no member znode, as happens during startup and shutdown.
     leader_name: Callable[[ZnodeView], str] = lambda leader: ""
     # False if another recipe uses the same znode names.
     is_unambiguous: bool = True
-    # Whether members keep their name across restarts, which allows absent ones to be reported as missing.
+    # True if members keep their names across restarts. Absent members can then be reported as missing.
     stable_names: bool = False
     # Children of the root znode that belong to the application in addition to those in `patterns`. All other children
     # can belong to other applications.
     owned_children: frozenset[str] = frozenset()
-    # The child that represents the application if its root znode is '/', which other applications share. For example,
-    # SolrCloud without a chroot is shown as /live_nodes.
+    # If the application's root znode is '/', the application is shown under this child instead, because other
+    # applications also use '/'. For example, SolrCloud without a chroot is shown as /live_nodes.
     root_child: str = ""
     # Byte strings that every member's data contains, for applications without recognizable znode names. For example,
     # Curator's ServiceDiscovery writes JSON with "name", "id" and "address".
     data_contains: tuple[bytes, ...] = ()
     # The tables on the application's page.
     tables: Sequence[Table] = ()
-    # Maps a pattern to a generator of rows for any of the `tables`. It is called with the root znode and one matching
-    # znode, and only while a user views the tables. Each row's path must be in the matching znode's subtree.
+    # Maps a pattern to a function that yields rows for any of the `tables`. The function receives the root znode and
+    # one matching znode. It runs only while a user is viewing the tables. Each row's path must be in the matching
+    # znode's subtree.
     rows: Mapping[str, Callable[[ZnodeView, ZnodeView], Iterable[Row]]] = {}
 
     @property
@@ -351,7 +357,7 @@ class Declaration(msgspec.Struct, frozen=True, eq=False):
         return "/" if self.root_child and group_path == "/" + self.root_child else group_path
 
     def owns_path(self, relative_path: str) -> bool:
-        """Return whether a path under the root znode belongs to this application, which excludes all others."""
+        """Return whether a path relative to the root znode belongs exclusively to this application."""
         return any(pattern.match(relative_path) for pattern in _owned_path_patterns(self))
 
 
@@ -362,7 +368,10 @@ def _fixed_names(declaration: Declaration) -> frozenset[str]:
 
 @lru_cache(256)
 def _owned_path_patterns(declaration: Declaration) -> list[re.Pattern[str]]:
-    """Compile each pattern up to its first literal segment, for example 'brokers' or '.+/providers'."""
+    """Return regular expressions that match the subtrees owned by the application.
+
+    Each pattern is cut after its first literal segment, which leaves a prefix such as 'brokers' or '.+/providers'.
+    """
     prefixes = {re.escape(child) for child in declaration.owned_children}
     for pattern in f"{declaration.patterns} {declaration.anchors}".split():
         names = pattern.split("/")
@@ -375,7 +384,7 @@ Value = TypeVar("Value", bound=Hashable)
 
 
 class PatternIndex(Generic[Value]):
-    """Map path patterns to values. Patterns are indexed by a literal segment, so that a lookup tries only a few."""
+    """Map path patterns to values. Patterns are indexed by a literal segment, so a lookup tests few of them."""
 
     def __init__(self, entries: Iterable[tuple[str, Value]]) -> None:
         # The key is the pattern's last literal segment, as (distance from the end, text). Each entry in the list is
@@ -390,7 +399,7 @@ class PatternIndex(Generic[Value]):
                 key = (literal_index, names[-1 - literal_index])
                 self._by_literal.setdefault(key, []).append((len(names), regex, value))
             else:
-                assert len(names) == 1, f"{pattern!r} has several names, so one must be a literal"
+                assert len(names) == 1, f"{pattern!r} has several segments, so at least one must be a literal"
                 values_by_pattern.setdefault(pattern, []).append(value)
         self._depth = max((depth for depth, _ in self._by_literal), default=0) + 1
         # Patterns are compiled separately, because a plugin's pattern can have its own groups and flags.
@@ -415,7 +424,11 @@ class PatternIndex(Generic[Value]):
 
 
 class DeclarationIndex:
-    """Index the patterns of all declarations. Each match starts with the path of the group that it would form."""
+    """An index of the patterns of all declarations.
+
+    The ``match_*`` methods return tuples. The first item of each tuple is the path under which the application would be
+    shown (see `Declaration.group_path`).
+    """
 
     def __init__(self, declarations: Sequence[Declaration]) -> None:
         self.precedence = {declaration: position for position, declaration in enumerate(declarations)}
@@ -440,7 +453,7 @@ class DeclarationIndex:
         self.anchor_names = self._anchor_patterns.last_names
 
     def match_member(self, path: str, data: bytes) -> list[tuple[str, Declaration]]:
-        """Return the applications of which an ephemeral or a service znode may be a member."""
+        """Return the applications that may have this ephemeral znode or Curator service instance as a member."""
         matches = self._member_patterns.match(path)
         if data[:1] == b"{":
             matches += [
@@ -451,18 +464,21 @@ class DeclarationIndex:
         return [(declaration.group_path(root), declaration) for root, declaration in matches]
 
     def match_anchor(self, path: str) -> list[tuple[str, Declaration]]:
-        """Return the applications that a persistent znode identifies."""
+        """Return the applications whose ``anchors`` match a persistent znode."""
         return [(declaration.group_path(root), declaration) for root, declaration in self._anchor_patterns.match(path)]
 
     def match_counter(self, path: str) -> list[tuple[str, Declaration, str]]:
-        """Return the applications that count a znode, each with the matching pattern."""
+        """Return the applications whose ``counters`` match a znode, each with the matching pattern."""
         return [
             (declaration.group_path(root), declaration, pattern)
             for root, (declaration, pattern) in self._counter_patterns.match(path)
         ]
 
     def match_ancestor(self, path: str) -> list[tuple[str, Declaration, bool]]:
-        """Return the applications that may depend on the subtree at ``path``, and whether it may hold members."""
+        """Return the applications that may depend on the subtree at ``path``.
+
+        The last item of each tuple is true if the subtree may contain member znodes.
+        """
         return [
             (declaration.group_path(root), declaration, has_members)
             for root, (declaration, has_members) in self._ancestor_patterns.match(path)
@@ -470,7 +486,7 @@ class DeclarationIndex:
 
 
 def _list_prefixes(patterns: Iterable[str]) -> set[str]:
-    """Return the patterns and their ancestors, except those that `PatternIndex` cannot index."""
+    """Return the patterns and all their path prefixes, except those that `PatternIndex` cannot index."""
     prefixes = set()
     for pattern in patterns:
         names = pattern.split("/")

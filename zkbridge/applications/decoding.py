@@ -1,7 +1,8 @@
 """Decompress and parse untrusted znode data within a byte budget.
 
-A 1 kB gzip stream can expand to 1 MB of JSON, and 1 MB of ``[],`` to 25 MB of Python objects. The cost of a document is
-therefore estimated before it is parsed: its uncompressed length, plus a fixed amount per JSON value.
+A 1 kB gzip stream can expand to 1 MB of JSON, and 1 MB of empty JSON arrays can take 25 MB as Python objects. The cost
+of each document is therefore estimated before the document is parsed. The estimate is the uncompressed length plus a
+fixed amount per JSON value.
 """
 
 from __future__ import annotations
@@ -12,7 +13,8 @@ import zlib
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-# The budget for one call of a declaration. A Kafka topic with 50,000 partitions of three replicas costs 5 MB.
+# The budget for one call to an application-specific function (see `zkbridge.applications.declarations`). For
+# comparison, a Kafka topic with 50,000 partitions and three replicas per partition costs 5 MB.
 MAX_DECODED_BYTES = 6_000_000
 BYTES_PER_JSON_VALUE = 16
 # Documents up to this size are not charged to the budget, because parsing one costs less than mirroring its znode.
@@ -30,9 +32,9 @@ class Decoded(NamedTuple):
 
 
 def decompress(data: bytes, max_bytes: int) -> bytes:
-    """Return at most ``max_bytes`` (a positive number) of a gzip or zlib stream, which may be truncated.
+    """Decompress a gzip or zlib stream, and return at most ``max_bytes`` of the output.
 
-    Uncompressed or corrupt data is returned unchanged.
+    ``max_bytes`` must be positive. The input may be truncated. Uncompressed or corrupt data is returned unchanged.
     """
     if not data.startswith(_COMPRESSION_HEADERS):
         return data
@@ -43,14 +45,17 @@ def decompress(data: bytes, max_bytes: int) -> bytes:
 
 
 class JsonDecoder:
-    """Decode JSON objects. Large ones are cached, because a Kafka topic's znode is read once for every partition."""
+    """Decode JSON objects, and cache the large ones.
+
+    The cache matters for Kafka, where the znode of a topic is read once for each of its partitions.
+    """
 
     def __init__(self) -> None:
         self._cache: dict[bytes, Decoded] = {}
         self._cached_bytes = 0
 
     def decode(self, data: bytes, budget_bytes: int) -> Decoded:
-        """Decode ``data`` unless that costs more than ``budget_bytes``. The result does not depend on the cache."""
+        """Decode ``data`` unless its cost exceeds ``budget_bytes``. A cached document is charged its full cost."""
         is_small = len(data) <= SMALL_DOCUMENT_BYTES and not data.startswith(_COMPRESSION_HEADERS)
         if is_small and _estimate_cost_bytes(data) <= SMALL_DOCUMENT_BYTES:
             return Decoded(_parse(data), cost_bytes=0)
@@ -77,7 +82,7 @@ class JsonDecoder:
 
 
 def _estimate_cost_bytes(text: bytes) -> int:
-    """Estimate the cost of parsing a document. Its values are counted by the brackets, braces and commas."""
+    """Estimate the cost of parsing a document. Brackets, braces and commas approximate the number of values."""
     if len(text) > MAX_DECODED_BYTES:
         return len(text)
     return len(text) + BYTES_PER_JSON_VALUE * (text.count(b"[") + text.count(b"{") + text.count(b","))

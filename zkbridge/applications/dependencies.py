@@ -1,4 +1,10 @@
-"""Track which znodes each declaration depends on, and cache the full data of those that the mirror truncates."""
+"""Track which znodes each application declaration depends on, and cache the full data of large znodes.
+
+A declaration describes how to recognize and read an application, such as Kafka. Its ``read`` function computes the
+application's status. Each of its ``counters`` is a function that returns counts for a single znode, which is called
+the counted znode. The mirrored tree truncates large values, so they are fetched separately when these functions need
+them.
+"""
 
 from __future__ import annotations
 
@@ -13,21 +19,20 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.base import Ms
 
-# Identifies a call of a declaration that must be repeated when a znode that it accessed changes. The pair is
-# (application path, counted path). For a call of one of the `counters`, the counted path is the znode that was counted.
-# For a call of the `read` function, it is ''.
+# A dependent is one call to a function of a declaration. The call must be repeated when any znode that it accessed
+# changes. It is identified by (application path, path of the counted znode). For `read`, the second path is ''.
 Dependent = tuple[str, str]
 
-# Minimum delays before a znode's data is requested again: after it changed, and after a request without a result.
+# The minimum time between two requests for a znode's data, depending on whether the znode has changed in between.
 REFETCH_CHANGED_MS = 1_000
 REFETCH_UNCHANGED_MS = 60_000
 
-# The size of the data cache. When it is full, the data of the application that uses the most space is evicted first.
+# The capacity of the data cache. When the cache is full, data is evicted from the application that uses the most space.
 MAX_FULL_DATA_BYTES = 64_000_000
 
 # A znode's counts stay in memory, and can be far larger than the compressed data they come from. Counts up to
-# SMALL_COUNTS_BYTES take about as much memory as the mirrored znode and are not limited. Larger counts are charged to
-# MAX_TALLY_BYTES (per application) and MAX_TOTAL_TALLY_BYTES (for all applications).
+# SMALL_COUNTS_BYTES take about as much memory as the mirrored znode and are not limited. The total size of larger
+# counts is limited to MAX_TALLY_BYTES per application, and to MAX_TOTAL_TALLY_BYTES across all applications.
 SMALL_COUNTS_BYTES = 1_500
 MAX_TALLY_BYTES = 48_000_000
 MAX_TOTAL_TALLY_BYTES = 96_000_000
@@ -67,9 +72,9 @@ class DependencyTracker:
         return ReadContext(self._tree, self._ephemerals_by_parent, self._full_data, self.decoder, decode_budget_bytes)
 
     def record(self, application: str, counted_path: str, context: ReadContext) -> None:
-        """Replace the dependencies of one dependent with those in ``context``."""
+        """Record the znodes that a call accessed through ``context``, replacing those of the previous call."""
         self._forget(application, counted_path)
-        # A counted znode need not depend on itself, because its changes are matched by pattern.
+        # Omit the counted znode itself. Changes to it are detected by matching its path against the counter's pattern.
         if paths := context.accessed_paths - {counted_path}:
             self._dependencies.setdefault(application, {})[counted_path] = paths
             for path in paths:
@@ -104,7 +109,7 @@ class DependencyTracker:
         return any(counted_path for counted_path in self._incomplete_paths.get(application, ()))
 
     def list_incomplete_paths(self, application: str) -> list[str]:
-        """Return the znodes whose full data the application's dependents lacked when they were last recorded."""
+        """Return the paths of the znodes whose full data the application is waiting for."""
         return [path for path, waiting_application in self._waiting_counts if waiting_application == application]
 
     def reset(self) -> None:
@@ -145,7 +150,11 @@ class DependencyTracker:
         return paths
 
     def store_data(self, path: str, mzxid: int, data: bytes) -> None:
-        """Cache a znode's full data, unless that would take space from an application that uses less."""
+        """Cache a znode's full data.
+
+        If the cache is full, evict data of the applications that would still use more space than the requesting one.
+        If there is no such application, the new data is not cached.
+        """
         self.evict_data(path)
         application = ""
         if path in self._requests:
@@ -174,13 +183,13 @@ class DependencyTracker:
 
 
 def estimate_charge_bytes(counts: Mapping[Any, int]) -> int:
-    """Estimate the memory that one znode's counts retain, or return 0 if they are small."""
+    """Estimate how much memory one znode's counts use. Return 0 if they are small enough to be exempt from limits."""
     size_bytes = len(repr(counts)) + _BYTES_PER_COUNT * len(counts)
     return size_bytes if size_bytes > SMALL_COUNTS_BYTES else 0
 
 
 class Tally:
-    """The counts of each counted znode in one application, and their sums."""
+    """The results of one application's counter functions, both per znode and summed over all znodes."""
 
     def __init__(self) -> None:
         self.sums: Counter[Any] = Counter()

@@ -1,4 +1,12 @@
-"""Detect declared applications anywhere in the tree, and keep their status up to date.
+"""Detect known applications, such as Kafka or HBase, anywhere in the tree, and keep their status up to date.
+
+A `Declaration` describes how to recognize an application. Each application that is found is reported as a `Group`.
+Ephemerals that share a parent but match no declaration are reported as an *unrecognized* group.
+
+An *anchor* is a persistent znode that identifies an application even while it has no members. A *service* is a
+persistent znode that looks like a Curator ServiceDiscovery instance. An application is *nested* if it has members
+deeper than the children of its root znode. A *tally* holds the sums of the counts that a declaration's ``counters``
+return for individual znodes.
 
 Each ephemeral is looked up in an index of patterns, so the cost depends on the number of ephemerals and not on the size
 of the tree. An application is evaluated again only when a znode that its declaration accessed has changed.
@@ -50,14 +58,14 @@ MAX_MEMBERS = 1_000
 _THROTTLE_THRESHOLD_ZNODES = 200
 _THROTTLE_MS_PER_ZNODE = 0.25
 
-# How many znodes one refresh passes to the declarations' `counters`. This many take about 200 ms.
+# One refresh passes at most this many znodes to the declarations' `counters`. Counting that many takes about 200 ms.
 MAX_COUNTED_PER_REFRESH = 2_000
 
 # How long an application may wait for CPU time before its status is marked as incomplete.
 MAX_DEFERRAL_MS = 1_000
 
-# Applications are not detected below this level. Finding the application around a znode visits each ancestor, so
-# without a limit a chain of nested locks would take quadratic time.
+# Applications that are deeper in the tree than this are not detected. Finding the application that contains a znode
+# requires visiting each of its ancestors. Without a limit, a chain of locks inside locks would take quadratic time.
 MAX_DEPTH_LEVELS = 64
 
 # Status messages contain untrusted names, so their size is limited.
@@ -65,7 +73,7 @@ _MAX_SENTENCE_CHARS = 400
 _MAX_PROBLEMS = 20
 _MAX_LABEL_CHARS = 200
 
-# A status message counts the standbys instead of naming them if there are more than this.
+# If there are more standbys than this, the status message gives their number instead of their names.
 _MAX_NAMED_STANDBYS = 3
 
 # Only the start of a znode name is searched for a random ID, because a name can be a megabyte long.
@@ -77,7 +85,7 @@ UNRECOGNIZED_RETENTION_MS = 60_000
 # How long an application is retained once none of its znodes match its patterns.
 EMPTY_RETENTION_MS = 24 * 3_600_000
 
-# These names are shown together with their parent's, because they do not identify an application.
+# These znode names are too generic to identify an application, so they are shown together with the parent's name.
 _GENERIC_NAMES = frozenset({"election", "latch", "leader", "leaders", "leadership", "lock", "locks", "master", "mutex"})
 
 _RESERVED_PREFIX = "/zookeeper/"
@@ -100,8 +108,9 @@ class ApplicationDetector:
     """Track the applications in ``tree``.
 
     Args:
-        pinned: Applications known to be at a path, even while they have no members.
-        cpu_clock: Returns the thread's CPU time in seconds. With it, `refresh` defers work that exceeds its time slice.
+        pinned: Maps paths to the applications that are known to be there. These are reported even without members.
+        cpu_clock: Returns the thread's CPU time in seconds. If this argument is given, `refresh` defers any work that
+            exceeds its time slice.
     """
 
     _decode_budget_bytes = MAX_DECODED_BYTES
@@ -120,7 +129,8 @@ class ApplicationDetector:
         self._tree = tree
         self._index = _build_index(declarations)
         self._pinned = dict(pinned or {})
-        # The declaration that matched at each path. It remains a candidate while the znode exists.
+        # The declaration that last matched at each path. `_candidate_declarations` uses this to keep recognizing an
+        # application after its members have left.
         self._declarations = dict(self._pinned)
         self._groups: dict[str, Group] = {}
         # For each parent, maps the paths of its ephemerals and service znodes to their owners.
@@ -129,12 +139,13 @@ class ApplicationDetector:
         self._matches_by_znode: dict[str, list[tuple[str, Declaration]]] = {}
         # The inverse of `_matches_by_znode`.
         self._matches_by_group: dict[str, dict[Declaration, set[str]]] = {}
-        # The paths of unreadable znodes, by (group path, declaration, whether their subtrees may hold members).
+        # The paths of the unreadable znodes that applications depend on. The key is (group path, declaration, flag).
+        # The flag is true for znodes whose subtrees may contain members.
         self._denied: dict[tuple[str, Declaration, bool], set[str]] = {}
         self._dependencies = DependencyTracker(tree, self._ephemerals, hidden)
         self._tallies: dict[str, tuple[Declaration, Tally]] = {}
-        # Maps each application to the znodes that still have to be counted. The inner dict is an ordered set, which
-        # keeps siblings together so that they can share cached documents.
+        # Maps each application to the znodes that still have to be counted. The inner dict serves as an ordered set.
+        # The order keeps siblings together, so that they can reuse the same cached JSON documents.
         self._uncounted: dict[str, dict[str, None]] = {}
         # How many more znodes the current call of `refresh` may count.
         self._remaining_counts = 0
@@ -144,9 +155,10 @@ class ApplicationDetector:
         # Maps each empty group to the time at which it became empty. See `_is_empty`.
         self._empty_since: dict[str, Ms] = {}
         self._failed_declarations: set[Declaration] = set()
-        # Maps each group to its members' sessions for which the tree provides no name.
+        # Maps each group to the sessions of the members whose names cannot be derived from the tree.
         self._unnamed_sessions: dict[str, set[int]] = {}
-        # Fallback names for those sessions, or '' if another member is on the same host.
+        # The host name of each of those sessions, which serves as a fallback name. It is '' if another member is on the
+        # same host.
         self._host_names: dict[int, str] = {}
         # Maps each group to the znodes whose data its status is derived from.
         self._data_sources: dict[str, set[str]] = {}
@@ -185,7 +197,7 @@ class ApplicationDetector:
                 self._on_change(change.path, is_data_change=change.kind == "data")
 
     def on_full_data(self, path: str, mzxid: int, data: bytes) -> None:
-        """Accept the data of a znode that `next_fetches` returned."""
+        """Store the full data of a znode, which the caller fetched because `next_fetches` asked for it."""
         self._dependencies.store_data(path, mzxid, data)
         self._invalidate(path)
 
@@ -206,7 +218,7 @@ class ApplicationDetector:
                 self._dirty.add(path)
 
     def next_fetches(self, now: Ms, limit: int) -> list[str]:
-        """Return the znodes whose full data is needed. Pass each result to `on_full_data`."""
+        """Return the paths of the znodes whose full data is needed. Fetch that data and pass it to `on_full_data`."""
         return self._dependencies.next_fetches(now, limit)
 
     def sources(self, group: Group) -> set[str]:
@@ -215,7 +227,7 @@ class ApplicationDetector:
 
     @property
     def data_sources(self) -> set[str]:
-        """The znodes whose data appears in names and messages. Znodes that are only counted are excluded."""
+        """The znodes whose data appears in names and messages. This excludes znodes that only contribute to a tally."""
         return set().union(*(sources for path, sources in self._data_sources.items() if path in self._groups))
 
     @property
@@ -235,9 +247,9 @@ class ApplicationDetector:
         self._index_znode(path, is_data_change=is_data_change)
 
     def _track_access(self, path: str) -> None:
-        """Record whether an ACL hides the znode from the applications that depend on its subtree."""
+        """Record whether the znode is unreadable, for each application that depends on the znode's subtree."""
         znode = self._tree.get(path)
-        # An unreadable ephemeral does not count: it has no children, and most declarations need only its owner.
+        # Ignore an unreadable ephemeral, because it has no children and most declarations need only its owner.
         is_denied = znode is not None and znode.is_unreadable and znode.kind != "ephemeral"
         if not is_denied and not self._denied:
             return
@@ -254,7 +266,10 @@ class ApplicationDetector:
                 del self._denied[key]
 
     def _invalidate(self, path: str, *, is_data_change: bool = False) -> None:
-        """Schedule everything that depends on ``path``. A data change skips groups that did not read the data."""
+        """Mark the groups and counts that depend on ``path`` as out of date.
+
+        If only the znode's data has changed, groups that did not read that data are not affected.
+        """
         for group_path, declaration, _ in self._index.match_counter(path):
             if self._tallied_declaration(group_path) is declaration:
                 self._uncounted.setdefault(group_path, {})[path] = None
@@ -312,10 +327,10 @@ class ApplicationDetector:
     # Results
 
     def refresh(self, now: Ms) -> dict[str, tuple[Group | None, Group | None]]:
-        """Evaluate the applications that changed, and return the groups that differ as (old, new).
+        """Evaluate the applications whose znodes changed, and return an (old, new) pair for each group that changed.
 
-        Work that exceeds the CPU budget is left for later calls. An application with very many znodes is also evaluated
-        less often. In both cases `is_pending` is true in the meantime.
+        Evaluation is postponed to a later call if the CPU budget is used up. It is also postponed if an application has
+        very many znodes and was evaluated recently. `is_pending` returns True while an evaluation is postponed.
         """
         previous: dict[str, Group | None] = {}
         expired = {
@@ -332,7 +347,8 @@ class ApplicationDetector:
         with self._budget.run_slice(now):
             while due:
                 changed_roots = self._evaluate(due, expired, previous, now)
-                # An application that appears claims the znodes under it, and one that disappears releases them.
+                # When an application appears or disappears, the znodes under it may belong to different groups than
+                # before. Evaluate those groups again.
                 candidates = {*self._ephemerals, *self._groups} if changed_roots else set()
                 due = {path for path in candidates if not _is_too_deep(path) and _has_ancestor_in(path, changed_roots)}
                 self._dirty |= due
@@ -348,7 +364,9 @@ class ApplicationDetector:
         return differences
 
     def _evaluate(self, paths: set[str], expired: set[str], previous: dict[str, Group | None], now: Ms) -> set[str]:
-        """Evaluate as many of ``paths`` as the budget admits, saving their groups in ``previous`` first.
+        """Evaluate as many of ``paths`` as the CPU budget allows.
+
+        The old state of each group is saved in ``previous`` before the group is evaluated.
 
         Returns:
             The root paths of the nested applications that appeared or disappeared.
@@ -357,7 +375,7 @@ class ApplicationDetector:
         existing = {path for path in paths if path in self._groups or path in self._index.root_children}
         expensive = {path for path in existing if self._budget.rank(path)}
         # Existing applications come first, so that the paths under them are not briefly reported as separate groups.
-        # Expensive applications come last because they use up the slice.
+        # Expensive applications come last because they use up the time slice.
         for batch in (sorted(existing - expensive), sorted(paths - existing), sorted(expensive, key=self._budget.rank)):
             for path in batch:
                 if not self._budget.admits(path):
@@ -400,7 +418,10 @@ class ApplicationDetector:
             self._empty_since.pop(path, None)
 
     def _is_empty(self, path: str, group: Group) -> bool:
-        """Return whether no znode identifies the group any longer, so that it expires after its retention time."""
+        """Return whether the znodes that identified the group are gone.
+
+        Such a group is removed after `EMPTY_RETENTION_MS` or, if it is unrecognized, after `UNRECOGNIZED_RETENTION_MS`.
+        """
         if path in self._pinned:
             return False
         is_recognized = bool(group.kind)
@@ -442,7 +463,10 @@ class ApplicationDetector:
         return self._dependencies.create_context(self._decode_budget_bytes)
 
     def group_for_children(self, parent: str) -> Group | None:
-        """Return the group of which the children of ``parent`` may be members: its own, or the enclosing one."""
+        """Return the group that the children of ``parent`` may belong to.
+
+        This is the group at ``parent`` if there is one. Otherwise, it is the application that contains ``parent``.
+        """
         return self._groups.get(parent) or self._groups.get(self.enclosing_application(parent))
 
     def groups(self) -> Iterable[Group]:
@@ -535,8 +559,8 @@ class ApplicationDetector:
             del self._tallies[path]
             self._uncounted.pop(path, None)
             self._dependencies.forget_counted_znodes(path)
-        # Declarations also read optional znodes. Omit those that do not exist: without an ACL to check, such a source
-        # would prevent the group from being exported.
+        # A declaration may have tried to read znodes that do not exist. Omit them from the sources. A missing znode has
+        # no ACL to check, so listing it would prevent the group from being exported.
         sources = Sources.of(data=(source for source in context.data_sources if self._tree.get(source) is not None))
         return msgspec.structs.replace(group, sources=sources) if group is not None else None
 
@@ -548,8 +572,9 @@ class ApplicationDetector:
     def _candidate_declarations(self, path: str) -> list[Declaration]:
         """Return the declarations that may apply at ``path``, best first.
 
-        Any client can create a znode next to an application's. Recipes and declarations without live members therefore
-        rank last, so that such a znode does not displace the application.
+        Any client can create a znode inside an application's root znode, and that znode may match another declaration.
+        To keep it from displacing the application, nested declarations rank before simple recipes such as locks. Within
+        each category, declarations with live members rank first.
         """
 
         def rank(declaration: Declaration) -> tuple[bool, bool, int]:
@@ -559,13 +584,14 @@ class ApplicationDetector:
         matched = self._matches_by_group.get(path, {})
         candidates = sorted(matched, key=rank)
         current = self._declarations.get(path)
-        # Without anchors, nothing identifies an application while it has no members, so the last match still applies.
+        # An application without anchors cannot be recognized while it has no members. Keep the declaration that last
+        # matched as a candidate.
         if current is not None and path != "/" and (path in self._pinned or not current.anchors):
             candidates.append(current)
         return candidates
 
     def _read_unrecognized(self, path: str, previous_group: Group | None, data_sources: set[str]) -> Group | None:
-        """Build a group from the ephemerals under a path that no declaration recognizes."""
+        """Build a group from the ephemeral children of ``path``. This is used if no declaration matches there."""
         paths = self._ephemerals.get(path, ())
         context = self.create_context()
         views = [ZnodeView(context, member_path) for member_path in sorted(paths)]
@@ -599,7 +625,7 @@ class ApplicationDetector:
             matches = [join(path, name) for name in self._tree.names(path) if pattern.fullmatch(name)]
             context.accessed_paths.add(path + "/")
         matches.sort(key=_sequence_key if declaration.is_sequential else None)
-        # In a flat layout every match is a member, so the declaration needs only as many as a group can list.
+        # Unless the application is nested, every match is a member, so only the first MAX_MEMBERS matches are needed.
         listed_paths = context.truncate(matches) if declaration.is_nested else matches[:MAX_MEMBERS]
         views = [ZnodeView(context, listed_path) for listed_path in listed_paths]
         context.totals = lambda: self._tally(path, declaration)
@@ -699,7 +725,8 @@ class ApplicationDetector:
     def _is_denied(self, path: str, declaration: Declaration, *, may_hold_members: bool) -> bool:
         """Return whether an ACL hides a subtree of the application.
 
-        ``may_hold_members`` selects the subtrees that hold members if True, and those with counted znodes if False.
+        If ``may_hold_members`` is true, check the subtrees that may contain members. Otherwise, check the subtrees that
+        may contain znodes for the declaration's ``counters``.
         """
         return (path, declaration, may_hold_members) in self._denied
 
@@ -710,7 +737,8 @@ class ApplicationDetector:
 
     def _host_name(self, znode: ZnodeView, declaration: Declaration) -> str:
         """Return the host name to use for a member that has no name, or ''."""
-        # Leader znodes are excluded. A leader that is briefly named after its host would later be reported as missing.
+        # Do not use the host name for a leader znode. The leader may get its real name moments later, and the host name
+        # would then be reported as a missing member.
         return "" if declaration.has_fixed_name(znode) else self._host_names.get(znode.owner, "")
 
     def _explain_incomplete(self, path: str, declaration: Declaration, context: ReadContext) -> str:
@@ -795,14 +823,14 @@ class ApplicationDetector:
                 except Exception:
                     self._log_failure(declaration)
                     tally.failed.add(counted_path)
-        if context.has_rejected_data or not self._can_retain(tally, counts):
+        if context.has_rejected_data or not self._fits_in_tally(tally, counts):
             tally.rejected.add(counted_path)
             counts = {}
         self._dependencies.record(path, counted_path, context)
         has_new_counts = tally.put(counted_path, counts)
         return has_new_counts or get_incomplete_flags() != old_flags
 
-    def _can_retain(self, tally: Tally, counts: Mapping[Any, int]) -> bool:
+    def _fits_in_tally(self, tally: Tally, counts: Mapping[Any, int]) -> bool:
         if len(counts) > MAX_TALLY_KEYS:
             return False
         size_bytes = estimate_charge_bytes(counts)
@@ -823,7 +851,8 @@ class OrderedGroupDetector(ApplicationDetector):
     Use this for a partial tree, which may lack the znodes that other applications keep elsewhere.
     """
 
-    # Callers need the result of a single `refresh`, which has no time limit, so only small documents are decoded.
+    # Callers need a complete result from a single `refresh`, so that call runs without a time limit. To keep the call
+    # fast, only small JSON documents are decoded.
     _decode_budget_bytes = 0
 
     def get(self, path: str) -> Group | None:
@@ -866,7 +895,8 @@ def _find_leader(declaration: Declaration, status: ApplicationStatus, members: l
 def _term_start(leader_znode: ZnodeView | None) -> Ms | None:
     """Return when the leader's term started, or None if that is unknown.
 
-    This is the leader znode's ctime, unless the znode is sequential and so was created when the member joined.
+    The term starts at the ctime of the leader znode. This does not hold for a sequential znode, which was created when
+    the member joined the queue.
     """
     if leader_znode is None or not leader_znode.owner or get_sequence_number(leader_znode.name) is not None:
         return None
@@ -949,10 +979,10 @@ def _sequence_key(path: str) -> tuple[int, str]:
 
 
 def _name_from_data(view: ZnodeView) -> str:
-    """Return the znode's text if its own name is sequential or random, otherwise ''.
+    """Return the znode's data as a member name if the znode's name is sequential or random. Otherwise, return ''.
 
-    A meaningful znode name is preferred because the data can be anything. For example, Curator defaults to the client's
-    address.
+    A meaningful znode name is a better member name than the data, which can be anything. For example, Curator stores
+    the client's address by default.
     """
     has_generated_name = (
         re.search(f"{UUID}|{HEX}", view.name[:_MAX_SEARCHED_NAME_CHARS]) or get_sequence_number(view.name) is not None

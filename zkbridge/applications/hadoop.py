@@ -3,7 +3,7 @@
 HDFS and YARN elect their active instance with the same Hadoop class, ActiveStandbyElector. The active instance owns an
 ephemeral lock znode, and copies its data to a persistent "breadcrumb" znode that remains if the instance crashes.
 
-HBase has its own znode layout, which its class ZNodePaths defines.
+HBase uses different znodes, which are defined in the HBase class ZNodePaths.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ _BREADCRUMB = "ActiveBreadCrumb"
 def _read_active_instance(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
     """Read the active HDFS NameNode or YARN ResourceManager. Standby instances have no znode, so they are not listed.
 
-    For HDFS, the data holds the nameservice, the NameNode ID and the host. For YARN, it holds the cluster ID and the
-    ResourceManager ID.
+    For HDFS, the lock znode holds the nameservice, the NameNode ID and the host. For YARN, it holds the cluster ID and
+    the ResourceManager ID.
     """
     lock = root[_LOCK]
     fields = lock.strings
@@ -34,7 +34,10 @@ def _read_active_instance(root: ZnodeView, matches: list[ZnodeView]) -> Applicat
 
 
 def _read_yarn(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
-    """Recognize YARN by its data, which has two fields. The znode names are the same as in HDFS."""
+    """Read the active ResourceManager, or return None if the znodes do not belong to YARN.
+
+    YARN and HDFS use the same znode names, but only YARN stores exactly two fields in the znodes.
+    """
     fields = root[_LOCK].strings or root[_BREADCRUMB].strings
     return _read_active_instance(root, matches) if len(fields) == 2 else None
 
@@ -43,7 +46,7 @@ YARN = Declaration("YARN", _LOCK, "election", _read_yarn, anchors=_BREADCRUMB, r
 HDFS = Declaration("HDFS", _LOCK, "election", _read_active_instance, anchors=_BREADCRUMB, role="active NameNode")
 
 
-# The other children of HBase's root znode that belong to HBase.
+# The children that HBase creates under its root znode, apart from those that are used to recognize HBase.
 _HBASE_CHILDREN = """acl balancer draining flush-table-proc namespace online-snapshot region-in-transition
 region-normalizer replication rsgroup snapshot-cleanup splitWAL switch table table-lock tokenauth"""
 

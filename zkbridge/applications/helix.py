@@ -13,20 +13,21 @@ from zkbridge.model.text import format_count
 _HELIX_CHILDREN = "CONFIGS CONTROLLER CUSTOMIZEDVIEW EXTERNALVIEW IDEALSTATES INSTANCES PROPERTYSTORE STATEMODELDEFS"
 
 
-def _count_resource(ideal: ZnodeView) -> dict[str | tuple[str], int]:
-    """Count the partitions of '…/IDEALSTATES/NAME', and those that differ from the ideal state.
+def _count_partitions(ideal: ZnodeView) -> dict[str | tuple[str], int]:
+    """Count the partitions of the resource at '…/IDEALSTATES/RESOURCE'.
 
-    The result also has a key ``(NAME,)`` for each instance that should host a partition.
+    In the result, ``"all"`` is the number of partitions, and ``"differ"`` is the number that are not in their ideal
+    state. The result also has a key ``(instance_name,)`` for each instance that should host a partition.
     """
     external_view = ideal.parent.parent["EXTERNALVIEW"][ideal.name].json.get("mapFields", {})
     counts: dict[str | tuple[str], int] = {"all": 0, "differ": 0}
     for partition, replicas in ideal.json.get("mapFields", {}).items():
-        assignments = {(node, state) for node, state in replicas.items() if state not in ("OFFLINE", "DROPPED")}
+        assignments = {(instance, state) for instance, state in replicas.items() if state not in ("OFFLINE", "DROPPED")}
         counts["all"] += 1
         actual_assignments = external_view.get(partition, {}).items()
         if not assignments <= actual_assignments:
             counts["differ"] += 1
-        counts |= {(node,): 1 for node, _ in assignments}
+        counts |= {(instance,): 1 for instance, _ in assignments}
     return counts
 
 
@@ -62,7 +63,7 @@ HELIX = Declaration(
     "election",
     _read,
     anchors="LIVEINSTANCES",
-    counters={"IDEALSTATES/.+": _count_resource},
+    counters={"IDEALSTATES/.+": _count_partitions},
     role="controller",
     stable_names=True,
     owned_children=frozenset(_HELIX_CHILDREN.split()),

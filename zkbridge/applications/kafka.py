@@ -58,7 +58,10 @@ class Partition(NamedTuple):
 
 
 def _read_partition(state: ZnodeView, name: str, topic: Mapping[str, Any]) -> Partition | None:
-    """Parse '…/topics/TOPIC/partitions/NAME/state', given the topic's data. Return None if that is not possible."""
+    """Parse the znode '…/topics/TOPIC/partitions/NAME/state'. Return None if its data is missing or invalid.
+
+    ``topic`` is the JSON data of the topic's znode.
+    """
     document = state.json
     if "leader" not in document or not isinstance(document.get("isr"), list):
         state.reject()
@@ -69,7 +72,11 @@ def _read_partition(state: ZnodeView, name: str, topic: Mapping[str, Any]) -> Pa
 
 
 def _count_partition(state: ZnodeView) -> dict[str | tuple[str, str], int]:
-    """Count a partition under its leader and its assigned brokers. The counts stay valid when a broker leaves."""
+    """Return a partition's contribution to the cluster's totals.
+
+    The partition is counted once for its leader and once for each assigned broker. The counts do not depend on which
+    brokers are online, so they stay valid when a broker leaves.
+    """
     partition = _read_partition(state, state.parent.name, state.parent.parent.parent.json)
     if partition is None:
         return {}
@@ -81,7 +88,7 @@ def _count_partition(state: ZnodeView) -> dict[str | tuple[str, str], int]:
 
 
 def _get_replicas(assignment: object, partition: str) -> list[object]:
-    """Return the broker IDs that an assignment in a topic's znode lists for a partition."""
+    """Return a partition's broker IDs from ``assignment``, a map of partitions to brokers in the topic's znode."""
     return assignment.get(partition, []) if isinstance(assignment, dict) else []
 
 
@@ -95,7 +102,7 @@ def _address(broker: ZnodeView) -> str:
 
 
 def _find_offline_brokers(topic: Mapping[str, Any], is_online: Callable[[str], bool]) -> list[str]:
-    """Return the offline brokers that have replicas of a topic. They block its deletion."""
+    """Return the offline brokers that have replicas of a topic. Such brokers block the topic's deletion."""
     assignment = topic.get("partitions")
     replica_lists = assignment.values() if isinstance(assignment, dict) else ()
     assigned = {str(broker) for replicas in replica_lists if isinstance(replicas, list) for broker in replicas}

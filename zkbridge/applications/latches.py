@@ -1,7 +1,7 @@
 """Recognize Druid, Flink, Spark, NiFi and Storm.
 
-All of them use Curator's election recipes, in which the lowest sequence number leads. The comment above each section
-names the classes that define the application's znode layout.
+All of them use Curator's election recipes, in which the candidate with the lowest sequence number is the leader. The
+comment above each section names the classes that define the application's znode layout.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _LOCK = rf"_c_{UUID}-lock-{SEQUENCE}"
 
 
 def _first_candidate(election: ZnodeView) -> ZnodeView:
-    """Return the leader's znode. Without candidates, return the election znode itself, which has no owner."""
+    """Return the leader's znode. If there are no candidates, return the election znode, which has no owner."""
     return next(iter(sort_by_sequence(election)), election)
 
 
@@ -78,8 +78,9 @@ def _read_flink(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus 
 
 
 def _read_java_utf(data: bytes) -> str:
-    """Return the first string that Java's ObjectOutputStream wrote: length-prefixed, in a data block."""
-    # The layout is a 4-byte header, the TC_BLOCKDATA marker (0x77), the block's length, and the string's length.
+    """Return the first string in data that was written by Java's ObjectOutputStream."""
+    # The string follows a 4-byte header, the TC_BLOCKDATA marker (0x77), the block's length (1 byte), and the string's
+    # length (2 bytes).
     if data[4:5] != b"\x77":
         return ""
     length = int.from_bytes(data[6:8])
@@ -120,7 +121,7 @@ SPARK = Declaration(
     role="leading master",
 )
 
-# NiFi: CuratorLeaderElectionManager. Each node is a candidate for both roles.
+# NiFi: CuratorLeaderElectionManager. Each NiFi node is a candidate for both Cluster Coordinator and Primary Node.
 
 
 def _read_nifi(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
@@ -162,7 +163,8 @@ def _read_storm(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus 
 
 
 def _hostname(supervisor: ZnodeView) -> str:
-    """Return field 2 of a SupervisorInfo in Thrift's binary protocol: type, field ID, length and text."""
+    """Return a supervisor's host name, which is field 2 of its SupervisorInfo."""
+    # In Thrift's binary protocol, a string field consists of its type (0x0b), field ID, length and text.
     _, _, field = decompress(supervisor.data_prefix, max_bytes=1_024).partition(b"\x0b\x00\x02")
     length = int.from_bytes(field[:4])
     return field[4 : 4 + length].decode(errors="replace")

@@ -1,4 +1,4 @@
-"""Recognize Apache Mesos, in which the master with the lowest sequence number leads."""
+"""Recognize Apache Mesos. Its leader is the master with the lowest sequence number."""
 
 from __future__ import annotations
 

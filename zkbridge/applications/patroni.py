@@ -1,7 +1,7 @@
 """Recognize Patroni, which manages PostgreSQL clusters. Its znode layout is defined in patroni/dcs/zookeeper.py.
 
-A member deletes and recreates its znode when it starts, stops or changes its tags, so that the primary's child watch
-fires. Its session stays the same. The primary's role is 'master' before Patroni 4, and 'primary' since.
+When a member starts, stops or changes its tags, it deletes and recreates its znode in order to trigger the primary's
+child watch. The member keeps its session. Patroni 4 renamed the primary's role from 'master' to 'primary'.
 """
 
 from __future__ import annotations
@@ -133,8 +133,9 @@ def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None
     no_failover = paused_message
     if not no_failover and len(members) > 1 and not has_promotable_replica:
         no_failover = "No replica can be promoted."
-    # Patroni 4 retains an absent replica's replication slot for 30 minutes, which reveals missing members. Slot names
-    # with '_' are skipped, because '_' can also stand for '-' or '.' in the member's name.
+    # Patroni 4 retains an absent replica's replication slot for 30 minutes, so a slot without a member reveals a
+    # missing member. Slot names that contain '_' are skipped, because the member's name cannot be recovered from them:
+    # Patroni also converts '-' and '.' to '_'.
     retained = status.get("retain_slots")
     slots = {str(slot) for slot in retained[:_MAX_RETAINED_SLOTS]} if isinstance(retained, list) else set()
     expected = [slot for slot in slots - {_slot_name(member.name) for member in members} if "_" not in slot]

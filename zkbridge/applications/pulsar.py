@@ -16,7 +16,7 @@ def _read_pulsar(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus
 
 
 def _leader_name(leader: ZnodeView) -> str:
-    """Return the broker ID, or the address in the service URL for older versions of LeaderBroker, which have no ID."""
+    """Return the leader's broker ID. Older Pulsar versions store no ID, so fall back to the service URL's address."""
     broker = leader.json
     return str(broker.get("brokerId") or broker.get("serviceUrl") or "").rpartition("://")[2]
 
@@ -39,7 +39,7 @@ def _read_bookkeeper(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationSt
         return None
     writable = [znode for znode in root["available"] if znode.name != "readonly"]
     read_only = list(root["available/readonly"])
-    # Every bookie has a cookie from its first start until it is decommissioned.
+    # A bookie's cookie is created when the bookie first starts, and remains until the bookie is decommissioned.
     unavailable = sorted({*root["cookies"].names} - {znode.name for znode in (*writable, *read_only)})
     under_replicated = root.totals.get("ledgers", 0)
     problems = []

@@ -48,7 +48,7 @@ def _address(document: Mapping[str, object]) -> str:
 
 CURATOR = (
     Declaration("Curator LeaderLatch", rf"_c_{UUID}-latch-{SEQUENCE}", "election", is_ordered=True),
-    # Both recipes use the same znode names.
+    # LeaderSelector and InterProcessMutex use the same znode names, so they cannot be told apart.
     Declaration(
         "Curator LeaderSelector or InterProcessMutex",
         rf"_c_{UUID}-lock-{SEQUENCE}",
@@ -75,7 +75,7 @@ CURATOR = (
 
 
 def _read_shallow_party(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
-    """Name each member after its identifier, which follows 32 hexadecimal digits and a hyphen in the znode's name."""
+    """Read the members of a ShallowParty. Each znode name is 32 hexadecimal digits, a hyphen and the member's name."""
     return ApplicationStatus([(znode, znode.name.partition("-")[2]) for znode in matches])
 
 
@@ -83,12 +83,18 @@ _SEMAPHORE_LOCK_SUFFIX = "-__lock__"
 
 
 def _read_semaphore(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
-    """Require a sibling lock znode, which distinguishes a semaphore from a double barrier with the same names."""
+    """Read the members of a semaphore, or return None if ``root`` has no sibling lock znode.
+
+    A double barrier names its children in the same way, so only the lock znode identifies a semaphore.
+    """
     return read_text_names(root, matches) if root.parent[root.name + _SEMAPHORE_LOCK_SUFFIX] else None
 
 
 def _read_lock(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
-    """Ignore a semaphore's internal lock, which is held only briefly while a lease is acquired."""
+    """Read the members of a lock, or return None if ``root`` is a semaphore's internal lock.
+
+    An internal lock is not worth showing, because it is held only briefly while a client acquires a lease.
+    """
     is_semaphore_lock = (
         root.name.endswith(_SEMAPHORE_LOCK_SUFFIX) and root.parent[root.name.removesuffix(_SEMAPHORE_LOCK_SUFFIX)]
     )

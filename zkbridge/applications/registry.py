@@ -1,4 +1,7 @@
-"""All application declarations. If several match the same znodes, the first one wins."""
+"""The registry of applications that Zooscope can recognize, including those added by plugins.
+
+A declaration describes the znodes of one application. If several declarations match the same znodes, the first wins.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,10 @@ logger = logging.getLogger(__name__)
 
 
 def load_plugins() -> Iterator[Declaration]:
-    """Yield the declarations of installed packages, and log those that are invalid. See docs/guide/applications.md."""
+    """Yield the declarations that installed packages provide through entry points.
+
+    Invalid declarations are logged and skipped. See docs/guide/applications.md.
+    """
     for entry_point in entry_points(group=ENTRY_POINT_GROUP):
         try:
             declaration = entry_point.load()

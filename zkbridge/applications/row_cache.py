@@ -1,7 +1,8 @@
-"""Keep the rows of one application's tables up to date while users view them.
+"""Cache the rows of one application's tables, and keep them up to date while users view the tables.
 
-Rows are built in *sections*: one for each znode that matches a pattern in the declaration's ``rows``, such as a Kafka
-topic. A section is rebuilt only after a change to its subtree, or to another znode that it accessed.
+Rows are built in *sections*. There is one section for each znode that matches a pattern in `Declaration.rows`, for
+example one for each Kafka topic. A section is rebuilt only when its subtree changes, or when a znode changes that was
+read to build the section.
 """
 
 from __future__ import annotations
@@ -21,14 +22,14 @@ from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import join, parent_of
 from zkbridge.protocol.base import Path
 
-# The limit for the estimated memory of one application's rows. A Kafka partition takes about 500 bytes.
+# The maximum estimated memory use of one application's rows. The row for a Kafka partition takes about 500 bytes.
 MAX_CACHE_BYTES = 96_000_000
 _BYTES_PER_ROW = 400
 _BYTES_PER_PATH = 100
 
-# If more paths have changed, the cache is discarded, because rebuilding it is cheaper than tracking the changes.
+# If more paths than this have changed, the cache is discarded, because rebuilding it is cheaper than updating it.
 MAX_CHANGED_PATHS = 200_000
-# Unlike a declaration's ``read`` function, building rows can be paused, so it may list more znodes.
+# This is higher than the limit for `Declaration.read`, because building rows can pause to let the event loop run.
 _MAX_LISTED_ZNODES = 100_000
 _MAX_CACHED_SELECTIONS = 8
 
@@ -41,9 +42,9 @@ logger = logging.getLogger(__name__)
 class _Section(msgspec.Struct, frozen=True, gc=False):
     sort_key: str
     rows: tuple[Row, ...]
-    # The accessed paths outside its subtree, as in `ReadContext.accessed_paths`.
+    # The paths outside the section's subtree that were read to build it, in the format of `ReadContext.accessed_paths`.
     dependencies: tuple[str, ...]
-    # The znodes, other than the rows' own, whose data the rows may reveal.
+    # The znodes whose data the rows may reveal. This excludes the znode at each row's own path.
     data_sources: tuple[Path, ...]
     size_bytes: int
     warning: str
@@ -59,11 +60,11 @@ class Selection(NamedTuple):
 class RowCache:
     """The rows of the application whose root znode is at ``root_path``.
 
-    To update them, run `apply_changes`, and then `build_section` for each path in `outdated`. Only one update may run
-    at a time, but `select` can run during it.
+    To update the rows, run `apply_changes`, and then run `build_section` for each path in `outdated`. Only one update
+    may run at a time, but `select` can run during an update.
 
     Attributes:
-        is_valid: False once the rows must not be served, for example because a znode has become unreadable.
+        is_valid: False if the rows must no longer be served, for example because a znode has become unreadable.
     """
 
     def __init__(
@@ -84,7 +85,7 @@ class RowCache:
         self._has_logged_failure = False
 
     def on_differences(self, differences: Sequence[Difference] | None) -> None:
-        """Note changes to the tree. See `zkbridge.mirror.tree.Tree.observers`."""
+        """Record changes to the tree. See `zkbridge.mirror.tree.Tree.observers`."""
         if differences is None or self._tree.generation != self._generation:
             self.is_valid = False
             return
@@ -117,12 +118,12 @@ class RowCache:
     def build_section(
         self, path: Path, can_fetch: Callable[[Path], bool], fetched: dict[Path, tuple[int, bytes]] | None = None
     ) -> Steps[list[Path]]:
-        """Rebuild a section, and return the znodes whose full data it lacks.
+        """Rebuild a section, and return the paths of the znodes whose full data still has to be fetched.
 
         Args:
             can_fetch: Returns whether a znode's full data can be read.
-            fetched: The mzxid and the data of the znodes that a previous call returned. Without this argument, a
-                section that lacks data keeps its previous rows, so that they do not disappear for a moment.
+            fetched: Maps the paths that a previous call returned to their mzxid and data. If this is None and some
+                data has to be fetched, the section keeps its previous rows, so that they do not disappear briefly.
         """
         old_section = self._sections.get(path)
         other_bytes = self.size_bytes - (old_section.size_bytes if old_section else 0)
@@ -157,8 +158,8 @@ class RowCache:
             for table in self.declaration.tables
             if table.lists_members
         )
-        # Keep a reference to the current cache. If a section changes while this generator is paused, the cache is
-        # replaced, and the outdated result is stored only in the discarded one.
+        # Keep a local reference. If a section changes while this generator is paused, `self._selections` is replaced.
+        # The outdated result then goes into the old dictionary, where later calls cannot find it.
         selections = self._selections
         if (query, member_rows) in selections:
             return selections[query, member_rows]

@@ -11,7 +11,7 @@ from zkbridge.model.text import format_count
 # Only the start of a znode's name is searched for the address, because a name can be a megabyte long.
 _MAX_ADDRESS_CHARS = 400
 
-# HiveServer2 (ZooKeeperHiveHelper) and Kyuubi (ZookeeperDiscoveryClient) use the same znode names.
+# HiveServer2 (ZooKeeperHiveHelper) and Kyuubi (ZookeeperDiscoveryClient) name their znodes in the same way.
 
 
 def _read_hive(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
@@ -24,7 +24,11 @@ def _server_uri(server: ZnodeView) -> str:
 
 
 def _read_kyuubi(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
-    """Recognize Kyuubi by its path, by data that holds only the address, or by the ``refId`` of a user's engine."""
+    """Return the status if the registry belongs to Kyuubi rather than HiveServer2, and otherwise None.
+
+    Any of these signs identifies Kyuubi: the path contains "kyuubi", a znode's data is just the server's address, or a
+    znode's name has a ``refId``, which Kyuubi adds for a user's engine.
+    """
     is_kyuubi = "kyuubi" in root.path or any(
         znode.text == _server_uri(znode) or ";refId=" in znode.name for znode in matches
     )
@@ -35,7 +39,7 @@ _URI = rf"serverUri=.+;sequence={SEQUENCE}"
 KYUUBI = Declaration("Kyuubi", _URI, "registry", _read_kyuubi)
 HIVE = Declaration("HiveServer2", _URI, "registry", _read_hive)
 
-# Dubbo (ZookeeperRegistry) has one znode per interface. Its providers and consumers are named after their URLs.
+# Dubbo (ZookeeperRegistry) has one znode per interface. Each provider and consumer znode is named after its URL.
 
 # Captures 'host:port' in a percent-encoded URL. Decoding each whole URL first would be too slow for a large registry.
 _URL_AUTHORITY = re.compile(r"(?::|%3A)%2F%2F(.*?)(?:%2F|%3F|\?|\Z)", re.IGNORECASE | re.DOTALL)
@@ -47,7 +51,7 @@ def _address(url: ZnodeView) -> str:
 
 
 def _read_dubbo(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
-    """List each process once, although it can provide many interfaces."""
+    """Return the status of a Dubbo registry. A process that provides several interfaces is listed only once."""
     processes: dict[tuple[bool, str], ZnodeView] = {}
     for znode in matches:
         processes.setdefault((_is_consumer(znode), _address(znode)), znode)
@@ -56,13 +60,16 @@ def _read_dubbo(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
     hosts = format_count(len(provider_hosts), "host")
     provided = {znode.parent.parent.name for znode in matches if not _is_consumer(znode)}
     consumed = {znode.parent.parent.name for znode in matches if _is_consumer(znode)}
-    # Since Dubbo 3, a provider can register only a mapping from the interface to its application.
-    unprovided = [name for name in sorted(consumed - provided) if not root["mapping"][name]]
-    subject = f"{unprovided[0]} has" if len(unprovided) == 1 else f"{len(unprovided):,} interfaces have"
+    # Since Dubbo 3, a provider may have no provider znode and instead register a mapping from the interface to its
+    # application. An interface with such a mapping counts as provided.
+    without_provider = [name for name in sorted(consumed - provided) if not root["mapping"][name]]
+    subject = (
+        f"{without_provider[0]} has" if len(without_provider) == 1 else f"{len(without_provider):,} interfaces have"
+    )
     return ApplicationStatus(
         [(znode, address) for (_, address), znode in sorted(processes.items())],
         message=f"{providers} on {hosts}.",
-        problems=[f"{subject} consumers, but no provider."] if unprovided else [],
+        problems=[f"{subject} consumers, but no provider."] if without_provider else [],
     )
 
 

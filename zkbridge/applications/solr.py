@@ -1,7 +1,9 @@
 """Recognize Apache Solr: its nodes, the overseer, and the shards and replicas of all collections.
 
-Solr's classes ZkStateReader, LeaderElector and PerReplicaStates define the znode layout. Health is rated as in its
-class ClusterStatus: a replica is active only while its node is live, and a shard without an active leader is RED.
+Solr's classes ZkStateReader, LeaderElector and PerReplicaStates define the znode layout. Health ratings follow Solr's
+ClusterStatus class: a replica is active only while its node is live, and a shard without an active leader is RED.
+
+In this module, a node is a Solr server.
 """
 
 from __future__ import annotations
@@ -70,8 +72,9 @@ REPLICAS = Table(
     ],
 )
 
-# Replicas are counted by their node, and shards by the nodes of their leaders. The counts therefore stay valid when a
-# node joins or leaves.
+# The key under which replicas and shards are counted. A replica's key contains the name of its node, and a shard's key
+# contains the names of its leaders' nodes. The counts do not depend on which nodes are live, so they need not be
+# recomputed when a node joins or leaves.
 CountKey = tuple[Literal["active", "inactive", "shard"], tuple[str, ...]]
 
 
@@ -82,7 +85,7 @@ class ReplicaState(NamedTuple):
 
 
 class Replica(NamedTuple):
-    """A replica as ZooKeeper records it. After its node has crashed, it is still recorded as active."""
+    """A replica as it is recorded in ZooKeeper. The state can still be "active" after the replica's node crashes."""
 
     name: str
     node: str
@@ -104,7 +107,7 @@ class Shard(NamedTuple):
 
 
 def _parse_per_replica_states(names: Iterable[str]) -> dict[str, ReplicaState]:
-    """Return the newest state of each replica. Outdated versions can remain next to it."""
+    """Return the newest state of each replica. Znodes with outdated states can exist alongside the newest one."""
     states: dict[str, ReplicaState] = {}
     for match in filter(None, map(_PER_REPLICA_STATE.fullmatch, names)):
         replica, version, state_code, leader_marker = match.groups()
@@ -220,7 +223,10 @@ def _host(node: str) -> str:
 
 
 def _overseer_name(leader: ZnodeView) -> str:
-    """Return the node in ``{"id": "SESSION-NODE-n_SEQUENCE"}``. The session id can be negative."""
+    """Extract the overseer's host from the leader znode.
+
+    The znode's data has the form ``{"id": "SESSION-NODE-n_SEQUENCE"}``, where SESSION can be negative.
+    """
     election_id = str(leader.json.get("id", ""))
     return _host(election_id.removeprefix("-").partition("-")[2].rpartition("-n_")[0])
 

@@ -1,4 +1,4 @@
-"""The API for declaring an application's tables, and the filtering and sorting of their rows."""
+"""Declare the tables that are shown on an application's page, and filter and sort their rows."""
 
 from __future__ import annotations
 
@@ -30,18 +30,21 @@ _DIGITS = re.compile(r"[0-9]+")
 
 
 class Table(msgspec.Struct, frozen=True, eq=False):
-    """Describes one table. A column with the ID of another table links to the matching rows of that table."""
+    """The definition of one table.
+
+    If a column has the same ID as another table, its cells link to the matching rows of that other table.
+    """
 
     id: str
     title: str
     columns: Sequence[TableColumn]
     # Whether this table is shown first. If no table sets this, the application's first table is shown.
     is_default: bool = False
-    # Whether the first column has the members' names. A row is then added for each missing member.
+    # Whether the first column lists the application's members. If so, a row is added for each member that is missing.
     lists_members: bool = False
 
     def make_row(self, path: Path, state: GroupHealth, status: str, *values: object) -> Row:
-        """Return a row with a value for each column, in order. Omitted values and invalid numbers are unknown."""
+        """Build a row from ``values``, given in column order. Omitted values and invalid numbers become None."""
         if state not in STATES_BY_SEVERITY or len(values) > len(self.columns):
             raise ValueError(f"A row of the table {self.id!r} has an invalid state or too many values.")
         cells: list[Cell] = [None] * len(self.columns)
@@ -89,7 +92,7 @@ def split_into_steps(items: Sequence[T]) -> Iterator[Sequence[T]]:
 
 
 def select_rows(rows: Sequence[Row], query: RowQuery) -> Steps[list[Row]]:
-    """Filter and sort the rows of one table. Rows that compare equal are ordered by severity, and then as given."""
+    """Filter and sort the rows of one table. Ties are broken by severity, and then by the original order."""
     predicates = [_compile_term(term, query.table) for term in set(query.filter.lower().split())]
     if query.problems:
         predicates.append(lambda row: row.state != "ok")
@@ -131,7 +134,10 @@ def _sort_by_column(rows: list[Row], index: int, *, is_descending: bool) -> Step
 
 
 def _compile_term(term: str, table: Table) -> Callable[[Row], bool]:
-    """Return the predicate for a lowercase filter term. ``COLUMN:VALUE`` also matches an item of a list: '1, 2, 3'."""
+    """Return the predicate for a lowercase filter term.
+
+    ``COLUMN:VALUE`` matches if the cell equals the value, or is a comma-separated list that contains the value.
+    """
     column_id, _, value = term.partition(":")
     index = table.find_column(column_id)
     if value and column_id == STATUS_COLUMN:

@@ -1,6 +1,10 @@
-"""Predict whether a server loads a data directory, and find the damage that it would accept silently.
+"""Check a data directory for corruption.
 
-The steps follow ``FileTxnSnapLog.restore`` and ``QuorumPeer.loadDataBase``. The tests compare them with real servers.
+The check predicts whether a ZooKeeper server can start from the directory. It also finds damage that the server would
+silently ignore.
+
+The steps follow ``FileTxnSnapLog.restore`` and ``QuorumPeer.loadDataBase``. Tests verify the predictions against real
+servers.
 """
 
 from __future__ import annotations
@@ -49,7 +53,7 @@ ZxidRange = tuple[int, int]  # The first and the last zxid, both inclusive.
 class Problem:
     """A problem in a data directory.
 
-    It is an error if the server does not start or if data is missing, and a warning otherwise.
+    The severity is "error" if the server would not start or if data is missing, and "warning" otherwise.
 
     Attributes:
         zxid: The affected transaction. If that transaction is unreadable, this is the last one before it.
@@ -69,7 +73,7 @@ class Problem:
 class ServerReport:
     """The result of checking one directory.
 
-    If the server does not start, ``last_zxid`` and ``znode_count`` describe the last state that it reaches.
+    If the server would fail to start, ``last_zxid`` and ``znode_count`` describe its state at the point of failure.
 
     Attributes:
         intact_zxid: The last transaction before the first gap or fatal damage.
@@ -108,7 +112,7 @@ def check(
 
 
 def select_best(reports: Sequence[ServerReport]) -> ServerReport | None:
-    """Return the copy to restore from, or None if no copy has a usable snapshot."""
+    """Return the report of the best data directory to restore from, or None if none has a usable snapshot."""
     return max(
         (report for report in reports if report.snapshot is not None),
         key=lambda report: (
@@ -121,7 +125,7 @@ def select_best(reports: Sequence[ServerReport]) -> ServerReport | None:
 
 
 def find_extra_transactions(report: ServerReport, best: ServerReport) -> list[ZxidRange]:
-    """Return the transactions that are in the logs of ``report``, but neither in the snapshot nor logs of ``best``."""
+    """Return the zxid ranges that the logs of ``report`` contain but that ``best`` lacks in its snapshot and logs."""
     covered = iter(sorted([(0, best.snapshot.zxid if best.snapshot else 0), *best.logged]))
     covered_first, covered_last = next(covered)
     extra: list[ZxidRange] = []
@@ -177,7 +181,7 @@ class _Check:
         self._add_problem(Problem("error", code, file, message, remedy, offset, zxid, prevents_start=True))
 
     def _load_snapshot(self) -> Snapshot | None:
-        """Return the newest snapshot that loads, and verify the others."""
+        """Return the newest snapshot that the server can load, and verify the checksums of the remaining snapshots."""
         snapshot = None
         attempt_count = 0
         for file in reversed(self._directory.snapshots):
@@ -265,7 +269,7 @@ class _Check:
                 continue
             zxid = item.transaction.zxid
             if zxid <= snapshot.file.zxid and not is_abandoned:
-                self._check_old_gap(item)
+                self._check_gap_before_snapshot(item)
             self._add_logged_zxid(zxid)
             if not is_read_by_server:
                 if is_needed:
@@ -288,7 +292,7 @@ class _Check:
         elif not logged or zxid > logged[-1][1]:
             logged.append((zxid, zxid))
 
-    def _check_old_gap(self, record: LogRecord) -> None:
+    def _check_gap_before_snapshot(self, record: LogRecord) -> None:
         zxid = record.transaction.zxid
         last_zxid = self._report.logged[-1][1] if self._report.logged else zxid
         if zxid > last_zxid and not is_successor(last_zxid, zxid):
@@ -418,8 +422,8 @@ class _Check:
         is_loaded = report.will_start
         current = self._read_epoch(current_path, zxid_epoch, zxid_epoch)
         if current is not None and current < zxid_epoch:
-            # If the server was stopped while it replaced the file, it reads the temporary file instead
-            # (ZOOKEEPER-4269).
+            # The server may have been stopped while it was replacing the epoch file. In that case, it reads the
+            # temporary file when it starts again (ZOOKEEPER-4269).
             temporary_path = current_path.with_suffix(".tmp")
             if temporary_path.is_file():
                 current = self._read_epoch(temporary_path, zxid_epoch, zxid_epoch)
@@ -435,7 +439,7 @@ class _Check:
             self._add_fatal_problem("old-epoch", accepted_path, message, _describe_epoch_remedy(needed_epoch))
 
     def _read_epoch(self, path: Path, default: int, needed_epoch: int) -> int | None:
-        """Return the epoch in a file, or ``default`` if the file is missing. If it is invalid, return None."""
+        """Return the epoch in a file, or ``default`` if the file is missing. Return None if the file is invalid."""
         try:
             epoch = read_epoch(path)
         except ValueError:

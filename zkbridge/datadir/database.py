@@ -1,4 +1,4 @@
-"""The state of a server: znodes, ACLs and sessions, and how a transaction changes it."""
+"""Model a ZooKeeper server's in-memory database of znodes, ACLs and sessions, and apply transactions to it."""
 
 from __future__ import annotations
 
@@ -33,11 +33,14 @@ _COUNTER_AND_PZXID = struct.Struct("!i12xq")  # Starts at _COUNTER_START.
 class Database:
     """A snapshot and the transactions that have been applied to it.
 
-    Applying a transaction is idempotent, because a fuzzy snapshot can already have its effects, or later ones. The
-    statistics under ``/zookeeper/quota`` are not updated. A server computes them when it loads a snapshot.
+    Applying a transaction is idempotent. This is necessary because a fuzzy snapshot may already include the effects of
+    that transaction, or of later ones.
+
+    The statistics under ``/zookeeper/quota`` are not updated, because a server recomputes them when it loads a
+    snapshot.
 
     Args:
-        owned: The path and ephemeralOwner of each znode that has one.
+        owned: A (path, ephemeralOwner) pair for each znode whose ephemeralOwner is not 0.
 
     Attributes:
         zxid: The last transaction that has been applied.
@@ -85,12 +88,15 @@ class Database:
         return {_LONG.unpack(encoded_id)[0]: count for encoded_id, count in counts.items()}
 
     def find_highest_zxid(self) -> int:
-        """Return the highest zxid in any Stat, except that of the configuration, which servers set themselves."""
+        """Return the highest zxid in any Stat. /zookeeper/config is ignored, because servers set its Stat directly."""
         stats = (_unpack_fields(znode) for path, znode in self.znodes.items() if path != CONFIG_PATH)
         return max(max(mzxid, pzxid) for _, _, mzxid, *_, pzxid in stats)
 
     def pack(self, path: Path, child_count: int, max_data_bytes: int) -> PackedZnode:
-        """Return a znode with the Stat that a client sees, except that containers and TTL znodes keep their owner."""
+        """Return a znode's data, truncated to ``max_data_bytes``, followed by the Stat that a client would see.
+
+        One field differs: container and TTL znodes keep their real ephemeralOwner, whereas a client would see 0.
+        """
         znode = self.znodes[path]
         (length,) = _INT.unpack_from(znode)
         _, czxid, mzxid, ctime, mtime, version, counter, aversion, owner, pzxid = _unpack_fields(znode)
@@ -99,7 +105,10 @@ class Database:
         return znode[_INT.size : _INT.size + min(length, max_data_bytes)] + stat
 
     def find_oversized_sessions(self, max_record_bytes: int) -> dict[int, int]:
-        """Find the sessions whose closeSession transaction would exceed the limit. Map each to that size in bytes."""
+        """Find the sessions whose closeSession transaction would exceed ``max_record_bytes``.
+
+        Return a mapping from each such session to the size of its transaction in bytes.
+        """
         sizes = ((session, close_session_bytes(paths)) for session, paths in self.ephemerals.items())
         return {session: size for session, size in sizes if size > max_record_bytes}
 
@@ -140,7 +149,11 @@ class Database:
             self._delete(path, zxid)
 
     def _create(self, write: Write, transaction: Transaction) -> None:
-        """Create a znode, or replace it if a fuzzy snapshot already has it. Its later changes are replayed anyway."""
+        """Create a znode.
+
+        If a fuzzy snapshot already contains the znode, it is replaced. This is safe because any later changes to the
+        znode are replayed afterward.
+        """
         path = write.path
         zxid = transaction.zxid
         if not self._count_child(write, zxid):
@@ -198,7 +211,7 @@ class Database:
             self.znodes[write.path] = znode[:_AVERSION_START] + _INT.pack(write.version) + znode[_OWNER_START:]
 
     def _add_acl(self, acl: Acl) -> int:
-        """Return the id of an ACL that a znode is about to use."""
+        """Return the id of an ACL, assigning a new id if the ACL is not known yet."""
         acl_id = self._acl_ids.get(acl)
         if acl_id is None:
             self._last_acl_id -= 1

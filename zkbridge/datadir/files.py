@@ -1,4 +1,4 @@
-"""Locate the files of a data directory."""
+"""Locate the snapshots, transaction logs and epoch files in a ZooKeeper data directory."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ MAX_RECORD_BYTES = 64 * 1024 * 1024
 # Called with the name of the current step, the amount done, and the total. Amounts are in bytes or znodes.
 ProgressCallback = Callable[[str, int, int], None]
 
-# Like Util.getZxidFromName, this accepts any suffix, so a server also reads a file named log.1a.bak.
+# This pattern accepts any suffix, because ZooKeeper's Util.getZxidFromName does. A server would read log.1a.bak too.
 _FILE_NAME = re.compile(r"(snapshot|log)\.0*([0-9a-fA-F]{1,15}|[1-7][0-9a-fA-F]{15})(\..*)?", re.DOTALL)
 
 
 class DataDirectoryError(Exception):
-    """A command cannot run. The message says why, and what to do."""
+    """Raised if a data directory cannot be processed. The message explains the cause and the remedy."""
 
 
 def ignore_progress(step: str, done: int, total: int) -> None:
@@ -69,11 +69,11 @@ class DataFile:
 
 @dataclass(frozen=True)
 class DataDirectory:
-    """The files of one server, each kind in zxid order.
+    """The snapshots and transaction logs of one server, sorted by zxid.
 
     Attributes:
-        path: The directory as the user named it.
-        log_path: The log directory as the user named it. It defaults to ``path``.
+        path: The data directory, as specified by the user.
+        log_path: The log directory, as specified by the user. It defaults to ``path``.
         misplaced: Logs in the snapshot directory and snapshots in the log directory, if those directories differ.
     """
 
@@ -91,17 +91,19 @@ class DataDirectory:
         return self.logs[max(earlier_count - 1, 0) :]
 
     def contains(self, path: Path) -> bool:
-        """Return whether writing to ``path`` would modify the input."""
+        """Return whether ``path`` is inside the data directory or the log directory, after resolving symbolic links."""
         real_path = Path(os.path.realpath(path))  # Unlike `Path.resolve`, this tolerates a loop of symbolic links.
         inputs = (self.path, self.log_path, self.snapshot_dir, self.log_dir)
         return any(real_path.is_relative_to(directory.resolve()) for directory in inputs)
 
 
 def locate(path: Path, log_path: Path | None = None) -> DataDirectory:
-    """List the files in a server's ``dataDir`` and ``dataLogDir``. Either path can also name its ``version-2``.
+    """List the files in a server's ``dataDir`` and ``dataLogDir``.
+
+    Either argument can also point directly to the ``version-2`` subdirectory.
 
     Raises:
-        DataDirectoryError: If a directory cannot be read, or is not one of ZooKeeper's.
+        DataDirectoryError: If a directory cannot be read, or is not a ZooKeeper data directory.
     """
     log_path = log_path or path
     try:
@@ -117,7 +119,7 @@ def locate(path: Path, log_path: Path | None = None) -> DataDirectory:
 
 
 def read_epoch(path: Path) -> int | None:
-    """Return the number in an epoch file, or None if the file does not exist. Raise `ValueError` if it has none."""
+    """Return the number in an epoch file, or None if the file is missing. Raise `ValueError` if it is malformed."""
     if not path.is_file():
         return None
     with path.open("rb") as file:

@@ -1,7 +1,8 @@
 """Read transaction logs.
 
-A record has an Adler-32 checksum, a length, the transaction and an end marker. The rest of the file is preallocated
-with zeros. A server stops reading at a damaged record, whereas this reader continues at the next intact one.
+Each record consists of an Adler-32 checksum, a length, the transaction and an end marker. The space after the last
+record is preallocated and filled with zeros. A server stops reading at a damaged record, whereas this reader continues
+at the next intact one.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ from zkbridge.zookeeper.transactions import UnknownTransactionError, parse_trans
 MAGIC = b"ZKLG"
 CHUNK_BYTES = 1024 * 1024
 
-# These limit the work that a crafted file can cause. Beyond them, the rest of the file counts as unreadable.
+# These limits bound the work that a malicious file can cause. Once either is reached, the rest of the file is skipped.
 MAX_DAMAGES_PER_LOG = 20
 MAX_SEARCH_BYTES = 256 * 1024 * 1024
 
@@ -47,7 +48,7 @@ class LogRecord(msgspec.Struct, frozen=True, gc=False):
     """An intact record.
 
     Attributes:
-        length: The size of the transaction in bytes, which a server compares with its limit.
+        length: The size of the transaction in bytes. A server checks this against its transaction size limit.
         digest: The leader's digest of the tree after the transaction, or None if the record has no digest.
     """
 
@@ -81,7 +82,7 @@ class LogDamage(msgspec.Struct, frozen=True):
     """A part of a log that cannot be read.
 
     Attributes:
-        length: The length that the record declares. For a malformed record, it is the length of the invalid field.
+        length: The length that the record declares. If a field has an invalid length, this is that length instead.
         is_at_end: Whether the rest of the file has no intact record.
     """
 
@@ -106,7 +107,7 @@ class LogDamage(msgspec.Struct, frozen=True):
 def is_successor(previous_zxid: int, zxid: int) -> bool:
     """Return whether ``zxid`` can directly follow ``previous_zxid``.
 
-    The first transaction of a later epoch always can, because zxids do not show where an epoch ended.
+    The first zxid of any later epoch is accepted, because zxids do not reveal where the previous epoch ended.
     """
     return zxid == previous_zxid + 1 or (epoch_of(zxid) > epoch_of(previous_zxid) and counter_of(zxid) == 1)
 
@@ -114,9 +115,9 @@ def is_successor(previous_zxid: int, zxid: int) -> bool:
 def read_logs(
     files: Sequence[DataFile], on_progress: ProgressCallback = ignore_progress
 ) -> Iterator[LogRecord | LogDamage]:
-    """Yield the records of the logs and the damage between them, in file order. Raise `OSError` if a read fails.
+    """Yield the intact records and the damaged parts of the logs, in file order. Raise `OSError` if a read fails.
 
-    Zxids can repeat, because servers sometimes log a transaction twice, and can have gaps (see `is_successor`).
+    Zxids can repeat, because servers sometimes log a transaction twice. They can also have gaps (see `is_successor`).
     """
     total_bytes = sum(file.size for file in files)
     done_bytes = 0
@@ -163,7 +164,7 @@ def _read_log(raw: BinaryIO, file: DataFile) -> Iterator[LogRecord | LogDamage]:
 
 
 def _read_payload(raw: BinaryIO, offset: int) -> tuple[bytes, DamageKind | None, int]:
-    """Return the transaction's bytes, what is wrong with the record if anything, and its declared length."""
+    """Read the record at ``offset``, and return (transaction bytes, kind of damage or None, declared length)."""
     raw.seek(offset)
     header = raw.read(_RECORD_HEADER.size)
     if len(header) < _RECORD_HEADER.size:

@@ -1,7 +1,8 @@
 """Point-in-time recovery: write a new data directory with the exact state after a chosen transaction.
 
-The result is a single snapshot whose zxid is the start of a new epoch. That zxid is higher than all earlier ones, so
-servers accept clients that have seen discarded transactions, and a server with the old data cannot win an election.
+The result is a single snapshot whose zxid is the start of a new epoch, and is therefore higher than any zxid in the
+input. This has two benefits. Servers accept clients that have seen the discarded transactions, and a server that still
+has the old data cannot win an election.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ from zkbridge.model.transactions import Transaction
 
 LEFT_OUT_FILE = "left-out.jsonl"
 
-MAX_EPOCH = 2**31 - 2  # Zxids are signed, and the next leader adds one.
+MAX_EPOCH = 2**31 - 2  # Zxids are signed, and the next leader must still be able to increment the epoch.
 MAX_LISTED_DAMAGES = 20
 
 
@@ -51,7 +52,7 @@ MAX_LISTED_DAMAGES = 20
 class RecoveryOptions:
     """The point to recover to, and how to write the result.
 
-    At most one of ``zxid`` and ``time_ms`` is set. With neither, recovery ends at the last good transaction.
+    At most one of ``zxid`` and ``time_ms`` is set. If neither is set, recovery ends at the last good transaction.
     """
 
     zxid: int | None = None
@@ -62,7 +63,7 @@ class RecoveryOptions:
 
 @dataclass
 class DiscardedTransactions:
-    """The intact transactions after the recovered point, and the damage among them."""
+    """A summary of the log contents after the recovery point: the intact transactions and any damaged records."""
 
     count: int = 0
     first: Transaction | None = None
@@ -74,10 +75,10 @@ class DiscardedTransactions:
 
 @dataclass
 class Recovery:
-    """What was recovered.
+    """The result of a recovery.
 
     Attributes:
-        snapshot: The snapshot that the logs were applied to, or None if they go back to the empty tree.
+        snapshot: The snapshot that the logs were applied to, or None if they were applied to an empty tree.
         stop_reason: Why recovery could not continue, or "" if it reached the chosen point or the end of the logs.
     """
 
@@ -102,10 +103,12 @@ def recover(
     settings: ServerSettings,
     on_progress: ProgressCallback = ignore_progress,
 ) -> Recovery:
-    """Create the directory ``output``. It appears only when it is complete and has passed `check`.
+    """Write the recovered state to a new data directory, ``output``.
+
+    The directory appears only after it is complete and has passed `check`.
 
     Raises:
-        DataDirectoryError: If the point cannot be reproduced exactly, or ``output`` cannot be used.
+        DataDirectoryError: If the requested state cannot be reproduced exactly, or ``output`` cannot be used.
         OSError: If a file cannot be read or written.
     """
     _validate_output(directory, output)
@@ -140,7 +143,7 @@ def _validate_output(directory: DataDirectory, output: Path) -> None:
 
 @contextlib.contextmanager
 def _create_atomically(output: Path) -> Iterator[Path]:
-    """Yield a temporary directory, which becomes ``output`` unless there is an exception."""
+    """Yield a temporary directory. Rename it to ``output`` on success, or delete it if an exception is raised."""
     output = output.resolve()
     staging = Path(tempfile.mkdtemp(prefix=f".{output.name}.", suffix=".incomplete", dir=output.parent))
     try:
@@ -173,8 +176,8 @@ def _write_directory(
     recovery.epoch = max(_find_highest_epoch(directory, last_zxid) + 1, options.min_epoch)
     if recovery.epoch > MAX_EPOCH:
         raise DataDirectoryError(f"There is no epoch after that of zxid {format_hex(last_zxid)}.")
-    # Close the sessions whose expiry would crash the ensemble. If the user chose a point, it is reproduced exactly
-    # instead, and `check` warns about such sessions.
+    # Close the sessions whose expiry would crash the ensemble. Skip this if the user chose a recovery point, because
+    # that state must be reproduced exactly. In that case, `check` warns about such sessions.
     if zxid is None:
         for session in database.find_oversized_sessions(loader.max_record_bytes):
             recovery.warnings.append(
@@ -213,7 +216,7 @@ def _find_highest_epoch(directory: DataDirectory, last_zxid: int) -> int:
 def _list_left_out(
     directory: DataDirectory, zxid: int, listing: BinaryIO, on_progress: ProgressCallback
 ) -> DiscardedTransactions:
-    """Summarize what follows ``zxid`` in the logs, and write one line of JSON for each transaction and damage."""
+    """Summarize the logs after ``zxid``. Write a JSON line to ``listing`` for each transaction or damaged record."""
     left_out = DiscardedTransactions()
     for item in _read_after(directory, zxid, on_progress):
         entry: dict[str, object]
@@ -234,7 +237,7 @@ def _list_left_out(
 
 
 def _read_after(directory: DataDirectory, zxid: int, on_progress: ProgressCallback) -> Iterator[LogRecord | LogDamage]:
-    """Yield each transaction after ``zxid`` once, and all damage that may hide such a transaction."""
+    """Yield each transaction after ``zxid`` once, and each damaged record that may have held such a transaction."""
     damages: list[LogDamage] = []
     for item in read_logs(directory.logs_after(zxid), on_progress):
         if isinstance(item, LogDamage):
@@ -277,7 +280,7 @@ class _Attempt:
 
 
 class _Loader:
-    """Reproduce the state at a zxid from the newest snapshot that allows it."""
+    """Reproduce the state at a zxid by applying the logs to the newest usable snapshot."""
 
     def __init__(self, directory: DataDirectory, settings: ServerSettings, on_progress: ProgressCallback) -> None:
         self.on_progress = on_progress
@@ -285,13 +288,16 @@ class _Loader:
         self.max_record_bytes = settings.max_record_bytes
 
     def find_zxid_at(self, time_ms: int) -> int:
-        """Return the zxid of the last transaction at or before ``time_ms``. The search stops at the first later one."""
+        """Return the zxid of the last transaction at or before ``time_ms``.
+
+        The search stops at the first transaction with a later timestamp, even if the clock went backward afterward.
+        """
         zxid = None
         next_zxid = None
-        is_before_damage = False
+        is_followed_by_damage = False
         for item in read_logs(self._directory.logs, self.on_progress):
             if isinstance(item, LogDamage):
-                is_before_damage = is_before_damage or not item.is_torn
+                is_followed_by_damage = is_followed_by_damage or not item.is_torn
             elif item.transaction.at > time_ms:
                 next_zxid = item.transaction.zxid
                 if zxid is None:
@@ -299,10 +305,10 @@ class _Loader:
                 break
             else:
                 zxid = max(zxid or 0, item.transaction.zxid)
-                is_before_damage = False
+                is_followed_by_damage = False
         if zxid is None:
             raise DataDirectoryError("--time needs transaction logs. If they are elsewhere, use --log-dir.")
-        if next_zxid != zxid + 1 and (is_before_damage or not self._is_complete_after(zxid, next_zxid)):
+        if next_zxid != zxid + 1 and (is_followed_by_damage or not self._is_complete_after(zxid, next_zxid)):
             raise DataDirectoryError(
                 f"Transactions are missing after {format_hex(zxid)}, so the state at {format_time(time_ms)} is "
                 f"unknown. To recover to the last transaction before them, use --zxid {format_hex(zxid)}."
@@ -311,8 +317,8 @@ class _Loader:
 
     def _is_complete_after(self, zxid: int, next_zxid: int | None) -> bool:
         """Return whether the logs are complete from ``zxid`` to ``next_zxid``, or to their end if that is None."""
-        # A snapshot from the leader is named after the start of an epoch, so only its content shows whether it has
-        # transactions that the logs lack.
+        # A snapshot that was received from the leader is named after the first zxid of an epoch. The name does not show
+        # whether the snapshot includes transactions that are missing from the logs, so the file has to be read.
         for later in self._directory.snapshots:
             if zxid < later.zxid and (next_zxid is None or later.zxid < next_zxid):
                 with contextlib.suppress(SnapshotError):
@@ -321,10 +327,13 @@ class _Loader:
         for file in self._list_starting_points(zxid):
             with contextlib.suppress(SnapshotError):
                 return not self._attempt(file, next_zxid).stop_reason
-        return True  # Loading fails anyway, with a better message.
+        return True  # There is no usable snapshot. `load` will fail with a more helpful message.
 
     def load(self, zxid: int | None, recovery: Recovery) -> Database:
-        """Return the database at ``zxid``, or after the last good transaction, and describe it in ``recovery``."""
+        """Return the database at ``zxid``, and record in ``recovery`` how it was reconstructed.
+
+        If ``zxid`` is None, return the database after the last good transaction.
+        """
         rejections: list[str] = []
         for file in self._list_starting_points(zxid):
             try:
@@ -407,8 +416,8 @@ class _Loader:
         """Apply the logs up to ``until_zxid`` or the first gap.
 
         Returns:
-            If a gap was detected only after later transactions had been applied, the last zxid before it. Otherwise
-                None.
+            Normally None. If a gap was detected only after later transactions had been applied, the last zxid before
+                the gap.
         """
         replay = attempt.replay
         database = replay.database
@@ -420,7 +429,8 @@ class _Loader:
                 if damage is None and self._may_hide_transactions(item):
                     damage = item
                 continue
-            # The snapshot may have the effects of the damaged records. With a digest, `Replay` verifies that.
+            # Stop at damaged records, unless no record has been applied yet and this one has a digest. In that case,
+            # the snapshot may already include the damaged transactions, and `Replay` verifies this with the digest.
             if damage is not None and (replay.last_record is not None or item.digest is None):
                 break
             damage = None
@@ -444,8 +454,8 @@ class _Loader:
     def _may_hide_transactions(self, damage: LogDamage) -> bool:
         if damage.offset:
             return not damage.is_torn
-        # The damage is in the header, which holds no transaction. It matters only if no record can be read. Even that
-        # is harmless in the newest log, which a crash can leave empty.
+        # The damage is in the file header, which holds no transaction, so it matters only if no record can be read.
+        # The newest log is an exception: a crash can leave it empty, so it need not have any readable records.
         return damage.is_at_end and damage.file is not self._directory.logs[-1]
 
     def _explain_unloadable_write(self, transaction: Transaction) -> str:
@@ -462,11 +472,11 @@ class _Loader:
         return ""
 
     def _explain_fuzziness(self, file: DataFile, attempt: _Attempt) -> str:
-        """Return why the snapshot may have changes after the point that was reached, or "" if it has none."""
+        """Explain why the snapshot may include changes later than the last applied zxid. Return "" if it cannot."""
         zxid = attempt.replay.database.zxid
         if attempt.end_zxid is not None and zxid > attempt.end_zxid:
             return ""
-        # A transaction that was being applied when the trailer was written can be in the znodes as well.
+        # The snapshot's trailer can miss a transaction that was still being applied, so check the znodes' zxids too.
         end_zxid = max(attempt.end_zxid or 0, attempt.replay.database.find_highest_zxid())
         if end_zxid > zxid:
             return f"is fuzzy: it was written while transactions continued, until at least {format_hex(end_zxid)}"

@@ -1,8 +1,8 @@
-"""Apply log records to a snapshot, and notice missing transactions.
+"""Replay transaction log records on top of a snapshot, and detect missing transactions.
 
-Within an epoch, zxids are consecutive, so a gap is easy to detect. Transactions that are missing at the end of an epoch
-are harder, because nothing records where an epoch ended. Such a gap shows only in the names of other files, or in the
-digest of the tree that the leader adds to each record.
+Within an epoch, zxids are consecutive, so a gap is easy to detect. A gap at the end of an epoch is harder to detect,
+because nothing records where an epoch ended. There are only two clues: the zxids in the names of other files, and the
+tree digest that the leader adds to each record.
 """
 
 from __future__ import annotations
@@ -14,13 +14,13 @@ from zkbridge.datadir.files import DataDirectory, DataFile, counter_of, epoch_of
 from zkbridge.datadir.log_file import LogRecord, is_successor
 from zkbridge.model.observations import format_hex
 
-# The digest is verified at the start of at most this many epochs, because each check reads the whole tree. The digest
-# after the last transaction is always verified.
+# The digest is verified at the start of each epoch. Each check reads the whole tree, so the number of checks is
+# limited. The digest after the last transaction is verified regardless of this limit.
 MAX_EPOCH_CHECKS = 20
 
 
 class Gap(NamedTuple):
-    """Missing transactions after ``after_zxid``. ``file`` is where they were noticed."""
+    """Missing transactions after ``after_zxid``. ``file`` is the file that revealed the gap."""
 
     after_zxid: int
     file: DataFile
@@ -30,14 +30,15 @@ class Gap(NamedTuple):
 class Replay:
     """Apply log records to ``database``, and detect gaps.
 
-    Before ``exact_zxid``, the database may have later changes from a fuzzy snapshot, so digests are not compared.
+    Digests are not compared until the replay reaches ``exact_zxid``. Before that point, the database may already
+    contain later changes, because snapshots are fuzzy.
     """
 
     def __init__(self, directory: DataDirectory, database: Database, exact_zxid: int) -> None:
         self.database = database
         self.last_record: LogRecord | None = None
         self._exact_zxid = exact_zxid
-        # Maps each epoch to its highest zxid that is known to exist, and to the file that proves it.
+        # Maps each epoch to (its highest known zxid, the file that proves that this transaction exists).
         self._highest_zxids: dict[int, tuple[int, DataFile]] = {}
         self._expected_digest: int | None = None
         self._unverified_epoch_start: tuple[int, LogRecord] | None = None

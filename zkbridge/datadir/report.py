@@ -24,9 +24,9 @@ def format_check_json(reports: Sequence[ServerReport]) -> str:
 
 
 def _describe_server(report: ServerReport, best: ServerReport | None) -> dict[str, object]:
-    lacks = None
+    missing_range = None
     if best is not None and report.intact_zxid < best.intact_zxid:
-        lacks = {"after_zxid": format_hex(report.intact_zxid), "until_zxid": format_hex(best.intact_zxid)}
+        missing_range = {"after_zxid": format_hex(report.intact_zxid), "until_zxid": format_hex(best.intact_zxid)}
     extra = [] if best is None else find_extra_transactions(report, best)
     return {
         "path": str(report.path),
@@ -51,7 +51,7 @@ def _describe_server(report: ServerReport, best: ServerReport | None) -> dict[st
             for problem in report.problems
         ],
         "omitted_problem_count": report.omitted_problem_count,
-        "lacks": lacks,
+        "lacks": missing_range,
         "extra": [{"first_zxid": format_hex(first), "last_zxid": format_hex(last)} for first, last in extra],
     }
 

@@ -14,8 +14,8 @@ from zkbridge.zookeeper.snapshots import OPEN_ACL_ID, Acl, read_acl_id_aversion_
 
 Version = tuple[int, int, int]
 
-# If the user specifies no version, one of these is assumed, depending on the snapshot's format. The tests compare the
-# predictions with both.
+# If the user specifies no ZooKeeper version, one of these is assumed, depending on the snapshot's format. Tests verify
+# the predictions against real servers of both versions.
 ASSUMED_OLD_VERSION: Version = (3, 8, 0)
 ASSUMED_NEW_VERSION: Version = (3, 9, 4)
 
@@ -27,13 +27,13 @@ TOLERATES_STRAY_QUOTA_SINCE: tuple[Version, ...] = ((3, 8, 8), (3, 9, 7))  # CVE
 
 
 def has_fix(version: Version, fixed_in: tuple[Version, ...]) -> bool:
-    """Return whether a version has a fix, given the first release of each branch that has it."""
+    """Return whether ``version`` includes a fix. ``fixed_in`` lists the first fixed release of each branch."""
     return version >= fixed_in[-1] or any(version[:2] == fixed[:2] and version >= fixed for fixed in fixed_in)
 
 
 @dataclass(frozen=True)
 class ServerSettings:
-    """The server's settings as the user has specified them, because they cannot be read from the data files."""
+    """Server settings that the user has to specify, because they cannot be read from the data files."""
 
     version: Version | None = None
     limits: ServerLimits = ServerLimits()
@@ -45,15 +45,19 @@ class ServerSettings:
 
 
 class ReplayError(Exception):
-    """A server throws an exception while it applies a transaction. The message completes "The transaction ..."."""
+    """A real server would throw an exception while applying a transaction.
+
+    The message completes the sentence "The transaction ...".
+    """
 
 
 class ServerDatabase(Database):
-    """A database that replays transactions like ZooKeeper's ``DataTree``, even where that is wrong.
+    """A database that replays transactions the way ZooKeeper's ``DataTree`` does, including its bugs.
 
-    A snapshot stores the ACLs before the znodes, so a znode that was written in between can refer to a missing ACL. A
-    server fails if it touches that znode before the reference has been repaired. Whether that happens depends on the
-    ids and reference counts in ``ReferenceCountedACLCache``, so this class reproduces them.
+    A server writes the ACLs to a snapshot first, and the znodes afterward. If a znode gets a new ACL in between, the
+    snapshot refers to an ACL that it does not contain. Replay fails if a transaction touches that znode before the
+    reference has been repaired. The outcome depends on the ACL IDs and reference counts in
+    ``ReferenceCountedACLCache``, so this class reproduces both.
 
     The instance takes ownership of the contents of ``snapshot``, which must not be used afterward.
     """
@@ -78,7 +82,8 @@ class ServerDatabase(Database):
         if parent not in self.znodes:
             return
         self._require_acl(parent)
-        # A parent that was deleted and created again has forgotten its children, so older servers replace them.
+        # A parent that was deleted and recreated has an empty child list. Older servers check only that list, so they
+        # overwrite a child that still exists instead of treating the create as a duplicate.
         if path not in self.znodes or self._creation_order.get(parent, 0) > self._creation_order.get(path, 0):
             super()._create(write, transaction)
             if not self._repairs_acls:

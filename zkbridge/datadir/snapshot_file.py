@@ -1,7 +1,8 @@
-"""Read and write snapshot files. A file is rejected in the same cases as ZooKeeper's ``FileSnap``.
+"""Read and write ZooKeeper snapshot files. The reader rejects the same files that ZooKeeper's ``FileSnap`` rejects.
 
-After the header and the body come up to three *seals*, each an Adler-32 checksum of all preceding bytes and the string
-"/". The second seal follows a digest (since 3.6), and the third follows the last processed zxid (since 3.9).
+A file consists of a header, a body and a *seal*. A seal is an Adler-32 checksum of all preceding bytes, followed by the
+string "/". The file may end with a *trailer*, which contains a digest (since ZooKeeper 3.6), the last processed zxid
+(since 3.9), or both. Each part of the trailer is followed by another seal.
 """
 
 from __future__ import annotations
@@ -62,13 +63,13 @@ _RESERVED_OWNER_BITS = 0x00FFFF0000000000
 
 
 class SnapshotError(Exception):
-    """A snapshot is damaged. The message completes the sentence "The snapshot ...".
+    """A snapshot is damaged. The error message is a sentence without a subject, such as "is incomplete".
 
     Attributes:
-        offset: Where the damage was noticed, in the uncompressed content.
-        is_fatal: Whether the damage makes a server exit, with an unchecked exception, instead of trying an older
-            snapshot.
-        length: If a field was rejected because of its length, that length.
+        offset: The position in the uncompressed content at which the damage was detected.
+        is_fatal: True if the damage makes a server exit with an unchecked exception. Otherwise, the server tries an
+            older snapshot.
+        length: The declared length of the field that was rejected for its length, or 0 for any other error.
     """
 
     def __init__(self, message: str, offset: int, *, is_fatal: bool = False, length: int = 0) -> None:
@@ -84,8 +85,8 @@ class Snapshot:
 
     Attributes:
         database: The state at ``file.zxid``, plus some of the changes that were made while the file was written.
-        end_zxid: The last transaction before the file was complete, or None if it has no trailer. The database is
-            exact once the logs have been replayed up to there.
+        end_zxid: The zxid of the last transaction that was applied before the file was complete, or None if the file
+            has no trailer. The database is consistent once the transaction logs have been replayed up to this zxid.
         has_last_zxid: Whether the trailer has the last processed zxid, which ZooKeeper 3.9 added.
     """
 
@@ -103,11 +104,13 @@ def read_snapshot(
     reads_last_zxid: bool = True,
     has_extended_types: bool = False,
 ) -> Snapshot:
-    """Read a snapshot, which can be compressed. The keyword arguments describe the server to imitate.
+    """Read a snapshot file, decompressing it if necessary.
+
+    The keyword-only arguments describe a server's version and settings. The file is read as that server would read it.
 
     Raises:
         SnapshotError: If the file is damaged.
-        OSError: If it cannot be read.
+        OSError: If the file cannot be read.
     """
     znodes: dict[Path, StoredZnode] = {}
     owned: list[tuple[Path, int]] = []
@@ -140,7 +143,7 @@ def read_snapshot(
 
 
 def write_snapshot(database: Database, output: BinaryIO, on_progress: ProgressCallback) -> None:
-    """Write a snapshot. It has no trailer, so that every version of ZooKeeper can read it with any settings."""
+    """Write a snapshot without a trailer, so that any ZooKeeper server can read it regardless of its configuration."""
     checksum = zlib.adler32(b"")
     for chunk in _encode_snapshot(database, on_progress):
         checksum = zlib.adler32(chunk, checksum)
@@ -179,7 +182,7 @@ def looks_complete(file: DataFile) -> bool:
 
 
 def verify_checksum(file: DataFile, on_progress: ProgressCallback) -> None:
-    """Check the header and the last seal, which is much faster than parsing. Raise `SnapshotError` if one is wrong."""
+    """Raise `SnapshotError` if the header or the last seal is invalid. This is much faster than parsing the file."""
     with file.path.open("rb") as raw:
         stream = _Stream(_read_chunks(raw, file, f"Verifying {file.path.name}", on_progress), len(END_MARKER))
         if not stream.read(FILE_HEADER_BYTES).startswith(MAGIC):
@@ -265,10 +268,14 @@ class _Stream:
 
 
 def _read_trailer(stream: _Stream, reads_last_zxid: bool) -> tuple[int | None, bool]:
-    """Return `Snapshot.end_zxid` and `Snapshot.has_last_zxid`. A part that is cut off before its seal is ignored."""
+    """Return the values for `Snapshot.end_zxid` and `Snapshot.has_last_zxid`.
+
+    If the file ends in the middle of the digest or the last processed zxid, that part of the trailer is ignored.
+    """
     end_zxid: int | None = None
     last_zxid_bytes = _LONG.size + _SEAL_BYTES
-    has_only_last_zxid = stream.has(last_zxid_bytes) and not stream.has(last_zxid_bytes + 1)  # Digests are disabled.
+    # A server that has digests disabled writes only the last processed zxid.
+    has_only_last_zxid = stream.has(last_zxid_bytes) and not stream.has(last_zxid_bytes + 1)
     if not has_only_last_zxid:
         try:
             end_zxid, digest_version = _DIGEST_HEADER.unpack(stream.read(_DIGEST_HEADER.size))
@@ -308,14 +315,14 @@ def _read_gzip(raw: BinaryIO) -> Iterator[bytes]:
         except EOFError:
             return
         except gzip.BadGzipFile:
-            # Ignore a mismatch of gzip's own checksum, because a server stops reading before it. The seals cover the
-            # same bytes.
+            # Ignore a mismatch in gzip's own checksum, because a server never reads that far. The seals already protect
+            # the same bytes.
             if not has_content:
                 raise
 
 
 def _read_snappy(raw: BinaryIO) -> Iterator[bytes]:
-    """Read the stream format of snappy-java: a header, and blocks that each have a length prefix."""
+    """Read the stream format of snappy-java: a header followed by length-prefixed blocks."""
     raw.seek(_SNAPPY_HEADER_BYTES)
     while len(prefix := raw.read(_INT.size)) == _INT.size:
         (length,) = _INT.unpack(prefix)

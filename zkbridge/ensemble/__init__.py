@@ -1,5 +1,7 @@
 """Monitor and administer the servers of the ensemble.
 
-`state` derives server roles and the quorum from polling. `servers_topic`, `status_topic` and `time_series` compute the
-other topics. `reconfig` changes the membership, and `rolling_restart` with `restart_commands` restarts servers in turn.
+- `state` derives the server roles and the state of the quorum from the results of polling the servers.
+- `servers_topic`, `status_topic` and `time_series` compute topics that browsers subscribe to.
+- `reconfig` changes the ensemble's membership.
+- `rolling_restart` and `restart_commands` restart the servers one at a time.
 """

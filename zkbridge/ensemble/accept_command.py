@@ -1,4 +1,4 @@
-"""The ``ensemble.accept`` command, which resumes mirroring an ensemble that has lost changes."""
+"""The ``ensemble.accept`` command, which acknowledges data loss so that Zooscope resumes mirroring the ensemble."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from zkbridge.runtime.dispatcher import Dispatcher
 
 
 class AcceptCommand:
-    """Accept the ensemble's current state. This changes only what Zooscope shows.
+    """Accept the ensemble's current state. This affects what Zooscope shows, and does not modify the ensemble.
 
     Args:
-        accept_state: Returns False if the mirror has not detected lost changes.
+        accept_state: Accepts the current state. Returns False if no data loss has been detected.
     """
 
     def __init__(self, accept_state: Callable[[], bool]) -> None:

@@ -28,7 +28,7 @@ from zkbridge.zookeeper.discovery import LeaderCheck
 
 
 class EnsembleFeature:
-    """Track the servers and the quorum, and report their changes to the correlator.
+    """Track the servers and the quorum, and report their changes to the event correlator.
 
     Attributes:
         describe_links: Returns the state of a process's network links, or '' if they are normal or not known.
@@ -36,8 +36,8 @@ class EnsembleFeature:
         changed: Sent when the state of a server may have changed.
         roles_changed: Sent when a server's role has changed.
         probed: Sent with the ensemble after each round of probes.
-        sampled: Sent once per second with the ensemble, which is None before the first probe.
-        quorum_reported: Sent after each input that can affect the quorum, once all events for that input are created.
+        sampled: Sent once per second with the ensemble, or with None before the first probe.
+        quorum_reported: Sent after each input that can affect the quorum. By then, all events for that input exist.
     """
 
     reconfig_commands: ReconfigCommands
@@ -64,7 +64,7 @@ class EnsembleFeature:
         self._sampled_second = 0
 
         inputs = context.inputs
-        # Server events come first, because they are the causes of the session and group events that follow.
+        # Create server events in the early phase, because later session and group events refer to them as causes.
         inputs.session.connect(self._note_response, Phase.EARLY)
         inputs.probes.connect(self._on_probes, Phase.EARLY)
         inputs.tick.connect(self._update_roles, Phase.EARLY)
@@ -136,7 +136,7 @@ class EnsembleFeature:
         self._status_changed.send()
 
     def set_history_end(self, zxid: int, at: Ms) -> None:
-        """Report how far earlier runs have recorded the history, which matters if the tree cannot be loaded."""
+        """Record where the history from earlier runs ends. The status reports this if the tree cannot be loaded."""
         self._history_end = (zxid, at)
         self._status_changed.send()
 

@@ -1,4 +1,4 @@
-"""Remember the last zxid that each server reported, which shows how far it got before an outage."""
+"""Remember the last zxid that each server reported, to show how up to date the server was before an outage."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from zkbridge.storage.records import Record
 class LastSeenZxids:
     """Store the last zxid of each server.
 
-    Servers are identified by address, because a bridge that starts during an outage cannot learn their IDs.
+    Servers are identified by address, because Zooscope cannot read the server IDs if it starts during an outage.
     """
 
     def __init__(self) -> None:
         self._by_address: dict[str, LastSeen] = {}
 
     def add_round(self, probes: Sequence[Probe]) -> None:
-        """Apply one polling round, and forget the servers that are no longer members."""
+        """Record the zxids from one polling round, and forget the servers that have left the ensemble."""
         addresses = {probe.member.address for probe in probes}
         self._by_address = {address: seen for address, seen in self._by_address.items() if address in addresses}
         for probe in probes:

@@ -55,7 +55,7 @@ MAX_RECONFIG_LAG_TXNS = 1_000  # A server at most this far behind the leader cou
 RECONCILE_TIMEOUT_SECONDS = 10.0
 RECONCILE_INTERVAL_SECONDS = 0.1
 
-# After this time, the bridge has either sent a requested change to ZooKeeper or will never send it.
+# The bridge sends a change to ZooKeeper within this time of the user's request, or not at all.
 MAX_RECONFIG_SEND_DELAY_MS = 25_000.0
 
 # No configuration has this version, so ZooKeeper rejects any request that expects it.
@@ -75,7 +75,7 @@ _HOSTNAME_PATTERN = re.compile(
 
 
 class InvalidChangeError(Exception):
-    """The change is invalid, or would lose the quorum."""
+    """The change is invalid, or would leave the ensemble without a quorum."""
 
     def __init__(self, code: str, message: str, hint: str = "") -> None:
         super().__init__(message)
@@ -83,7 +83,10 @@ class InvalidChangeError(Exception):
 
 
 class JoiningServer(msgspec.Struct, frozen=True):
-    """A joining server's response to ``srvr``. If it did not respond, ``mode`` is '' and ``reason`` explains why."""
+    """A joining server's response to ``srvr``.
+
+    If the server did not respond, ``mode`` is '' and ``reason`` explains why.
+    """
 
     mode: str = ""
     zxid: int | None = None
@@ -104,7 +107,11 @@ class MembershipChange(msgspec.Struct, frozen=True):
 
 
 def plan_change(config: DynamicConfig, request: Reconfigure) -> MembershipChange:
-    """Compute the effect of ``request``, which may be empty. Raise `InvalidChangeError` if it is invalid."""
+    """Compute the membership that would result from ``request``. An empty request is allowed.
+
+    Raises:
+        InvalidChangeError: The request cannot be applied to ``config``.
+    """
     if config.is_hierarchical:
         raise InvalidChangeError(
             "unsupported",
@@ -171,7 +178,7 @@ def preview_change(
         _summarize_quorum(len(after), len(synced_voters), has_leader),
         format_quorum_change(len(before), len(after)),
         statuses,
-        list(_warnings(change, ensemble)),
+        list(_generate_warnings(change, ensemble)),
     )
     if not (change.joining or change.leaving):
         return preview
@@ -338,7 +345,7 @@ def _joining_status(spec: ServerSpec, ensemble: Ensemble, probe: JoiningServer) 
     return MemberStatus(f"{description}, in sync", counts=counts, in_sync=True)
 
 
-def _warnings(change: MembershipChange, ensemble: Ensemble) -> Iterator[str]:
+def _generate_warnings(change: MembershipChange, ensemble: Ensemble) -> Iterator[str]:
     leader = ensemble.leader
     if leader in change.leaving:
         yield (
@@ -437,7 +444,7 @@ class ReconfigCommands:
         return preview if refusal is None else msgspec.structs.replace(preview, refused=refusal.problem)
 
     async def reconfig(self, request: Reconfigure) -> Reconfigured:
-        """Apply a change without retrying.
+        """Apply a membership change. The request to ZooKeeper is never retried.
 
         Raises:
             CommandError: The change failed. If the code is 'unknown', the change may still have been applied.
@@ -493,7 +500,10 @@ class ReconfigCommands:
         return change, preview_change(change, self._ensemble(), joining_servers, request.force)
 
     async def probe(self, spec: ServerSpec) -> JoiningServer:
-        """Send ``srvr`` to a joining server's client port. Its other ports may stay closed until it has joined."""
+        """Send ``srvr`` to a joining server's client port.
+
+        The quorum and election ports are not probed, because they may stay closed until the server has joined.
+        """
         host = spec.host if spec.client_host in _WILDCARD_HOSTS else spec.client_host
         try:
             status = await query_srvr(host, spec.client, PROBE_TIMEOUT_SECONDS, tls=self._tls)
@@ -504,7 +514,7 @@ class ReconfigCommands:
     async def _probe_untrusted(self, spec: ServerSpec) -> JoiningServer:
         """Probe an address supplied by a user.
 
-        Anything but a ZooKeeper server yields the same message after the same delay, so that this cannot be used as a
+        Every failed probe returns the same message after the same delay. Otherwise, users could use the probe as a
         port scanner.
         """
         loop = asyncio.get_running_loop()
@@ -519,8 +529,9 @@ class ReconfigCommands:
     async def _is_disabled(self, config: DynamicConfig) -> bool:
         """Return whether reconfigEnabled is false.
 
-        With reconfigEnabled=true, the first leader assigns a version to the configuration. If there is no version, this
-        method sends a request that always fails and inspects the error. The result is cached for the session.
+        With reconfigEnabled=true, the first leader assigns a version to the configuration, so a version means that
+        reconfiguration is enabled. If there is no version, this method sends a reconfig request that cannot succeed.
+        The error code shows whether reconfiguration is disabled. The result is cached until the session changes.
         """
         if config.version:
             return False
@@ -536,7 +547,7 @@ class ReconfigCommands:
         return self._disabled_by_session.get(session, False)
 
     async def _check_acl(self) -> CommandError | None:
-        """Return an error if the ACL of the configuration znode certainly denies writes to the bridge."""
+        """Return an error if the ACL of /zookeeper/config forbids the bridge to write. If in doubt, return None."""
         try:
             acl, whoami = await self._client.read(
                 GetAclRequest(CONFIG_PATH), WhoAmI(), timeout_seconds=FOLLOW_UP_TIMEOUT_SECONDS
@@ -558,7 +569,10 @@ class ReconfigCommands:
         return whoami.value if isinstance(whoami, Reply) else None
 
     async def _reconcile(self, change: MembershipChange, unknown_outcome: CommandError) -> Reconfigured:
-        """Poll the configuration to resolve a change whose reply was lost, which is common when removing the leader."""
+        """When the reply to a change is lost, poll the configuration to determine whether the change was applied.
+
+        The reply is often lost when the change removes the leader.
+        """
         session = self._client.session.id
         loop = asyncio.get_running_loop()
         deadline = loop.time() + RECONCILE_TIMEOUT_SECONDS
@@ -612,8 +626,8 @@ def _normalized_specs(config: DynamicConfig) -> dict[str, ServerSpec]:
 def _normalize_spec(spec: ServerSpec) -> ServerSpec:
     """Normalize the hosts of ``spec``, so that different spellings of one host compare equal.
 
-    Comparing only ports is not enough: two users who add different servers with the same ID usually choose the same
-    ports.
+    Callers need the hosts to tell servers apart. If two users add different servers with the same ID, they usually
+    choose the same ports too.
     """
     is_wildcard = spec.client_host in _WILDCARD_HOSTS
     client_host = "" if is_wildcard else _normalize_host(spec.client_host)

@@ -14,7 +14,7 @@ from zkbridge.runtime.dispatcher import Dispatcher
 
 POLL_INTERVAL_SECONDS = 0.25
 
-# The lab starts a stopped server automatically after this time, so that it does not stay down if the bridge exits.
+# The lab restarts a stopped server automatically after this time, so that no server stays down if the bridge exits.
 AUTO_START_AFTER_SECONDS = 30.0
 
 
@@ -61,7 +61,7 @@ class RestartCommands:
             progress = self._plan.value
             assert progress is not None
             try:
-                # Wait until the plan has seen the server down. Otherwise, it would not notice the restart.
+                # Start the server only after the plan has observed that it is down, or the plan would miss the restart.
                 if stopped_id and (progress.ended_at is not None or progress.servers[stopped_id].state != "pending"):
                     server_id = stopped_id
                     stopped_id = ""

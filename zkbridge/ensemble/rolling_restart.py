@@ -1,8 +1,8 @@
 """Track a rolling restart: which server is next, and whether it is safe to restart it now.
 
-A restart is inferred from polling: the server stops responding and later serves again. If its probes only timed out,
-its uptime must confirm the restart. This works for any ensemble, regardless of who restarts the servers. This module
-performs no I/O.
+Restarts are inferred from polling, so tracking works regardless of who restarts the servers. A server counts as
+restarted when it stops responding and later serves again. Probes can also time out without a restart, so if timeouts
+were the only sign of the outage, the server's uptime must confirm the restart. This module performs no I/O.
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.ensemble import SERVING_ROLES, VOTING_ROLES, Ensemble, RestartedServer, RollingRestart, Server
 
-# A server with at most this lag counts as in sync. The leader keeps this many recent transactions in memory.
+# A server counts as in sync if it is at most this many transactions behind the leader. The leader keeps the same number
+# of recent transactions in memory.
 MAX_RESTART_LAG_TXNS = 500
 ALERT_SUPPRESSION_MS = 120_000.0
 
@@ -36,7 +37,8 @@ class RestartPlan:
         self.is_automatic = is_automatic
         self.value: RollingRestart | None = None
         self.restarting = set[str]()
-        # For each restarting server whose probes have only timed out, the entry to restore if it did not restart.
+        # The previous entries of the servers that were marked as restarting only because their probes timed out. An
+        # entry is restored if its server turns out not to have restarted.
         self._unconfirmed: dict[str, RestartedServer] = {}
         self._reports: dict[str, ServerMetricsReport] = {}
 
@@ -70,7 +72,7 @@ class RestartPlan:
         self.value = self._advance(RollingRestart(user, now, servers, message="", forced=force), ensemble, now)
 
     def skip(self, server_id: str, ensemble: Ensemble, now: Ms) -> None:
-        """Continue without restarting this server. Raise `CommandError` if it is not pending."""
+        """Continue without restarting this server. Raise `CommandError` if the server is not awaiting its restart."""
         progress = self._require_in_progress()
         if server_id not in progress.servers or progress.servers[server_id].state != "pending":
             raise CommandError("invalid-state", f"Server {server_id[:20]} is not pending a restart.")
@@ -111,12 +113,15 @@ class RestartPlan:
         return self.value.ended_at is not None
 
     def _resolve_restart(self, server: Server, entry: RestartedServer) -> RestartedServer:
-        """Return the entry of a restarting server that is serving again. It is unchanged until the uptime arrives."""
+        """Return the new entry for a server that was marked as restarting and is now serving again.
+
+        If the server's uptime is needed to confirm the restart but has not been reported yet, return ``entry`` as is.
+        """
         restarted = RestartedServer("restarted", entry.down_at, server.since)
         previous = self._unconfirmed.get(server.id)
         if previous is None:
             return restarted
-        if server.contact != "responding":  # The other servers show that it is still in the quorum.
+        if server.contact != "responding":  # Other servers report that this server is still in the quorum.
             return previous
         report = self._reports.get(server.id)
         if report is None or report.at < server.since:
@@ -140,7 +145,7 @@ class RestartPlan:
             for server_id, entry in progress.servers.items()
             if entry.state == "restarting" and server_id in ensemble.servers
         ]
-        # Observers first, and the leader last, so that there is only one election.
+        # Restart observers first. Restart the leader last, so that there is only one election.
         pending.sort(key=lambda server_id: (server_id == ensemble.leader, ensemble.servers[server_id].voter))
         next_id = pending[0] if pending else ""
         if restarting:

@@ -1,4 +1,4 @@
-"""The ``servers`` topic: server metrics beyond ``srvr``, an explanation of the quorum, and the leader history."""
+"""The ``servers`` topic: detailed server metrics, an explanation of the quorum, and the history of leader elections."""
 
 from __future__ import annotations
 
@@ -23,7 +23,8 @@ from zkbridge.storage.records import Record
 
 MAX_LEADER_TERMS = 50
 
-# A reported time is ignored if it lies further than this outside the bounds that polling established.
+# Polling yields a time range for the start and the end of each leader's term. An exact time from another source is
+# accepted only if it falls within that range, give or take this tolerance.
 CLOCK_TOLERANCE_MS = 2_000.0
 
 MAX_DETAILS_AGE_MS = 20_000
@@ -38,13 +39,13 @@ class _TermRecord(msgspec.Struct):
     number: int
     epoch: int
     leader: str
-    address: tuple[str, int]  # Identifies the leader until the configuration has been read.
-    start_bounds: tuple[Ms, Ms]  # The earliest and latest time at which the term can have started.
+    address: tuple[str, int]  # Identifies the leader while the server IDs are still unknown.
+    start_bounds: tuple[Ms, Ms]  # The earliest and latest time at which the term could have started.
     last_seen_at: Ms
-    loss_bounds: tuple[Ms, Ms] | None = None  # The bounds of the previous term's end, if that term was observed.
+    loss_bounds: tuple[Ms, Ms] | None = None  # The range in which the previous term ended, if it was observed.
     is_start_exact: bool = False
     until: Ms | None = None
-    process_ended_at: Ms | None = None  # Set if the lab recorded that the leader's process ended the term.
+    process_ended_at: Ms | None = None  # When the leader's process exited, if the lab recorded the exit.
     end_reason: str = ""
     election_ms: float | None = None
     outage_ms: float | None = None
@@ -54,9 +55,10 @@ class _TermRecord(msgspec.Struct):
 class LeaderHistory:
     """Record leader terms and the duration of the elections between them.
 
-    `EnsembleState` determines the leader. Polling shows only that a leader was lost between two rounds, so this class
-    keeps a lower and an upper bound for each time. The bounds become exact if the lab recorded the end of the process,
-    or if the new leader reports its uptime. Election durations come from the servers' own metrics.
+    `EnsembleState` determines the leader. Polling shows only that the leader changed at some point between two polling
+    rounds, so this class keeps a lower and an upper bound for the start and the end of each term. The end is exact if
+    the lab recorded the exit of the leader's process. The start is exact if the new leader reports its uptime.
+    Election durations come from the servers' own metrics.
     """
 
     def __init__(self, now: Ms) -> None:
@@ -64,7 +66,7 @@ class LeaderHistory:
         self._terms: deque[_TermRecord] = deque(maxlen=MAX_LEADER_TERMS)
         self._term_count = 0
         self._first_seen_at: Ms = 0
-        # The terms of previous runs, by their number.
+        # The terms that were recorded before Zooscope last started, keyed by term number.
         self._restored: dict[int, LeaderTerm] = {}
         self._last_round_at = now
         # Maps each server ID to its latest cumulative metrics, as (elections, outages).
@@ -84,14 +86,14 @@ class LeaderHistory:
         process_ended_at: Ms | None = None,
         inferred_epoch: int | None = None,
     ) -> None:
-        """Apply one polling round.
+        """Update the terms with the results of one polling round.
 
         Args:
-            leader: The probe of the current leader, if there is one.
-            previous_leader: The current probe of the most recent leader.
+            leader: This round's result for the current leader, or None if there is no leader.
+            previous_leader: This round's result for the server that was the most recent leader before this round.
             now: The time of the round.
-            end_reason: Why the most recent leader no longer leads.
-            process_ended_at: When its process ended, if that is known.
+            end_reason: Why the previous leader no longer leads.
+            process_ended_at: When the previous leader's process exited, if that is known.
             inferred_epoch: The epoch to use if the leader reports no zxid.
         """
         last = self._terms[-1] if self._terms else None
@@ -101,7 +103,7 @@ class LeaderHistory:
         elif leader is not None and inferred_epoch is not None:
             epoch = inferred_epoch
             if last is not None and last.until is None and _is_same_leader(last, leader):
-                # Followers reveal the epoch only after its first transaction.
+                # Correct the epoch, because followers report a new epoch only once it contains a transaction.
                 last.epoch = epoch
         if leader is None:
             if last is not None and last.until is None:
@@ -175,7 +177,10 @@ class LeaderHistory:
             term.is_start_exact = True
 
     def restore(self, terms: Mapping[str, LeaderTerm], ended_at: Ms) -> None:
-        """Add the terms of previous runs. A term that was still in progress is treated as ending at ``ended_at``."""
+        """Add the terms that were recorded before Zooscope last started.
+
+        A term that was still in progress when Zooscope stopped is treated as ending at ``ended_at``.
+        """
         for key in sorted(terms, key=int):
             term = terms[key]
             if term.until is None:
@@ -192,30 +197,37 @@ class LeaderHistory:
         for record in self._terms:
             term = _to_leader_term(record)
             if self._restored and term.first_observed:
-                # The leader may report an earlier start, but Zooscope was not running and did not observe that time.
+                # The term may have started while Zooscope was not running. Show only the part that was observed.
                 term = msgspec.structs.replace(term, since=self._first_seen_at, exact=False)
             terms[last_restored + record.number] = term
         return {str(number): terms[number] for number in list(terms)[-MAX_LEADER_TERMS:]}
 
 
 def _is_same_leader(term: _TermRecord, leader: Probe) -> bool:
-    """Compare leaders within one epoch. IDs and addresses may change when the configuration is first read."""
+    """Return whether ``leader`` is the server that leads ``term``, assuming that both have the same epoch.
+
+    A server has a provisional ID until Zooscope has read the ensemble's configuration. At that point, both its ID and
+    its address can change.
+    """
     is_same = term.leader == leader.member.id or term.address == (leader.member.host, leader.member.port)
     return is_same or (leader.member.has_final_id and not term.leader.isdigit())
 
 
 def _last_duration_ms(before: MetricSummary | None, after: MetricSummary | None) -> float | None:
-    """Return the duration that was added between two cumulative summaries, or None unless exactly one was added."""
+    """Return the duration of the event that occurred between two readings of a cumulative metric.
+
+    Return None unless exactly one event occurred.
+    """
     if after is None:
         return None
     if before is None or after.count < before.count:
-        # The server has restarted.
+        # There is no earlier reading, or the server has restarted and reset its metrics.
         before = MetricSummary(0, 0.0)
     return max(0.0, after.total_ms - before.total_ms) if after.count == before.count + 1 else None
 
 
 def _to_leader_term(term: _TermRecord) -> LeaderTerm:
-    # The shortest and the longest time that the ensemble can have been without a leader before this term.
+    # The shortest and the longest time that the ensemble could have been without a leader before this term.
     min_gap_ms = None
     max_gap_ms = None
     earliest_start, latest_start = term.start_bounds

@@ -1,4 +1,8 @@
-"""The ``ensemble`` topic: server roles and the quorum, derived from polling and from the lab's process records."""
+"""Compute the ``ensemble`` topic, which tells browsers the role of each server and the state of the quorum.
+
+The main input is a series of probes. A probe is the result of polling one server. In the demo lab, the state of each
+server's process is also taken into account.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +35,10 @@ MAX_REPORT_GAP_MS = 20_000.0  # Two metrics reports that are further apart than 
 
 
 class RecentLatency(msgspec.Struct, frozen=True):
-    """The requests that a server handled between two polls. ``mean`` is in ms, or None if there were no requests."""
+    """The number and mean latency of the requests that a server handled between two polls.
+
+    ``mean`` is in ms. It is None if there were no requests.
+    """
 
     at: Ms
     requests: int
@@ -42,7 +49,7 @@ class LatencyTracker:
     """Derive the recent request latency of each server from its cumulative totals.
 
     ``srvr`` reports only the average since startup, which hides spikes on a long-running server. The recent latency
-    cannot be computed from two such averages, because they are rounded and come without a request count.
+    cannot be computed from two such averages, because the averages are rounded and have no request count.
     """
 
     def __init__(self) -> None:
@@ -91,8 +98,8 @@ EARLIER_EPOCH_CONFIRMATION_MS = 10_000
 
 MAX_TRACKED_EPOCHS = 16
 
-# Probes older than this are ignored. It is also how long a role must last to count as stable, because a single slow
-# reply can change a role briefly.
+# Probes older than this are ignored. A role must also last this long to count as stable, because a single slow reply
+# can briefly change the role that a server appears to have.
 MAX_PROBE_AGE_MS = 5_000
 
 _PROCESS_END_REASONS = {
@@ -118,18 +125,18 @@ class EnsembleState:
 
     Args:
         tick: The servers' tickTime in ms, or 0 if it is unknown.
-        processes: The lab's processes, by names such as 'server-1'.
+        processes: The demo lab's processes, keyed by name (for example, 'server-1').
 
     Attributes:
         rule: The quorum rule for the known members.
-        quorum_lost_at: When the current quorum loss began, or None if there is none.
+        quorum_lost_at: When the quorum was lost. None unless the quorum is currently known to be lost.
         quorum_regained_at: When the most recent quorum loss ended.
         has_writable_session: Whether the bridge has a read-write session, which proves that there is a quorum.
-        is_leaderless: Whether enough servers are up, but they follow a leader that has failed.
+        is_leaderless: True if enough servers are up to form a quorum, but they still follow a leader that has failed.
         has_responded: Whether any server has ever responded to a probe or to the bridge's session.
         membership_change: The membership change detected by the latest polling round.
         provisional_ids: Servers that have a temporary ID because the configuration has not been read yet.
-        foreign_addresses: Addresses in the connect string that belong to other installations.
+        foreign_addresses: Addresses in the connect string that belong to other ZooKeeper installations.
     """
 
     def __init__(self, tick: int, processes: Mapping[str, Process] = {}) -> None:
@@ -148,7 +155,7 @@ class EnsembleState:
         self.last_seen = LastSeenZxids()
         self._processes = processes
         self._probes: dict[str, Probe] = {}
-        self._roles: dict[str, tuple[Role, Ms]] = {}  # The role of each server, and since when it has had that role.
+        self._roles: dict[str, tuple[Role, Ms]] = {}  # The role of each server, and the time when that role began.
         self._evidence = ServerEvidence()
         self._last_leader = ""
         # The latest epoch in which a leader was seen.
@@ -158,17 +165,18 @@ class EnsembleState:
         self._roles_updated_at = 0.0
         # The latest epoch that is known to be over.
         self._ended_epoch = -1
-        # The result of testing whether the followers of an unresponsive leader can commit. None if no test was needed.
+        # When the leader does not respond, a "commit test" checks whether its followers can still commit a transaction.
+        # This is the result of that test, or None if no test has run.
         self._commit_test_passed: bool | None = None
         # Voters that do not respond to Zooscope but may be serving clients.
         self._possibly_serving: list[str] = []
-        # The voters that may be the leader, if the leader is unreachable or runs with leaderServes=no.
+        # The voters that may be the leader. This is used when the leader is unreachable or runs with leaderServes=no.
         self._possible_leaders: list[str] = []
         # Maps each recent epoch to (highest zxid, servers that reported that zxid).
         self._highest_zxid_by_epoch: dict[int, tuple[int, set[str]]] = {}
-        # Servers that already had their current role when it was first observed.
+        # Servers whose change to their current role was not observed, so the role may have begun earlier than recorded.
         self._unobserved_role_changes: set[str] = set()
-        # When the quorum was lost. Unlike quorum_lost_at, it is not cleared while the state of the quorum is unknown.
+        # When the quorum was lost. Unlike quorum_lost_at, this is kept while the state of the quorum is unknown.
         self._loss_started_at: Ms | None = None
         self._quorum = self._evaluate_quorum()
 
@@ -181,7 +189,7 @@ class EnsembleState:
         return tuple(self._probes.values())
 
     def add_probes(self, probes: tuple[Probe, ...], now: Ms) -> list[tuple[str, Role, Role]]:
-        """Apply one polling round. Servers without a probe are no longer members.
+        """Apply the results of one polling round. A server that has no probe is assumed to have left the ensemble.
 
         Returns:
             A ``(server ID, old role, new role)`` tuple for each role change.
@@ -206,7 +214,10 @@ class EnsembleState:
             self._evidence.add_leader_report(details.server, details.followers, roles, details.at)
 
     def restore_quorum_loss(self, since: Ms) -> None:
-        """Restore the start time of a quorum loss from before the bridge restarted. Seeing a quorum discards it."""
+        """Restore the start time of a quorum loss that began before the bridge restarted.
+
+        The time is discarded as soon as a quorum is observed.
+        """
         self._loss_started_at = since
 
     def _track_highest_zxids(self, probes: tuple[Probe, ...]) -> None:
@@ -251,7 +262,10 @@ class EnsembleState:
         return transitions
 
     def is_steady(self, now: Ms) -> bool:
-        """Return whether there is a leader and all servers were just seen serving. If so, no role needs updating."""
+        """Return whether there is a leader and every server has recently reported that it is serving.
+
+        In that case, the roles do not need to be updated.
+        """
         return bool(self.leader) and all(
             probe.mode in _STEADY_MODES and now - probe.at <= MAX_PROBE_AGE_MS for probe in self._probes.values()
         )
@@ -262,7 +276,7 @@ class EnsembleState:
         self._quorum = self._evaluate_quorum()
 
     def _infer_leader(self, roles: dict[str, Role], now: Ms) -> None:
-        """Correct ``roles`` where the followers show that there is a leader, but no server says that it leads."""
+        """If there are followers but no server claims to lead, infer the leader and update ``roles`` in place."""
         voters = {server: roles[server] for server in self.voters()}
         if "looking" in voters.values() and not VOTING_ROLES.intersection(voters.values()):
             self._ended_epoch = self._last_epoch
@@ -270,7 +284,8 @@ class EnsembleState:
         candidates = self._evidence.leader_candidates(voters, superseded, now)
         last_leader_may_still_lead = not superseded and self._ended_epoch != self._last_epoch
         if self._last_leader in candidates and last_leader_may_still_lead:
-            # With leaderServes=no, the leader responds like a looking server. An unresponsive one needs a commit test.
+            # A leader with leaderServes=no responds as if it were looking, so assume that such a server still leads.
+            # If the last leader does not respond at all, it counts as leading only after a successful commit test.
             candidates = [self._last_leader] if roles[self._last_leader] == "looking" else []
         self._possible_leaders = candidates
         if len(candidates) == 1:
@@ -285,7 +300,7 @@ class EnsembleState:
             and roles.get(self._last_leader) in _UNRESPONSIVE_ROLES
             and "following" in roles.values()
         ):
-            # The followers can commit, so their leader is alive and only unreachable for Zooscope.
+            # The followers can commit, so their leader is alive even though Zooscope cannot reach it.
             roles[self._last_leader] = "leading"
 
     def _follower_epoch(self) -> int:
@@ -318,24 +333,27 @@ class EnsembleState:
         return [probe.member for probe in self.probes if probe.member.voter and probe.mode == "follower"]
 
     def record_commit_test(self, passed: bool) -> None:
-        """Record whether the `followers_of_unresponsive_leader` were able to commit a transaction."""
+        """Record whether the followers of an unresponsive leader were able to commit a transaction."""
         self._commit_test_passed = passed
 
     def is_outage_confirmed(self, server_id: str, now: Ms) -> bool:
-        """Return whether a server is known not to serve. A timeout alone is no proof: the bridge may be overloaded."""
+        """Return whether it is certain that a server is not serving clients.
+
+        A timeout alone is not proof, because the bridge itself may be overloaded.
+        """
         role = self.role(server_id)
         if role != "down":
             return role in NOT_SERVING_ROLES
         return not self._only_timed_out(server_id) or self._evidence.leader_counts(server_id, now) is False
 
     def _only_timed_out(self, server_id: str) -> bool:
-        """Return whether a server's probe timed out, with no other evidence that it has stopped."""
+        """Return whether a server's probe timed out, and there is no other evidence that the server stopped."""
         process = self._processes.get(f"server-{server_id}")
         is_stopped = process is not None and (process.exited_at is not None or process.state == "paused")
         return self.role(server_id) == "down" and self._probes[server_id].timed_out and not is_stopped
 
     def _is_role_stable(self, server_id: str, now: Ms) -> bool:
-        """Return whether a server has had its role for too long to be explained by a delay."""
+        """Return whether a server's role has lasted long enough to rule out a slow reply as the cause."""
         return now - self._role_since(server_id) > MAX_PROBE_AGE_MS
 
     def _role_since(self, server_id: str) -> Ms:
@@ -348,7 +366,8 @@ class EnsembleState:
         A server whose probe only timed out is assumed to be serving, with two exceptions:
 
         - The quorum is already known to be lost.
-        - For `MAX_PROBE_AGE_MS`, this server has been down and another voter has been up without serving.
+        - The server has been down for longer than `MAX_PROBE_AGE_MS`, and another voter has been up but not serving
+          for at least that long.
         """
         voters = self.voters()
         has_stuck_voter = any(
@@ -360,8 +379,8 @@ class EnsembleState:
         def may_serve(server: str) -> bool:
             probe = self._probes[server]
             if self.role(server) == "unknown":
-                # A server in an unknown state may be serving, unless its known address refuses connections and the
-                # other voters confirm that there is no quorum.
+                # Assume that a server in an unknown state may be serving. Rule that out only if its address is known,
+                # it refuses connections, and the other voters confirm that there is no quorum.
                 may_be_listening = probe.mode or probe.timed_out or probe.at_connection_limit
                 refuses_connections = probe.member.address_certainty == "known" and not may_be_listening
                 return not (refuses_connections and has_stuck_voter and not self.serving())
@@ -377,7 +396,7 @@ class EnsembleState:
         return self._roles[server_id][0] if server_id in self._roles else "unknown"
 
     def process_ended_at(self, server_id: str) -> Ms | None:
-        """Return when a server's process ended, or None if it is running or unknown."""
+        """Return when a server's process ended, or None if the process is running or unknown."""
         process = self._processes.get(f"server-{server_id}")
         return process.exited_at if process is not None else None
 
@@ -396,7 +415,7 @@ class EnsembleState:
         if not self.leader:
             return None
         epoch = self._epoch_of(self.leader)
-        # Until the first transaction of a new epoch, followers still show the previous one.
+        # Until the first transaction of a new epoch, followers still report a zxid from the previous epoch.
         is_outdated = self.leader in self._possible_leaders and epoch <= self._ended_epoch
         return epoch if epoch and not is_outdated else None
 
@@ -419,8 +438,8 @@ class EnsembleState:
         voters = self.voters()
         up = self.up()
         rule = self.rule
-        # A follower or observer implies a leader, even one that is unreachable or not in the connect string. Until the
-        # configuration has been read, observers are counted as voters.
+        # If any server is following or observing, there must be a leader, although it may be unreachable or missing
+        # from the connect string. The voters include observers until the configuration has been read.
         has_follower = any(self.role(server_id) in ("following", "observing") for server_id in voters)
         is_config_known = any(probe.member.has_final_id for probe in self._probes.values())
         roles = [self.role(server_id) for server_id in voters]
@@ -428,7 +447,7 @@ class EnsembleState:
         reason = "" if self.has_responded else "no server has responded yet"
         has_several_standalone = "standalone" in roles and len(roles) > 1
         if not is_config_known and (has_several_standalone or roles == ["looking"]):
-            # The addresses may be aliases, separate installations, or the only way into a larger ensemble.
+            # The addresses may be aliases of one server, separate installations, or just a part of a larger ensemble.
             reason = "the configuration has not been read yet"
         if voters and reason:
             message = f"is not known, because {reason}"
@@ -485,8 +504,9 @@ class EnsembleState:
     ) -> Ensemble:
         """Compute the topic's value.
 
-        For a process name, ``link_of`` returns the state of its links to other servers, and ``link_since_of`` when that
-        state began.
+        Args:
+            link_of: Takes a server's process name and returns the fault, if any, on its network links to other servers.
+            link_since_of: Takes a server's process name and returns the time when that fault began.
         """
         leader_probe = self._probes.get(self.leader)
         quorum = self.quorum()
@@ -519,10 +539,10 @@ class EnsembleState:
         )
 
     def _count_unidentified_outside(self, now: Ms) -> int:
-        """Count the voters that are known to be outside the quorum, although it is not known which ones they are."""
+        """Return the number of voters that must be outside the quorum but cannot be identified individually."""
         if (report := self._evidence.current_report(now)) is not None:
             return report.unidentified_outside
-        # Only one of the servers that do not serve can be the leader.
+        # At most one of the looking servers can be a leader with leaderServes=no. The rest are outside the quorum.
         return max(0, sum(self._probes[server].mode == "looking" for server in self._possible_leaders) - 1)
 
     def _non_member_processes(self) -> dict[str, ProcessState]:
@@ -571,15 +591,16 @@ class EnsembleState:
         process = self._processes.get(f"server-{probe.member.id}")
         if probe.mode or process is None or not process.state:
             return role
-        # The lab knows the addresses of its processes, so a missing response is never a reachability problem.
+        # The lab knows the addresses of its processes, so a server that does not respond is not merely unreachable.
         return role if role == "following" and process.state == "running" else "down"
 
     def _resolve_leader(self, roles: dict[str, Role], now: Ms) -> str:
-        """Return the leader, and change stale claimants in ``roles`` to 'looking'.
+        """Return the leader. If another server wrongly claims to lead, set its entry in ``roles`` to 'looking'.
 
-        If two servers claim to lead, the higher epoch wins: the other has not noticed its loss yet. A claim for an
-        epoch that has ended is also stale, even if the successor does not respond. A claim that persists is accepted,
-        because it means that the ensemble was restored from a backup.
+        If two servers claim to lead, the one with the higher epoch is the leader. The other has not yet noticed that it
+        was replaced. A claim to lead an earlier epoch is rejected even if the newer leader has stopped responding.
+        However, a claim that persists for `EARLIER_EPOCH_CONFIRMATION_MS` is accepted, on the assumption that the
+        ensemble was restored from a backup.
         """
         claimants = [server_id for server_id, role in roles.items() if role in ("leading", "standalone")]
         leader = max(claimants, key=self._epoch_of, default="")
@@ -603,8 +624,9 @@ class EnsembleState:
     def _lag(self, probe: Probe, leader_probe: Probe | None) -> int | None:
         """Return how many transactions a learner is behind the leader, or None if that is unknown.
 
-        After an election, a follower reports a zxid of the previous epoch until the next write. If that is the epoch's
-        highest zxid, as confirmed by another server, the follower lacks only the transactions of the new epoch.
+        After an election, a follower reports a zxid from the previous epoch until the next write. If that zxid is the
+        highest seen in its epoch and another server has also reported it, the follower is missing only the transactions
+        of the new epoch.
         """
         if leader_probe is None or leader_probe.zxid is None or probe.zxid is None:
             return None
@@ -620,7 +642,7 @@ class EnsembleState:
         return counter if probe.zxid == last_zxid and is_confirmed else None
 
     def _epoch_of(self, server_id: str) -> int:
-        """Return the epoch of a leader. If it reports no zxid, assume the last known epoch."""
+        """Return the epoch of a leader. If the leader reports no zxid, assume the last known epoch."""
         zxid = self._probes[server_id].zxid
         if server_id in self._possible_leaders:
             return max(self._last_epoch, self._follower_epoch())

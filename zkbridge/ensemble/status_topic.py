@@ -1,4 +1,7 @@
-"""The ``status`` topic: how current the displayed data is, based on the bridge's session and the quorum."""
+"""Compute the ``status`` topic, which tells browsers whether the data that they show is live or stale.
+
+The status depends on the state of the bridge's ZooKeeper session and on whether the ensemble has a quorum.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,7 @@ class ChangeRates:
         return self._counts.get(int(now // 1000) - 1, 0)
 
     def recent_counts(self, now: Ms) -> list[int]:
-        """Return the changes in each of the last 60 full seconds, oldest first, or an empty list if there were none."""
+        """Return the change counts of the last 60 full seconds, oldest first. If all are 0, return an empty list."""
         second = int(now // 1000)
         counts = [self._counts.get(bucket, 0) for bucket in range(second - RATE_WINDOW_SECONDS, second)]
         return counts if any(counts) else []
@@ -51,7 +54,8 @@ def build_status(
     now: Ms,
 ) -> Status:
     """Compute the topic's value. ``quorum`` and ``quorum_lost_at`` are None until the servers have been polled."""
-    # Before the first connection, failed probes may just mean a wrong host or port, which the session diagnoses better.
+    # Before the first connection, the servers may seem to be down only because a host or port is wrong. Do not report a
+    # lost quorum at that stage unless the session has diagnosed one too.
     can_report_no_quorum = session_status.epoch > 0 or (
         session_status.problem is not None and session_status.problem.code == "no-quorum"
     )
@@ -74,7 +78,7 @@ def build_status(
             hint = "Reads and writes fail until it recovers."
         elif quorum.up >= quorum.required:
             message = "Enough servers are up, but there is no leader. Writes fail until one is elected."
-        # An expired certificate, for example, also fails the probes, and is the more useful thing to report.
+        # Keep a more specific problem. For example, an expired certificate also makes the servers seem to be down.
         if problem is None or problem.code not in PRECISE_CODES:
             problem = Problem("no-quorum", message, hint)
     recent_counts = rates.recent_counts(now)
@@ -100,10 +104,10 @@ def build_status(
 
 
 def mark_stale(status: Status, session: SessionStatus, history_end: tuple[int, Ms] | None) -> Status:
-    """Set ``stale_since`` if the ensemble is unavailable and something is known about its last state.
+    """Set ``stale_since`` if the ensemble is unavailable and Zooscope has an earlier state to show.
 
     Args:
-        history_end: The zxid and the time up to which earlier runs have recorded the history.
+        history_end: The zxid and the time at which the history that earlier runs of Zooscope recorded ends.
     """
     problem = session.problem
     # Rejected credentials are not an outage. Zooscope has lost read access, so it must not show the last known data.
@@ -128,7 +132,8 @@ def describe_foreign_addresses(addresses: Sequence[str]) -> str:
 def add_foreign_addresses(problem: Problem | None, addresses: Sequence[str]) -> Problem | None:
     """Add a warning that the connect string names separate ZooKeeper installations.
 
-    If there is already a problem, the warning is appended to it, because it explains why Zooscope does not fail over.
+    Foreign addresses are the entries of the connect string that lead to another installation. If there is already a
+    problem, the warning is appended to its message, so that the user learns why Zooscope does not fail over.
     """
     if not addresses:
         return problem
@@ -142,7 +147,7 @@ MS_PER_SECOND = 1_000.0
 
 
 class OverheadMeter:
-    """Convert the counters of Zooscope's load on the ensemble into rates for the last full second."""
+    """Measure the load that Zooscope puts on the ensemble, by converting cumulative counters to per-second rates."""
 
     def __init__(self) -> None:
         self.value: Overhead | None = None

@@ -1,4 +1,8 @@
-"""Time series for the ``charts`` topic: per-second samples, downsampled for spans of 10 minutes, 2 hours and a day."""
+"""Time series for the ``charts`` topic: per-second samples, downsampled for spans of 10 minutes, 2 hours and a day.
+
+Each span is divided into *buckets* of equal duration. The *open* bucket is the one that is still receiving samples.
+When a bucket is closed, it is stored as a *row* of text with one *cell* for each series.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +21,7 @@ from zkbridge.storage.records import Collection, Record, RecordStore
 # Identifies a series as (metric, server ID). The server ID is '' for a metric of the whole ensemble.
 SeriesKey = tuple[str, str]
 
-MAX_SERIES = 707  # Eleven for each of 64 servers, and three for the ensemble.
+MAX_SERIES = 707  # Eleven series for each of 64 servers, plus three for the whole ensemble.
 
 # The cell of a series that has no samples in a bucket.
 GAP = "-"
@@ -55,10 +59,10 @@ class Aggregate:
 
 
 class BucketRing:
-    """The last ``size`` buckets of ``step_ms`` each. ``stamp`` increases whenever rows are added or removed.
+    """A ring buffer of the last ``size`` buckets, each of which covers ``step_ms``.
 
     A bucket keeps the minimum, mean and maximum, so that spikes are not averaged away. A bucket without samples has no
-    row, and appears as a gap.
+    row, and appears as a gap. ``stamp`` is a counter that increases whenever rows are added or removed.
     """
 
     def __init__(self, step_ms: int, size: int) -> None:
@@ -87,7 +91,7 @@ class BucketRing:
                 self._aggregates[key] = Aggregate(value)
 
     def tick(self, now: Ms) -> None:
-        """Advance to ``now``, closing the open bucket if its time is over."""
+        """Advance to ``now``, closing the open bucket if its period has ended."""
         number = int(now // self.step_ms)
         if number == self._current_bucket:
             return
@@ -228,7 +232,7 @@ def _create_collection(span: str, ring: BucketRing, clock: Callable[[], Ms]) -> 
 
 
 class ReportSampler:
-    """Derive chart values from the metrics reports of each server: gauges as they are, and counters as rates."""
+    """Derive chart values from each server's metrics reports. Gauges are used as is, and counters become rates."""
 
     def __init__(self) -> None:
         self._latest: dict[str, tuple[ServerMetricsReport, dict[str, float | None]]] = {}
@@ -246,13 +250,13 @@ class ReportSampler:
         self._latest[report.server] = (report, values)
 
     def get_values(self, server_id: str, now: Ms) -> Mapping[str, float | None]:
-        """Return the server's values by series kind, or nothing if its last report is outdated."""
+        """Return the server's values by metric name. The result is empty if the server's last report is outdated."""
         report, values = self._latest.get(server_id, (None, {}))
         return values if report is not None and 0 <= now - report.at <= MAX_LATENCY_AGE_MS else {}
 
 
 def _compute_rates(previous: ServerMetricsReport, report: ServerMetricsReport) -> dict[str, float | None]:
-    """Compare two reports of one server. A counter that was reset in between has no rate."""
+    """Compute rates from two reports of the same server. Omit any counter that was reset between the reports."""
     elapsed_seconds = (report.at - previous.at) / 1000
     rates: dict[str, float | None] = {}
     if requests := _subtract(report.requests, previous.requests):
@@ -283,7 +287,7 @@ def server_samples(
 
     Args:
         servers: The current state of the servers.
-        reports: Their metrics beyond ``srvr``.
+        reports: Provides the metrics that ``srvr`` does not report.
         without_latency_totals: Servers for which only the average latency since startup is available.
         provisional_ids: Servers to skip, because their IDs will change when the configuration has been read.
     """

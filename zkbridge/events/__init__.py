@@ -1,6 +1,9 @@
-"""Turn observations of the cluster into one log of causally linked events.
+"""Turn observations of the cluster into an event log, in which events are linked to their causes.
 
-`correlator` creates the events that `types` defines and stores them in `log`. `descriptions` and `sentence` render them
-as text. `process`, `names` and `member_slots` track processes, client names and diagram positions, and `detection`
-determines how a leader was lost.
+- `types` defines the events, `correlator` creates them, and `log` stores them.
+- `descriptions` and `sentence` render events as text.
+- `process` tracks the state of each process.
+- `names` derives display names for clients.
+- `member_slots` assigns positions in the diagram.
+- `detection` determines whether an application's leader crashed or resigned.
 """

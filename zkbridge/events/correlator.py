@@ -1,11 +1,16 @@
 """Turn observations into events, and link each event to its cause.
 
-The observations are znode changes, group changes, the lab's process records, server roles and connection gaps.
+The observations are znode changes, group changes, records from the lab's process log, server roles, and interruptions
+of the bridge's connection. A *group* is an election, a lock or a similar set of member znodes. A *node* is a client
+process of the lab.
 
-Each kind of observation has one ``on_*`` method. The sources are not ordered relative to each other, so causes and
-effects are matched by key: a label plus a session, a path or a subject, such as ``("session_ended", session)``. The
-``"zombie"`` key holds a node's latest pause, partition or disconnection, or the session end or recovery that followed.
-After such an event, the node may keep acting without knowing that its session has expired.
+Each kind of observation has one ``on_*`` method. Observations from different sources can arrive in any order, so an
+effect finds its cause by key. A key consists of a label and a session, path or process ID. An example is
+``("session_ended", session)``.
+
+A *zombie* is a node that keeps acting without knowing that its session has expired. The key ``("zombie", node_id)``
+refers to the latest event that could explain such behavior. That event is a pause, a partition or a disconnection, or
+the session end or recovery that followed it.
 """
 
 from __future__ import annotations
@@ -35,13 +40,13 @@ from zkbridge.protocol.groups import Group, Member
 from zkbridge.protocol.sessions import SessionEndCause
 from zkbridge.protocol.znodes import Change, get_sequence_number
 
-# A session that ends this soon after its process was probably closed by that process.
+# If a session ends within this time of its process's exit, the process probably closed the session itself.
 CLEAN_CLOSE_WINDOW_MS = 500
 
 # A member that rejoins within this time is not reported as having left.
 IMMEDIATE_REJOIN_MS = 2_000
 
-# A node's action is attributed to its watch or its join if it follows within this time.
+# If a node acts within this time of receiving a watch event or joining a group, that is taken to be the action's cause.
 _REACTION_WINDOW_MS = 2_000
 
 # A session can appear to end this long before its expiry was requested, because the clocks differ.
@@ -50,18 +55,18 @@ _CLOCK_SKEW_MS = 1_000
 # An expiry request counts as the cause if the session ends within this time.
 _EXPIRY_REQUEST_WINDOW_MS = 30_000
 
-# If a majority responds but has no leader for longer than this, the quorum counts as lost.
+# If a majority of the servers respond but have no leader for longer than this, the quorum is considered lost.
 _MAX_ELECTION_MS = 5_000
 
 # A member that rejoins within this time is treated as having restarted.
 _MAX_RESTART_MS = 60_000
 
-# After a longer vacancy, an election is reported separately from the loss of the previous leader.
+# If a group has no leader for at least this long, the next election is reported separately from the loss of the leader.
 _LONG_VACANCY_MS = 60_000
 
 _MAX_USER_NAME_LENGTH = 40
 
-# The limit for each lookup table. Entries for live sessions and znodes are retained beyond it.
+# The maximum size of each lookup table. Entries for live sessions and znodes are kept even if that exceeds the limit.
 _MAX_CACHE_ENTRIES = 5_000
 
 _ZNODE_EVENTS: dict[str, type[ev.ZnodeEvent]] = {
@@ -74,7 +79,10 @@ EventT = TypeVar("EventT", bound=Event)
 
 
 class _LoggedLeader(NamedTuple):
-    """The leader of a group, as last logged. ``path`` and ``subject`` are '' if the group has no leader."""
+    """The most recently logged leader of a group.
+
+    ``path`` and ``subject`` are '' if the group has no leader. ``is_expected`` is true if it has or should have one.
+    """
 
     path: Path = ""
     subject: str = ""
@@ -82,9 +90,9 @@ class _LoggedLeader(NamedTuple):
 
 
 def normalize_link_record(record: ProcessRecord) -> ProcessRecord:
-    """Rewrite a link record so that the node is its subject, and return other records unchanged.
+    """Swap the ends of a record about a network link to a node, so that ``process_id`` is the node.
 
-    The action gets the suffix '-back' if the fault affects only traffic to the node.
+    If the fault affects only traffic to the node, '-back' is appended to the action. Other records are not changed.
     """
     if record.kind not in ("fault", "healed") or not is_node(record.to):
         return record
@@ -98,9 +106,9 @@ class EventCorrelator:
     A *subject* is a process ID ('node-1', 'server-2', 'bridge'), or the session ID of an external client.
 
     Args:
-        started_at: When the bridge started. Older records are replayed from a previous run.
+        started_at: When the bridge started. Records from before this time are being replayed from a previous run.
         get_ephemerals: Returns the ephemerals that a session owns now.
-        find_application: Returns the path of the application that contains a znode, or ''. If it is None,
+        find_application: Returns the path of the application that contains a znode, or ''. If this argument is None,
             events describe individual znodes instead of applications.
     """
 
@@ -133,17 +141,17 @@ class EventCorrelator:
         self._quorum_recovery: ev.QuorumRestored | None = None
         # The last epoch in which a leader was observed.
         self._epoch = 0
-        # The epoch in which each server was last seen leading, until it is seen in another role.
+        # The epoch in which each server was last seen leading. An entry is removed when the server takes another role.
         self._led_epochs: dict[str, int | None] = {}
         # The event for the bridge's current disconnection from ZooKeeper, or None while it is connected.
         self.disconnection: Event | None = None
         self.previous_bridge_exit: Event | None = None
         self._reconnection: Event | None = None
         self._group_leaders: dict[Path, _LoggedLeader] = {}
-        # For each group, the event that started the current term or vacancy.
+        # For each group, the event that started the current leader's term or the current period without a leader.
         self._leadership_events: dict[Path, Event] = {}
         self.losses = LossTracker(get_ephemerals)
-        # For each leaderless group, how its last term ended.
+        # For each group without a leader, how the previous leader's term ended.
         self._vacancies: dict[Path, LeadershipLoss] = {}
         self._is_restart_logged = False
         self._nodes_by_session: dict[Hex, str] = {}
@@ -153,9 +161,9 @@ class EventCorrelator:
         self._groups_by_member: dict[Path, Path] = {}
         # The names of the nodes' service registry entries, by path.
         self._registry_entries: dict[Path, str] = {}
-        # The node that last wrote to the storage with each fencing token.
+        # Maps each fencing token to the node that last used it to write to the lab's storage service.
         self._token_holders: dict[Hex, str] = {}
-        # For each session, the last transaction that deleted one of its znodes without creating an event.
+        # For each session, the zxid of the latest deletion of one of its znodes for which no event was logged.
         self._unlogged_deletion_zxids: dict[Hex, Hex] = {}
         # Servers that have been observed serving clients.
         self._known_servers: set[str] = set()
@@ -185,7 +193,7 @@ class EventCorrelator:
         return self.owner_of(group_state.leader) if group_state is not None and group_state.leader else ""
 
     def leader_since(self, group: Path) -> Ms | None:
-        """Return the start of the current leader term, or None if it was not observed."""
+        """Return when the current leader was elected, or None if the election was not observed."""
         event = self._leadership_events.get(group)
         return event.at if isinstance(event, ev.LeaderElected) and not event.is_inferred else None
 
@@ -209,12 +217,12 @@ class EventCorrelator:
         return group_state.kind == "election" or (group_state.kind == "lock" and group_state.line)
 
     def get_application(self, group: Path) -> Group | None:
-        """Return the group if it is a recognized application outside the lab."""
+        """Return the group if it is a recognized application, otherwise None. In the lab, always return None."""
         group_state = self.groups.get(group)
         return None if self.is_detailed or group_state is None or not group_state.kind else group_state
 
     def _is_recognized_member(self, path: Path) -> bool:
-        """Return whether the znode is a member of a group with a recognized layout."""
+        """Return whether the znode is a member of a group that was recognized as a known application or recipe."""
         group = self.groups.get(self._groups_by_member.get(path, ""))
         return group is not None and bool(group.kind)
 
@@ -225,12 +233,12 @@ class EventCorrelator:
     ) -> None:
         """Log the ``changes`` that were applied to the tree.
 
-        ``groups`` holds the groups that changed as a result, with None for those that were removed. ``is_initial``
-        marks the first read of the tree, whose members are not reported as having joined.
+        ``groups`` holds the groups that changed as a result, with None for those that were removed. ``is_initial`` is
+        true for the first read of the tree. Members that are found by that read are not reported as having joined.
         """
         if is_initial:
             self._first_read_at = now
-        # If a user's declaration could not be applied, the group's members are unknown, so no departures are reported.
+        # Ignore groups whose analysis failed. Their members are unknown and must not be reported as having left.
         groups = {path: group for path, group in groups.items() if group is None or not group.failed}
         previous_groups = {path: self.groups.get(path) for path in groups}
         self._update_groups(groups, previous_groups)
@@ -247,7 +255,8 @@ class EventCorrelator:
             elif new is not None:
                 self._update_leader(new, old, at, is_initial)
                 if old is not None and new.stable_names and max(len(new.members), len(old.members)) < MAX_MEMBERS:
-                    departed = _changed_members(new, old)  # With the arguments swapped, this returns old members.
+                    # The arguments are swapped on purpose, to find the old members that have left or changed.
+                    departed = _changed_members(new, old)
                     self._log_absent_members(new, departed, at)
 
     def _update_groups(self, groups: Mapping[Path, Group | None], previous_groups: Mapping[Path, Group | None]) -> None:
@@ -272,7 +281,8 @@ class EventCorrelator:
         """Log one znode change.
 
         ``previous_groups`` holds the previous state of the groups that changed in this batch. ``deletion_counts`` holds
-        the number of deleted ephemerals per session; a session's first deletion removes its entry.
+        the number of ephemerals that each session lost in this batch. This method removes a session's count when it
+        logs the session's first deletion.
         """
         path = change.path
         kind = change.kind
@@ -309,7 +319,8 @@ class EventCorrelator:
             return True
         if group_state.line:
             return False
-        # A session with another znode in the group remains a member, and a new leader is reported as an election.
+        # Two cases are not a join or a departure. If the session has another znode in the group, its membership does
+        # not change. If the new znode is the leader znode, the change is reported as an election instead.
         old = previous_groups.get(group_state.path, group_state) if kind == "created" else group_state
         is_leader = kind == "created" and (path, change.owner) == (group_state.leader, group_state.leader_session)
         return is_leader or (old is not None and any(member.session == change.owner for member in old.members))
@@ -318,7 +329,7 @@ class EventCorrelator:
         """Log the deletion of an ephemeral, and the end of its session if the deletion implies that.
 
         ``deletion_count`` is the number of ephemerals that the session lost in this batch, or 0 if they were already
-        counted. For an internal znode, only the end of the session is logged.
+        counted. If ``is_internal`` is true, the deletion itself is not logged, but the end of the session still is.
         """
         session = change.owner
         subject = self.subject_of(change.owner)
@@ -326,8 +337,9 @@ class EventCorrelator:
         process = self.get_process(subject)
         fault = process.fault if process.session == session else None
         request = self._find_expiry_request(session, change.at)
-        # A transaction that deletes all ephemerals of a session is the end of that session, but a single deletion is
-        # ambiguous. The deletions of one transaction can arrive in separate batches.
+        # If one transaction deletes several ephemerals and leaves their session with none, the session has ended.
+        # A single deletion is ambiguous, because the client may have deleted the znode itself. The deletions of one
+        # transaction can arrive in separate batches, so count those from earlier batches too.
         earlier_deletions = [
             event
             for event in self.log.partitions[0].values()
@@ -364,17 +376,21 @@ class EventCorrelator:
         self.log.register(deletion, ("left", session))
         self.log.register(deletion, self._member_key(deletion))
         if deletion.cause is None and self.get_ephemerals(session):
-            deletion.awaits_cause = True  # The next batch may delete the other ephemerals and show a session end.
+            # The next batch may delete the remaining ephemerals, which would reveal that the session has ended.
+            deletion.awaits_cause = True
 
     def _member_key(self, event: Event) -> EventKey:
-        """Return a key that identifies a member across sessions. Its value is '' unless the group has stable names."""
+        """Return a key that identifies a member across sessions.
+
+        The second item of the key is '' unless the group's members keep their names across restarts.
+        """
         group = self.groups.get(event.group)
         if group is None or not group.stable_names:
             return ("member", "")
         return ("member", f"{event.group} {stable_name(self.name_of_subject(event.subject))}")
 
     def _detect_restart(self, joined: ev.MemberJoined) -> None:
-        """Treat a leave followed by a rejoin as a single restart."""
+        """If the member that joined had left shortly before, mark the two events as a single restart."""
         key = self._member_key(joined)
         deletion = self.log.get(key) if key[1] else None
         if (
@@ -388,7 +404,11 @@ class EventCorrelator:
         deletion.was_replaced = joined.absence_ms < IMMEDIATE_REJOIN_MS
 
     def _update_leader(self, new: Group, old: Group | None, now: Ms, is_initial: bool) -> None:
-        """Log a change of the group's leader. A paused or partitioned successor does not count until it recovers."""
+        """Log a change of the group's leader.
+
+        If the successor has a fault, such as a pause or a partition, the group is treated as having no leader until the
+        successor recovers.
+        """
         group = new.path
         path = new.leader
         subject = self.subject_of(new.leader_session)
@@ -424,7 +444,8 @@ class EventCorrelator:
                 vacancy_ms = now - vacancy.at
             elif new.line:
                 cause = ("joined", path)
-        # The event takes the time of its cause, unless the cause is a vacancy, which began before the election.
+        # Give the event the same time as its cause if the cause is recent. A vacancy is an exception, because it began
+        # before the election.
         cause_event = self.log.get(cause) if cause is not None and cause[0] != "vacant" else None
         at = cause_event.at if cause_event is not None and now - cause_event.at < _REACTION_WINDOW_MS else now
         previous = self.subject_of(old.leader_session) if old is not None and old.leader else ""
@@ -556,7 +577,8 @@ class EventCorrelator:
                 process.candidate = path
                 process.joined_at = at
                 process.watched_path = ""
-                # Later joins appear as tree changes, but the initial read of the tree reports none.
+                # A join is normally logged when its znode is created. If the node joined before the bridge first read
+                # the tree, the bridge never sees that creation, so log the join from this record.
                 if at < self._first_read_at and self.log.get(("joined", path)) is None:
                     self._log_record(ev.JoinReported, record, is_inferred=at >= self.started_at)
             case "watching":
@@ -599,7 +621,7 @@ class EventCorrelator:
             self._log_record(ev.TasksReassigned, record, ("deleted", entry), count=record.count)
 
     def _record_start(self, record: ProcessRecord, process: Process) -> Process:
-        """Record a process start. The process's own first record can arrive before the supervisor's."""
+        """Record that a process has started. Both the process and the supervisor report this, in either order."""
         if not process.is_running or process.pid not in (None, record.pid):
             process = Process(record.process_id, is_restart=bool(process.state))
             self.processes[record.process_id] = process
@@ -643,7 +665,7 @@ class EventCorrelator:
         process.session = record.session
         self._remember(self._nodes_by_session, record.session, subject)
         for event in self.log.sorted_events():
-            # The session can appear in the tree before the node reports it.
+            # The session's znodes can appear before the node reports its session. Attribute earlier events to the node.
             if event.subject == record.session:
                 event.subject = subject
         self._log_record(
@@ -885,10 +907,13 @@ class EventCorrelator:
         self._add(ev.RollingRestartFinished, at, server_ids=tuple(server_ids), user=user)
 
     def on_session_removed(self, session: Hex, reported_cause: SessionEndCause, at: Ms) -> tuple[SessionEndCause, str]:
-        """Handle a session that the servers no longer list, with the cause that their connection lists suggest.
+        """Handle a session that the servers no longer list.
+
+        Args:
+            reported_cause: Why the session ended, as inferred by the session registry.
 
         Returns:
-            The cause, and the user who expired the session or ''.
+            Why the session ended, and the name of the user who expired it. The name is '' if no user did.
         """
         session_end = self.log.get(("session_ended", session))
         deletion = self.log.get(("left", session))
@@ -933,7 +958,10 @@ class EventCorrelator:
             self.disconnection = self._add(ev.BridgeDisconnected, at, "zooscope", key=("gap", ""))
 
     def on_connected(self, at: Ms, present_members: Collection[str], *, is_initial: bool) -> None:
-        """Log that the mirror is in sync. ``present_members`` are the subjects with a znode in the main group."""
+        """Log that the bridge's copy of the tree is in sync with ZooKeeper.
+
+        ``present_members`` are the subjects that have a znode in the main group, which is the one in the diagram.
+        """
         if is_initial and self.previous_bridge_exit is not None:
             self._log_missed_departures(present_members, self.previous_bridge_exit.at)
         if self.disconnection is not None or (is_initial and self.previous_bridge_exit is not None):
@@ -961,11 +989,14 @@ class EventCorrelator:
 
     @property
     def undated_deletions(self) -> Collection[Path]:
-        """The znodes of nodes that exited before this bridge started. Only the history has their deletion times."""
+        """The candidate znodes of nodes that exited before this bridge started.
+
+        The bridge did not see these znodes being deleted, so the deletion times must be looked up in the history.
+        """
         return list(self._undated_deletions)
 
     def date_deletion(self, path: Path, at: Ms, zxid: Hex) -> None:
-        """Set the time and zxid of one of the `undated_deletions` from the history."""
+        """Update one of the `undated_deletions` with the time and zxid that were found in the history."""
         deletion = self._undated_deletions.pop(path)
         for event in (deletion, deletion.cause):
             if event is not None and event.is_inferred and at >= event.at:
@@ -991,7 +1022,7 @@ class EventCorrelator:
         key: EventKey | None = None,
         **fields: Any,
     ) -> EventT:
-        """Log an event that a lab record reports."""
+        """Log an event that is derived from a record in the lab's process log."""
         return self._add(event_type, record.at, record.process_id, record.path, cause, key, **fields)
 
     def _log_from_change(
@@ -1002,7 +1033,7 @@ class EventCorrelator:
         key: EventKey | None = None,
         **fields: Any,
     ) -> EventT:
-        """Log an event that a znode change shows."""
+        """Log an event that is derived from a znode change."""
         subject = self.subject_of(change.owner)
         return self._add(
             event_type,
@@ -1021,7 +1052,7 @@ class EventCorrelator:
             put_bounded(store, key, value, _MAX_CACHE_ENTRIES, self._is_live)
 
     def _is_live(self, key: str) -> bool:
-        """Return whether a session ID still owns ephemerals, or whether an ephemeral's path still exists."""
+        """Return whether ``key`` is the path of an existing ephemeral, or the ID of a session that owns ephemerals."""
         if key.startswith("/"):
             return key in self.get_ephemerals(self._owners.get(key, ""))
         return bool(self.get_ephemerals(key))
@@ -1056,7 +1087,7 @@ def session_end_cause(session_end: Event) -> SessionEndCause:
 
 
 def _changed_members(old: Group | None, new: Group) -> list[Member]:
-    """Return the members of ``new`` that are absent from ``old`` or differ there."""
+    """Return the members of ``new`` that were added or changed in comparison with ``old``."""
     if old is None or (old.kind, old.stable_names) != (new.kind, new.stable_names):
         return new.members
     old_members = {member.path: member for member in old.members}
@@ -1064,7 +1095,7 @@ def _changed_members(old: Group | None, new: Group) -> list[Member]:
 
 
 def stable_name(name: str) -> str:
-    """Strip the host from a member name such as 'broker 1 (10.0.0.7)', because it can change on restart."""
+    """Strip the host from a member name such as 'broker 1 (10.0.0.7)', because the host can change on restart."""
     return name.partition(" (")[0]
 
 

@@ -1,4 +1,4 @@
-"""Render events as text for the summary, the timeline and the playback marks.
+"""Describe events in English, for the summary, the timeline labels and the playback markers.
 
 Each type of event has a template with placeholders such as ``{who}``, which `ClauseWriter` fills in.
 """
@@ -85,7 +85,8 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
     ev.ServerLeading: EventTemplate(
         "leading", "{who} became the ensemble leader{within}{detail}", "the ensemble elected a leader {n} times"
     ),
-    # A server that missed a probe may have served all along, so these must not say that it rejoined or resumed.
+    # A server that failed to answer a poll may never have stopped serving. The next two templates therefore must not
+    # claim that the server rejoined or resumed.
     ev.ServerFollowing: EventTemplate(
         "following", "{who} was seen following{later}", "followers were seen again {n} times"
     ),
@@ -103,7 +104,7 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
     ev.WorkloadUpdated: EventTemplate("other", "{detail}"),
 }
 
-# Overrides for recognized applications, which have their own terms.
+# These templates override `TEMPLATES` for recognized applications, such as Kafka, which have their own terminology.
 APPLICATION_TEMPLATES: dict[type[Event], EventTemplate] = {
     ev.MemberJoined: EventTemplate("created", "{who} joined {group}{detail}", "{members} joined {group}"),
     ev.EphemeralDeleted: EventTemplate("deleted", "{who} left {group}", "{members} left {group}"),
@@ -169,20 +170,20 @@ _FAULT_VERBS: dict[type[Event], str] = {
     ev.LinkSlowed: "slowed",
 }
 
-# If a clause is about more members than this, it gives their number instead of their names.
+# If a clause is about more members than this, it states how many there are instead of naming them.
 MAX_NAMED_MEMBERS = 3
 
 _MAX_LISTED_NAMES = 4
 _MAX_LABEL_LENGTH = 200
 _MAX_USER_NAME_LENGTH = 40
-_MAX_ERROR_LENGTH = 120  # The explanations in `zkbridge.zookeeper.probes` are longer than a name.
+_MAX_ERROR_LENGTH = 120  # Leaves room for the error explanations in `zkbridge.zookeeper.probes`.
 
 # A fencing token consists of '0x' and up to 16 hexadecimal digits.
 _MAX_TOKEN_LENGTH = 18
 
 
 def get_template(event: Event, correlator: EventCorrelator) -> EventTemplate:
-    """Return the template for an event. A recognized application has its own terms."""
+    """Return the template for an event, using the application's own terminology if the application is recognized."""
     is_application = correlator.get_application(event.group) is not None
     group = correlator.groups.get(event.group)
     match event:
@@ -216,7 +217,7 @@ def get_template(event: Event, correlator: EventCorrelator) -> EventTemplate:
 
 
 def is_implied(event: Event, correlator: EventCorrelator) -> bool:
-    """Return whether the summary omits an event because it is implied. The timeline still draws it."""
+    """Return whether the summary omits an event as redundant. The timeline still shows such an event."""
     cause = event.cause
     match event:
         case ev.EphemeralDeleted():
@@ -247,7 +248,10 @@ def is_implied(event: Event, correlator: EventCorrelator) -> bool:
 
 
 def format_label(event: Event, correlator: EventCorrelator) -> str:
-    """Return the timeline label. A lab node has its own lane, so its label omits the subject."""
+    """Return an event's label for the timeline.
+
+    If the event is about a lab node, the label omits the node's name, because each node has its own timeline lane.
+    """
     template = get_template(event, correlator).singular.replace("{later}", "")
     if is_node(event.subject):
         template = re.sub(r"^\{(who|whose)\} (was )?", "", template)
@@ -255,7 +259,7 @@ def format_label(event: Event, correlator: EventCorrelator) -> str:
 
 
 def format_short_label(event: Event) -> str:
-    """Return a label for narrow lanes that omits the user, or '' if the event has no shorter label."""
+    """Return a shorter label, without the username, for use where space is tight. Return '' if there is none."""
     return "killed" if isinstance(event, ev.ProcessKilled) and event.user and is_node(event.subject) else ""
 
 
@@ -272,7 +276,7 @@ def event_sources(event: Event, correlator: EventCorrelator) -> Sources:
 
 
 def part_sources(parts: Iterable[Part], correlator: EventCorrelator) -> Sources:
-    """Return the znodes that rendered spans refer to, or take names from."""
+    """Return the znodes that ``parts`` refer to, and the znodes that supplied any names in ``parts``."""
     sources = Sources()
     for part in parts:
         if part.kind == "znode":
@@ -283,7 +287,7 @@ def part_sources(parts: Iterable[Part], correlator: EventCorrelator) -> Sources:
             sources |= Sources([part.ref])
             group = correlator.groups.get(part.ref)
             if group is not None and group.sources and group.name not in (group.layout, *group.path.split("/")):
-                sources |= group.sources  # The name is not part of the path, so it comes from data.
+                sources |= group.sources  # The name is not part of the path, so it must come from znode data.
     return sources
 
 
@@ -442,7 +446,7 @@ class ClauseWriter:
         self.correlator = correlator
         # The subject of the previous clause.
         self._subject = ""
-        # False if that subject appeared only as a possessive (`{whose}`), so that the next clause cannot omit it.
+        # False if that subject appeared only as a possessive (`{whose}`). The next clause then cannot omit the subject.
         self._subject_was_named = False
         self._is_clause_start = True
         # The first event of the previous clause.
@@ -501,7 +505,7 @@ class ClauseWriter:
             self.write_names(subjects)
 
     def _write_members(self, events: Sequence[Event]) -> None:
-        """Name a few members, or count them. A member that used several sessions is named once."""
+        """Append the members' names, or a count if there are too many. Repeated names are listed only once."""
         subjects = {self.correlator.display_name(event.subject): event.subject for event in events}
         if len(subjects) > MAX_NAMED_MEMBERS or events[0].count > 1:
             self._write_count(events)
@@ -556,7 +560,7 @@ class ClauseWriter:
         self.sentence.text("holders" if group is not None and group.kind == "lock" else "leaders")
 
     def _write_previous_leader(self, events: Sequence[Event]) -> None:
-        """Name the previous leader, unless another clause already explains its departure."""
+        """Append the previous leader's name, unless another clause already explains that leader's departure."""
         event = events[0]
         if isinstance(event, ev.LeaderElected) and event.cause is None and event.previous_leader:
             self.sentence.text(" after ")
@@ -597,7 +601,10 @@ class ClauseWriter:
         self.sentence.text(format_duration(events[0].ms_since_cause))
 
     def _write_delay(self, events: Sequence[Event]) -> None:
-        """Append the time since the previous clause, or since the fault that this event ends."""
+        """Append the time that has passed since the event of the previous clause.
+
+        If this is the first clause and its event ends a fault, such as a pause, append the fault's duration instead.
+        """
         event = events[0]
         if event.is_inferred:
             return
@@ -609,12 +616,15 @@ class ClauseWriter:
             )
 
     def _write_max_delay(self, events: Sequence[Event]) -> None:
-        """Append the time since the previous clause as an upper bound, because a probe sees a change only later."""
+        """Append the time since the event of the previous clause, worded as "within ...".
+
+        The time is only an upper bound, because polling detects a change some time after it happened.
+        """
         if delay := self._format_delay(events[0]):
             self.sentence.text(f" within {delay}")
 
     def _format_delay(self, event: Event) -> str:
-        """Format the time since the previous clause. Return '' for the first clause, or if it is under 1 ms."""
+        """Format the time since the previous clause's event. Return '' for the first clause or a delay under 1 ms."""
         delay_ms = 0 if self._previous_event is None else event.at - self._previous_event.at
         return format_duration(delay_ms) if delay_ms >= 1 else ""
 

@@ -1,8 +1,10 @@
 """Determine whether an application's leader crashed or gave up its leadership voluntarily.
 
-After a crash, nothing changes in ZooKeeper until the session expires, so the failover takes longer than the tree shows.
-There are three kinds of evidence: the transaction stream, the servers' connection lists, and a session that is still
-alive after its leadership has ended. Evidence can arrive before or after the change in the tree.
+After a crash, nothing changes in ZooKeeper until the session expires. The failover therefore takes longer than the
+changes in the tree suggest.
+
+There are three kinds of evidence: the transaction stream, the servers' connection lists, and any ephemeral znodes that
+the former leader still owns. Evidence can arrive before or after the leadership change appears in the tree.
 """
 
 from __future__ import annotations
@@ -16,7 +18,7 @@ from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import LossReason
 
-# The deletions of one transaction, and the reports of it from different sources, arrive within this time.
+# All reports of one transaction arrive within this time, even if they come from different sources.
 CORRELATION_WINDOW_MS = 1_500
 # A server's connection list can show the end of a session this much later than the tree does.
 MAX_EVIDENCE_DELAY_MS = 10_000
@@ -30,7 +32,8 @@ class LeadershipLoss:
 
     session: Hex
     at: Ms
-    # None if the timeout is unknown, or if it is not an upper bound for the detection time.
+    # The longest that a crash could have gone unnoticed. None if the timeout is unknown, or if the session's timer was
+    # restarted recently.
     session_timeout_ms: int | None
     reason: LossReason = "unknown"
 
@@ -72,7 +75,8 @@ class LossTracker:
     def record_closure(self, session: Hex, reason: LossReason) -> None:
         """Record that a session has ended.
 
-        The first report is kept. It usually comes from the transaction stream, which is the most exact source.
+        If this is called several times for one session, the first reason is kept. The first call usually comes from
+        the transaction stream, which is the most accurate source.
         """
         self._closures.setdefault(parse_hex(session), reason)
         _evict_oldest(self._closures)
@@ -108,14 +112,17 @@ class LossTracker:
                     self._resolve(loss, "released")
 
     def update(self, now: Ms) -> bool:
-        """Resolve the losses whose session still owns ephemerals, and stop waiting for evidence about old ones.
+        """Update the leadership losses that are still waiting for evidence.
+
+        If a former leader's session still owns ephemeral znodes, the leader stepped down voluntarily. A loss that is
+        older than `MAX_EVIDENCE_DELAY_MS` is no longer tracked.
 
         Returns:
             Whether the reason of any loss has changed since the last call.
         """
         for loss in self._pending:
-            is_settled = now - loss.at > CORRELATION_WINDOW_MS
-            if loss.reason == "unknown" and is_settled and self._get_ephemerals(loss.session):
+            is_past_correlation_window = now - loss.at > CORRELATION_WINDOW_MS
+            if loss.reason == "unknown" and is_past_correlation_window and self._get_ephemerals(loss.session):
                 self._resolve(loss, "released")
         while self._pending and now - self._pending[0].at > MAX_EVIDENCE_DELAY_MS:
             self._pending.popleft()

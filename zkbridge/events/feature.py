@@ -1,4 +1,8 @@
-"""Set up the application detector and the event correlator, which the other features depend on."""
+"""Set up the application detector and the event correlator, which the other features depend on.
+
+The detector finds groups in the tree. A group is an application, an election, a lock or a registry. The correlator
+turns znode changes and process log records into events. A node is a client process of the lab.
+"""
 
 from __future__ import annotations
 
@@ -57,15 +61,16 @@ class EventsFeature:
 
     Attributes:
         change_filters: Predicates for changes to ignore. A change that matches any of them creates no event.
-        list_main_members: Returns the current members of the main group.
-        add_missing_members: Returns a group with the members that have left it, as in the ``groups`` topic.
-        groups_detected: Sent with the changed groups (None if removed), before the correlator sees them.
-        groups_changed: Sent when groups have changed other than through the ``changes`` input.
-        tree_reloaded: Sent when the whole tree was read again, so that individual changes were missed.
-        events_changed: Sent by a feature that adds or amends an event outside the timeline's other inputs.
+        list_main_members: Returns the IDs of the current members of the main group (see `DiagramTopic.main_group`).
+        add_missing_members: Returns the given group, annotated with its missing members as in the ``groups`` topic.
+        groups_detected: Sent with the changed groups before the correlator sees them. A removed group maps to None.
+        groups_changed: Sent when groups may have changed without a notification from the ``changes`` input.
+        tree_reloaded: Sent after the whole tree has been reread. Individual changes may have been missed.
+        events_changed: Sent by a feature after it adds or amends an event, if no other signal would update the
+            timeline.
         losses_changed: Sent when the cause of a leadership loss has become known.
-        node_reported: Sent with each record about a node. The record's ``process_id`` is the ID of that node.
-        server_reported: Sent after each record that is not about a node.
+        node_reported: Sent with each process log record about a node. The record's ``process_id`` identifies the node.
+        server_reported: Sent after each process log record that is not about a node.
     """
 
     def __init__(self, context: Context) -> None:
@@ -124,7 +129,10 @@ class EventsFeature:
         self._context.inputs.tick.connect(fetch_more)
 
     def get_data_sources(self, topic: Topic) -> Collection[Path]:
-        """Return the znodes that a topic reveals if it shows the names of clients or the details of applications."""
+        """Return the paths of the znodes whose data is used for client names and application details.
+
+        A topic that shows those names or details reveals the data of these znodes.
+        """
         return self.detector.data_sources
 
     def get_session_name(self, session: Hex) -> str:
@@ -136,11 +144,11 @@ class EventsFeature:
         return self.correlator.names.sources(self.correlator.subject_of(session))
 
     def create_detector(self, tree: TreeReader) -> OrderedGroupDetector:
-        """Return a detector of elections and locks for another tree of this cluster, such as a past one."""
+        """Return a detector that finds elections and locks in ``tree``, such as a past state of this cluster."""
         return OrderedGroupDetector(tree, self._layouts)
 
     def date_deletion(self, path: Path, deleted_at: Ms, zxid: Hex) -> None:
-        """Supply the time of a deletion that happened before this bridge started."""
+        """Set the time and zxid of the event for a deletion that happened before this bridge started."""
         self.correlator.date_deletion(path, deleted_at, zxid)
         self.events_changed.send()
 
@@ -204,7 +212,7 @@ class EventsFeature:
         return groups
 
     def _refresh_groups(self, now_ms: Ms) -> None:
-        """Process the groups whose detection was postponed or waited for data."""
+        """Process the groups whose detection was postponed, or whose missing data has arrived."""
         groups = self._detect_groups(now_ms)
         changes = self._take_ready_changes(())
         if groups or changes:
@@ -219,7 +227,10 @@ class EventsFeature:
         self.groups_changed.send()
 
     def _take_ready_changes(self, changes: Sequence[Change]) -> list[Change]:
-        """Return the deferred and new changes that are ready. Defer those in groups whose members are not known yet."""
+        """Return the changes that can be passed to the correlator now, including previously deferred ones.
+
+        A change is deferred as long as the members of its group are unknown.
+        """
         ready: list[Change] = []
         deferred: list[Change] = []
         for change in (*self._deferred_changes, *changes):

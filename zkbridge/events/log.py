@@ -13,7 +13,7 @@ MAX_EVENTS = 300
 
 _MAX_KEYS = 2_000
 
-# A cause can be observed this much later than its effect. An event that is even later is unrelated.
+# A cause can be observed up to this long after its effect. If the delay is longer, the two are considered unrelated.
 _MAX_CAUSE_DELAY_MS = 1_000
 
 # The key under which effects look up their cause, for example ('deleted', '/election/c_1').
@@ -24,7 +24,8 @@ class EventLog:
     """Store events and link them to their causes, which can arrive before or after their effects.
 
     Args:
-        excluded_group: A group that has its own page, or ''. The summary omits its events.
+        excluded_group: The path of a group that has its own page, or ''. The event summary on the overview page omits
+            this group's events.
     """
 
     def __init__(self, excluded_group: Path = "") -> None:
@@ -41,7 +42,13 @@ class EventLog:
         self._last_id = 0
 
     def add(self, event: Event, cause: EventKey | None = None, key: EventKey | None = None) -> Event:
-        """Add an event under ``key``, and link it to the event registered under ``cause`` once that exists."""
+        """Add an event to the log.
+
+        Args:
+            cause: The key of the event that caused this one. If that event has not arrived yet, the two are linked when
+                it does.
+            key: The key by which other events can name this event as their cause.
+        """
         self._last_id += 1
         event.id = self._last_id
         is_low_priority = isinstance(event, BULK_EVENTS) or self.is_excluded(event)
@@ -79,7 +86,7 @@ class EventLog:
                 link_cause(effect, event)
 
     def retain(self, is_visible: Callable[[Event], bool]) -> None:
-        """Drop the events that may no longer be shown, and unlink them from their effects."""
+        """Drop the events that viewers are no longer allowed to see, and unlink them from their effects."""
         for partition in self.partitions:
             for event in list(partition.values()):
                 if not is_visible(event):
@@ -116,8 +123,8 @@ def iter_causes(event: Event) -> Iterator[Event]:
 def link_cause(effect: Event, cause: Event) -> None:
     """Link an effect to its cause, unless that would create a cycle.
 
-    The bridge can observe a cause after a client has already reacted to it, so a cause that is dated later than
-    its effect is given the effect's time.
+    The bridge can observe a cause after a client has already reacted to it. If a cause has a later timestamp than its
+    effect, the cause's timestamp is moved back to match.
     """
     if cause is effect or effect in iter_causes(cause):
         return

@@ -1,4 +1,7 @@
-"""Stable positions for the members of a group in the diagram."""
+"""Give each member of a group, such as an election or a lock, a stable position (a *slot*) in the diagram.
+
+A member is either a node, which is a client process of the lab, or an external client.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Group, Member
 from zkbridge.protocol.znodes import get_sequence_number
 
-# The maximum number of departed external clients that stay in the diagram. Lab nodes stay until they are dismissed.
+# The maximum number of departed external clients that stay in the diagram. Nodes stay until they are dismissed.
 MAX_TOMBSTONES = 24
 
 
@@ -25,7 +28,7 @@ class Slot(msgspec.Struct):
     number: int
     # The current or last membership, or None for a node that has not joined yet.
     member: Member | None = None
-    # The event that ended the membership, or None while it lasts.
+    # The event that ended the membership, or None if the member has not left.
     departure: Event | None = None
 
     @property
@@ -39,7 +42,7 @@ class Slot(msgspec.Struct):
 
     @property
     def has_unregistered(self) -> bool:
-        """Whether the node deleted its own znode, so that it is still running but no longer a member."""
+        """Whether the node left the group by deleting its own znode. Such a node is still running."""
         return self.departure is not None and any(
             isinstance(event, ev.MemberUnregistered) for event in iter_causes(self.departure)
         )
@@ -57,7 +60,7 @@ class Slot(msgspec.Struct):
 class GroupSlots:
     """The slots of one group, by member ID.
 
-    Members are ordered by when they joined and keep their slot afterwards. Nodes that have not joined yet come last.
+    Members are ordered by when they joined and keep their slot afterward. Nodes that have not joined yet come last.
     The slot of a dismissed member can be reused.
     """
 
@@ -81,7 +84,10 @@ class GroupSlots:
         self.slots.pop(member_id, None)
 
     def rename(self, old: str, new: str) -> None:
-        """Transfer a session's slot to the node that owns it. A node that has joined before keeps its position."""
+        """Transfer a slot from a session to the node that owns the session.
+
+        If the node was a member before, it keeps its earlier position.
+        """
         slot = self.slots.pop(old, None)
         existing = self.slots.get(new)
         if slot is not None:
@@ -90,12 +96,13 @@ class GroupSlots:
             self.slots[new] = slot
 
     def update(self, group: Group | None, correlator: EventCorrelator, now: Ms) -> None:
-        """Assign slots to the group's members. Departed members keep theirs."""
+        """Assign slots to the group's members. Members that have left keep their slots."""
         present: dict[str, Member] = {}
         for member in group.members if group is not None else ():
             if member.session:
                 present.setdefault(correlator.subject_of(member.session), member)
-            elif group is not None and group.line:  # A persistent znode matters only in a queue, which it blocks.
+            elif group is not None and group.line:
+                # A persistent znode gets a slot only in a queue, where it blocks the members behind it.
                 present[member.path] = member
         for member_id, member in present.items():
             slot = self.get_or_create(member_id)
@@ -110,7 +117,7 @@ class GroupSlots:
             if slot.is_persistent and member_id not in present:
                 self.dismiss(member_id)
             elif slot.is_present and member_id not in present:
-                # This placeholder is replaced if the deletion was observed and reaches `on_event`.
+                # Use an inferred event for now. `on_event` replaces it if the real deletion event arrives.
                 slot.departure = ev.EphemeralDeleted(now, member_id, slot.path, is_inferred=True)
         tombstones = [
             (slot.departed_at, member_id)

@@ -1,4 +1,4 @@
-"""Display names for clients, derived from the applications that they are members of."""
+"""Display names for clients, derived from each client's membership in an application."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from zkbridge.model.text import sanitize_name
 from zkbridge.protocol.base import Hex, Path, Sources
 from zkbridge.protocol.groups import Group, GroupKind, Member
 
-# The names of live sessions are retained even beyond this limit.
+# The number of names to keep. The names of live sessions are never evicted, so the limit can be exceeded.
 MAX_NAMES = 20_000
 
 # An insertion examines only this many of the oldest entries, so that its cost is constant.
@@ -42,7 +42,8 @@ class _Name(NamedTuple):
     rank: tuple[bool, int, Path]
     text: str
     member_path: Path
-    # The znodes whose data the name may come from: the member's own, and those that the group shares.
+    # The znodes whose data may have supplied the name. `own_data` is the member's own znode, and `group_data` holds the
+    # znodes that the whole group shares.
     own_data: tuple[Path, ...]
     group_data: tuple[Path, ...]
 
@@ -50,8 +51,8 @@ class _Name(NamedTuple):
 class ClientNames:
     """Map sessions to display names, which remain available after the session ends.
 
-    If several applications name a session, stable names take precedence, and then the kind of the group decides. The
-    result therefore does not depend on the order of updates.
+    A session can have a name in several applications. Names that stay the same when a member rejoins (stable names) are
+    preferred. Ties are broken by the group's kind and then by its path, so the order of updates does not matter.
 
     Args:
         get_ephemerals: Returns the ephemerals that a session owns now.
@@ -67,7 +68,7 @@ class ClientNames:
         """Update the names of these members."""
         rank = (not group.stable_names, _KIND_PRECEDENCE.index(group.kind), group.path)
         data_sources = set(group.sources.data if group.sources else ())
-        # A name can come from the member's own znode or from a shared one, but not from another member's.
+        # A name can come from the member's own znode or from a shared znode, but never from another member's znode.
         group_data = tuple(data_sources.difference(member.path for member in group.members))
         for member in members:
             current = self._names.get(member.session)

@@ -1,4 +1,4 @@
-"""The known state of a lab node, a server, or an external client."""
+"""The known state of a server, an external client, or a node (a client process of the demo lab)."""
 
 from __future__ import annotations
 
@@ -19,9 +19,10 @@ _SIGTERM = 15
 
 
 class Process(msgspec.Struct):
-    """The state of a process since it last started, as the event correlator derives it from the lab's records.
+    """The state of a process since it last started.
 
-    Unknown timestamps are 0 and unknown paths are ''. For an external client, only the session is known.
+    The event correlator derives this state from the lab's process log. Unknown timestamps are 0 and unknown paths
+    are ''. For an external client, only the session is known.
     """
 
     # 'node-2', 'server-1' or 'bridge', or the hexadecimal session ID of an external client.
@@ -31,14 +32,14 @@ class Process(msgspec.Struct):
     state: ProcessState | Literal[""] = ""
     state_since: Ms = 0
     started_at: Ms = 0
-    # 'kill -9', 'stopped', 'signal 11' or 'exit code 1'.
+    # How the process exited, such as 'kill -9', 'stopped', 'signal 11' or 'exit code 1'.
     exit_description: str = ""
     # The last action that a user requested, such as 'kill', 'stop' or 'pause'.
     requested_action: str = ""
     requested_by: str = ""
     # True if a user dismissed the node after it exited, or if the server has left the ensemble.
     is_dismissed: bool = False
-    # The event that keeps the process from reaching ZooKeeper, or None if it is healthy.
+    # The event that keeps the process from reaching ZooKeeper, or None if the process is healthy.
     fault: Event | None = None
     session: Hex = ""
     # The host:port of the server that the process is connected to.
@@ -54,7 +55,7 @@ class Process(msgspec.Struct):
     joined_at: Ms = 0
     # Set only if the process takes part in an election other than the lab's default one.
     election: Path = ""
-    # The process's own candidate znode, once it reports that it is the leader.
+    # The process's own candidate znode. Set once the process reports that it is the leader.
     elected_path: Path = ""
     elected_at: Ms = 0
     # The candidate that the process considers the leader.

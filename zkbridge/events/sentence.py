@@ -1,4 +1,7 @@
-"""A builder for summary text, which consists of plain spans, references and numbered marks.
+"""Build the text of summaries.
+
+The text is a sequence of spans. A span is plain text, a reference, or a mark. A reference points to a server, a znode,
+an application or a node (a client process). A mark is a number that links a clause to an element of the diagram.
 
 `zkbridge.overview.summary` decides the content, and `zkbridge.events.descriptions` has the template for each event.
 """
@@ -17,10 +20,10 @@ from zkbridge.protocol.events import Mark, MarkerTarget, Part
 class Sentence:
     """Build text from spans that are appended in reading order. All builder methods return ``self``.
 
-    The first letter of each sentence is capitalized, unless the sentence starts with a single-word name.
+    The first letter of each sentence is capitalized, unless the sentence starts with a one-word name like "node-2".
 
     Args:
-        starts_sentence: False for a fragment, whose first span is not capitalized.
+        starts_sentence: Pass False to build a fragment. The first span of a fragment is not capitalized.
     """
 
     def __init__(self, *, starts_sentence: bool = True) -> None:
@@ -90,7 +93,7 @@ class Sentence:
         label: str = "",
         other_refs: Sequence[str] = (),
     ) -> Sentence:
-        """Append the next number, which links the preceding clause to an element of the diagram."""
+        """Append a numbered mark that links the preceding clause to an element of the diagram."""
         number = len(self.marks) + 1
         self.marks.append(Mark(number, at, on, ref, event_id, path, sanitize_name(label), list(other_refs)))
         self.text(" ")

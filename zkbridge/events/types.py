@@ -1,6 +1,7 @@
-"""Typed events: a tagged union of structs that hold facts and no text.
+"""The event types, defined as a tagged union of structs.
 
-`zkbridge.events.descriptions` renders them. The tag of an event is its class name in snake case.
+Events hold only data, which `zkbridge.events.descriptions` renders as text. The tag of an event is its class name in
+snake case. In this module, a *node* is a client process of the demo lab.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ class Event(msgspec.Struct, eq=False, tag=_tag):
     zxid: Hex = ""
     # The number of writes or occurrences that this event represents.
     count: int = 1
-    # True if the event was discovered at `at`, and happened at an unknown earlier time.
+    # True if `at` is only the time of discovery. The event then happened at an unknown earlier time.
     is_inferred: bool = False
     cause: Event | None = None
     # True while the cause is expected but has not been observed.
@@ -55,7 +56,7 @@ class Action(Event, kw_only=True):
     """An event that a user can request."""
 
     user: str = ""
-    # True if a lab fault was reverted because its time limit passed.
+    # True if the lab performed this action by itself, to undo an injected fault whose time limit had passed.
     is_automatic: bool = False
 
 
@@ -207,7 +208,7 @@ class MemberUnregistered(Event):
 
 
 class JoinReported(Event):
-    """A lab node reported that it joined before the bridge first read the tree."""
+    """A lab node reported joining a group. Used for joins that happened before the bridge first read the tree."""
 
 
 class LeaderElected(Event, kw_only=True):
@@ -216,16 +217,16 @@ class LeaderElected(Event, kw_only=True):
     previous_loss: LeadershipLoss | None = None
     # Set if the group was leaderless for so long that this election is reported separately.
     vacancy_ms: float | None = None
-    # True if the leader itself reported its election. Otherwise only the tree shows it.
+    # True if the leader itself reported its election. Otherwise, the election was inferred from the znodes.
     is_confirmed: bool = False
 
 
 class LeaderLost(Event):
-    """A group has no leader. ``subject`` is the previous one, if there was one."""
+    """A group has no leader. ``subject`` is the previous leader, if any."""
 
 
 class MemberAbsent(Event, kw_only=True):
-    """A member with a stable name is missing."""
+    """A member is missing. This is reported only for members that keep their name across restarts."""
 
     name: str
     sources: Sources
@@ -290,7 +291,10 @@ class ServerFollowing(Event, kw_only=True):
 
 
 class ServerServing(Event, kw_only=True):
-    """An observer or a standalone server accepts clients, or the leader responds again in the same epoch."""
+    """An observer or a standalone server started accepting clients.
+
+    This event is also used when the leader resumes responding without a change of epoch.
+    """
 
     is_leader: bool = False
 
@@ -308,7 +312,7 @@ class RollingRestartFinished(Action, kw_only=True):
 
 
 class QuorumEvent(Event, kw_only=True):
-    # True if the epoch was the same afterwards, so the quorum may only have been unreachable.
+    # True if the epoch did not change during the outage. The quorum may then have been intact, but unreachable.
     is_unconfirmed: bool = False
 
 
@@ -333,14 +337,17 @@ class BridgeDisconnected(Event):
 
 
 class BridgeReconnected(Event):
-    """The bridge is in sync again. ``count`` is the number of changes that were discovered after the gap."""
+    """The bridge is in sync again. ``count`` is the number of changes that it discovered after reconnecting."""
 
 
 WorkloadPhase = Literal["ordered", "found", "stopped", "done", "cleared"]
 
 
 class WorkloadReport(msgspec.Struct, frozen=True):
-    """The state of the lab's workload. The phase 'found' means that it was already running when the bridge started."""
+    """The state of the lab's workload.
+
+    The phase 'found' means that the workload was already running when the bridge started.
+    """
 
     phase: WorkloadPhase
     at: Ms

@@ -1,6 +1,6 @@
 """Read the ACL of every mirrored znode, and summarize the ACLs with `zkbridge.health.acls`.
 
-Each znode takes a separate request, because ZooKeeper's MultiRead operation cannot read ACLs.
+Each znode requires a separate request, because ZooKeeper's MultiRead operation cannot read ACLs.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from zkbridge.zookeeper.requests import GetAclRequest, GetDataRequest
 from zkbridge.zookeeper.scan_reads import Throttle, request_all
 from zkbridge.zookeeper.session import Session
 
-# Batches are small because the mirror uses the same session, and its reads may have to wait for a whole batch.
+# Batches are small because the mirror shares this session, so the mirror's reads may be queued behind a whole batch.
 BATCH_SIZE = 200
 
 
@@ -54,7 +54,7 @@ async def scan_acls(
 
 
 def _iterate_paths(tree: TreeReader) -> Iterator[Path]:
-    """Yield every path. Unlike with `zkbridge.mirror.tree.Tree.walk`, the tree may change during the iteration."""
+    """Yield every path. Unlike `zkbridge.mirror.tree.Tree.walk`, this tolerates changes to the tree while iterating."""
     yield "/"
     parents = ["/"]
     while parents:

@@ -1,4 +1,4 @@
-"""Summarize the ACLs of a tree: what anyone may change, and which credentials anyone may read."""
+"""Summarize the ACLs of a tree to find world-writable znodes and world-readable credentials."""
 
 from __future__ import annotations
 
@@ -47,13 +47,15 @@ _PASSWORD = re.compile(rb'(?i)(password|passwd|secret)\\?"?\s*[:=]')
 
 @dataclass(frozen=True)
 class CredentialStore:
-    """Where an application keeps credentials. It is recognized by the end of its path, since roots are configurable.
+    """A znode in which an application keeps credentials.
+
+    A store is recognized by the end of its path, because the root path of an application is configurable.
 
     Attributes:
         advice: How to configure the application so that it protects new znodes.
         is_directory: Whether the credentials are in the children of the znode, rather than in its own data.
         data_pattern: A pattern that the data must contain. It is set for znodes that do not always hold credentials.
-        sibling: The name of a sibling znode that must exist. It is set if the path alone is too common.
+        sibling: The name of a sibling znode that must exist. It is set if the path alone does not identify the store.
     """
 
     contents: str
@@ -143,7 +145,8 @@ class AclSummary:
         permissions = _WRITE_PERMISSIONS.keys() & set(public_permissions)
         if not permissions:
             return
-        # The root is a group of its own. It is usually writable, and would otherwise absorb all other findings.
+        # Group the znodes by their top-level ancestor, and put "/" in a group of its own. The root is usually writable,
+        # so a single group would merge everything into one finding for "/".
         top_level_name = path.split("/", 2)[1]
         subtree = self._writable.setdefault(top_level_name, _WritableSubtree(path, set()))
         while not covers(subtree.root, path):
@@ -152,12 +155,18 @@ class AclSummary:
         subtree.count += 1
 
     def add_readable_credentials(self, path: Path, store: CredentialStore, data: bytes | None) -> None:
-        """Add a world-readable znode of ``store``. If its data is redacted (None), it is assumed to be a secret."""
+        """Count a world-readable znode of ``store`` if it contains credentials.
+
+        ``data`` is None if it is redacted. The znode is then assumed to contain credentials.
+        """
         if data is None or (data and (store.data_pattern is None or store.data_pattern.search(data))):
             self._credential_counts[parent_of(path) if store.is_directory else path, store] += 1
 
     def build_results(self, scope_reasons: Sequence[str]) -> list[CheckResult]:
-        """Build the results. ``scope_reasons`` name the parts of the tree that the configuration excludes."""
+        """Return the results of both ACL checks.
+
+        ``scope_reasons`` contains messages that describe which parts of the tree the configuration excludes.
+        """
         subtrees = sorted(self._writable.values(), key=lambda subtree: (-subtree.count, subtree.root))
         writable = [_build_writable_finding(subtree) for subtree in subtrees[:MAX_FINDINGS_PER_CHECK]]
         credentials = [

@@ -19,8 +19,8 @@ ENSEMBLE = "ensemble"
 
 MAX_FINDINGS_PER_CHECK = 20
 
-# If a path is longer than this, a finding names one of its ancestors instead. A path can be a megabyte long, which is
-# too much for findings, because they are rebuilt every second and copied into alerts and recordings.
+# In a finding, a path longer than this is replaced with one of its ancestors. ZooKeeper allows paths of up to a
+# megabyte, but findings must stay small because they are rebuilt every second and copied into alerts and recordings.
 MAX_PATH_CHARS = 500
 
 _UNIT_SUFFIXES = {"bytes": " bytes", "count": "", "ms": " ms", "per-minute": " per minute"}
@@ -32,19 +32,19 @@ _LIMIT_SOURCES = {
 
 
 def shorten_path(path: Path) -> Path:
-    """Return ``path`` or, if it exceeds `MAX_PATH_CHARS`, its nearest ancestor that does not."""
+    """Return ``path`` if it fits in `MAX_PATH_CHARS`. Otherwise, return its nearest ancestor that fits."""
     return path if len(path) <= MAX_PATH_CHARS else parent_of(path[: MAX_PATH_CHARS + 1])
 
 
 def format_path(path: Path) -> str:
-    """Format a znode path as inline code for a finding's text. A long path is cut off as by `shorten_path`."""
+    """Format a znode path as inline code for a finding's text. A long path is truncated with `shorten_path`."""
     shortened = shorten_path(path)
     text = path if shortened == path else join(shortened, "…")
     return "`" + sanitize_name(text).replace("`", "\\x60") + "`"
 
 
 def format_measurement(measurement: Measurement) -> str:
-    """Format the value and the limit of a measurement that has a limit."""
+    """Format a measurement's value and limit. The limit must not be None."""
     suffix = _UNIT_SUFFIXES[measurement.unit]
     source = _LIMIT_SOURCES.get(measurement.limit_source or "", "")
     return f"Measured: {measurement.value:,.0f}{suffix}. Limit: {measurement.limit:,.0f}{suffix}{source}."
@@ -80,8 +80,8 @@ class Check:
     ) -> Finding:
         """Build a finding of this check.
 
-        ``sources`` lists the znodes that the finding reveals, and decides whether it may be shown. For a finding about
-        a znode, it defaults to that znode's path.
+        ``sources`` lists the znodes that the finding reveals. They determine who is allowed to see the finding. If the
+        subject is a znode, ``sources`` defaults to that znode's path.
         """
         key = subject
         if self.subject_kind == "znode" and len(subject) > MAX_PATH_CHARS:
@@ -111,13 +111,13 @@ class Check:
 
 @dataclass(frozen=True)
 class CheckResult:
-    """The current outcome of a check. It has passed only if it has neither findings nor a ``skip_reason``.
+    """The current outcome of a check. The check has passed if there are no findings and no ``skip_reason``.
 
     Attributes:
-        skip_reason: Which input is missing or incomplete, and the setting that would provide it.
-        scan: The scan that would provide the input.
-        is_partial: Whether the check ran on part of its input despite ``skip_reason``, for example on everything
-            except the hidden paths. The alerts of a skipped check can resolve only if this is set.
+        skip_reason: Explains which input is missing or incomplete, and which setting would provide it.
+        scan: The scan that would provide the missing input.
+        is_partial: Whether the check was skipped only in part. For example, it may have covered everything except the
+            hidden paths. While ``skip_reason`` is set, the check's alerts can resolve only if this flag is True.
         unchecked_subjects: The subjects that a partial check did not cover, such as a server that is down.
     """
 
@@ -133,12 +133,12 @@ class CheckResult:
         return self.is_partial or not self.skip_reason
 
     def would_report(self, subject: str) -> bool:
-        """Return whether a problem with ``subject`` would be among the findings, so that its alert may resolve."""
+        """Return whether the check covered ``subject``. Only then can an alert about ``subject`` be resolved."""
         return self.is_current and subject not in self.unchecked_subjects
 
 
 class Monitor(Protocol):
-    """Keeps the state that some related checks need, updating it incrementally from the bridge's inputs."""
+    """Evaluates a group of related checks, and incrementally maintains the state that those checks need."""
 
     def evaluate(self, now_ms: Ms) -> Iterable[CheckResult]:
         """Return one result per check. This is called every second, so it must not walk the tree."""

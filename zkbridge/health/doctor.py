@@ -1,4 +1,7 @@
-"""Run the health checks once, for ``zooscope doctor``. This uses the bridge's monitors, but none of its storage."""
+"""Implement ``zooscope doctor``, which runs the health checks once.
+
+The command uses the same monitoring code as the bridge, but it does not read or write the bridge's stored data.
+"""
 
 from __future__ import annotations
 
@@ -24,14 +27,14 @@ from zkbridge.zookeeper.diagnosis import HINTS, PRECISE_CODES
 
 POLL_INTERVAL_SECONDS = 0.02
 
-# How long to keep retrying unreachable servers, which is longer than a typical leader election. The doctor gives up
-# when a round of connection attempts that started after this time has failed.
+# How long to keep retrying when the servers are unreachable. This is longer than a typical leader election. After this
+# period, the command makes one more round of connection attempts before it gives up.
 RETRY_MS = 3_000
 
-# How long to wait if reading the tree makes no progress, for example because the connection keeps breaking.
+# Give up if no further znodes have been read for this long, for example because the connection keeps breaking.
 STALL_TIMEOUT_MS = 60_000
 
-# Receives the current step, the number of znodes read, and the expected number or 0.
+# Called with a description of the current step, the number of znodes read, and the expected total (0 if unknown).
 ProgressCallback = Callable[[str, int, int], None]
 
 
@@ -104,7 +107,7 @@ class Doctor:
             raise _to_error(Problem("no-quorum", message, HINTS["no-quorum"]))
         if "/" not in self.context.tree:
             raise CommandError("no-chroot", f"The chroot {self.context.chroot} does not exist.", "Check the spelling.")
-        # A server accepts any digest password, so a wrong one shows only in the ACL checks.
+        # A server accepts any digest password, so a wrong password goes unnoticed until an ACL denies access.
         if "/" in self.context.tree.unreadable:
             message = f"The ACL of {self.context.chroot or '/'} does not allow Zooscope to read it."
             raise CommandError("acl-denied", message, HINTS["auth-refused"])
@@ -121,6 +124,9 @@ class Doctor:
 
 
 def _to_error(problem: Problem) -> CommandError:
-    """Convert a connection problem to an error. Remove the promise to retry from its hint, as the doctor exits."""
+    """Convert a connection problem to a `CommandError`.
+
+    The problem's hint may say that Zooscope keeps retrying. That sentence is removed, because this command exits.
+    """
     hint = problem.hint.removesuffix("Zooscope keeps retrying.").removesuffix("Zooscope is trying all servers.")
     return CommandError(problem.code, problem.message, hint.strip())

@@ -32,7 +32,7 @@ def format_text(health: Health, now_ms: Ms, width: int) -> str:
     """Format the findings, the most severe first, followed by the skipped checks and a summary."""
 
     def wrap(text: str, indent: int = 2, hanging_indent: int = 2) -> str:
-        # Paths and settings stay on one line, so that they can be copied.
+        # Never split a path or a setting across lines, so that users can copy it.
         return textwrap.fill(
             text,
             width,
@@ -43,7 +43,7 @@ def format_text(health: Health, now_ms: Ms, width: int) -> str:
         )
 
     blocks = []
-    for _, group in groupby(_sort_findings(health), key=_get_advice):
+    for _, group in groupby(_sort_findings(health), key=_get_grouping_key):
         findings = list(group)
         first = findings[0]
         lines = [f"{first.severity.upper()}: {first.title} [{first.check}]"]
@@ -53,7 +53,7 @@ def format_text(health: Health, now_ms: Ms, width: int) -> str:
         lines += [wrap(f"Impact: {first.impact}"), wrap(f"Remedy: {first.remedy}")]
         for snippet in dict.fromkeys(finding.snippet for finding in findings if finding.snippet):
             lines.append(textwrap.indent(snippet, "      "))
-        # Refer to the file, because the URL in `Finding.docs` needs a running web server.
+        # Point to the Markdown file, because the URL in `Finding.docs` works only while the web server is running.
         lines.append(f"  See docs/operations/health.md#{first.check}")
         blocks.append("\n".join(lines))
 
@@ -74,7 +74,7 @@ def _sort_findings(health: Health) -> list[Finding]:
 
 
 def _list_skipped(health: Health) -> list[SkippedCheck]:
-    """Return the skipped checks, adding to each reason how to run the check from the command line."""
+    """Return the skipped checks. If a command or an option would enable a check, append that hint to the reason."""
     return [
         msgspec.structs.replace(skipped, reason=f"{skipped.reason} {hint}")
         if (hint := _HINTS_BY_SKIP_REASON.get(skipped.reason))
@@ -83,7 +83,7 @@ def _list_skipped(health: Health) -> list[SkippedCheck]:
     ]
 
 
-def _get_advice(finding: Finding) -> tuple[str, ...]:
+def _get_grouping_key(finding: Finding) -> tuple[str, ...]:
     return finding.severity, finding.check, finding.impact, finding.remedy
 
 

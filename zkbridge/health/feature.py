@@ -32,8 +32,8 @@ class HealthFeature:
     """Evaluate the monitors once a second, and publish their results.
 
     Attributes:
-        scans: The latest run of each scan, by name. The next evaluation publishes it.
-        results: The visible results of the last evaluation.
+        scans: The latest run of each scan, by name. Changes are published at the next evaluation.
+        results: The results of the last evaluation, without the findings that users are not allowed to see.
         report: The value of the ``health`` topic.
         security_report: The value of the ``security`` topic.
     """
@@ -63,7 +63,8 @@ class HealthFeature:
         monitors: list[Monitor] = [self._oversized, *servers.monitors, self.scan_monitor]
         self.monitors = [GuardedMonitor(monitor) for monitor in monitors]
 
-        # The alert rules also run on `ensemble.sampled`, so `send_robust` keeps an exception here from stopping them.
+        # `ensemble.sampled` also triggers the alert rules. Call `evaluate` through `send_robust`, so that an exception
+        # in a health check does not prevent the alert rules from running.
         second_passed: Signal[[Ms]] = Signal()
         second_passed.connect(self.evaluate)
         ensemble.sampled.connect(lambda _, now_ms: second_passed.send_robust(now_ms))
@@ -114,7 +115,7 @@ class HealthFeature:
                 await asyncio.sleep(0)
 
     def persist(self, records: RecordStore) -> None:
-        """Keep the silences and the oversized sessions across restarts."""
+        """Store the silences and the list of oversized sessions in ``records``, so that they survive a restart."""
         self._oversized.persist(records)
         self._silences.persist(records)
 
@@ -174,5 +175,5 @@ class HealthFeature:
 
 
 def _list_data_sources(report: Health) -> set[Path]:
-    """Return the znodes whose data the findings show, such as the name of a session."""
+    """Return the paths of the znodes whose data appears in the findings, for example as a session name."""
     return {path for finding in report.findings.values() for path in finding.sources.data}

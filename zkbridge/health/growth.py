@@ -25,8 +25,8 @@ MIN_INCREASE_ZNODES = 1_000
 # A subtree that reaches no new maximum for this long has stopped growing.
 MAX_IDLE_MS = 30 * 60_000
 
-# The ancestor of growing subtrees gets its own finding only if it grows this many times faster than they do together.
-# A one-time bulk load under the ancestor cannot raise its rate by a larger factor (see `MIN_RISE_FRACTION`).
+# An ancestor of growing subtrees is reported separately only if its growth rate exceeds their combined rate by this
+# factor. A one-time bulk load cannot inflate the ancestor's rate by more than this factor (see `MIN_RISE_FRACTION`).
 MIN_ANCESTOR_RATE_FACTOR = 4
 
 MAX_TRACKED_SUBTREES = 100
@@ -37,7 +37,10 @@ DIFFERENCES_PER_STEP = 2_000
 
 
 class Growth(NamedTuple):
-    """A subtree that has gained ``znodes`` in ``duration_ms``. ``writer`` is the responsible session, or 0."""
+    """A subtree that has grown by ``znodes`` znodes in ``duration_ms``.
+
+    ``writer`` is the session that created most of the recent znodes, or 0 if no such session is known.
+    """
 
     path: Path
     znodes: int
@@ -76,10 +79,12 @@ class _Subtree:
 
 
 class GrowthTracker:
-    """Sample the net number of znodes added to each changing subtree. No subtree is ever counted in full.
+    """Detect growing subtrees by sampling the net number of znodes added to each.
+
+    The tracker counts only creations and deletions, so it never has to traverse a subtree.
 
     Attributes:
-        growing: The most specific subtrees that grow steadily, as of the last sample.
+        growing: The deepest subtrees that were growing steadily at the last sample.
     """
 
     def __init__(self, tree: TreeReader) -> None:
@@ -109,7 +114,7 @@ class GrowthTracker:
                         self._record_creator(write.path[len(chroot) :], transaction.session)
 
     def run_step(self) -> bool:
-        """Count queued differences for a few milliseconds. Return whether more steps are needed."""
+        """Process one batch of queued differences, which takes a few milliseconds. Return whether any remain."""
         added_children = Counter[Path]()
         for _ in range(min(DIFFERENCES_PER_STEP, len(self._pending))):
             difference = self._pending.popleft()
@@ -159,8 +164,8 @@ class GrowthTracker:
 
     def _find_growing(self) -> list[Growth]:
         reported = {growth.path for growth in self.growing}
-        # A new finding needs the full threshold. Half of it is enough to keep an existing finding, or to attribute an
-        # ancestor's growth to the subtree.
+        # A subtree must grow by `MIN_INCREASE_ZNODES` before it is first reported. Half of that is enough for it to
+        # stay reported, or to count as the cause of an ancestor's growth.
         candidates = {
             path: subtree
             for path, subtree in self._subtrees.items()
@@ -199,7 +204,7 @@ class GrowthTracker:
                 self._creators.popitem(last=False)
 
     def _update_writer(self, root: Path, subtree: _Subtree) -> None:
-        """Find the session that created most of the subtree's recent znodes that still exist."""
+        """Set ``subtree.writer`` to the session that created most of the recent znodes, ignoring deleted ones."""
         prefix = root.rstrip("/") + "/"
         counts = Counter(
             session for path, session in self._creators.items() if path.startswith(prefix) and self._tree.get(path)

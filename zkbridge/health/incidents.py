@@ -1,4 +1,7 @@
-"""Record losses of the quorum and bursts of session expiries, with the evidence from the preceding minutes."""
+"""Record incidents, and list their possible causes from the preceding minutes.
+
+An incident is a loss of quorum or a burst of session expiries.
+"""
 
 from __future__ import annotations
 
@@ -25,12 +28,14 @@ from zkbridge.storage.records import Collection, Record, RecordStore
 IncidentKind = Literal["quorum-lost", "sessions-expired"]
 
 LOOKBACK_MS = 5 * 60_000
-# A server reports a pause or a slow fsync only afterward, so causes are added for this long after an incident begins.
-# A repetition within this time belongs to the same incident.
+# A server reports a pause or a slow fsync only after it has ended, so an incident's causes are updated for this long
+# after the incident begins. If the problem recurs within this time, it counts as the same incident.
 FOLLOW_UP_MS = 2 * 60_000
-# A finding or server failure that appears later than this after the start of an incident is an effect, not a cause.
+# A finding or server failure counts as a cause only if it is detected no more than this long after the incident began.
 DETECTION_DELAY_MS = 5_000
-# After an oversized session ends, the servers fail one by one. Measured on 3.8.0: the quorum was lost within 6 to 42 s.
+# A session is oversized if it owns so many ephemeral znodes that the transaction that closes it exceeds the size limit.
+# When such a session ends, the servers fail one by one. In tests on ZooKeeper 3.8.0, the quorum was lost 6 to 42 s
+# later.
 SESSION_CLOSE_LOOKBACK_MS = 2 * 60_000
 
 RETENTION_MS = 7 * 24 * 3_600_000
@@ -38,14 +43,14 @@ MAX_INCIDENTS_PER_KIND = 5
 MAX_CAUSES = 8
 
 # Session expiries count as a burst if at least `MIN_BURST_SESSIONS` happen within a minute, and that number is at least
-# `BURST_FACTOR` times the average of the preceding `BASELINE_MINUTES`.
+# `BURST_FACTOR` times the per-minute average over the preceding `BASELINE_MINUTES`.
 MIN_BURST_SESSIONS = 5
 BURST_WINDOW_MS = 60_000
 BURST_FACTOR = 3
 BASELINE_MINUTES = 10
 
-# The checks whose evidence can explain each kind of incident, the most likely first. The evidence of FAULT_TOLERANCE
-# is a server that was down.
+# The health checks that can explain each kind of incident, with the most likely cause first. Here, FAULT_TOLERANCE
+# stands for a server that was down.
 _CAUSES: dict[IncidentKind, tuple[str, ...]] = {
     "quorum-lost": (
         SESSION_CLOSE_SIZE.id,
@@ -79,7 +84,7 @@ class _Observation(NamedTuple):
 
 
 class _ExpiryCounter:
-    """Count the expiries that one source has reported recently."""
+    """Count the recent session expiries reported by one source, such as the servers' metrics."""
 
     def __init__(self) -> None:
         self._counts_by_second: deque[tuple[int, int]] = deque()
@@ -102,7 +107,7 @@ class _ExpiryCounter:
 
 
 class SessionExpiries:
-    """Detect bursts of expiries in the servers' counters, the leader's transactions, or the session lists."""
+    """Detect bursts of session expiries, using the servers' metrics, the leader's transactions and session lists."""
 
     def __init__(self, registry: SessionRegistry) -> None:
         self._registry = registry
@@ -120,7 +125,7 @@ class SessionExpiries:
             self._from_metrics.add(total - previous if total >= previous else total, report.at)
 
     def add_transactions(self, transactions: Iterable[Transaction | TransactionGap], now_ms: Ms) -> None:
-        # After a restart of the bridge, the leader replays old transactions.
+        # Ignore old transactions, which the leader replays after the bridge restarts.
         count = sum(
             isinstance(item, Transaction) and item.is_expiry and now_ms - item.at <= BURST_WINDOW_MS
             for item in transactions
@@ -158,7 +163,7 @@ class IncidentLog:
         self._faults = faults
         self._expiries = expiries
         self._observations: dict[str, _Observation] = {}
-        # Maps each kind to (start time, time last seen) of its latest incident since the bridge started.
+        # For each kind of incident, when the latest one began and when it was last observed. This is not persisted.
         self._periods: dict[IncidentKind, tuple[Ms, Ms]] = {}
         self._largest_burst = 0
 
@@ -174,7 +179,7 @@ class IncidentLog:
         records.register(Collection("health-incidents", Incident, list_records, restore, lambda: self.incidents))
 
     def retain(self, is_visible: Callable[[Sources], bool]) -> None:
-        """Discard the evidence that may no longer be shown."""
+        """Discard the evidence that viewers are no longer allowed to see."""
         self._observations = {
             key: seen for key, seen in self._observations.items() if is_visible(seen.evidence.sources)
         }
@@ -184,7 +189,7 @@ class IncidentLog:
         ]
 
     def update(self, results: Sequence[CheckResult], now_ms: Ms) -> None:
-        """Apply the results of one evaluation of all monitors."""
+        """Update the incidents with the results of one round of health checks."""
         self._observe(results, now_ms)
         if self._quorum.lost_at_ms is not None:
             self._continue_period("quorum-lost", self._quorum.lost_at_ms, now_ms)
@@ -206,7 +211,7 @@ class IncidentLog:
         self.incidents = retained
 
     def _continue_period(self, kind: IncidentKind, started_at_ms: Ms, now_ms: Ms) -> bool:
-        """Record that an incident is going on. Return whether it is a new one."""
+        """Record that an incident is in progress. Return whether it is a new incident."""
         period = self._periods.get(kind)
         is_new = period is None or now_ms - period[1] > FOLLOW_UP_MS
         self._periods[kind] = (started_at_ms if period is None or is_new else period[0], now_ms)
@@ -264,14 +269,15 @@ class IncidentLog:
         return sorted(latest_by_message.values(), key=lambda cause: (checks.index(cause.check), -cause.at))[:MAX_CAUSES]
 
     def _may_have_ended_oversized(self, session: _Observation, at_ms: Ms) -> bool:
-        """Return whether the session may have ended at ``at_ms``, while it was too large to close."""
+        """Return whether the session might have ended shortly before ``at_ms`` while it was oversized."""
         tracked = self._registry.sessions.get(parse_hex(session.subject))
         if tracked is not None and tracked.connected:
             return False
         recent_ms = at_ms - SESSION_CLOSE_LOOKBACK_MS
         if session.is_past_limit:
             return session.last_seen_at_ms >= recent_ms
-        # A session that has only just become large may have passed the limit before the mirror read its last znodes.
+        # The session was last seen below the limit. If it became large only recently, it may have exceeded the limit
+        # before the mirror had read its newest znodes.
         return session.evidence.at >= recent_ms
 
 
@@ -283,13 +289,15 @@ def _is_past_limit(finding: Finding) -> bool:
 def _is_possible_cause(finding: Finding, now_ms: Ms) -> bool:
     """Return whether a finding can explain an incident.
 
-    Findings about server faults and failures are excluded, because other sources give more exact evidence of them.
+    Findings about server faults and about servers that are down are excluded, because `ServerFaultsMonitor` and the
+    server probes provide more precise evidence.
     """
     if finding.check == SESSION_CLOSE_SIZE.id:
         return True
     if finding.check == server_resources.CERTIFICATE_EXPIRY.id:
         return finding.limit_reached_at is not None and finding.limit_reached_at <= now_ms
-    # These counters are sampled, so Zooscope may not see them reach the limit. A critical finding is enough.
+    # These counters are only sampled, so Zooscope might miss the moment when one reaches its limit. A critical finding
+    # therefore counts as a possible cause.
     is_counter = finding.check in (server_resources.FILE_DESCRIPTORS.id, server_resources.ZXID_ROLLOVER.id)
     return is_counter and finding.severity == "critical"
 
@@ -297,7 +305,7 @@ def _is_possible_cause(finding: Finding, now_ms: Ms) -> bool:
 def _describe_finding(finding: Finding) -> str:
     if finding.check != SESSION_CLOSE_SIZE.id:
         return f"{finding.title}: {finding.message}"
-    # Zooscope usually does not see the session end, because the followers reject that very transaction.
+    # Zooscope usually does not see the session end, because the followers reject the transaction that closes it.
     name = f" ({finding.subject_name})" if finding.subject_name else ""
     if not _is_past_limit(finding):
         return f"Session {finding.subject}{name} grew quickly, and may have ended past its limit. {finding.message}"

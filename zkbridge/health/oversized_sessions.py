@@ -1,4 +1,7 @@
-"""Keep reporting a session that ended while it was too large to close, because its transaction stays in the log."""
+"""Keep reporting a session whose closeSession transaction exceeds ``jute.maxbuffer``, even after the session ends.
+
+The oversized transaction stays in the transaction log, where it can prevent a server from restarting.
+"""
 
 from __future__ import annotations
 
@@ -18,10 +21,10 @@ from zkbridge.runtime.context import Context
 from zkbridge.sessions.registry import SessionRegistry
 from zkbridge.storage.records import Collection, Record, RecordStore
 
-# The mirror and the servers' lists of connections may take this long to reflect the end of a session.
+# Zooscope's copy of the tree and the servers' connection lists may take this long to reflect the end of a session.
 SETTLE_MS = 10_000
 
-# A variant of the check for sessions that have ended. It keeps the check's ID, so that the alert keeps firing.
+# The variant of `SESSION_CLOSE_SIZE` for sessions that have ended. It has the same ID, so that the alert keeps firing.
 _ENDED_SESSION = replace(
     SESSION_CLOSE_SIZE,
     impact="A server that has logged the record fails to start, with “Unreasonable length”.",
@@ -34,7 +37,8 @@ class OversizedSession(msgspec.Struct, frozen=True):
     """A session whose close transaction exceeds the size limit.
 
     Attributes:
-        at_ms: When the session was last seen past the limit. For an ended session, when Zooscope noticed the end.
+        at_ms: The last time that the session was seen to exceed the limit. If the session has ended, this is the time
+            at which Zooscope noticed that.
     """
 
     size_bytes: int
@@ -43,7 +47,7 @@ class OversizedSession(msgspec.Struct, frozen=True):
 
 
 class OversizedSessionMonitor:
-    """Return the results of a `TreeMonitor`, with a finding added for each session that has ended past the limit."""
+    """Extend the results of a `TreeMonitor` with a finding for each session that ended while it was oversized."""
 
     def __init__(
         self, context: Context, tree_monitor: TreeMonitor, registry: SessionRegistry, reports: ServerReports
@@ -55,7 +59,10 @@ class OversizedSessionMonitor:
         self._sessions: dict[Hex, OversizedSession] = {}
 
     def persist(self, records: RecordStore) -> None:
-        """Keep the sessions across restarts, including the live ones, which may end while the bridge is down."""
+        """Save the oversized sessions across restarts.
+
+        Live sessions are saved too, because they may end while the bridge is down.
+        """
 
         def list_records() -> dict[str, Record[OversizedSession]]:
             return {session_id: Record(None, session) for session_id, session in self._sessions.items()}
@@ -79,7 +86,8 @@ class OversizedSessionMonitor:
         if result.is_current:
             for finding in result.findings:
                 if finding.measurement is not None and finding.measurement.value > limit.value:
-                    # The largest size counts, because the mirror may remove an ended session's znodes in steps.
+                    # Keep the largest size seen. When a session ends, its znodes may disappear from Zooscope's copy of
+                    # the tree in several steps, so later measurements can be too small.
                     previous_bytes = sessions[finding.subject].size_bytes if finding.subject in sessions else 0
                     size_bytes = max(int(finding.measurement.value), previous_bytes)
                     sessions[finding.subject] = OversizedSession(size_bytes, now_ms)
@@ -95,12 +103,13 @@ class OversizedSessionMonitor:
         return replace(result, findings=[*result.findings, *ended])
 
     def _update(self, session_id: Hex, session: OversizedSession, now_ms: Ms) -> OversizedSession | None:
-        """Return the session's new state, or None if the danger has passed."""
-        number = parse_hex(session_id)
-        owns_znodes = bool(self._context.tree.owners.get(number))
+        """Return the session's new state, or None if the session no longer needs to be tracked."""
+        numeric_session_id = parse_hex(session_id)
+        owns_znodes = bool(self._context.tree.owners.get(numeric_session_id))
         if session.has_ended:
-            # The end was inferred from the missing znodes. If the session is alive after all, a client deleted them.
-            tracked = self._registry.sessions.get(number)
+            # The session was assumed to have ended because its ephemeral znodes disappeared. If it turns out to be
+            # alive, then a client deleted those znodes and no oversized transaction was logged.
+            tracked = self._registry.sessions.get(numeric_session_id)
             last_seen_at_ms = (tracked.last_seen_at or 0) if tracked is not None and tracked.connected else 0
             is_alive = owns_znodes or last_seen_at_ms > session.at_ms + SETTLE_MS
             return None if is_alive or self._reports.have_all_started_since(session.at_ms) else session

@@ -56,7 +56,8 @@ class _Outage:
     def update(self, is_faulty: bool, now_ms: Ms) -> bool:
         """Record an observation, and return whether to report the fault.
 
-        A fault that exists from the first observation on gets no grace period, unless the servers are still starting.
+        A fault that was already present at the first observation is reported immediately. If the servers start together
+        with the bridge, the grace period applies to such a fault too.
         """
         if not is_faulty:
             self.was_ever_healthy = True
@@ -71,13 +72,13 @@ class _Outage:
 
 
 class QuorumMonitor:
-    """Evaluate the checks on the quorum.
+    """Evaluate the health checks for quorum loss, fault tolerance and the number of voters.
 
     Args:
-        expects_startup: The servers start together with the bridge, as in the lab.
+        expects_startup: Whether the servers start together with the bridge, as in the lab.
 
     Attributes:
-        lost_at_ms: When the quorum was lost. None if no loss is being reported, or if its start was not observed.
+        lost_at_ms: When the quorum was lost. None if no loss is being reported, or if the loss predates monitoring.
     """
 
     def __init__(self, ensemble: EnsembleState, *, expects_startup: bool) -> None:
@@ -145,7 +146,7 @@ class QuorumMonitor:
             return CheckResult(EVEN_VOTERS, skip_reason=_UNKNOWN_VOTERS)
         rule = self._ensemble.rule
         count = len(rule.voters)
-        if rule.groups or count % 2:  # In a hierarchical quorum, the weights decide.
+        if rule.groups or count % 2:  # A hierarchical quorum depends on weights, not on the number of voters.
             return CheckResult(EVEN_VOTERS)
         message = f"The ensemble has {count} voters, which tolerate no more failures than {count - 1}."
         return CheckResult(EVEN_VOTERS, [EVEN_VOTERS.build_finding("warning", ENSEMBLE, message)])

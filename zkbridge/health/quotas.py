@@ -1,4 +1,4 @@
-"""Check how much of its ZooKeeper quota each subtree uses."""
+"""Report the subtrees that are close to their ZooKeeper quota or have exceeded it."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ UNREADABLE_REASON = (
 )
 
 
-class _Use(NamedTuple):
-    """How much of one limit a subtree uses."""
+class _LimitUsage(NamedTuple):
+    """A subtree's usage, measured against one of its quota limits."""
 
     value: int
     limit: int
@@ -52,13 +52,13 @@ class QuotaCheck:
             ("hard", _HARD_LIMIT_KEYS, self._hard_thresholds),
             ("soft", _SOFT_LIMIT_KEYS, self._soft_thresholds),
         ):
-            uses = {
-                root: use
+            usages = {
+                root: highest
                 for root, limits in limits_by_root.items()
-                if limits and (use := _find_highest_use(usage_by_root[root], limits, keys))
+                if limits and (highest := _find_highest_usage(usage_by_root[root], limits, keys))
             }
-            for root, rating in thresholds.rate({root: use.fraction for root, use in uses.items()}, now_ms).items():
-                value, limit, unit = uses[root]
+            for root, rating in thresholds.rate({root: used.fraction for root, used in usages.items()}, now_ms).items():
+                value, limit, unit = usages[root]
                 amount = format_count(value, "znode") if unit == "count" else f"{format_count(value, 'byte')} of data"
                 finding = QUOTA.build_finding(
                     rating.severity,
@@ -93,10 +93,10 @@ def _get_limits_path(root: Path) -> Path:
     return f"{QUOTA_ROOT}{root}/{QUOTA_LIMITS_NAME}"
 
 
-def _find_highest_use(usage: QuotaUsage, limits: Mapping[str, int], keys: Mapping[str, Unit]) -> _Use | None:
-    uses = [
-        _Use(usage.znodes if unit == "count" else usage.data_bytes, limits[key], unit)
+def _find_highest_usage(usage: QuotaUsage, limits: Mapping[str, int], keys: Mapping[str, Unit]) -> _LimitUsage | None:
+    usages = [
+        _LimitUsage(usage.znodes if unit == "count" else usage.data_bytes, limits[key], unit)
         for key, unit in keys.items()
         if limits.get(key, -1) >= 0  # -1 means unlimited.
     ]
-    return max(uses, key=lambda use: use.fraction, default=None)
+    return max(usages, key=lambda limit_usage: limit_usage.fraction, default=None)

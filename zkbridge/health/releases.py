@@ -11,14 +11,14 @@ Version = tuple[int, int, int]
 # When `CURRENT_RELEASES` and `ADVISORIES` were last updated.
 TABLE_DATE = datetime(2026, 12, 26, tzinfo=UTC)
 
-# The latest release of each branch that is still supported, the oldest first.
+# The latest release of each supported branch, in ascending order.
 CURRENT_RELEASES: tuple[Version, ...] = ((3, 8, 8), (3, 9, 7), (3, 10, 0))
 
 
 class Advisory(NamedTuple):
-    """Vulnerabilities, and the first release of each branch that fixes them.
+    """A set of vulnerabilities. For each affected branch, ``fixed_in`` has the first release that fixes them.
 
-    Other branches are either unaffected, or were not assessed because they had reached their end of life.
+    A branch that is not listed is either unaffected, or was not assessed because it had reached its end of life.
     """
 
     cves: tuple[str, ...]
@@ -62,7 +62,7 @@ def is_newer_than_table(version: Version) -> bool:
 
 
 def get_upgrade(version: Version) -> Version:
-    """Return the nearest current release for a version that is affected or has reached its end of life."""
+    """Return the closest current release that a vulnerable or end-of-life version can be upgraded to."""
     return next(release for release in CURRENT_RELEASES if release >= version)
 
 

@@ -1,4 +1,7 @@
-"""Walk the trees of all servers in step, and reread the znodes that differ (see `zkbridge.health.replicas`)."""
+"""Find inconsistencies between replicas by reading the same znodes from every server.
+
+A znode whose copies differ is reread to rule out replication lag (see `zkbridge.health.replicas`).
+"""
 
 from __future__ import annotations
 
@@ -19,8 +22,8 @@ from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE
 from zkbridge.zookeeper.replicas import Replicas
 from zkbridge.zookeeper.scan_reads import Throttle
 
-# The size assumed for a znode that the mirror does not have. It keeps a batch of such znodes small enough that the
-# reply stays below 64 MiB even if each has the maximum size.
+# The size assumed for a znode that is not in the mirror. This value limits how many such znodes fit into one batch, so
+# that the reply stays below 64 MiB even if every znode has the maximum size.
 UNKNOWN_ZNODE_BYTES = 20_000
 
 
@@ -28,8 +31,8 @@ class ReplicaScan:
     """One comparison of the servers' trees.
 
     Args:
-        tree: The mirror. It is only used to estimate the size of replies, because it reflects a single server.
-        on_progress: Receives the number of znodes that each batch has compared.
+        tree: The mirror. It reflects only one server, so it is used only to estimate the size of replies.
+        on_progress: Called after each batch with the number of znodes in that batch.
     """
 
     def __init__(
@@ -46,7 +49,7 @@ class ReplicaScan:
         self._paths_to_list: list[Path] = []
 
     async def run(self) -> Comparison:
-        """Compare the trees. Raise `zkbridge.zookeeper.scan_reads.ScanError` if a server fails meanwhile."""
+        """Compare the trees. Raise `zkbridge.zookeeper.scan_reads.ScanError` if a server fails during the scan."""
         if len(self._replicas.servers) > 1:
             await self._replicas.synchronize()
             while self._paths_to_read or self._paths_to_list:
@@ -76,7 +79,7 @@ class ReplicaScan:
         self._on_progress(len(paths))
 
     async def _list_batch(self) -> None:
-        """Queue the children that any server has."""
+        """List the children of a batch of znodes, and queue every child that exists on at least one server."""
         paths = await self._take_batch(
             self._paths_to_list, lambda path: ASSUMED_NAME_BYTES * self._child_counts_to_list[path]
         )
@@ -105,7 +108,7 @@ class ReplicaScan:
         return dict(copies)
 
     async def _take_batch(self, pending: list[Path], estimate_bytes: Callable[[Path], int]) -> list[Path]:
-        """Remove as many paths from ``pending`` as fit into one request, and wait until it may be sent."""
+        """Remove as many paths from ``pending`` as fit into one request, and wait for the throttle."""
         paths: list[Path] = []
         reply_bytes = 0
         characters = 0

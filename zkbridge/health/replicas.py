@@ -1,12 +1,15 @@
-"""Decide whether the servers' copies of a znode differ, although clients keep writing to it.
+"""Detect replica divergence by comparing the servers' copies of a znode while clients may be writing to it.
 
-Servers cannot be read at the same zxid, so two copies that differ prove nothing. Each candidate is therefore read three
-times from every server, and between the rounds all servers catch up with everything that any of them has shown. If a
-property is the same on one server in the first and the third round, it had that value throughout: every property
-includes a zxid or a version, so it cannot have changed and changed back. A healthy server must then show the same value
-in the second round.
+The servers cannot all be read at the same zxid, so a difference between two copies may just be a write in progress.
+Each suspect znode is therefore read from every server in three rounds. Between rounds, all servers catch up with the
+latest state that any server has returned.
 
-A znode that is missing in the first and the third round proves nothing, because it may have existed in between.
+If a server returns the same value for a property in the first and third rounds, the property had that value throughout.
+It cannot have changed and changed back, because every property includes a zxid or a version. Every healthy server must
+therefore have returned that value in the second round.
+
+This reasoning does not apply to a znode that is missing in the first and third rounds, because the znode may have
+existed in between.
 """
 
 from __future__ import annotations
@@ -41,7 +44,9 @@ Copies = Mapping[str, Znode | None]
 
 @dataclass(frozen=True)
 class _Property:
-    """A part of a znode that is compared separately, so that frequent changes to the other parts cannot hide it.
+    """One aspect of a znode, such as its data or its ACL.
+
+    Properties are compared separately, so that frequent changes to one property cannot mask a difference in another.
 
     Attributes:
         get_value: Returns the value to compare, or None if it is not known.
@@ -61,7 +66,7 @@ def _describe_data(znode: Znode) -> str:
     return f"version {znode.version} (zxid {format_hex(znode.mzxid)}, {format_count(znode.data_length, 'byte')})"
 
 
-# cversion, pzxid and numChildren are left out. They would report the parent of every missing znode as well.
+# cversion, pzxid and numChildren are not compared. Otherwise, the parent of every missing znode would also be reported.
 _PROPERTIES = (
     _Property("The znode differs", lambda znode: (znode.czxid, znode.ctime, znode.session), _describe_creation),
     _Property("The data differs", lambda znode: (znode.mzxid, znode.version, znode.data_length), _describe_data),
@@ -81,7 +86,7 @@ def is_replicated(absolute_path: Path) -> bool:
 
 
 def describe_difference(before: Copies, current: Copies, after: Copies) -> str:
-    """Return how the copies of a znode differ, given the three rounds of reads, or '' if no difference is proven."""
+    """Describe how the copies of a znode differ. Return '' if the three rounds of reads prove no difference."""
     unchanged = [
         (first, last)
         for server, first in before.items()
@@ -117,8 +122,9 @@ class Comparison:
 
     Attributes:
         servers: The IDs of the servers that were compared.
-        unavailable: Why each of the other servers could not be read.
-        differences: The descriptions of the `MAX_FINDINGS` differing znodes that are closest to the root.
+        unavailable: Maps the ID of each server that could not be read to the reason.
+        differences: Maps the path of each differing znode to a description. Only the `MAX_FINDINGS` paths closest to
+            the root are kept.
         unreadable_count: The number of znodes that at least one server did not allow Zooscope to read.
     """
 
@@ -135,7 +141,7 @@ class Comparison:
             del self.differences[max(self.differences, key=lambda path: (path.count("/"), path))]
 
     def keep_unverified(self, previous: Comparison) -> None:
-        """Keep the differences of an earlier comparison if one of its servers is unavailable now."""
+        """Carry over the differences from ``previous`` if any server that was compared then is unavailable now."""
         if absent := [server for server in previous.servers if server in self.unavailable]:
             self.servers = [*self.servers, *absent]
             for path in previous.differences.keys() - self.differences.keys():

@@ -13,7 +13,7 @@ from zkbridge.health.check import Check, CheckResult, Monitor
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.health import SEVERITIES, FindingTrend, Health, PassedCheck, Silence, SkippedCheck
 
-# A trend covers one hour.
+# A trend is the series of a finding's recent measurements. With these values, it covers one hour.
 TREND_INTERVAL_MS = 30_000
 MAX_TREND_SAMPLES = 121
 
@@ -23,12 +23,15 @@ logger = logging.getLogger(__name__)
 
 
 class GuardedMonitor:
-    """Report a monitor's checks as skipped while it raises exceptions. Its last findings remain."""
+    """Wrap a monitor and catch its exceptions.
+
+    While the monitor is failing, its checks are reported as skipped and keep their last findings.
+    """
 
     def __init__(self, monitor: Monitor) -> None:
         self._monitor = monitor
         self._has_logged_failure = False
-        # A monitor's checks are not known until it has succeeded once.
+        # The monitor's checks are unknown until its first successful evaluation, so start with a placeholder.
         placeholder = Check("internal-error", type(monitor).__name__, "ensemble", impact="", remedy="")
         self._results = [CheckResult(placeholder)]
 
@@ -44,7 +47,7 @@ class GuardedMonitor:
 
 
 class FindingHistory:
-    """Remember when each current finding first appeared, and its recent measurements.
+    """Record the start time and the recent measurements of each current finding.
 
     Attributes:
         since: Maps each finding ID to the time at which the finding appeared.
@@ -59,7 +62,7 @@ class FindingHistory:
     def update(self, results: Sequence[CheckResult], now_ms: Ms) -> None:
         findings = [finding for result in results for finding in result.findings]
         self.since = {finding.id: self.since.get(finding.id, now_ms) for finding in findings}
-        # Every viewer can subscribe to a trend, so security findings have none.
+        # Trends are visible to every viewer, so they are not recorded for security findings.
         values = {
             finding.id: finding.measurement.value
             for result in results
@@ -81,7 +84,10 @@ class FindingHistory:
 
 
 def filter_findings(result: CheckResult, is_visible: Callable[[Sources], bool]) -> CheckResult:
-    """Remove the findings that may not be shown. A check that had such findings has not passed."""
+    """Remove the findings that must not be shown.
+
+    If any are removed, the result gets a skip reason so that the check is not reported as passed.
+    """
     findings = [finding for finding in result.findings if is_visible(finding.sources)]
     if len(findings) == len(result.findings):
         return result
@@ -90,7 +96,10 @@ def filter_findings(result: CheckResult, is_visible: Callable[[Sources], bool]) 
 
 
 def build_report(results: Iterable[CheckResult], since: Mapping[str, Ms], silences: Mapping[str, Silence]) -> Health:
-    """Sort results into findings, passed checks and skipped checks. ``since`` and ``silences`` are by finding ID."""
+    """Divide the results into findings, passed checks and skipped checks.
+
+    ``since`` and ``silences`` are keyed by finding ID.
+    """
     findings = {}
     passed = []
     skipped = []

@@ -1,4 +1,7 @@
-"""Start and cancel scans. They put load on the ensemble, so only one runs at a time."""
+"""Start and cancel the on-demand health scans: the ACL scan and the replica comparison.
+
+Scans put load on the ensemble, so only one runs at a time.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,7 @@ from zkbridge.zookeeper.replicas import connect_replicas
 from zkbridge.zookeeper.scan_reads import Throttle
 from zkbridge.zookeeper.session import Session
 
-# The time after the end of a scan before the same scan can start again.
+# After a scan ends, the same scan cannot be started again for this long.
 COOLDOWN_SECONDS = 10
 
 # The comparison fails if a server is unresponsive for a third of this timeout.
@@ -33,7 +36,7 @@ REPLICA_SESSION_TIMEOUT_SECONDS = 30.0
 
 SCAN_TITLES: dict[ScanName, str] = {"acls": "ACL scan", "replicas": "replica comparison"}
 
-# A function that runs a whole scan. Its argument is a progress callback, which receives the size of each batch read.
+# A function that runs a whole scan. It takes a progress callback, and calls it with the number of znodes in each batch.
 Scanner = Callable[[Callable[[int], None]], Awaitable[None]]
 
 logger = logging.getLogger(__name__)
@@ -45,7 +48,8 @@ def create_scanners(context: Context, connection: Connection, monitor: ScanMonit
     def create_session(member: Member) -> Session:
         config = connection.config
         address = (member.host, member.port)
-        # An advertised name may resolve to a foreign server, so credentials go only to addresses of the connect string.
+        # A host name that the ensemble advertises may resolve to an unrelated server. Send credentials only to the
+        # addresses in the connect string.
         is_trusted = address in connection.session.hosts.servers
         return Session(
             ConnectString((address,), context.chroot),
@@ -73,8 +77,8 @@ class ScanCommands:
     """Handle ``health.scan`` and ``health.scan.cancel``.
 
     Args:
-        scans: Receives the state of the latest run of each scan.
-        on_change: Called when a scan starts or ends, but not for its progress.
+        scans: The dictionary in which this object stores the state of each scan's latest run.
+        on_change: Called when a scan starts or ends. It is not called for progress updates.
     """
 
     def __init__(

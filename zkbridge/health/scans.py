@@ -15,7 +15,7 @@ NO_COMPARISON_REASON = "The comparison runs only on request."
 
 
 class ScanMonitor:
-    """Report the outcome of the last scans that finished. A failed or canceled scan changes nothing."""
+    """Report the results of the most recently completed scans. A failed or canceled scan does not replace them."""
 
     def __init__(self, context: Context) -> None:
         self._scope_reasons = []
@@ -41,7 +41,8 @@ class ScanMonitor:
         self._replica_result = comparison.build_result(self._scope_reasons)
         self._has_found_differences |= bool(comparison.differences)
         if comparison.unavailable and not self._has_found_differences:
-            # Do not let this result resolve alerts. One from before a restart may be about the unavailable server.
+            # Clear `is_partial` so that this result cannot resolve alerts. An alert that fired before the bridge
+            # restarted may concern a server that was unavailable for this comparison.
             self._replica_result = replace(self._replica_result, is_partial=False)
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:

@@ -1,4 +1,4 @@
-"""Check that the servers agree on their version and settings, and that the version is supported."""
+"""Check the servers for mismatched versions or settings, end-of-life releases and known vulnerabilities (CVEs)."""
 
 from __future__ import annotations
 
@@ -84,7 +84,10 @@ class ServerConfigurationMonitor:
         yield _check_vulnerabilities(versions, skip_reason)
 
     def _update_known_values(self) -> None:
-        """Keep the previous values of a server that reports none, and forget servers that have left the ensemble."""
+        """Update the version and settings of each server, and forget servers that have left the ensemble.
+
+        If a server does not report its version or its settings, the last known values are kept.
+        """
         versions = {}
         settings = {}
         for probe in self._ensemble.probes:
@@ -126,7 +129,7 @@ def _explain_missing_settings(report: ServerMetricsReport) -> str:
 
 
 def _describe_difference(values_by_server: Mapping[str, str]) -> str:
-    """Return a text such as '2000 on servers 1 and 2, 3000 on server 3', or '' if all values are equal."""
+    """Return a description such as '2000 on servers 1 and 2, 3000 on server 3', or '' if all values are equal."""
     servers_by_value: dict[str, list[str]] = {}
     for server_id, value in values_by_server.items():
         servers_by_value.setdefault(value, []).append(server_id)
@@ -136,7 +139,10 @@ def _describe_difference(values_by_server: Mapping[str, str]) -> str:
 
 
 def _explain_missing_version(probe: Probe) -> str:
-    """Return why a probe has no ZooKeeper version, or '' if it has one. ClickHouse Keeper never has one."""
+    """Return the reason why a server's ZooKeeper version is unknown, or '' if the version is known.
+
+    The version is always unknown for ClickHouse Keeper.
+    """
     if releases.parse_version(probe.version):
         return ""
     if probe.mode == "looking":

@@ -14,18 +14,19 @@ from zkbridge.model.text import format_count, format_duration
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.health import Evidence, Finding, Measurement, Severity
 
-# A finding lasts this long after the last occurrence.
+# A finding remains active for this long after the fault last occurred.
 WINDOW_MS = 15 * 60_000
 
 # The defaults of fsync.warningthresholdms and jvm.pause.info-threshold.ms, above which ZooKeeper logs a message.
 SLOW_FSYNC_MS = 1_000
 LONG_PAUSE_MS = 1_000
 
-# A disk is also slow if its average between two polls is high.
+# A disk also counts as slow if the average fsync time between two polls reaches this value.
 SLOW_AVERAGE_FSYNC_MS = 100
 MIN_FSYNCS_FOR_AVERAGE = 10
 
-# ZooKeeper's pause monitor oversleeps slightly on every cycle. This much per cycle is not counted as a pause.
+# ZooKeeper's pause monitor sleeps in a loop and reports how late it wakes up. It is always slightly late, so this much
+# delay per iteration is not counted as a pause.
 SLEEP_JITTER_MS = 10
 
 SLOW_FSYNC = Check(
@@ -82,14 +83,17 @@ _MIN_OBSERVATION_MS = 60_000
 
 
 class _Occurrence(NamedTuple):
-    """The increase of a counter between two polls, or the longest duration in ms between them."""
+    """A fault that was observed between two polls.
+
+    ``amount`` is a duration in milliseconds for slow fsyncs and JVM pauses, and a count for the other checks.
+    """
 
     at_ms: Ms
     amount: float
 
 
 class _ServerFaults:
-    """The recent occurrences on one server, by check."""
+    """The recent faults of one server, grouped by check."""
 
     def __init__(self, first: ServerMetricsReport) -> None:
         self.first = first
@@ -125,7 +129,8 @@ class _ServerFaults:
     def _exclude_probes(self, rejected: int, probes: int) -> int:
         """Return the number of rejected connections that were not Zooscope's own probes.
 
-        The server may count a rejected probe one poll later than Zooscope does, so the surplus is carried over.
+        A rejected probe may appear in the server's counter one poll after Zooscope counted it. Probes that have not
+        appeared yet are subtracted at the next poll.
         """
         rejected = max(0, rejected - self._uncounted_probes)
         self._uncounted_probes = max(0, probes - rejected)
@@ -140,7 +145,7 @@ class ServerFaultsMonitor:
         self._fingerprint: object = None
 
     def add_report(self, report: ServerMetricsReport) -> None:
-        """Apply a server's report. It must have been added to the `ServerReports` first."""
+        """Process a server's report. The caller must add the report to `ServerReports` first."""
         if report.source and report.server in self._servers:
             self._servers[report.server].add(report)
         elif report.source:
@@ -155,7 +160,7 @@ class ServerFaultsMonitor:
         return iter(self._results)
 
     def list_evidence(self, since_ms: Ms) -> Iterator[Evidence]:
-        """Yield the worst occurrence of each check on each server since ``since_ms``."""
+        """For each check and server, yield the worst fault since ``since_ms``."""
         for check in CHECKS:
             for server_id, faults in self._servers.items():
                 recent = [occurrence for occurrence in faults.occurrences[check] if occurrence.at_ms >= since_ms]
@@ -189,8 +194,9 @@ def _build_finding(check: Check, faults: _ServerFaults) -> Finding | None:
         severity = "critical" if check is DIGEST_MISMATCHES else "warning"
         period = f"in the last {WINDOW_MS // 60_000} minutes"
     else:
-        # Nothing happened recently, so fall back to the totals since the server started. They may be months old, so
-        # they are used only for the first `WINDOW_MS`. Digest mismatches always count, because the damage is permanent.
+        # No fault was observed recently, so fall back to the totals since the server started. Those faults may be
+        # months old, so report them only until Zooscope has observed the server for `WINDOW_MS`. Digest mismatches are
+        # always reported, because the damage is permanent.
         is_window_observed = bool(faults.restarted_at_ms) or faults.last.at - faults.first.at >= WINDOW_MS
         if check is DIGEST_MISMATCHES:
             amount = faults.last.faults.digest_mismatches or 0
@@ -231,7 +237,7 @@ def _get_count(check: Check, faults: FaultCounters) -> int | None:
 
 
 def _get_total(check: Check, report: ServerMetricsReport) -> float | None:
-    """Return the amount since the server started, or None if it is unknown."""
+    """Return the longest duration or the total count since the server started, or None if it is unknown."""
     faults = report.faults
     if check in _DURATION_CHECKS:
         return faults.longest_fsync_ms if check is SLOW_FSYNC else faults.longest_pause_ms
@@ -269,7 +275,7 @@ def _measure_slow_fsync(before: FaultCounters, after: FaultCounters) -> float:
 
 
 def _measure_long_pause(before: FaultCounters, after: FaultCounters) -> float:
-    """Return how long the server paused between two polls, or 0 if that was harmless."""
+    """Return how long the server paused between two polls, or 0 if it paused for less than `LONG_PAUSE_MS`."""
     sleeps = _subtract(after.pauses, before.pauses)
     paused_ms = max(
         sleeps.total_ms - sleeps.count * SLEEP_JITTER_MS,

@@ -1,4 +1,4 @@
-"""The latest metrics of each server, and the reasons why some are missing."""
+"""Keep the latest metrics of each server for the health checks, and explain why any metrics are missing."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ def format_servers(server_ids: Sequence[str]) -> str:
 
 
 def describe_gaps(gaps: Mapping[str, str]) -> str:
-    """Build a skip reason. ``gaps`` maps each server ID to the reason why its data is missing, or to ''."""
+    """Return a message that explains which servers a check skipped, and why.
+
+    ``gaps`` maps each server ID to the reason why that server's data is missing, or to '' if the data is available.
+    """
     servers_by_reason: dict[str, list[str]] = {}
     for server_id, reason in gaps.items():
         if reason:
@@ -55,7 +58,11 @@ def explain_missing_mntr(report: ServerMetricsReport) -> str:
 
 
 def skip_servers(result: CheckResult, server_ids: Collection[str], reason: str) -> CheckResult:
-    """Mark servers as unchecked although they report the check's input. An existing skip reason takes precedence."""
+    """Return ``result`` with these servers marked as unchecked.
+
+    Use this for servers that report their metrics but cannot be evaluated yet. If ``result`` already has a skip reason,
+    ``reason`` is ignored.
+    """
     if not server_ids:
         return result
     unchecked = {*result.unchecked_subjects, *server_ids}
@@ -63,7 +70,9 @@ def skip_servers(result: CheckResult, server_ids: Collection[str], reason: str) 
 
 
 class ServerReports:
-    """Keep the last report of each member, even while it is down, so that its findings remain.
+    """Keep the latest metrics report of each server in the ensemble.
+
+    A report is kept while its server is down, so that the findings about that server do not disappear.
 
     Attributes:
         latest: Maps each server ID to its latest report.
@@ -106,10 +115,10 @@ class ServerReports:
     def build_result(
         self, check: Check, findings: Sequence[Finding], explain: Callable[[ServerMetricsReport], str], now_ms: Ms
     ) -> CheckResult:
-        """Build the result of a check, which is skipped unless it has current data from every server.
+        """Build the result of a check. The check is marked as skipped unless there is current data from every server.
 
         Args:
-            explain: Returns why a current report lacks the check's input, or '' if it has it.
+            explain: Takes a server's report and returns why the data for the check is missing, or '' if it is present.
         """
         probes = self._ensemble.probes
         gaps = {probe.member.id: self._explain_gap(probe, explain, now_ms) for probe in probes}

@@ -1,4 +1,4 @@
-"""Check what a server can run out of: zxids, file descriptors, disk space, and the validity of certificates."""
+"""Health checks for zxid rollover, file descriptor usage, data directory growth and certificate expiry."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ DAY_MS = 24 * HOUR_MS
 MAX_ZXID_COUNTER = 0xFFFFFFFF
 ZXID_WARNING_FRACTION = 0.8
 ZXID_CRITICAL_FRACTION = 0.98
-# The counter is rounded down to this, so that the finding does not change with every write.
+# The counter is rounded down to a multiple of this, so that the finding does not change with every write.
 ZXID_PRECISION = 1_000_000
 
 FILES_WARNING_FRACTION = 0.8
 FILES_CRITICAL_FRACTION = 0.95
 
-# Slightly more than a day, so that a daily purge job is not mistaken for no purging.
+# Slightly more than a day, so that a server with a daily purge job is not reported as never purging.
 MAX_PURGE_INTERVAL_MS = 25 * HOUR_MS
 # The size of four transaction logs with the default preAllocSize.
 MIN_DIRECTORY_GROWTH_BYTES = 256 * 2**20
@@ -36,8 +36,8 @@ LARGE_DIRECTORY_BYTES = 10 * 2**30
 
 CERTIFICATE_WARNING_MS = 30 * DAY_MS
 CERTIFICATE_CRITICAL_MS = 7 * DAY_MS
-# A certificate is critical only in this last fraction of its lifetime, because short-lived certificates are usually
-# renewed automatically when a third of their lifetime is left.
+# An upcoming expiry is critical only if at most this fraction of the certificate's lifetime remains. Short-lived
+# certificates are usually renewed automatically when a third of their lifetime is left.
 CERTIFICATE_CRITICAL_FRACTION = 0.25
 
 ZXID_ROLLOVER = Check(
@@ -118,7 +118,10 @@ class ZxidMonitor:
 
 @dataclass
 class _Directory:
-    """The size of a server's data directory, now and when it last shrank or was first measured."""
+    """The current size and the baseline size of a server's data directory.
+
+    The baseline is the first measurement. It is reset whenever the directory shrinks.
+    """
 
     size_bytes: int
     baseline_bytes: int
@@ -151,7 +154,7 @@ class ServerResourcesMonitor:
         self._client_certificate = certificate
 
     def add_report(self, report: ServerMetricsReport) -> None:
-        """Apply a server's report. It must have been added to the `ServerReports` first."""
+        """Apply a server's report. The caller must add the report to `ServerReports` first."""
         server = self._servers.setdefault(report.server, _ServerResources())
         server.certificate = report.certificate
         if report.open_files is not None and report.max_files:

@@ -1,4 +1,4 @@
-"""Connect the monitors that are based on probes and server metrics to the bridge's inputs."""
+"""Create the health monitors for the ZooKeeper servers, and feed them server metrics and the bridge's other inputs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Check for clients that open a new session for each operation."""
+"""Detect session churn, which is typically caused by clients that open a new session for each operation."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from zkbridge.sessions.registry import SessionRegistry
 WARNING_SESSIONS_PER_MINUTE = 120
 RESOLVED_SESSIONS_PER_MINUTE = 60
 
-# The servers' session lists catch only a sample of the short-lived sessions. A finding names a client host if that host
-# opened most of the sampled sessions, and at least this many.
+# Polling the servers' session lists reveals only a sample of the short-lived sessions. A finding names a client host
+# only if that host opened more than half of the sampled sessions. The host must also have opened at least this many.
 MIN_SAMPLED_SESSIONS = 3
 
 SESSION_CHURN = Check(
@@ -53,8 +53,8 @@ class SessionChurnMonitor:
             yield CheckResult(SESSION_CHURN, self._findings, "Needs a full minute of observation.")
 
     def _sample_hosts(self, now_ms: Ms) -> None:
-        new = [record for record in self._registry.ended.values() if record.at > self._sampled_until_ms]
-        for record in new:
+        newly_ended = [record for record in self._registry.ended.values() if record.at > self._sampled_until_ms]
+        for record in newly_ended:
             self._sampled_until_ms = max(self._sampled_until_ms, record.at)
             if host := record.tracked.client.rpartition(":")[0].strip("[]"):
                 self._ended_hosts.append((record.at, host))

@@ -1,4 +1,7 @@
-"""The silences of findings. A silence lasts until it expires, even if its finding resolves and returns."""
+"""Silence (mute) health findings for a limited time.
+
+A silence stays in effect until it expires, even if the finding is resolved and then recurs.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ MAX_SILENCES = 1_000
 
 
 class Silences:
-    """Keep silences until they expire, also across restarts.
+    """The active silences, which persist across restarts.
 
     Attributes:
         active: Maps each finding ID to its silence.
@@ -38,7 +41,7 @@ class Silences:
             del self.active[finding_id]
 
     def _list_records(self) -> dict[str, Record[Silence]]:
-        # Each record is dated at the silence's expiry, so that the retention limit never deletes an active silence.
+        # Use the expiry time as the record's timestamp, so that the retention limit never deletes an active silence.
         return {finding_id: Record(silence.expires_at, silence) for finding_id, silence in self.active.items()}
 
     def _restore(self, silences: dict[str, Silence], observed_until_ms: Ms) -> None:

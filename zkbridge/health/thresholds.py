@@ -1,4 +1,7 @@
-"""Rate how close the subjects of a check are to their limit."""
+"""Assign severities to the subjects of a health check, based on how close each subject is to its limit.
+
+A subject is the thing that the check measures, such as a znode or a session.
+"""
 
 from __future__ import annotations
 
@@ -14,14 +17,14 @@ from zkbridge.protocol.health import Severity
 
 Subject = TypeVar("Subject", bound=Hashable)
 
-# A finding that drops out of the worst `MAX_FINDINGS_PER_CHECK` is still reported, so that its alert does not resolve
-# by mistake. This limits the number of such extra findings.
+# A finding is "overtaken" when it is no longer among the `MAX_FINDINGS_PER_CHECK` worst findings. It is still reported,
+# so that its alert does not resolve by mistake. This is the maximum number of overtaken findings to report.
 MAX_OVERTAKEN_FINDINGS = 30
 
-# Subjects beyond this number are ignored before any further work is done on them.
+# To limit the work per check, only this many of the largest subjects are rated, plus any that are already tracked.
 MAX_RATED_SUBJECTS = 5 * MAX_FINDINGS_PER_CHECK
 
-# A subject keeps its severity until it falls below this fraction of the threshold, so that findings do not flap.
+# A subject keeps its severity until its value falls below this fraction of the threshold. This prevents flapping.
 RECOVERY_FRACTION = 0.95
 
 
@@ -37,7 +40,7 @@ class _SubjectState:
 
 
 class Thresholds(Generic[Subject]):
-    """Assign severities to the subjects that are closest to their limit, and follow their trends.
+    """Assign severities to the subjects that are closest to their limit, and forecast when they will reach it.
 
     The arguments are the fractions of the limit at which each severity begins.
     """
@@ -49,16 +52,22 @@ class Thresholds(Generic[Subject]):
         self._states: dict[Subject, _SubjectState] = {}
 
     def select(self, values: Mapping[Subject, int]) -> dict[Subject, int]:
-        """Return the values that are worth rating: the largest, and those of the subjects that were rated before."""
+        """Select the subjects to rate: those with the largest values, and those that are already being tracked."""
         subjects = [*nlargest(MAX_RATED_SUBJECTS, values, key=values.__getitem__), *self._states]
         return {subject: values[subject] for subject in subjects if subject in values}
 
     def rate(self, fractions: Mapping[Subject, float], now_ms: Ms) -> dict[Subject, Rating]:
-        """Rate the subjects that have reached a threshold, given the fraction of its limit that each one uses."""
+        """Return a rating for each of the worst subjects that have reached a threshold.
+
+        ``fractions`` maps each subject to its current value as a fraction of its limit.
+        """
         highest_threshold = max(self._severities)
 
         def get_rank(subject: Subject) -> tuple[bool, float]:
-            """Rank subjects at the highest severity first. Give known subjects a small bonus, for a stable list."""
+            """Rank the subjects with the highest severity first.
+
+            Subjects that are already tracked get a small bonus, which keeps the list of findings stable.
+            """
             fraction = fractions[subject]
             return fraction >= highest_threshold, fraction / (RECOVERY_FRACTION if subject in self._states else 1)
 

@@ -1,4 +1,7 @@
-"""The declarations of the checks that need only the mirrored tree. `zkbridge.health.tree_monitor` evaluates them."""
+"""Definitions of the health checks that need only the in-memory copy of the znode tree.
+
+`zkbridge.health.tree_monitor` evaluates these checks.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""Track the znodes, sessions and quotas that are large enough to matter for a limit.
+"""Track the parts of the tree that may be approaching a ZooKeeper limit, such as jute.maxbuffer or a quota.
 
-The index observes the `Tree` itself, because the ``changes`` input omits most changes of a bulk load or a resync.
+The index observes the `Tree` directly. It cannot use the bridge's ``changes`` input, which omits most changes during a
+bulk load or a resync.
 """
 
 from __future__ import annotations
@@ -31,17 +32,17 @@ QUOTA_LIMITS_NAME = "zookeeper_limits"
 
 LENGTH_PREFIX_BYTES = 4
 
-# The size of a list with fewer entries is recomputed after each change, which saves memory for the many small lists.
+# A list's size is cached only if the list has at least this many entries. Most lists are shorter, so this saves memory.
 MIN_CACHED_LIST_LENGTH = 64
 
-# A deep branch is reported under its ancestor at this depth.
+# Very deep znodes are grouped by their ancestor at this depth. Each such group is called a branch.
 BRANCH_DEPTH = 2
 
-# One step of a scan takes a few milliseconds. Visiting a directory or a session costs as much as `VISIT_COST` znodes.
+# One step of a scan takes a few milliseconds. Visiting a parent or a session costs as much as `VISIT_COST` znodes.
 ZNODES_PER_STEP = 20_000
 VISIT_COST = 20
 
-# A larger batch of differences triggers a new scan instead, because a scan does not block the event loop.
+# Applying more differences than this at once would block the event loop, so the tree is rescanned in steps instead.
 MAX_INLINE_DIFFERENCES = 10_000
 
 
@@ -52,7 +53,9 @@ class QuotaUsage:
 
 
 class ListSizes(Generic[Key]):
-    """The serialized sizes of changing lists of strings: per string, a length prefix and its UTF-8 bytes.
+    """Track the serialized sizes of lists of strings as the lists change.
+
+    Each string is serialized as a length prefix followed by the string's UTF-8 bytes.
 
     Args:
         get_list: Returns the current strings of a list.
@@ -87,16 +90,17 @@ class ListSizes(Generic[Key]):
 
 
 class TreeIndex:
-    """The parts of a tree that may approach a limit. It is complete once `run_step` has returned False.
+    """An index of the parts of a tree that may be approaching a limit.
 
-    Changes must be passed to `apply` from the start, also during the scan.
+    To build the index, call `run_step` until it returns False. Pass every change in the tree to `apply`, even while the
+    index is still being built.
 
     Args:
         min_bytes: The minimum size at which znode data, a child list or a session's list of ephemerals is tracked.
 
     Attributes:
         data_lengths: Maps the path of each large znode to the length of its data.
-        sequence_numbers: The next sequence number of each znode that has used half of them.
+        sequence_numbers: The next sequence number of each parent that has used up half of the available numbers.
         child_lists: The size of each parent's list of child names.
         ephemeral_lists: The size of each session's list of ephemeral znode paths.
         deep_branches: For each branch, maps the parents of very deep znodes to the depth of their children.
@@ -113,8 +117,8 @@ class TreeIndex:
         self._min_bytes = min_bytes
         self._chroot_depth = chroot.count("/")
         quota_roots = () if chroot else _find_quota_roots(tree)
-        # The usage of each quota, not counting its root. It is computed here because the servers' own usage figures
-        # change without triggering a watch, so the mirror's copy of them is stale.
+        # The usage of each quota, excluding the znode on which the quota is set. The servers update their own usage
+        # figures without triggering a watch, so the figures in the mirrored tree are stale and cannot be used.
         self._descendant_usage = {root: QuotaUsage() for root in quota_roots}
         self._quota_depths = sorted({root.count("/") for root in self._descendant_usage})
         parents = tree.parents()
@@ -123,7 +127,7 @@ class TreeIndex:
 
     @property
     def quota_usage(self) -> dict[Path, QuotaUsage]:
-        """The usage of each quota whose root exists. As on the servers, it includes the root."""
+        """The usage of each quota that is set on an existing znode. As in ZooKeeper, the znode itself is counted."""
         return {
             root: QuotaUsage(usage.znodes + 1, usage.data_bytes + znode.data_length)
             for root, usage in self._descendant_usage.items()
@@ -141,7 +145,10 @@ class TreeIndex:
         return False
 
     def can_apply(self, differences: Sequence[Difference]) -> bool:
-        """Return False if the differences require a new index, because they are many or add or remove a quota."""
+        """Return whether `apply` can handle the differences.
+
+        If there are too many differences, or if one of them adds or removes a quota, the index must be rebuilt.
+        """
         return len(differences) <= MAX_INLINE_DIFFERENCES and not any(
             difference.path.startswith(QUOTA_ROOT)
             and name_of(difference.path) == QUOTA_LIMITS_NAME
@@ -150,7 +157,7 @@ class TreeIndex:
         )
 
     def apply(self, differences: Iterable[Difference]) -> None:
-        """Account for differences that the tree already contains."""
+        """Update the index with differences that have already been applied to the tree."""
         added_name_bytes = Counter[Path]()
         added_path_bytes = Counter[int]()
         for difference in differences:
@@ -178,7 +185,7 @@ class TreeIndex:
             self.ephemeral_lists.update(session, added_bytes)
 
     def _scan_tree(self, parents: list[Path]) -> Iterator[int]:
-        """Index the tree, which may change at each yield. Yield the cost of the work since the previous one."""
+        """Index the tree in chunks, and yield the cost of each chunk. The tree may change between chunks."""
         tree = self._tree
         self._update_znode("/", tree.get("/"))
         for session in list(tree.owners):
@@ -187,7 +194,8 @@ class TreeIndex:
         while parents:
             parent = parents.pop()
             self._update_parent(parent)
-            # From here on, `apply` counts the changes to this directory, so the scan must count a copy.
+            # From now on, `apply` counts changes to this parent's children toward the quotas. Scan a copy of the
+            # children, so that those changes are not counted twice.
             self._uncounted_parents.discard(parent)
             names = list(tree.names(parent))
             znodes = list(tree.children(parent).values())
@@ -209,8 +217,8 @@ class TreeIndex:
             self.data_lengths[path] = znode.data_length
         else:
             self.data_lengths.pop(path, None)
-        # A negative cversion means that the counter has overflowed. The exceptions are / and /zookeeper, where it is
-        # negative from the start. Their pzxid stays 0 until a client creates a child.
+        # A negative cversion normally means that the cversion has overflowed. However, / and /zookeeper start with a
+        # negative cversion. The pzxid check excludes them, because their pzxid is 0 until a client creates a child.
         if znode is not None and znode.cversion < 0 and znode.pzxid:
             self.sequence_numbers[path] = next_sequence_number(znode.cversion, znode.num_children)
         else:

@@ -1,4 +1,4 @@
-"""Evaluate the checks that need only the mirrored tree."""
+"""Evaluate the health checks that need only the mirrored tree, such as znode size, tree depth and quotas."""
 
 from __future__ import annotations
 
@@ -37,7 +37,8 @@ Subject = TypeVar("Subject")
 
 SEQUENCE_LIMIT = Limit(2**31 - 1, "fixed")
 
-# Measured on 3.8.0 with the default stack of 1 MiB: a restart failed once at 2,925 levels, and overflowed at 3,500.
+# Measured on ZooKeeper 3.8.0 with the default stack size of 1 MiB. A server restart failed once with a tree that was
+# 2,925 levels deep, and the stack overflowed at 3,500 levels.
 DEPTH_LIMIT = Limit(2_900, "assumed")
 
 # A reply has a header, the length of the data or of the child list, and a Stat.
@@ -70,7 +71,7 @@ class TreeMonitor:
 
     Args:
         get_session_name: Returns the name of a session's client, or ''.
-        get_name_sources: Returns the znodes that this name is derived from.
+        get_name_sources: Returns the znodes from which the name of a session's client is derived.
     """
 
     def __init__(
@@ -85,10 +86,11 @@ class TreeMonitor:
         self._quotas = QuotaCheck(context.tree)
         self._data_thresholds = Thresholds[Path](warning=0.75, critical=0.95)
         self._child_list_thresholds = Thresholds[Path](warning=0.75, critical=0.9)
-        # The warning comes early: the limit is twice jute.maxbuffer by default, but can be set to about half of that.
+        # Warn at half of the limit. The limit defaults to twice jute.maxbuffer, but a server can be configured to
+        # accept only slightly more than jute.maxbuffer.
         self._session_thresholds = Thresholds[int](warning=0.5, critical=0.8)
         self._sequence_thresholds = Thresholds[Path](warning=0.75, critical=0.9)
-        # Measured on 3.8.0: 600 levels overflow a stack of 256 kB.
+        # On ZooKeeper 3.8.0, a tree with only 600 levels overflows the stack if the stack size is reduced to 256 kB.
         self._depth_thresholds = Thresholds[Path](warning=MAX_PATH_DEPTH / DEPTH_LIMIT.value, critical=0.65)
         self._results = [CheckResult(check) for check in CHECKS]
 
@@ -105,7 +107,7 @@ class TreeMonitor:
         return not self._explain_outdated_tree()
 
     def run_step(self) -> bool:
-        """Index a new tree or a burst of changes for a few milliseconds. Return whether more steps are needed."""
+        """Spend a few milliseconds on indexing a new tree or a burst of changes. Return whether any work remains."""
         return self._index.run_step() or self._growth.run_step()
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:

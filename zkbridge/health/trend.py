@@ -1,4 +1,4 @@
-"""Sample a value, detect steady growth, and estimate when the value will reach a limit."""
+"""Sample a value, detect steady growth, and forecast when the value will reach a limit."""
 
 from __future__ import annotations
 
@@ -11,8 +11,9 @@ SAMPLE_INTERVAL_MS = 60_000
 MAX_SAMPLES = 60
 MIN_SAMPLES = 10
 
-# To detect steady growth, the samples are split into segments. The minimum must rise from each segment to the next by
-# at least `MIN_RISE_FRACTION` of the average rise. This rules out a single jump, and a queue that fills and drains.
+# To detect steady growth, the samples are split into consecutive segments, and the minimum of each segment is taken.
+# Each minimum must exceed the previous one by at least `MIN_RISE_FRACTION` of the average rise between minima.
+# This test rejects both a single jump and a queue that repeatedly fills and drains.
 SEGMENT_COUNT = 5
 MIN_RISE_FRACTION = 0.25
 
@@ -20,12 +21,15 @@ MAX_ESTIMATE_MS = 365 * 24 * 3_600_000
 
 
 class Trend:
-    """The most recent samples of one value. By default, they cover an hour, and growth shows after ten minutes.
+    """The most recent samples of one value.
 
-    The results change only when a sample is stored, so findings that include them do not change every second.
+    By default, an hour of samples is kept, and about ten minutes of samples are needed to detect growth.
+
+    The estimates change only when a sample is stored. This keeps the health findings that quote them from changing
+    every second.
 
     Attributes:
-        growth_per_ms: The rate at which the value grows, or None unless it grows steadily.
+        growth_per_ms: The rate at which the value grows, or None if it is not growing steadily.
     """
 
     def __init__(
@@ -48,7 +52,7 @@ class Trend:
         return self._values[-1] - self._values[0] if self._values else 0
 
     def add(self, now_ms: Ms, value: float) -> None:
-        """Store a sample, unless the previous one is more recent than the interval."""
+        """Store a sample, unless less than ``interval_ms`` has passed since the previous one."""
         if self._times and now_ms < self._times[-1]:  # The clock was set back.
             self.clear()
         if self._times and now_ms - self._times[-1] < self._interval_ms:

@@ -1,4 +1,4 @@
-"""Decide which findings and evidence may be shown."""
+"""Decide whether a health finding or the evidence for an incident may be shown, based on the znodes that it reveals."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ MAX_REVOKED_PATHS = 1_000
 class FindingVisibility:
     """Apply the visibility policy, and remember the znodes to which Zooscope has lost read access.
 
-    The results of a scan and the evidence of an incident outlive the znodes that they name. Deleting a protected znode
-    must not reveal them again.
+    Scan results and incident evidence can mention znodes that no longer exist. A record that was hidden because its
+    znode became unreadable must stay hidden after that znode is deleted.
     """
 
     def __init__(self, hidden: PathFilter, tree: MirroredTree) -> None:
@@ -31,7 +31,7 @@ class FindingVisibility:
         self._protected_until = dict.fromkeys(latest_paths, CURRENT_ZXID)
 
     def forget_readable(self) -> None:
-        """Lift the protection of the paths at which there is a readable znode again."""
+        """Stop hiding each revoked path whose znode now exists and is readable."""
         for path in list(self._protected_until):
             if self._tree.get(path) is not None and path not in self._tree.unreadable:
                 del self._protected_until[path]

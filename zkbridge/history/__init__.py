@@ -1,8 +1,9 @@
 """The persistent history of a cluster: znode changes and time travel frames.
 
-- Znode changes: `change_recorder` sends them to a child `process`, which stores them in DuckDB (`change_store`,
-  `tree_at`, `aggregates`, `values`). `messages` defines the protocol between the recorder and the process.
-- Time travel: `frame_recorder` records topic values and `markers` in SQLite (`frame_store`).
+- Znode changes: `change_recorder` sends the changes to a child process (`process`), which stores them in DuckDB
+  (`change_store`, `tree_at`, `aggregates`, `values`). `messages` defines the protocol between the two processes.
+- Time travel: `frame_recorder` records topic values as frames in SQLite (`frame_store`). `markers` derives the markers
+  on the time travel bar.
 - Commands: `queries`, `point_in_time`, `session_activity` and `usage` read through `visible_history`, which applies the
-  current ACLs. `playback_queries` and `tree_playback` serve time travel and recording files.
+  current ACLs. `playback_queries` and `tree_playback` provide the data for time travel and for saved recordings.
 """

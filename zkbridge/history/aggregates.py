@@ -22,7 +22,8 @@ from zkbridge.model.znode import parent_of
 
 MAX_WRITERS_PER_SUBTREE = 5
 
-# The time at which the history begins. Rows with earlier timestamps describe the tree as it was then, not writes.
+# Selects the time at which the history begins. Rows with earlier timestamps describe the initial state of the tree and
+# must not be counted as writes.
 _SELECT_HISTORY_START = """
 SELECT coalesce(max(time_ms), 0) FROM changes
 WHERE parent_hash = hash_path('') AND path_hash = hash_path('/') AND kind = 'gap' AND since_ms = 0
@@ -32,8 +33,8 @@ _IN_RANGE = "kind <> 'gap' AND time_ms BETWEEN $first AND $last"
 
 _IN_SUBTREE = "(path(parent, name) = $path OR parent = $path OR starts_with(parent, $path || '/'))"
 
-# The author of a group of rows, or NULL if they have different authors. That happens in Zooscope's own session, which
-# all users share.
+# The author of a group of rows, or NULL if the rows have different authors. Zooscope's own session can have several
+# authors, because all users share it.
 _UNIQUE_AUTHOR = """if(min(author) FILTER (author <> '') = max(author) FILTER (author <> ''),
     min(author) FILTER (author <> ''), NULL)"""
 
@@ -55,7 +56,7 @@ _CREATE_ZNODE_WRITES = f"""CREATE OR REPLACE TEMP TABLE znode_writes AS
     GROUP BY parent, name, session"""
 
 
-# Computes growth in bytes: each znode's last size in the time range, minus its last size before the range.
+# Computes growth in bytes: each znode's size at the end of the time range, minus its size at the start.
 _SELECT_GROWTH = f"""
 SELECT {{by}}, sum(
     if(kind = 'deleted', 0, $overhead + strlen(path(parent, name)) + {DATA_LENGTH})
@@ -164,7 +165,7 @@ ORDER BY writes DESC, greatest(coalesce(last, 0), opened, closed) DESC, session 
 
 
 def read_sessions(database: duckdb.DuckDBPyConnection, request: ReadSessions) -> SessionList:
-    """Return the sessions that wrote in a time range. For the root path, include idle sessions too."""
+    """Return the sessions that wrote in a time range. If the path is "/", also include those that did not."""
     since_ms = max(request.first_ms, _query_int(database, _SELECT_HISTORY_START))
     values: dict[str, Any] = {"first": since_ms, "last": request.last_ms}
     is_whole_tree = request.path == "/"

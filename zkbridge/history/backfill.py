@@ -1,9 +1,9 @@
-"""Fetch the values that the history lacks, while ZooKeeper still has them.
+"""Backfill znode values that are missing from the history, before they are overwritten in ZooKeeper.
 
-The mirror keeps only a preview of each value, so that its memory use does not depend on the size of the data. Some rows
-are built from the mirror: those for the initial tree, and those for changes found after a reconnect or a restart. They
-are stored with their values marked 'pending', and this module fetches the values one page at a time. After a restart,
-it continues with the rows that are still pending.
+Some history rows are built from the mirror, the in-memory copy of the znode tree. These are the rows for the initial
+tree and for changes found after a reconnect or a restart. To save memory, the mirror keeps only the beginning of each
+value. Such rows are therefore stored with their values marked 'pending', and this module fetches the complete values in
+batches. After a restart, the backfill resumes with the rows that are still pending.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from zkbridge.model.znode import Znode, join
 
 
 class ValueSource(Protocol):
-    """Provides complete values. `zkbridge.mirror.mirror.Mirror` implements it."""
+    """A source of untruncated znode values. `zkbridge.mirror.mirror.Mirror` implements this protocol."""
 
     def get_complete(self, path: str) -> Znode | None: ...
 
@@ -32,7 +32,7 @@ def with_value(row: Row, znode: Znode | None, hidden: PathFilter) -> Row:
 
     Args:
         row: A 'created' or 'data' row.
-        znode: The state of its znode at or after the row's zxid. None if the znode no longer exists.
+        znode: The state of the row's znode at or after the row's zxid, or None if the znode no longer exists.
         hidden: Determines which paths are redacted.
     """
     replace = msgspec.structs.replace
@@ -40,8 +40,8 @@ def with_value(row: Row, znode: Znode | None, hidden: PathFilter) -> Row:
         return replace(row, missing="was-redacted")
     if znode is not None and znode.is_unreadable:
         return replace(row, missing="was-unreadable")
-    # Only a higher mzxid proves that the value was overwritten. A lower one is possible if the row's zxid is an upper
-    # bound.
+    # If the exact zxid of a change is unknown, its row stores an upper bound. An mzxid below the row's zxid is
+    # therefore normal, and only a higher mzxid proves that the value was overwritten.
     if znode is None or znode.mzxid > row.zxid:
         return replace(row, missing="overwritten")
     if len(znode.data) < znode.data_length:
@@ -50,7 +50,7 @@ def with_value(row: Row, znode: Znode | None, hidden: PathFilter) -> Row:
 
 
 async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hidden: PathFilter) -> list[Row]:
-    """Return the rows with their values, or with the final reason why a value is missing.
+    """Return the rows with their values filled in. If a value cannot be recovered, its row records the reason.
 
     Raises:
         ZooKeeperError: The connection was lost.
@@ -61,7 +61,8 @@ async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hid
     for row in rows:
         path = join(row.parent, row.name)
         znode = tree.get(path)
-        # If the tree has caught up with the row, it often has the value or shows that the value was overwritten.
+        # If the mirrored znode is at least as recent as the row, a fetch is often unnecessary. The mirror may hold the
+        # complete value, or show that the value was overwritten.
         if znode is not None and znode.mzxid >= row.zxid:
             result = with_value(row, znode, hidden)
             if result.missing != "pending":

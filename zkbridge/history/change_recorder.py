@@ -1,4 +1,8 @@
-"""The bridge's side of the change history: buffer changes, send them to the history process, and query it."""
+"""The bridge's side of the change history: buffer changes, send them to the history process, and run queries there.
+
+Each change is stored as a *row*. A *gap* is a period in which changes may have been missed. *Reconciliation* closes a
+gap by comparing the history with a *snapshot*, which in this module means a copy of the mirrored tree.
+"""
 
 from __future__ import annotations
 
@@ -75,16 +79,16 @@ SHUTDOWN_TIMEOUT_SECONDS = 0.5
 
 QUERY_TIMEOUT_SECONDS = 8.0
 
-# At startup, the recorder waits this long for the history to open, and as long again for the learner to replay missed
+# The timeout for each of two waits at startup: first for the history to open, and then for the learner to replay missed
 # transactions.
 RESUME_TIMEOUT_SECONDS = 20.0
 
 SLOW_QUERY_TIMEOUT_SECONDS = 60.0
 
-# Beyond this backlog, rows are dropped and a gap is recorded.
+# If more than this many bytes are waiting to be stored, new rows are dropped and a gap is recorded.
 MAX_PENDING_BYTES = 64_000_000
 
-# Beyond this backlog, large values are dropped but their rows are still recorded.
+# If more than this many bytes are waiting to be stored, large values are dropped, but their rows are still recorded.
 MAX_PENDING_VALUE_BYTES = 48_000_000
 
 ROW_OVERHEAD_BYTES = 300
@@ -135,9 +139,9 @@ class _StreamCoverage:
     """The part of the history that the transaction stream supplies.
 
     Attributes:
-        after_zxid: The stream will not deliver the transactions up to and including this one.
-        last_zxid: The last transaction that the stream has delivered.
-        since_ms: The stream has delivered every transaction after this time, or will when it reconnects.
+        after_zxid: The stream delivers only transactions with a zxid higher than this.
+        last_zxid: The zxid of the last transaction that the stream has delivered.
+        since_ms: Every transaction after this time has been delivered, or will be when the stream reconnects.
     """
 
     after_zxid: int = 0
@@ -160,8 +164,9 @@ class ChangeRecorder:
         stream: The transaction stream that feeds `on_transactions`, or None if only watches are used.
         session_name: Returns the name of a session, or ''.
         report_problem: Called with the problem when recording fails, and with None when it recovers.
-        describe_client: Returns a session's client address and the user who ended it. Either can be ''.
-        resume_state: Returns the stream's current position. It is stored, so that the next run can resume from it.
+        describe_client: Returns a session's client address and the user who ended the session. Either can be ''.
+        resume_state: Returns the stream's current position. The recorder stores this position, so that the stream can
+            resume from there after the bridge restarts.
 
     Attributes:
         reconciled: Set once the history includes everything that existed at startup.
@@ -205,7 +210,8 @@ class ChangeRecorder:
         # Resuming after a restart.
         self._opened = asyncio.Event()
         self._resume_info = ResumeInfo()
-        # Reconciliation waits until this event loop time, because the stream may replay all missed changes.
+        # Reconciliation is postponed until this time on the event loop's clock, because the stream may make it
+        # unnecessary by replaying all missed changes.
         self._resume_deadline = 0.0
 
         # What has not been sent to the history process yet.
@@ -221,7 +227,7 @@ class ChangeRecorder:
 
         # The history process.
         self._writer: asyncio.StreamWriter | None = None
-        # The futures of the requests that await a response, each paired with the size of the request's rows in bytes.
+        # One (future, size of the rows in bytes) pair for each request that is waiting for a response.
         self._in_flight: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
         self._in_flight_slow: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
         self._buffered_bytes = 0
@@ -234,7 +240,7 @@ class ChangeRecorder:
         """Attribute a transaction of Zooscope's own session to the user who requested it."""
         if self._config and session not in self._own_sessions:
             self._own_sessions.add(session)
-            # The author of this session's rows is the user, so the name of the session is recorded in a separate event.
+            # This session's rows name the user as their author, so record the session's own name in a separate event.
             self._session_events.append(SessionEvent(session, zxid, time_ms=0, closed=False, name=OWN_SESSION_NAME))
         self._user_changes[zxid] = user, session
         if len(self._user_changes) > MAX_USER_CHANGES:
@@ -286,14 +292,15 @@ class ChangeRecorder:
         """Return why the learner withheld a value."""
         if self._hidden.redacts(path):
             return "was-redacted"
-        # The learner also withholds values whose ACL it cannot evaluate, such as ip: entries. The backfill requests
-        # those values from the server, which then enforces the ACL.
+        # The learner also withholds values whose ACL it cannot evaluate, such as ip: entries. `_backfill` later
+        # requests those values from the server, which enforces the ACL itself.
         return "was-unreadable" if path in self._tree.unreadable else "pending"
 
     def _switch_to_stream(self) -> None:
         """Make the stream the source of rows.
 
-        Rows that watches reported after the stream's last transaction are discarded, because the stream replays them.
+        Rows built from watch events since the stream's last transaction are discarded, because the stream replays those
+        changes.
         """
         if self._row_source is RowSource.STREAM:
             return
@@ -336,7 +343,7 @@ class ChangeRecorder:
         return int(self._clock() if self._is_streaming else self._mirror.current_as_of)
 
     def _mark_rows_lost(self) -> None:
-        """Require a reconciliation, because rows were lost that the stream will not deliver again."""
+        """Schedule a reconciliation to make up for lost rows. The stream will not deliver them again."""
         self._state = RecordingState.HAS_GAP
         self._coverage.since_ms = int(self._clock())
 
@@ -385,7 +392,7 @@ class ChangeRecorder:
             self._has_dropped_rows = True
 
     async def wait_for_previous_end(self) -> tuple[int, int] | None:
-        """Wait until the history is open, and return the zxid and the time up to which earlier runs recorded."""
+        """Wait until the history is open, and return the (zxid, time) at which it ends, or None if it is empty."""
         await self._opened.wait()
         return self._resume_info.end
 
@@ -402,7 +409,7 @@ class ChangeRecorder:
             self._resume_deadline = asyncio.get_running_loop().time() + RESUME_TIMEOUT_SECONDS
         return self._resume_info
 
-    # Queries. Each raises `CommandError` if the history is disabled or unavailable.
+    # Queries. Each of these methods raises `CommandError` if the history is disabled or unavailable.
 
     async def read(self, request: ReadChanges) -> ChangePage:
         """Read a page of changes, including those that are still buffered."""
@@ -410,7 +417,7 @@ class ChangeRecorder:
         assert isinstance(response, ChangePage)
         # Look up the authors again, because an author may have become known after the row was stored.
         rows = [self._with_author(row) for row in response.rows]
-        # The store has a client's address only after its session has closed.
+        # A client's address is stored only when its session closes, so look up the addresses of open sessions.
         live_clients = {
             session: self._describe_client(session)[0]
             for session in {row.session for row in rows} - response.clients.keys()
@@ -496,7 +503,7 @@ class ChangeRecorder:
         return response
 
     def _with_author(self, row: Row) -> Row:
-        """Return the row with the best currently known name of its author."""
+        """Return the row with its author and session updated from the latest available information."""
         author, session = self._user_changes.get(row.zxid, ("", row.session))
         author = author or row.author
         if not author and session:
@@ -508,7 +515,7 @@ class ChangeRecorder:
     # The history process
 
     async def run(self) -> None:
-        """Record until canceled. Failures are reported and retried."""
+        """Record changes until canceled. After a failure, report it and restart the history process."""
         while self._config:
             try:
                 await self._record()
@@ -520,7 +527,7 @@ class ChangeRecorder:
             await asyncio.sleep(RETRY_DELAY_SECONDS)
 
     async def _record(self) -> None:
-        """Start the history process and feed it. Raise `_ProcessExitedError` when it exits."""
+        """Start the history process and send changes to it. Raise `_ProcessExitedError` when the process exits."""
         reader, writer = await asyncio.open_connection(sock=_start_process())
         self._writer = writer
         hidden = self._hidden
@@ -570,8 +577,8 @@ class ChangeRecorder:
         is_complete = self._state is RecordingState.COMPLETE
         complete_until_ms = self._observed_until_ms if is_complete else 0
         resume_state = self._resume_state() if is_complete else None
-        # Dropped rows and unsent metadata would be lost if the next run resumed from this position. With an empty
-        # state, the leader sends a snapshot instead.
+        # Dropped rows and unsent metadata would be lost if the next run resumed from this position. Store an empty
+        # position instead, which makes the leader send a full ZooKeeper snapshot to the next run.
         if self._has_dropped_rows or self._pending_metadata is not None:
             resume_state = b""
         self._complete_until_ms = complete_until_ms or self._complete_until_ms
@@ -591,8 +598,8 @@ class ChangeRecorder:
         self._send(request, size_bytes)
 
     async def _backfill(self) -> None:
-        """Complete rows that lack their values; see `zkbridge.history.backfill`."""
-        # A previous history process may have left pending rows.
+        """Fetch the values that are missing from stored rows. See `zkbridge.history.backfill`."""
+        # A previous history process may have left rows whose values are still missing.
         self._backfill_due.set()
         while True:
             await self._backfill_due.wait()
@@ -606,7 +613,8 @@ class ChangeRecorder:
 
     async def _backfill_page(self) -> bool:
         """Fetch and store one page of missing values. Return whether any rows were processed."""
-        # Wait for reconciliation: the tree may be empty, or come from an ensemble that was restored from a backup.
+        # Wait for reconciliation. Until then, the tree may not match the stored rows, because it may still be empty or
+        # the ensemble may have been restored from a backup.
         if self._state is RecordingState.HAS_GAP:
             self._backfill_due.set()
             return False
@@ -628,7 +636,7 @@ class ChangeRecorder:
                     self.reconciled.set()
             elif has_tree and self._coverage.last_zxid >= self._tree.zxid:
                 self.reconciled.set()  # The stream has replayed everything since the previous run.
-            # Metadata can be filled in only after reconciliation has recorded its znodes.
+            # Metadata can be filled in only after reconciliation has recorded the znodes that the metadata describes.
             if self._pending_metadata is not None and self._state is not RecordingState.HAS_GAP:
                 metadata = self._pending_metadata
                 self._pending_metadata = None
@@ -641,22 +649,25 @@ class ChangeRecorder:
             await asyncio.sleep(aligned_delay(FLUSH_INTERVAL_SECONDS))
 
     async def _reconcile(self) -> None:
-        """Send a snapshot of the tree, and have the process record how it differs from the history.
+        """Send a snapshot of the tree to the history process, which records where the history differs from it.
 
-        The tree may change meanwhile. The process also receives those changes, and recognizes them by zxid.
+        The tree may change while the snapshot is being sent. The history process also receives those changes as rows,
+        and recognizes them by their zxids.
         """
         self._state = RecordingState.RECONCILING
         self._flush()
         request = Reconcile(self._tree.zxid, self._observed_until_ms)
         await self._send_snapshot()
-        # The tree can include a write whose event is still queued. The process needs both to count the write once.
+        # The snapshot can include a write whose watch event is still queued. Send the row for that event first, so that
+        # the history process does not record the write twice.
         await self._mirror.wait_until_applied()
         self._flush()
         if self._state is RecordingState.COMPLETE:  # The stream has reconnected, and replays what was missing.
             return
         response = self._send(request)
-        # Mark the history complete without waiting for the response, because the process handles later rows after the
-        # reconciliation. If the bridge were killed during that wait, those rows would appear to belong to the next gap.
+        # Mark the history as complete without waiting for the response. This is safe, because the history process
+        # handles requests in order. If the bridge waited and were killed in the meantime, the rows sent during the wait
+        # would appear to belong to the next gap.
         if self._state is RecordingState.RECONCILING:  # No new gap has begun in the meantime.
             self._state = RecordingState.COMPLETE
             self._has_dropped_rows = False
@@ -761,7 +772,7 @@ class ChangeRecorder:
 def _start_process() -> socket.socket:
     """Start the history process, and return a socket connected to it.
 
-    It is not an asyncio subprocess, because asyncio would kill it at shutdown while it is still writing.
+    This uses `subprocess` rather than asyncio, which would kill the process at shutdown even if it were still writing.
     """
     bridge_socket, child_socket = socket.socketpair()
     with child_socket:

@@ -3,6 +3,10 @@
 New rows are appended to the table ``recent``. `ChangeStore.run_maintenance` moves them in batches to the table
 ``sorted``, ordering each batch by path. The rows of one path are therefore stored close together, and a lookup among
 many millions of rows takes milliseconds. Large values are stored separately; see `zkbridge.history.values`.
+
+A *gap* is an interval in which changes were not observed. After a gap, *reconciliation* compares the history with a
+copy of the current tree and records the differences as changes. This module calls that copy a *snapshot*; it is not a
+ZooKeeper snapshot file. The *backfill* later fetches values that were left out (see `zkbridge.history.backfill`).
 """
 
 from __future__ import annotations
@@ -66,8 +70,9 @@ from zkbridge.storage.directory import StorageDirectory, StorageError
 
 CHANGES_FILE = "changes.duckdb"
 
-# The table `recent` is sorted when it exceeds this number of rows, or when the bytes added since the last sort exceed
-# the disk budget divided by SORT_THRESHOLD_BUDGET_DIVISOR.
+# Rows are moved from the table `recent` to the table `sorted` when there are more than SORT_THRESHOLD_ROWS of them.
+# They are also moved when the data added since the last move exceeds the disk budget divided by
+# SORT_THRESHOLD_BUDGET_DIVISOR.
 SORT_THRESHOLD_ROWS = 500_000
 SORT_THRESHOLD_BUDGET_DIVISOR = 16
 
@@ -85,8 +90,8 @@ EVICTION_RATIO = 0.2
 # How often expired rows are deleted. Finding them requires a full scan, which is too slow for every maintenance run.
 RETENTION_INTERVAL_MS = 3_600_000
 
-# The fraction of the disk budget for the values that one reconciliation adds. The first reconciliation records the
-# baseline, which is the whole tree as it was when the history began.
+# The values that one reconciliation adds may use at most this fraction of the disk budget. The first reconciliation
+# records the baseline, which is the whole tree as it was when the history began.
 BASELINE_RATIO = 0.25
 
 MAX_BACKFILL_ROWS = 2_000
@@ -94,12 +99,13 @@ MAX_BACKFILL_BYTES = 2_000_000
 
 DAY_MS = 86_400_000
 
-# Deletions at most this far apart count as one recursive delete.
+# Consecutive deletions are treated as one recursive delete unless the pause between them is longer than this.
 MAX_DELETION_PAUSE_MS = 10_000
 
 LOAD_BATCH_ZNODES = 50
 
-# A query for the latest N rows first searches only the latest N * EXPECTED_ZXIDS_PER_ROW transactions.
+# To find the latest N rows, a query first tries the latest N * EXPECTED_ZXIDS_PER_ROW transactions. It scans the whole
+# history only if those contain too few rows.
 EXPECTED_ZXIDS_PER_ROW = 10
 
 # A page ends as soon as its values add up to this size. Clients rely on this rule to detect that a page was cut short
@@ -180,15 +186,15 @@ def _format_table(name: str, columns: dict[str, str]) -> str:
 
 
 def _select_from_json(columns: dict[str, str]) -> str:
-    """Return a SELECT over a JSON list parameter, which is many times faster than binding each value."""
+    """Return a SELECT that reads rows from one JSON parameter. This is many times faster than binding each value."""
     kinds = {name: kind.partition(" ")[0] for name, kind in columns.items()}
     structure = ", ".join(f'"{name}": "{"VARCHAR" if kind == "BLOB" else kind}"' for name, kind in kinds.items())
     values = ", ".join(f"from_base64(r.{name})" if kind == "BLOB" else f"r.{name}" for name, kind in kinds.items())
     return f"SELECT {values} FROM (SELECT unnest(from_json(?::JSON, '[{{{structure}}}]')) AS r)"
 
 
-# The table `counters` holds the nonzero Stat counters seen during reconciliation, because they cannot be derived from
-# the recorded changes.
+# The table `counters` holds the nonzero Stat counters that were seen during reconciliation. They must be stored because
+# they cannot be derived from the recorded changes.
 _COUNTER_COLUMNS = {
     "parent_hash": "UINTEGER",
     "path_hash": "UINTEGER",
@@ -206,7 +212,7 @@ _CHANGE_COLUMNS = {"parent_hash": "UINTEGER DEFAULT 0", "path_hash": "UINTEGER D
 # Three tables have a single row:
 # - `watermark` holds the zxid and the time up to which the history is complete.
 # - `pruned` holds the zxid up to which retention has removed rows.
-# - `stream` holds the position from which the learner can resume.
+# - `stream` holds the position from which the learner can resume the leader's transaction stream.
 _SCHEMA = f"""
 CREATE TABLE IF NOT EXISTS {_format_table("sorted", _CHANGE_COLUMNS)};
 CREATE TABLE IF NOT EXISTS {_format_table("recent", _CHANGE_COLUMNS)};
@@ -235,8 +241,8 @@ _INSERT_SESSION_EVENTS = f"INSERT INTO session_events {_select_from_json(_SESSIO
 _INSERT_SNAPSHOT = f"INSERT INTO snapshot {_select_from_json(_SNAPSHOT_COLUMNS)}"
 
 # Compares each path's last recorded state before the gap (`last`) with the snapshot. A znode may have changed again
-# between the end of the gap and the snapshot. Those changes are already recorded, so the comparison then uses the
-# znode's state just before the first of them (`next`), as far as that state is known.
+# between the end of the gap and the snapshot. Those changes are already recorded and must not be recorded twice. For
+# such a znode, the comparison uses what is known about its state just before the first of those changes (`next`).
 _CREATE_COMPARISON = """
 CREATE TEMP TABLE comparison AS
 WITH last AS (
@@ -287,7 +293,8 @@ UPDATE comparison SET data = NULL, missing = 'over-budget' WHERE row_index IN (
 )
 """
 
-# Selects the pending rows, and the rows whose value was dropped under load but has not been overwritten since.
+# Selects the rows whose values the backfill should fetch. These are the rows marked as 'pending', and the rows whose
+# value was dropped under load and is still the znode's current value.
 _SELECT_ROWS_TO_BACKFILL = f"""
 SELECT * FROM (
     SELECT {", ".join(_ROW_COLUMNS)} FROM (
@@ -304,8 +311,8 @@ SELECT * FROM (
 
 _FILL_COLUMNS = {name: _ROW_COLUMNS[name] for name in ("zxid", "number", "parent", "name", "data", "missing", "size")}
 
-# Queries that turn the table `comparison` into rows. Each kind of row has its own range of `number`, which orders the
-# rows that share a zxid.
+# Queries that turn the table `comparison` into history rows. The column `number` orders the rows that share a zxid, and
+# each kind of row uses its own range of numbers.
 _SELECT_RECONCILED_ROWS = (
     # Znodes that were deleted, including those that were then created again.
     f"""SELECT kind: 'deleted', zxid: if(is_present, czxid - 1, snapshot_zxid),
@@ -334,7 +341,8 @@ _SELECT_RECONCILED_ROWS = (
         FROM comparison WHERE is_present AND existed AND NOT is_new AND acl_changed""",
 )
 
-# The root is always included, so that the earliest rows are those of the baseline.
+# Stores the counters that have changed. The root is included even if its counters are zero. This guarantees that the
+# baseline adds a row, so the earliest rows in the table always belong to the baseline.
 _INSERT_COUNTERS = f"""
 INSERT INTO counters BY NAME
 SELECT {_HASHES}, time_ms: $time_ms, parent, name, czxid, cversion, aversion, pzxid
@@ -342,7 +350,7 @@ FROM snapshot ANTI JOIN counters USING (parent, name, czxid, cversion, aversion,
 WHERE cversion <> 0 OR aversion <> 0 OR name = ''
 """
 
-# Znodes whose creation was recorded without an ACL.
+# Lists the znodes whose creation was recorded without an ACL.
 _CREATE_MISSING_METADATA = """
 CREATE OR REPLACE TEMP TABLE missing_metadata AS
 SELECT path_hash, parent, name, creation.zxid AS zxid, creation.number AS number, last_acl = '' AS needs_acl,
@@ -373,9 +381,9 @@ DELETE FROM sorted WHERE zxid <= $zxid AND rowid NOT IN (
 )
 """
 
-# Expires a fraction of the large values, starting with those that were overwritten or deleted longest ago. The time of
-# writing does not matter: users are most likely to restore a value that was just lost, however old it is. Current
-# values expire last, largest first.
+# Expires a fraction of the large values, starting with those that were overwritten or deleted longest ago. It does not
+# matter when a value was written, because users are most likely to restore a value that was just lost, however old it
+# is. Values that are still current expire after all others, in descending order of size.
 _EXPIRE_VALUES = f"""
 UPDATE sorted SET data = NULL, missing = 'expired' WHERE {HAS_DIGEST} AND data IN (
     SELECT digest FROM (
@@ -391,8 +399,8 @@ UPDATE sorted SET data = NULL, missing = 'expired' WHERE {HAS_DIGEST} AND data I
 )
 """
 
-# The znodes that existed at a position, with the sort key of their last write. Replacing '/' with U+0001, which no path
-# contains, sorts each subtree directly after its root.
+# Lists the znodes that existed at a position in the history, each with the sort key of its last write. In the paths,
+# '/' is replaced with U+0001 so that each subtree sorts directly after its root. No real path contains that character.
 _CREATE_PAST_SUBTREE = """
 CREATE OR REPLACE TEMP TABLE past_subtree AS
 SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name, kind) FROM (
@@ -406,7 +414,8 @@ SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name
 ) WHERE kind <> 'deleted' ORDER BY path
 """
 
-# A lower bound for the sequence counters of some parents, from all their recorded children, deleted ones included.
+# Computes a lower bound for the next sequence number under each of the given parents. The bound is derived from the
+# names of all recorded children, including deleted ones.
 _SELECT_SEQUENCE_COUNTERS = """
 SELECT parent, max(try_cast(right(name, 10) AS BIGINT)) + 1 FROM changes
 WHERE parent_hash IN (SELECT hash_path(path) FROM (SELECT unnest(?::VARCHAR[]) AS path))
@@ -415,7 +424,7 @@ WHERE parent_hash IN (SELECT hash_path(path) FROM (SELECT unnest(?::VARCHAR[]) A
 GROUP BY parent
 """
 
-# The znodes that changed between two transactions, with their state after each.
+# Lists the znodes that changed between two zxids, with the state of each znode at both zxids.
 _CREATE_DIFF = """
 CREATE OR REPLACE TEMP TABLE diff AS
 SELECT replace(path(parent, name), '/', chr(1)) AS path, parent_hash, {states} FROM (
@@ -453,8 +462,8 @@ SELECT path(parent, name), max(until) FROM (
 ) WHERE NOT readable AND (kind = 'deleted' OR coalesce(next, 'created') = 'created') GROUP BY parent, name
 """
 
-# Selects `UnreadableZnodes.ephemerals`. Zooscope's own session is excluded, because the authors of its rows are user
-# names, which are not derived from any znode.
+# Selects `UnreadableZnodes.ephemerals`. A session's name can be derived from its ephemerals, so access to them decides
+# who may see the name. Zooscope's own session is excluded, because its changes are labeled with user names instead.
 _SELECT_EPHEMERALS = """
 SELECT session, arg_min(path(parent, name), zxid), min(zxid) FROM changes
 WHERE session IN ({sessions}) AND znode_kind = 'ephemeral'
@@ -491,9 +500,10 @@ def _bind_path(path: str) -> dict[str, Any]:
 class ChangeStore:
     """Store and query the change history of one cluster.
 
-    Methods raise `StorageError` if a file is unusable. Only one thread may call them at a time. The exceptions are
-    `run_maintenance`, `read_tree_and_changes`, `read_write_stats` and `read_sessions`, which use their own cursors and
-    can run concurrently with the others.
+    Methods raise `StorageError` if a file is unusable.
+
+    Most methods must be called by only one thread at a time. However, `run_maintenance`, `read_tree_and_changes`,
+    `read_write_stats` and `read_sessions` use their own cursors, so they can run concurrently with the other methods.
     """
 
     def __init__(
@@ -506,7 +516,7 @@ class ChangeStore:
         self._database: duckdb.DuckDBPyConnection
         self._values: ValueStore
         self._past_trees: PastTreeReader
-        # Held by `_write_transaction` and `_checkpoint`: CHECKPOINT fails while another thread is writing.
+        # Held by `_write_transaction` and `_checkpoint`, because CHECKPOINT fails while another thread is writing.
         self._write_lock = threading.Lock()
         self._next_retention_ms = 0
         # The total size of the values in the table `snapshot`.
@@ -517,8 +527,9 @@ class ChangeStore:
         self._rewrite_lock = threading.Lock()
         # The path and the two times that the table `diff` was built for.
         self._cached_diff: tuple[str, int, int] | None = None
-        # The size of the rows and values added since startup: in total, and at the time of the last sort.
+        # The total size of the rows and values that were added since startup.
         self._added_bytes = 0
+        # The value of `_added_bytes` at the time of the last sort.
         self._sorted_bytes = 0
 
     def open(self, hidden: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
@@ -552,7 +563,8 @@ class ChangeStore:
     def _store_values(self, rows: Sequence[Row]) -> list[Row]:
         """Move large values to the value store, and return the rows with digests in their place.
 
-        Call it inside `_write_transaction`, so that no sweep begins before the rows are committed.
+        Call this method inside `_write_transaction`. Otherwise, `_sweep_values` could delete the values before the rows
+        that refer to them are committed.
         """
         large = {index: row.data for index, row in enumerate(rows) if row.data and len(row.data) > MAX_INLINE_BYTES}
         stored_rows = list(rows)
@@ -612,7 +624,7 @@ class ChangeStore:
                 self._database.execute("UPDATE stream SET resume_state = ?, since_ms = ?", [resume_state, since_ms])
 
     def stage_snapshot(self, chunk: SnapshotChunk) -> None:
-        """Stage a part of the current tree for `reconcile`."""
+        """Add a part of the current tree to the temporary table that `reconcile` compares with the history."""
         if chunk.is_first:
             self._clear_snapshot()
         records = []
@@ -693,7 +705,7 @@ class ChangeStore:
             self._database.execute(query, [msgspec.json.encode(records).decode()])
 
     def read_rows_to_backfill(self) -> ChangePage:
-        """Read a page of the rows whose values may still be in ZooKeeper, smallest first."""
+        """Read a page of the rows whose values are missing but may still be in ZooKeeper, smallest value first."""
         with _translate_errors():
             return ChangePage(
                 [Row(*columns) for columns in self._database.execute(_SELECT_ROWS_TO_BACKFILL).fetchall()]
@@ -722,7 +734,10 @@ class ChangeStore:
         self._snapshot_bytes = 0
 
     def fill_metadata(self, request: FillMetadata) -> None:
-        """Fill in unknown ACLs and kinds. An ACL with version 0 has applied since the znode was created."""
+        """Fill in the ACLs and znode types that were unknown when the znodes were recorded.
+
+        An ACL with version 0 has never changed, so it is stored in the row for the znode's creation.
+        """
         metadata = [
             {"parent": parent_of(path), "name": name_of(path), **msgspec.structs.asdict(znode_metadata)}
             for path, znode_metadata in request.metadata.items()
@@ -758,8 +773,8 @@ class ChangeStore:
 
     def read(self, request: ReadChanges) -> ChangePage:
         """Read a page of the rows that match the request."""
-        # Exclude rows with the timestamp 0, which are not changes. They describe znodes that ZooKeeper creates itself,
-        # or whose Stat is unreadable.
+        # Exclude rows with the timestamp 0, because they are not changes. They describe either a znode that ZooKeeper
+        # creates itself, or a znode whose Stat is unreadable.
         range_values: dict[str, Any] = {"first": max(request.first_ms, 1), "last": request.last_ms}
         in_range = "time_ms >= $first"
         for bound, operator in ((request.after, ">"), (request.before, "<")):
@@ -816,7 +831,7 @@ class ChangeStore:
             return ChangePage(rows, protected_until, dict(clients))
 
     def _load_page(self, rows: list[Row], request: ReadChanges) -> list[Row]:
-        """Load the values of the rows, and drop the rows beyond `PAGE_DATA_BYTES`."""
+        """Load the rows' values until their total size reaches `PAGE_DATA_BYTES`, and drop the remaining rows."""
         if not request.include_data:
             return [msgspec.structs.replace(row, data=None) for row in rows]
         page: list[Row] = []
@@ -914,7 +929,7 @@ class ChangeStore:
     def read_tree_and_changes(self, request: ReadTreeAndChanges) -> TreeAndChanges:
         """Read the whole tree at a point in time, and the changes after it.
 
-        Values beyond the size limits of the request are left out, largest first.
+        If the values exceed the request's size limits, the largest values are omitted.
         """
         with _translate_errors(), contextlib.closing(self._database.cursor()) as database:
             result = PastTreeReader(database, self._values, _ROW_COLUMNS).read_tree_and_changes(request)
@@ -934,7 +949,7 @@ class ChangeStore:
         """Yield a znode for each row of the table ``past_subtree``, loading one value at a time."""
         for start in range(0, len(states), LOAD_BATCH_ZNODES):
             batch = states[start : start + LOAD_BATCH_ZNODES]
-            # DuckDB finds a few rows much faster by literals than by a join.
+            # For a small number of rows, DuckDB is much faster with a list of literals than with a join.
             parent_hashes = ", ".join({f"{parent_hash:d}" for _, parent_hash, *_ in batch})
             zxids = ", ".join({f"{position >> 32:d}" for _, _, position, *_ in batch})
             query = f"""SELECT sort_key(zxid, number), version, data, size, missing FROM changes
@@ -950,7 +965,7 @@ class ChangeStore:
                 yield PastZnode(path.replace("\1", "/"), kind, owner, acl, ttl, position >> 32, version, value, missing)
 
     def read_differences(self, request: ReadDifferences) -> Differences:
-        """Read a page of the diff between two points in time. The cost grows with the changes between them."""
+        """Read a page of the diff between two points in time. The cost grows with the number of changes."""
         path = request.path
         first_ms = request.first_ms
         last_ms = request.last_ms
@@ -1003,7 +1018,10 @@ class ChangeStore:
             return Differences(pairs, has_more or len(pairs) < len(records), since_ms, gaps, protected_until)
 
     def _rewind_past_deletions(self, path: str, before: Position) -> Position:
-        """If the change at ``before`` deleted ``path``, return where the recursive delete began, else ``before``."""
+        """Return the position at which the recursive delete of ``path`` began.
+
+        If the change at ``before`` did not delete ``path``, return ``before`` unchanged.
+        """
         zxid, number = before
         root_deletion = f"SELECT min(number) FROM changes WHERE {_IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d}"
         ((root_number,),) = self._database.execute(
@@ -1047,7 +1065,7 @@ class ChangeStore:
             return UnreadableZnodes(self._find_protected_until({*request.paths, *lineage}), ephemerals)
 
     def _find_protected_until(self, paths: set[str]) -> dict[str, int]:
-        """Find those of the paths that were unreadable when last seen. See `ChangePage.protected_until`."""
+        """Compute `ChangePage.protected_until` for ``paths``. It lists the znodes that were last seen unreadable."""
         candidates = (
             "SELECT path_hash FROM changes WHERE NOT readable AND path_hash IN (SELECT hash_path(unnest($paths)))"
         )
@@ -1057,11 +1075,14 @@ class ChangeStore:
 
     @property
     def is_maintenance_due(self) -> bool:
-        """Whether so much was written that `run_maintenance` must run now to stay within the disk budget."""
+        """True if `run_maintenance` must run now, because recent writes could otherwise exceed the disk budget."""
         return self._added_bytes - self._sorted_bytes > self._max_bytes // SORT_THRESHOLD_BUDGET_DIVISOR
 
     def run_maintenance(self) -> None:
-        """Sort new rows if there are many, and apply retention by age and by size. Call it periodically."""
+        """Sort the new rows if there are many, and delete history that is too old or exceeds the disk budget.
+
+        Call this method periodically.
+        """
         with _translate_errors(), self._rewrite_lock, contextlib.closing(self._database.cursor()) as database:
             if self.is_maintenance_due or _query_int(database, "SELECT count(*) FROM recent") > SORT_THRESHOLD_ROWS:
                 self._sort_recent(database)
@@ -1087,13 +1108,15 @@ class ChangeStore:
         self._sorted_bytes = added_bytes
 
     def _free_space(self, database: duckdb.DuckDBPyConnection) -> bool:
-        """If the disk budget is used up, shrink the larger of the two files. Return whether to check again.
+        """Free some space if the disk budget is used up. Return whether the caller should call this method again.
 
-        Shrinking only the larger file ensures that a burst of large values cannot evict rows, and vice versa.
+        Rows and large values are stored in separate files. Space is freed only in the file that uses more of the
+        budget. This ensures that a burst of large values cannot evict rows, and vice versa.
         """
         row_bytes = _query_int(database, _SELECT_USED_BYTES) / ROWS_FILL_RATIO
         value_bytes = self._values.size_bytes / VALUES_FILL_RATIO
-        # DuckDB reuses free blocks but rarely returns them, so removing rows cannot make room in an oversized file.
+        # DuckDB reuses free blocks but rarely shrinks its file. If the budget is exceeded only because of those free
+        # blocks, removing rows would not help, so large values are expired instead.
         file_bytes = (self._directory.path / CHANGES_FILE).stat().st_size
         if max(row_bytes, file_bytes) + value_bytes <= self._max_bytes:
             return False

@@ -1,4 +1,8 @@
-"""Set up the history: the change recorder, the time travel recorder, and the commands that query them."""
+"""Set up the history recorders and the commands that query them.
+
+The change recorder stores znode changes. The frame recorder stores successive topic values, called frames, which let
+users view the dashboard as it was in the past (time travel).
+"""
 
 from __future__ import annotations
 
@@ -67,11 +71,11 @@ class HistoryFeature:
         self._register_commands(services, access)
 
     def list_sources(self) -> set[Path]:
-        """Return the znodes from which the ``groups`` and ``sessions`` topics currently show data or child names."""
+        """Return the znodes whose data or child names currently appear in the ``groups`` and ``sessions`` topics."""
         detector = self._events.detector
         paths = {*detector.data_sources, *detector.member_parents, *(group.path for group in detector.groups())}
-        # Omit unreadable znodes, because the topics show nothing from them. If they were listed as sources, every
-        # restart would withhold recorded frames unnecessarily.
+        # Omit unreadable znodes, because the topics show nothing from them. After a restart, the recorder withholds
+        # every frame that has an unreadable source, so listing these znodes would hide frames unnecessarily.
         return {path for path in paths if path not in self._context.tree.unreadable}
 
     def _attach_change_recorder(self, services: Services, config: HistoryConfig) -> None:
@@ -171,19 +175,22 @@ class HistoryFeature:
         self.markers.retain(visible.allows_event, visible.allows)
 
     def _withhold_unreadable(self, status: SessionStatus, now_ms: Ms) -> None:
-        """Apply the current ACLs to the recording once, because they may have changed since the previous run."""
+        """Withhold the recorded frames that were derived from znodes that are now unreadable.
+
+        This is done once, after the tree has first been read, because ACLs may have changed while the bridge was down.
+        """
         if self._context.tree.generation and not self._has_read_tree:
             self._has_read_tree = True
             self._frame_recorder.on_protected(self._context.tree.unreadable)
 
     def _describe_client(self, session: int) -> tuple[str, str]:
-        """Return a session's client address and the user who expired it. Each is '' if it is not known."""
+        """Return a session's client address, and the user who forced the session to expire. Each is '' if unknown."""
         tracked = self._sessions.registry.sessions.get(session)
         address = tracked.client if tracked is not None else ""
         return address, self._events.correlator.expiry_requested_by(format_hex(session))
 
     async def _resume_stream(self, connection: Connection, learner: Learner) -> None:
-        """Make the leader replay the transactions since the previous run."""
+        """Ask the leader to resend the transactions that were committed while the bridge was not running."""
         if not connection.resumes_stream:
             return
         previous = await self.change_recorder.wait_for_resume_info()
@@ -198,5 +205,6 @@ class HistoryFeature:
             with log_exceptions("Cannot look up an earlier deletion"), contextlib.suppress(CommandError):
                 result = await self.change_recorder.read(ReadChanges(path, kind="deleted", latest=True, limit=1))
                 for row in result.rows:
-                    if row.number < MIN_RECONCILED_NUMBER:  # A reconciled row has only the time of its discovery.
+                    # Skip deletions that were inferred afterward, because their time is only the time of discovery.
+                    if row.number < MIN_RECONCILED_NUMBER:
                         self._events.date_deletion(path, row.time_ms, format_hex(row.zxid))

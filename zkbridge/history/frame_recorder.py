@@ -1,7 +1,13 @@
 """Record topic values as frames, for time travel.
 
+A *frame* holds either the full value of a topic or a patch to the previous value. Frames are grouped into *segments*,
+each of which starts with the full value of every topic. A segment is written to disk in pieces called *chunks*.
+
 In the lab, every published value is recorded. Outside the lab, each topic gets at most one frame per second. Metrics
-change constantly, so they are recorded only together with another change, or after `METRICS_INTERVAL_MS`.
+change constantly, so a change that affects only metrics is recorded at most once per `METRICS_INTERVAL_MS`.
+
+The *sources* of a segment are the znodes whose data or child names appear in it. If Zooscope loses read access to a
+source, the frames derived from that source are *withheld*: they are no longer served to users.
 """
 
 from __future__ import annotations
@@ -36,22 +42,23 @@ RECORDED_TOPICS: tuple[str, ...] = (
     *("scenario", "classroom", "health", "activity", SESSIONS_FIRST_PAGE),
 )
 
-# The topics that display session names. One of them changes whenever a name is derived from a different znode.
+# The topics that display session names. Session names are derived from znodes. When a session gets its name from a
+# different znode, at least one of these topics changes.
 NAMING_TOPICS = frozenset({"groups", "sessions"})
 
 # Maps each topic that lists events or findings to the field that holds them.
 EVENT_FIELDS = {"summary": "entries", "activity": "bursts", "timeline": "events", "health": "findings"}
 
-# If there are more groups than this besides the main group, only the main diagram is recorded. The limit must be less
-# than the number of diagrams that `zkbridge.overview.diagram_topic` caches.
+# Each group (such as an election or a lock) has its own diagram. If the number of groups other than the main group
+# exceeds this limit, only the main diagram is recorded. The limit must be less than the number of diagrams that
+# `zkbridge.overview.diagram_topic` caches.
 MAX_EXTRA_GROUPS = 12
 
 SECOND_MS = 1_000
 
 METRICS_INTERVAL_MS = 10_000
 
-# Metric fields, whose changes do not trigger a frame. The lab uses DETAILED_METRIC_FIELDS, and other modes use
-# METRIC_FIELDS.
+# The fields that count as metrics. The lab uses DETAILED_METRIC_FIELDS, and other modes use METRIC_FIELDS.
 DETAILED_METRIC_FIELDS = frozenset(
     ("cpu", "memory", "free", "open_files", "received_bytes", "checked", "requests", "recent_latency", "outstanding")
     + ("latency", "latency_min", "latency_max")
@@ -74,7 +81,7 @@ DEFERRABLE_FIELDS = DETAILED_METRIC_FIELDS | {"last_seen_at", "expires_at", "wat
 
 FLUSH_INTERVAL_SECONDS = 0.5
 
-# In the lab, the recorder polls at least this often. It must be well below MAX_POLL_GAP_MS.
+# In the lab, the recorder polls at least this often. This interval must be much shorter than MAX_POLL_GAP_MS.
 IDLE_POLL_SECONDS = 1.5
 
 # An idle recorder still flushes this often, to record that nothing changed.
@@ -82,16 +89,18 @@ HEARTBEAT_INTERVAL_MS = 10_000
 
 RETRY_DELAY_SECONDS = 10.0
 
-# The size at which a new segment starts. If three times the segment's initial values is more, that is the limit.
+# A new segment starts when the open one exceeds this size. A segment whose initial values are large is allowed to grow
+# further, to three times their size.
 MAX_SEGMENT_BYTES = 500_000
 
-# Recording waits this long for the first connection, because frames from before it would show an empty ensemble.
+# The recorder waits up to this long for the first connection to ZooKeeper. Earlier frames would show an empty ensemble.
 CONNECT_GRACE_MS = 10_000
 
-# A longer pause between polls is recorded as a gap: the process was suspended, or the machine slept.
+# If polls are further apart than this, a gap is recorded. This happens if the process is suspended or the machine
+# goes to sleep.
 MAX_POLL_GAP_MS = 5_000
 
-# Setting the clock back further than this is recorded as a gap.
+# If the clock is set back by more than this, a gap is recorded.
 MAX_CLOCK_REWIND_MS = 1_000
 
 T = TypeVar("T")
@@ -106,9 +115,9 @@ class FrameRecorder:
 
     Args:
         report_problem: Called with the problem when recording fails, and with None when it recovers.
-        collect_markers: Returns the markers that are new since its last call.
+        collect_markers: Returns the markers for the time bar that were added since the previous call.
         is_detailed: Whether to record every frame, instead of at most one per second.
-        list_sources: Returns the znodes whose data or child names the topics show now.
+        list_sources: Returns the znodes whose data or child names currently appear in the topics.
     """
 
     def __init__(
@@ -130,7 +139,7 @@ class FrameRecorder:
         self._collect_markers = collect_markers
         self._is_detailed = is_detailed
         self._list_sources = list_sources
-        # The znodes whose data or child names the open segment shows.
+        # The sources of the open segment that are already included in a chunk.
         self._sources: set[str] = set()
         self._new_sources: set[str] = set()
         # Znodes that have become unreadable, and whose frames have not been withheld yet.
@@ -140,6 +149,7 @@ class FrameRecorder:
         self._has_changes = asyncio.Event()
         self._store = FrameStore(database)
         self._topics = {key: parse_topic(key) for key in RECORDED_TOPICS}
+        # The last seen stamp of each topic. A stamp is a counter that increases whenever the value may have changed.
         self._stamps: dict[str, int] = {}
         # The last recorded value of each topic.
         self._latest: dict[str, Json] = {}
@@ -167,7 +177,7 @@ class FrameRecorder:
         self._has_changes.set()
 
     def on_changes(self, changes: Sequence[Change]) -> None:
-        """Count changes for the activity histogram, and note their parents as sources of the open segment."""
+        """Count changes for the activity histogram, and add each changed znode's parent to the segment's sources."""
         if self._config:
             self._new_sources.update(parent_of(change.path) for change in changes)
         for change in changes:
@@ -181,7 +191,7 @@ class FrameRecorder:
             self._protected.update(paths)
 
     async def _withhold(self) -> None:
-        """Withhold the frames derived from protected znodes. Raise `StorageError` on failure."""
+        """Stop serving the frames derived from znodes that have become unreadable. Raise `StorageError` on failure."""
         async with self._withhold_lock:
             if not self._protected:
                 return
@@ -190,15 +200,17 @@ class FrameRecorder:
             was_recorded = await self._database.call(self._store.withhold, paths)
             self._protected -= paths
             if was_recorded and self._segment_start_ms:
-                # Force a new segment with freshly computed values, because the last recorded ones may show protected
-                # data.
+                # The last recorded values may contain data from the unreadable znodes, so start a new segment with
+                # freshly computed values.
                 self._latest.clear()
                 self._stamps.clear()
                 self._segment_limit_bytes = -1
                 await self._record_topics()
 
     async def read(self, at: Ms) -> EncodedSegment:
-        """Return the segment that contains a point in time, or else the next one, or else the last one.
+        """Return the segment that contains the time ``at``.
+
+        If no segment contains that time, return the next segment. If there is no next segment, return the last one.
 
         Raises:
             CommandError: Recording is disabled or unavailable, or nothing has been recorded yet.
@@ -215,7 +227,7 @@ class FrameRecorder:
     async def overview(self, request: ReadOverview) -> Overview:
         """Summarize the recording for the time bar.
 
-        If recording is disabled, the result is empty instead of an error, because every page requests it.
+        Every page requests this summary, so return an empty one instead of raising an error if recording is disabled.
         """
         now = self._clock()
         if not self._config:
@@ -239,7 +251,7 @@ class FrameRecorder:
             ) from None
 
     async def run(self) -> None:
-        """Record until canceled. Failures are reported and retried."""
+        """Record until canceled. After a failure, report the problem and try again."""
         while self._config:
             try:
                 await self._record()
@@ -293,7 +305,7 @@ class FrameRecorder:
         return status.get("state") == "connecting"
 
     async def _flush(self) -> None:
-        """Write the buffered chunks. On `StorageError`, discard them, so that a new segment starts."""
+        """Write the buffered chunks. On `StorageError`, discard them and abandon the open segment."""
         try:
             await self._database.call(self._store.append, self._drain_chunks())
         except StorageError:
@@ -334,7 +346,7 @@ class FrameRecorder:
     def _update_group_topics(self) -> None:
         """Update the set of recorded topics to match the current groups.
 
-        Each group other than the main one gets its own ``diagram`` topic, and in the lab its own ``timeline`` topic.
+        Each group other than the main one has its own ``diagram`` topic. In the lab, it also has a ``timeline`` topic.
         """
         if "groups" not in self._latest or "diagram" not in self._latest:
             return
@@ -455,8 +467,8 @@ class FrameRecorder:
 def _list_event_sources(topic_key: str, value: Json) -> Iterator[str]:
     """Yield the znodes from which the events or findings in a topic's value are derived.
 
-    They must be listed for every segment, because an event is still shown after the segment in which it happened has
-    ended, and even after a restart.
+    An event remains in the topic's value after the segment in which it happened has ended, and even after a restart.
+    Its znodes must therefore be listed again for every new segment.
     """
     if topic_key not in EVENT_FIELDS:
         return
@@ -485,6 +497,6 @@ def _has_non_metric_change(previous: Json, patch: Json, metric_fields: Collectio
         elif field not in metric_fields:
             return True
         elif field == "ephemerals" and isinstance(change or previous.get(field), list):
-            # For a server, `ephemerals` is a count. For a node or a session it is a list of paths, not a metric.
+            # For a server, `ephemerals` is a count. For a client or a session, it is a list of paths, not a metric.
             return True
     return False

@@ -1,8 +1,11 @@
-"""SQLite storage for time travel frames.
+"""SQLite storage for the recording that time travel plays back.
 
-The recording consists of segments, each of which starts with the full values of all topics. The open segment is stored
-as one row per chunk, so that each flush is durable. A closed segment is compressed into a single row. DuckDB is not
-used here: it does not free the space of such rows when they are deleted, and takes 300 ms to find one.
+The recording is a sequence of frames, which are the updates to the topics that browsers subscribe to. It is divided
+into segments, each of which starts with the full values of all topics. The open segment is the one being recorded.
+Each flush adds one row to it, called a chunk, so that the flushed frames are durable. When a segment is closed, its
+chunks are compressed into a single row.
+
+DuckDB is unsuitable for such large rows. It takes 300 ms to find one, and does not free their space after deletion.
 """
 
 from __future__ import annotations
@@ -29,7 +32,8 @@ from zkbridge.protocol.recording_export import TopicExporter, export_frames
 from zkbridge.storage.database import Database
 from zkbridge.storage.directory import StorageError
 
-# Changes are counted at each of these resolutions. An overview uses the largest bucket that fits into one of its parts.
+# Znode changes are counted in time buckets of each of these sizes. An overview contains a histogram of the changes,
+# which is built from the largest buckets that are no wider than one bar of the histogram.
 BUCKET_SIZES_MS = (1_000, 30_000, 900_000)
 
 # Retention shrinks the recording to this fraction of its disk budget.
@@ -37,8 +41,8 @@ RETENTION_FILL_RATIO = 0.95
 
 MARKER_KINDS_BY_SEVERITY = get_args(MarkerKind)
 
-# Matches a path and its descendants. '0' follows '/' in ASCII, so the range covers every path that starts with the
-# prefix and a slash.
+# Matches a path and its descendants. '0' follows '/' in ASCII, so the range from '/a/' to '/a0' contains exactly the
+# descendants of '/a'.
 _IN_SUBTREE = "path = :path OR (path >= rtrim(:path, '/') || '/' AND path < rtrim(:path, '/') || '0')"
 
 # Estimates the compressed size of a time range. The open segment is assumed to compress to a tenth of its size.
@@ -72,8 +76,8 @@ class Chunk(msgspec.Struct, frozen=True):
 class FrameStore:
     """Store segments within the retention period and the database's disk budget.
 
-    Everything else in the database is small and bounded, so only frames are deleted to meet the budget. Methods run on
-    the database's thread, and raise `StorageError`.
+    The other data in the database is small and bounded, so only frames are deleted to meet the budget. All methods must
+    be called on the database's thread. They raise `StorageError` if the database is unusable.
     """
 
     def __init__(self, database: Database) -> None:
@@ -127,10 +131,13 @@ class FrameStore:
         database.executemany(statement, [(path, chunk.segment_start_ms, chunk.until_ms) for path in chunk.sources])
 
     def withhold(self, paths: Iterable[str]) -> bool:
-        """Stop serving the frames derived from these znodes or their descendants. Return whether there were any.
+        """Stop serving recorded content that is derived from these znodes or their descendants.
 
-        All segments since a znode was first shown are affected. That includes the open segment, so the caller must
-        start a new one.
+        This affects every segment from the one in which a znode first appeared up to and including the open segment.
+        The caller must therefore start a new segment.
+
+        Returns:
+            Whether the recording contains any such content.
         """
         with self._transaction() as database:
             first_uses: dict[str, int] = {}
@@ -155,7 +162,10 @@ class FrameStore:
             return True
 
     def read(self, at: float) -> EncodedSegment | None:
-        """Return the segment that contains a point in time, or else the next one, or else the last one."""
+        """Return the segment that contains the time ``at``.
+
+        If no segment contains that time, return the next segment. If there is no next segment, return the last one.
+        """
         with self._transaction() as database:
             # If the clock was set back, two segments can contain this time. Prefer the newer one.
             for where, order in (
@@ -185,7 +195,7 @@ class FrameStore:
             values = {"first": first, "since": since, "until": until}
             step = max((step for step in BUCKET_SIZES_MS if step <= part_ms), default=BUCKET_SIZES_MS[0])
             parts = [0] * request.parts
-            # A bucket that starts before the range is counted in the first part.
+            # A bucket that starts before the requested range is added to the first bar of the histogram.
             query = """SELECT max(0, CAST((at * :step - :since) / :part AS INTEGER)) AS part, sum(changes) FROM counts
                 WHERE step = :step AND at >= CAST(:since / :step AS INTEGER) AND at * :step < :until GROUP BY 1"""
             for number, changes in database.execute(query, {**values, "step": step, "part": part_ms}):
@@ -203,7 +213,10 @@ class FrameStore:
 
     @staticmethod
     def _close_segments(database: sqlite3.Connection, until: int | None) -> None:
-        """Close and compress the open segment. It ends at ``until``, or at its last recorded time if that is None."""
+        """Close and compress the open segment.
+
+        The segment ends at ``until``. If ``until`` is None, the segment ends at the last time that it recorded.
+        """
         query = "SELECT number, begin, until, gap FROM segments WHERE body IS NULL"
         for number, begin, recorded_until, gap in database.execute(query).fetchall():
             end = recorded_until if until is None else until
@@ -246,7 +259,7 @@ def _used_bytes(database: sqlite3.Connection) -> int:
 
 
 class _PlaybackScope:
-    """Allow everything except the subtrees of the ``protected`` znodes."""
+    """A filter for recorded content that rejects anything derived from the subtrees of the ``protected`` znodes."""
 
     def __init__(self, protected: Iterable[str]) -> None:
         self._protected = frozenset(protected)

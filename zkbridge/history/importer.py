@@ -1,4 +1,4 @@
-"""Fill the history from transaction log files, instead of recording a running cluster."""
+"""Import the change history from transaction log files, instead of recording it from a running cluster."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ class ChangeImporter(ChangeRecorder):
     It rejects queries until the import has completed, because a partial history would give wrong answers.
 
     Attributes:
-        import_history: Performs the import. It receives a function that sends a write request to the history process.
-            It is called again if that process restarts.
+        import_history: Performs the import. Its argument is a function that sends a write request to the history
+            process. If that process restarts, the import is repeated.
     """
 
     import_history: Callable[[Store], Awaitable[None]]

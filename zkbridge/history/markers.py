@@ -14,7 +14,7 @@ from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
 from zkbridge.protocol.recording import MarkerKind, RecordedMark
 
-# An event becomes a marker only after this delay, when its cause and the names of the sessions involved are known.
+# The delay before an event becomes a marker. It allows time to learn the event's cause and the names of its sessions.
 SETTLE_DELAY_MS = 2_000
 
 MAX_PENDING_EVENTS = 1_000
@@ -66,7 +66,7 @@ class MarkerCollector:
                 self._alerts.remove(alert)
 
     def on_classroom(self, classroom: Classroom) -> None:
-        """Mark changes of the classroom's leader, which do not appear in the event log."""
+        """Add a marker when the classroom gets a new leader. The event log does not include these changes."""
         participant = classroom.phones.get(classroom.leader)
         if participant is not None and classroom.leader != self._classroom_leader:
             elected_at_ms = participant.since if participant.fired_at is None else participant.fired_at

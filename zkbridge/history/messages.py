@@ -1,8 +1,10 @@
 """The protocol between the bridge and its history process.
 
-Messages are sent with `zkbridge.ipc`. The process responds to every request, in order. The exception is a
-`SlowRequest`, which goes to a separate queue so that it does not delay other requests. Timestamps are Unix time in
-milliseconds.
+Messages are sent with `zkbridge.ipc`. The history process responds to every request. Responses arrive in the order of
+the requests, except that each `SlowRequest` goes to a separate queue so that it does not delay the others.
+
+Timestamps are Unix time in milliseconds. In this module, a "snapshot" is a copy of the bridge's current tree, not a
+ZooKeeper snapshot file.
 """
 
 from __future__ import annotations
@@ -18,8 +20,8 @@ from zkbridge.protocol.znodes import MissingValue, ZnodeKind
 # The `number` of a gap row, which sorts after all changes with the same zxid.
 GAP_NUMBER = (1 << 32) - 1
 
-# Changes with at least this `number` were not observed when they happened. They were inferred by reconciling the
-# history with the tree.
+# A row whose `number` is at least this value describes a change that was not observed directly. The change was inferred
+# later, by comparing the history with the tree.
 MIN_RECONCILED_NUMBER = 1_000_000_000
 
 # The sort key of a row: its zxid and its number.
@@ -58,16 +60,16 @@ class Row(msgspec.Struct, frozen=True, gc=False):
     missing: MissingValue = ""
     # The ACL that the change set, as a JSON list of entries; '' if unknown.
     acl: str = ""
-    # When the gap began; 0 if nothing was recorded before the gap. A change that happened at an unknown time during a
-    # gap also has the start of that gap here.
+    # For a gap, the time at which it began; 0 if nothing was recorded before the gap. For a change that happened at an
+    # unknown time during a gap, the time at which that gap began.
     since_ms: int = 0
-    # The kind of znode that a 'created' row created; '' if unknown.
+    # For a 'created' row, the kind of the new znode; '' if unknown.
     znode_kind: ZnodeKind | Literal[""] = ""
-    # The length of the value in bytes; -1 if unknown. It can also be -1 if `data` holds the value.
+    # The length of the value in bytes; -1 if unknown. If `data` holds the value, this field may be left at -1.
     size: int = -1
     # The time of the change on the leader's clock; 0 if it is unknown or equal to `time_ms`.
     leader_time_ms: int = 0
-    # The TTL of the znode that a 'created' row created; 0 if it has none or the TTL is unknown.
+    # For a 'created' row, the TTL of the new znode; 0 if the znode has no TTL or the TTL is unknown.
     ttl_ms: int = 0
 
 
@@ -109,10 +111,10 @@ class Append(msgspec.Struct, frozen=True, tag=True):
 
     Attributes:
         complete_until_ms: All changes up to this time are now recorded; 0 leaves the stored time unchanged.
-        overwrite_from_zxid: If not 0, first delete all rows from this zxid on, and the gaps that began after
-            ``since_ms``.
-        resume_state: The learner's position in the transaction stream; None leaves the stored one unchanged.
-        since_ms: The transaction stream covers everything after this time.
+        overwrite_from_zxid: If not 0, existing rows with this zxid or a higher one are deleted before appending. Gaps
+            that began after ``since_ms`` are also deleted.
+        resume_state: The learner's position in the transaction stream; None leaves the stored position unchanged.
+        since_ms: The transaction stream has supplied every change after this time.
     """
 
     rows: list[Row]
@@ -146,7 +148,7 @@ class Reconcile(msgspec.Struct, frozen=True, tag=True):
 
 
 class AddCounters(msgspec.Struct, frozen=True, tag=True):
-    """Store the Stat counters that znodes had at ``time_ms``, which cannot be derived from the recorded changes."""
+    """Store the Stat counters that znodes had at ``time_ms``. The recorded changes are not enough to derive them."""
 
     time_ms: int
     # Maps each path to (czxid, cversion, aversion, pzxid).
@@ -154,14 +156,14 @@ class AddCounters(msgspec.Struct, frozen=True, tag=True):
 
 
 class ReadRowsToBackfill(msgspec.Struct, frozen=True, tag=True):
-    """Read a page of the rows whose missing values may still be in ZooKeeper, smallest value first.
+    """Read a page of the rows whose values are missing but may still be available from ZooKeeper.
 
-    The response is a `ChangePage`. See `zkbridge.history.backfill`.
+    The response is a `ChangePage`, sorted by value size in ascending order. See `zkbridge.history.backfill`.
     """
 
 
 class FillValues(msgspec.Struct, frozen=True, tag=True):
-    """Store the fetched values of rows that `ReadRowsToBackfill` returned, or the reasons why they are missing."""
+    """Update rows from `ReadRowsToBackfill`. Each row has either its fetched value or the reason why it has none."""
 
     rows: list[Row]
 
@@ -181,7 +183,7 @@ class ZnodeMetadata(msgspec.Struct, frozen=True, gc=False):
 class FillMetadata(msgspec.Struct, frozen=True, tag=True):
     """Set the ACLs and kinds of all znodes that existed after transaction ``zxid``.
 
-    Znodes that are not in ``metadata`` have had the open ACL since their creation.
+    A znode that is not listed in ``metadata`` has had the open ACL (world:anyone) since it was created.
     """
 
     zxid: int
@@ -215,7 +217,7 @@ class ReadChanges(msgspec.Struct, frozen=True, tag=True):
     include_gaps: bool = False
     session: int = 0
     include_data: bool = True
-    # Maps a path to a zxid. Changes to the descendants of that path are omitted, up to and including that zxid.
+    # Maps a path to a zxid. A change to a descendant of the path is omitted if it happened at or before that zxid.
     excluded: dict[Path, int] = {}
 
 
@@ -232,7 +234,7 @@ class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
 
 
 class ReadLatestStates(msgspec.Struct, frozen=True, tag=True):
-    """Read the last recorded state of znodes. Only those in ``value_paths`` include their value."""
+    """Read the last recorded state of each znode in ``paths``. Values are loaded only for ``value_paths``."""
 
     paths: list[Path]
     value_paths: frozenset[Path]
@@ -308,12 +310,12 @@ class ReadSessions(msgspec.Struct, frozen=True, tag=True):
 
 
 class ReadUnreadableZnodes(msgspec.Struct, frozen=True, tag=True):
-    """Read which of some recorded znodes were unreadable, so that viewers are not shown their contents.
+    """Find out which of the given znodes were unreadable, so that their contents can be withheld from viewers.
 
     Attributes:
         paths: The znodes to check.
-        sessions: The sessions whose ephemeral znodes to check as well. A session's name is derived from its ephemerals,
-            so the name must be withheld if one of them is unreadable.
+        sessions: The ephemeral znodes of these sessions are also checked. A session's name is derived from its
+            ephemerals, so the name must be withheld if any of them is unreadable.
     """
 
     paths: list[Path]
@@ -327,7 +329,7 @@ class ReadTreeAndChanges(msgspec.Struct, frozen=True, tag=True):
         max_znodes: If the tree has more znodes than this, the response contains only the counts.
         max_changes: If there are more changes than this, the response contains only the counts.
         max_value_bytes: Larger values are omitted.
-        max_total_bytes: The limit for all values together. The largest ones are omitted first.
+        max_total_bytes: The limit on the total size of all values. The largest values are omitted first.
     """
 
     first_ms: int
@@ -390,16 +392,18 @@ class ChangePage(msgspec.Struct, frozen=True, tag=True):
     """The response to `ReadChanges`, oldest first."""
 
     rows: list[Row]
-    # Lists the paths whose znode was unreadable when it was last seen. If the znode was deleted and recreated, its path
-    # maps to the last zxid before the recreation, and otherwise to a number above every zxid. Values up to that zxid
-    # stay withheld: anyone could have recreated the znode, so the new ACL must not expose the old values.
+    # Maps the path of each znode that was unreadable when last seen to a zxid. Values written at or before that zxid
+    # must be withheld. Normally the number is higher than any real zxid, so all values are withheld.
+    #
+    # If the znode was deleted and recreated, the number is the last zxid before the recreation. The old values stay
+    # withheld even if the new znode is readable, because anyone could have recreated it with a more permissive ACL.
     protected_until: dict[Path, int] = {}
     # Maps session IDs to client addresses, where known.
     clients: dict[int, str] = {}
 
 
 class Failed(msgspec.Struct, frozen=True, tag=True):
-    """The last message of a process that cannot use the history and is about to exit.
+    """Sent by the history process just before it exits because it cannot use the store.
 
     ``reason`` is shown to users as part of a sentence, so it starts in lower case and has no period.
     """
@@ -442,8 +446,8 @@ class PastSubtree(msgspec.Struct, frozen=True, tag=True):
     """The response to `ReadSubtree`, sorted by path segments, so that parents come first."""
 
     znodes: list[PastZnode]
-    # The position at which the subtree was read. After a recursive delete, it is earlier than the requested position.
-    # Pass it when requesting the next page.
+    # The position at which the subtree was read. If the requested change was part of a recursive delete, this position
+    # can be earlier than the requested one. Pass this position when requesting the next page.
     before: Position
     has_more: bool
     # The znodes that were unreadable when last seen. See `ChangePage.protected_until`.
@@ -506,7 +510,7 @@ class Differences(msgspec.Struct, frozen=True, tag=True):
     has_more: bool
     # When the history begins.
     since_ms: int
-    # The start and end of each gap that contains one of the two points in time.
+    # The start and end of each gap that contains the request's `first_ms` or `last_ms`.
     gaps: list[tuple[int, int]]
     # The znodes that were unreadable when last seen. See `ChangePage.protected_until`.
     protected_until: dict[Path, int] = {}
@@ -515,10 +519,11 @@ class Differences(msgspec.Struct, frozen=True, tag=True):
 class UnreadableZnodes(msgspec.Struct, frozen=True, tag=True):
     """The response to `ReadUnreadableZnodes`."""
 
-    # Covers the requested paths, and the znodes in `ephemerals` with their ancestors. See `ChangePage.protected_until`.
+    # See `ChangePage.protected_until`. The requested paths are checked, as are the `ephemerals` and their ancestors.
     protected_until: dict[Path, int]
     # The ephemerals of the requested sessions, as (session, path, czxid). Every ephemeral that was ever unreadable is
-    # listed. Readable siblings of one session are equally visible, so only one of them is listed.
+    # listed. If a session has several readable ephemerals under one parent, only the first is listed, because the same
+    # users can see all of them.
     ephemerals: list[tuple[int, Path, int]]
 
 
@@ -526,9 +531,9 @@ class PastLog(msgspec.Struct, frozen=True, tag=True):
     """The response to `ReadLog`, oldest first."""
 
     log: list[LogEntry]
-    # The number of changes in the whole tree up to that time.
+    # The number of changes in the whole tree up to the requested time.
     change_count: int
-    # The number of writes that those changes represent.
+    # The number of writes in those changes. One change can combine several writes (see `Row.writes`).
     writes: int
 
 
@@ -626,10 +631,10 @@ class TreeAndChanges(msgspec.Struct, frozen=True, tag=True):
     preceding_log: list[LogEntry] = []
     # The changes and gaps after the start.
     rows: list[Row] = []
-    # Znodes that were given an ACL without a `world` entry in the 24 hours before the start time. Other topics may
-    # still mention these znodes, even if they have been deleted.
+    # Znodes that were given an ACL without a `world` entry in the 24 hours before the start time. Deleted znodes are
+    # included, because other parts of a recording may still mention them.
     restricted_paths: list[Path] = []
-    # The ACL versions that znodes in `tree` had when the history began. Version 0 is omitted.
+    # Maps the paths in `tree` to their ACL versions when the history began. Paths whose version was 0 are omitted.
     baseline_aversions: dict[Path, int] = {}
 
 

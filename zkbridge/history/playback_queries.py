@@ -12,11 +12,11 @@ from zkbridge.runtime.dispatcher import Dispatcher
 
 
 class PlaybackCommands:
-    """Serve recorded frames.
+    """Serve the recorded topic updates (frames) that time travel plays back.
 
     Args:
-        recheck_acls: Called before a segment is read. It detects znodes that have become unreadable, so that the frames
-            derived from them are withheld.
+        recheck_acls: Called before a segment of the recording is read. It detects znodes that have become unreadable,
+            so that the frames derived from those znodes are withheld.
     """
 
     def __init__(self, recorder: FrameRecorder, recheck_acls: Callable[[], Awaitable[object]]) -> None:

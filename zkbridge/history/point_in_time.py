@@ -1,6 +1,7 @@
-"""The command ``history.topic``: the value of a znode topic at a point in time.
+"""The ``history.topic`` command, which returns a topic as it was at a past point in time.
 
-It builds a partial tree and change log from the history, and passes them to the same code that computes the live topic.
+A topic is a value that browsers subscribe to, such as the children of a znode. The command builds a partial tree and
+change log from the history, and passes them to the same code that computes the live topic.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from zkbridge.protocol.topics import InvalidTopicError, Topic, parse_topic
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes import changes_topic, children_topic, znode_topic
 
-# The number of children that are loaded to detect groups, such as an election.
+# The maximum number of children that are loaded in order to detect groups, such as elections and locks.
 MAX_CHILDREN_SCANNED = 500
 
 
@@ -34,7 +35,7 @@ class PointInTimeCommands:
     """Compute past values of the ``children``, ``znode`` and ``changes`` topics.
 
     Args:
-        create_detector: Returns a detector of elections and locks for a tree.
+        create_detector: Returns a detector that finds the elections and locks in a given tree.
         session_name: Returns the current name of a session, or ''.
     """
 
@@ -116,7 +117,7 @@ class PointInTimeCommands:
         )
         result = await self._history.read_log(request)
         past_log = [entry for entry in result.log if entry.row.kind != "gap" or entry.row.since_ms]
-        # Reconciled rows at the start of the log describe the initial tree. The rows after them are changes.
+        # The inferred rows at the start of the log describe the initial tree. The remaining rows are actual changes.
         start = next((index for index, entry in enumerate(past_log) if not _is_reconciled(entry.row)), len(past_log))
         baseline_rows = [entry.row for entry in past_log[:start]]
         tree = build_partial_tree({join(row.parent, row.name): _znode_from_write(row) for row in baseline_rows})
@@ -150,7 +151,10 @@ class PointInTimeCommands:
         return tree
 
     def _detect_groups(self, tree: Tree, at_ms: int, *, is_complete: bool) -> OrderedGroupDetector:
-        """Detect the groups in a partial tree. If not all children were loaded, detect none: members may be missing."""
+        """Detect the elections and locks in a partial tree.
+
+        If some children were not loaded, members could be missing, so the returned detector is empty.
+        """
         detector = self._create_detector(tree if is_complete else Tree())
         detector.rescan()
         detector.refresh(at_ms)
@@ -173,12 +177,12 @@ def build_partial_tree(znodes: dict[Path, Znode]) -> Tree:
 
 
 def _is_reconciled(row: Row) -> bool:
-    """Return whether the row was inferred by reconciliation, at startup or after a gap."""
+    """Return whether the row was inferred by comparing the history with the tree, at startup or after a gap."""
     return row.kind != "gap" and row.number >= MIN_RECONCILED_NUMBER
 
 
 def _znode_from_write(row: Row) -> Znode:
-    """Return the part of a znode's Stat that its last write reveals."""
+    """Return a znode with only the Stat fields that can be derived from ``row``, which is its last write."""
     czxid = row.zxid if row.kind == "created" else 0
     return Znode(czxid=czxid, mzxid=row.zxid, mtime=row.time_ms, version=max(row.version, 0))
 

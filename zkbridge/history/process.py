@@ -1,7 +1,7 @@
 """The history process, which reads the bridge's requests from stdin and writes responses to stdout.
 
-A separate process isolates the bridge from slow queries and corrupt files. It exits when the bridge does, after storing
-everything that it has received.
+The history runs in a separate process to isolate the bridge from slow queries and corrupt files. When the bridge exits,
+this process stores everything that it has received and then exits too.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ def main() -> None:
 
 
 class Worker:
-    """Run requests, slow reads and maintenance, each in its own thread.
+    """Run ordinary requests, slow reads and maintenance in three separate threads.
 
     If a read fails, the process responds with an error and continues. If a write fails, the process exits. The bridge
     then reports the problem, starts a new process, and records the lost interval as a gap.
@@ -94,7 +94,7 @@ class Worker:
         self._stopped = threading.Event()
 
     def run(self, requests: RequestQueue) -> None:
-        """Answer requests until None arrives, then close the store. A failed write propagates its exception."""
+        """Answer requests until the queue yields None, then close the store. Raise an exception if a write fails."""
         maintenance = threading.Thread(target=self._run_maintenance, daemon=True)
         maintenance.start()
         threading.Thread(target=self._run_slow_reads, daemon=True).start()
@@ -141,7 +141,7 @@ class Worker:
             if isinstance(error, StorageError) and _is_fatal(error):
                 _exit_with(error)
             logger.exception("the history query %s failed", type(request).__name__)
-            # The reason is generic, because the error's message can quote paths and values that the user may not see.
+            # Give a generic reason, because the error message can quote paths and values that the user must not see.
             is_memory_error = isinstance(error.__cause__ or error, duckdb.OutOfMemoryException | MemoryError)
             reason = "it exceeded the history's memory limit" if is_memory_error else "see Zooscope's log"
             return QueryFailed(reason, isinstance(request, messages.SlowRequest))

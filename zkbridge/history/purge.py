@@ -18,9 +18,10 @@ _CHANGE_TABLES = ("sorted", "recent")
 
 _IN_SUBTREE = "starts_with(path(parent, name) || '/', rtrim($path, '/') || '/')"
 
-# Selects the sessions that own an ephemeral in the subtree, because their names are derived from those ephemerals.
-# Zooscope's own session is excluded, because the authors of its rows are user names.
-_OWNERS = f"""
+# Selects the sessions that own an ephemeral znode in the subtree. Their display names must be erased, because the names
+# are derived from those znodes. Zooscope's own session is excluded, because the author of each of its rows is a
+# Zooscope username.
+_EPHEMERAL_OWNERS = f"""
 SELECT session FROM changes WHERE znode_kind = 'ephemeral' AND session <> 0 AND {_IN_SUBTREE}
 EXCEPT SELECT session FROM session_events WHERE name = $own_name
 """
@@ -29,9 +30,9 @@ EXCEPT SELECT session FROM session_events WHERE name = $own_name
 def open_purged(
     file: Path, connect: Callable[[], duckdb.DuckDBPyConnection], hidden: Sequence[str], redacted: Sequence[str]
 ) -> duckdb.DuckDBPyConnection:
-    """Connect to ``file``, after purging the paths that have been hidden or redacted since it was last opened.
+    """Open ``file``, and purge the paths that have been hidden or redacted since the file was last opened.
 
-    The applied rules are stored only once the file is clean, so an interrupted purge is repeated.
+    The paths are recorded in ``applied_rules`` only after the purge has finished, so an interrupted purge is repeated.
 
     Raises:
         duckdb.Error, OSError: The file cannot be rewritten, for example because there is no room for the copy.
@@ -47,7 +48,7 @@ def open_purged(
             copy = _copy(database, file)
         finally:
             database.close()
-        # Closing has checkpointed the old file, so no write-ahead log is left to be replayed into the new one.
+        # Closing the database ran a checkpoint, so there is no write-ahead log that could be replayed into the copy.
         os.replace(copy, file)
         database = connect()
     if rules != applied_rules:
@@ -58,11 +59,15 @@ def open_purged(
 
 
 def _erase(database: duckdb.DuckDBPyConnection, path: str, *, is_hidden: bool) -> None:
-    # Session names are erased first, because only the rows of the ephemerals show which sessions are affected.
-    owners = {"path": path, "own_name": OWN_SESSION_NAME}
-    database.execute(f"UPDATE session_events SET name = '' WHERE name <> '' AND session IN ({_OWNERS})", owners)
+    # Erase the session names before deleting rows. The rows of the ephemeral znodes are needed to find the sessions.
+    params = {"path": path, "own_name": OWN_SESSION_NAME}
+    database.execute(
+        f"UPDATE session_events SET name = '' WHERE name <> '' AND session IN ({_EPHEMERAL_OWNERS})", params
+    )
     for table in _CHANGE_TABLES:
-        database.execute(f"UPDATE {table} SET author = '' WHERE author <> '' AND session IN ({_OWNERS})", owners)
+        database.execute(
+            f"UPDATE {table} SET author = '' WHERE author <> '' AND session IN ({_EPHEMERAL_OWNERS})", params
+        )
     if is_hidden:
         for table in (*_CHANGE_TABLES, "counters"):
             database.execute(f"DELETE FROM {table} WHERE {_IN_SUBTREE}", {"path": path})

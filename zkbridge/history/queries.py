@@ -38,8 +38,8 @@ ACL_CHECK_TIMEOUT_SECONDS = 1.5
 
 SUBTREE_ACL_CHECK_TIMEOUT_SECONDS = 20.0
 
-# Matches a zxid such as "0x1f" (group 1), or a change ID such as "1f-0", which is a zxid and a row number (groups 2 and
-# 3).
+# Matches a zxid such as "0x1f" (group 1) or a change ID such as "1f-0". A change ID consists of a zxid (group 2) and a
+# row number (group 3).
 _CHANGE_ID_PATTERN = re.compile(r"0x([0-9a-f]{1,16})|([0-9a-f]{1,16})-([0-9a-f]{1,8})")
 
 
@@ -47,8 +47,8 @@ class ValueAccess:
     """Decide which recorded values may be shown under the current ACLs.
 
     Args:
-        recheck: Rereads znodes to update their readability. Returns False if neither the current nor the
-            last known ACLs can be used.
+        recheck: Rereads znodes to find out whether Zooscope can still read them. Returns False if the znodes cannot be
+            reread and there is no last known state to fall back on.
     """
 
     def __init__(self, tree: Tree, hidden: PathFilter, recheck: Callable[[Collection[Path]], Awaitable[bool]]) -> None:
@@ -57,7 +57,7 @@ class ValueAccess:
         self._visibility = Visibility(hidden, tree)
 
     async def refresh(self, paths: Collection[Path], timeout_seconds: float) -> bool:
-        """Recheck read access to the znodes, and return whether the check completed in time."""
+        """Recheck read access to the znodes, and return whether the check succeeded within the timeout."""
         try:
             async with asyncio.timeout(timeout_seconds):
                 return not paths or await self._recheck(paths)
@@ -65,9 +65,9 @@ class ValueAccess:
             return False
 
     def is_unreadable(self, path: Path, zxid: int, protected_until: Mapping[Path, int]) -> bool:
-        """Return whether the znode written at ``zxid`` is unreadable now, or was when it was deleted.
+        """Return whether a znode is unreadable now, or was unreadable when it was deleted.
 
-        A different znode may exist at the same path now.
+        ``zxid`` is the zxid of a write to the znode. It identifies the znode, because the path may have been reused.
         """
         return self._visibility.access(path, zxid, protected_until) in (Access.PROTECTED, Access.UNLISTED)
 
@@ -76,7 +76,7 @@ class ValueAccess:
     ) -> MissingDataReason:
         """Return why a value is withheld, or '' if it may be shown.
 
-        ``is_live`` is the result of `refresh`: whether read access could be checked just now.
+        ``is_live`` is the result of `refresh`. It is True if read access has just been rechecked.
         """
         if self.hidden.redacts(path):
             return "redacted"
@@ -214,7 +214,7 @@ class HistoryCommands:
 
 
 def to_past_change(row: Row, missing_reason: MissingDataReason) -> PastChange:
-    """Convert a row to its wire type. The value is omitted if there is a ``missing_reason``."""
+    """Convert a database row to a protocol message. The value is omitted if there is a ``missing_reason``."""
     is_gap = row.kind == "gap"
     path = join(row.parent, row.name) if row.name else "/"
     return PastChange(

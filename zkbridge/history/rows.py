@@ -1,4 +1,4 @@
-"""Convert what the watches and the transaction stream report into the rows and metadata of the change history."""
+"""Build the rows and metadata of the change history from watch events and from the transaction stream."""
 
 from __future__ import annotations
 
@@ -28,15 +28,15 @@ def build_change_row(change: Change, number: int, znode: Znode | None, hidden: P
     kind = change.kind
     assert kind != "children" and kind != "gap"
     is_write = kind in ("created", "data")
-    # An uncertain zxid is an upper bound, so it can equal the mzxid of a later write that overwrote this one.
-    has_this_write = znode is not None and change.certain and znode.mzxid == zxid
+    # If the zxid is uncertain, it is only an upper bound. A matching mzxid could then belong to a later write.
+    reflects_this_write = znode is not None and change.certain and znode.mzxid == zxid
     readable = None
     leader_time_ms = 0
     size = -1
     if znode is not None:
         if kind == "acl" or znode.mzxid == zxid:
             readable = not znode.is_unreadable
-        if is_write and has_this_write:
+        if is_write and reflects_this_write:
             leader_time_ms = znode.mtime
             size = znode.data_length
         elif kind == "created" and change.certain and znode.czxid == zxid:
@@ -62,7 +62,7 @@ def build_change_row(change: Change, number: int, znode: Znode | None, hidden: P
     if not is_write:
         return row
     is_unreadable = znode is not None and znode.is_unreadable
-    return with_value(row, znode if has_this_write or is_unreadable else None, hidden)
+    return with_value(row, znode if reflects_this_write or is_unreadable else None, hidden)
 
 
 def build_transaction_rows(
@@ -101,7 +101,10 @@ def build_transaction_rows(
 
 
 def build_metadata(gap: TransactionGap, chroot: Path) -> dict[Path, ZnodeMetadata]:
-    """Return the non-default ACLs and znode kinds from the snapshot that the leader sent at the end of a gap."""
+    """Return the metadata of container znodes, TTL znodes, and znodes with a non-default ACL.
+
+    The metadata comes from the snapshot that the leader sent after a gap in the transaction stream.
+    """
     acls = gap.custom_acls or {}
     owners = gap.owners or {}
     return {

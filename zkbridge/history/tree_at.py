@@ -1,4 +1,8 @@
-"""Queries that reconstruct the tree at a point in time from the change history."""
+"""Reconstruct the tree at a past point in time from the change history in DuckDB.
+
+Each row of the ``changes`` table describes one change to a znode, or a gap in the recording. A row's sort key combines
+its zxid with its ``number``, which orders the rows that share a zxid.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +49,7 @@ _CREATES_OR_DELETES = "kind IN ('created', 'deleted')"
 
 _EXISTS = f"arg_max(kind, {_SORT_KEY}) FILTER ({_CREATES_OR_DELETES}) = 'created'"
 
-# Maps each of `zkbridge.znodes.children_topic.ORDERS` to an ORDER BY clause. Python sorts for the 'number' order.
+# Maps each of `zkbridge.znodes.children_topic.ORDERS` to an ORDER BY clause. The 'number' order is applied in Python.
 _ORDER_BY = {
     "name": "name",
     "number": "name",
@@ -66,7 +70,7 @@ SELECT parent, count(*) FILTER (is_present), max(last_key) FROM (
 ) GROUP BY parent
 """
 
-# The sort keys of the last row of each kind, for every znode that existed.
+# For every znode that existed at $at: the sort keys of its last 'created', 'data' and 'acl' rows.
 _SELECT_TREE_KEYS = f"""
 SELECT unnest([creation, written, acl]) FROM (
     SELECT max({_SORT_KEY}) FILTER (kind = 'created') AS creation, max({_SORT_KEY}) FILTER (kind = 'data') AS written,
@@ -102,13 +106,14 @@ LEFT JOIN changes ON changes.parent = path AND changes.name <> '' AND changes.ki
 GROUP BY path
 """
 
-# Later reconciliations do not count: whatever was recorded before them may have had a different ACL.
+# The ACL versions at the time when the history began. Only the earliest counters are used, because a znode's ACL may
+# have changed between the start of the history and any later counters.
 _SELECT_BASELINE_AVERSIONS = """
 SELECT path(parent, name), czxid, aversion FROM counters
 WHERE aversion > 0 AND time_ms <= $at AND time_ms = (SELECT min(time_ms) FROM counters)
 """
 
-# For each given row, the session that owned its ephemeral znode at that time.
+# For each given row that concerns an ephemeral znode: the session that owned the znode at the time of the change.
 _SELECT_OWNERS = """
 SELECT target.zxid, target.number, session, author FROM (
     SELECT *, sort_key(zxid, number) AS sort_key FROM (
@@ -155,7 +160,7 @@ class PastTreeReader:
             del self._listings[key]
 
     def read_directory(self, request: ReadDirectory) -> PastDirectory:
-        """Read a znode and a page of its children. The caller sets ``protected_until``."""
+        """Read a znode and a page of its children. The caller must fill in ``protected_until`` in the result."""
         path = request.path
         at_ms = request.at_ms
         count, names = self._list_children(request)
@@ -206,7 +211,10 @@ class PastTreeReader:
         return LatestStates(states)
 
     def read_tree_and_changes(self, request: ReadTreeAndChanges) -> TreeAndChanges:
-        """Read the tree and the later changes. For a large value, ``data`` holds its digest instead of the value."""
+        """Read the tree at the start of a time range, and the changes within that range.
+
+        If a value is large, the row's ``data`` field holds a digest instead of the value itself.
+        """
         at_ms = request.first_ms
         from_range = "FROM changes WHERE time_ms > $at AND if(kind = 'gap', since_ms, time_ms) <= $last"
         ((znode_count,),) = self._query(
@@ -283,7 +291,10 @@ class PastTreeReader:
         return self._listings[key]
 
     def _read_states(self, parent: Path, paths: Sequence[Path], at_ms: int) -> dict[Path, dict[str, Row]]:
-        """Return the last row of each kind for the ``paths`` that existed. All must be children of ``parent``."""
+        """For each path that existed at ``at_ms``, return its last row of each kind.
+
+        All ``paths`` must be children of ``parent``.
+        """
         where = f"parent_hash = {_format_hashes([parent])} AND path_hash IN ({_format_hashes(paths)})"
         sort_keys = self._query(
             f"SELECT max({_SORT_KEY}) {_FROM_CHANGES_UNTIL} AND {where} GROUP BY parent, name, kind", at=at_ms
@@ -301,7 +312,11 @@ class PastTreeReader:
         return {parent: (count, last_key) for parent, count, last_key in records}
 
     def _read_rows(self, where: str, sort_keys: set[int]) -> list[Row]:
-        """Return the rows with these sort keys. ``where`` narrows the paths, since one transaction can change many."""
+        """Return the rows with the given sort keys.
+
+        The SQL condition ``where`` restricts the query to the relevant paths, because one transaction can change many
+        znodes.
+        """
         zxids = ", ".join({str(sort_key >> 32) for sort_key in sort_keys}) or "NULL"
         records = self._query(f"SELECT {self._columns_without_data} FROM changes WHERE {where} AND zxid IN ({zxids})")
         rows = (Row(*record) for record in records)
@@ -349,7 +364,7 @@ class PastTreeReader:
 def _format_hashes(paths: Iterable[Path]) -> str:
     """Return the paths' hashes as an SQL list, computed like the macro ``hash_path``.
 
-    DuckDB finds a few rows much faster by literals than by a join.
+    To find a few rows, a list of literals is much faster in DuckDB than a join.
     """
     hashes = {hashlib.md5(path.encode(), usedforsecurity=False).digest() for path in paths}
     return ", ".join(str(int.from_bytes(digest[8:12], "little")) for digest in hashes) or "NULL"

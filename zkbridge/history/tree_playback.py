@@ -1,6 +1,7 @@
-"""The command ``recording.tree``: znode topics over a time range, for a recording file that can be shared.
+"""The ``recording.tree`` command, which exports the tree's history over a time range for a shareable recording file.
 
-Recorded changes are replayed on a separate tree, so the topic values come from the same code as the live ones. Only
+Recorded changes are replayed on a separate tree, so that the code that computes live topic values also computes the
+exported ones. The result is a sequence of *frames*, each of which holds a topic's value or a patch to that value. Only
 world-readable znodes are included.
 """
 
@@ -61,7 +62,7 @@ END_OF_TIME_MS = 10**15
 
 ACL_BATCH_SIZE = 500
 
-# Must match the limit that the front end subscribes with.
+# This must match the limit that the front end uses when it subscribes to the `changes` topic.
 CHANGES_TOPIC_LIMIT = 1_000
 
 CHANGES_TOPIC = format_topic("changes", limit=CHANGES_TOPIC_LIMIT)
@@ -71,7 +72,7 @@ class TreePlaybackCommands:
     """Export the znode topics for a time range.
 
     Args:
-        create_detector: Returns a detector of elections and locks for a tree.
+        create_detector: Creates the detector that finds groups, such as elections and locks, in the given tree.
         session_name: Returns the current name of a session, or ''.
         name_sources: Returns the znodes that a session's name is derived from.
     """
@@ -107,7 +108,7 @@ class TreePlaybackCommands:
             ("changes", recording.change_count, MAX_CHANGES),
         ):
             if count > limit:
-                # The file cannot be exported without the tree, which determines what is public in the other topics.
+                # Fail the whole export, because the tree is needed to determine which parts of other topics are public.
                 message = f"This time range has {count:,} {noun}. The limit for a recording file is {limit:,}."
                 raise CommandError("too-large", message, "Choose a shorter time range." if noun != "znodes" else "")
         verdicts = await self._classify_paths(recording, last_ms)
@@ -118,9 +119,9 @@ class TreePlaybackCommands:
 
     async def _classify_paths(self, recording: TreeAndChanges, until_ms: int) -> dict[Path, Verdict]:
         """Decide for each znode whether it has been world-readable from the start of the time range until now."""
-        # Read the changes after the time range too, because a znode may have been protected and deleted since. If there
-        # are too many of them, the result is empty, and the ACL of every znode that was deleted since counts as
-        # unknown.
+        # Also read the changes after the time range, because a znode may have been given a restrictive ACL and then
+        # deleted. If there are too many such changes, the result is empty. In that case, every znode that was deleted
+        # after the time range is treated as having an unknown ACL.
         later = await self._recorder.read_tree_and_changes(
             ReadTreeAndChanges(until_ms, END_OF_TIME_MS, MAX_ZNODES, MAX_CHANGES, max_value_bytes=0, max_total_bytes=0)
         )
@@ -167,8 +168,8 @@ class TreePlaybackCommands:
         public_names = {session: name for session, (name, sources) in names.items() if scope.allows(sources)}
 
         def export(row: Row) -> Row:
-            # A recorded author may be derived from a restricted znode, so it is replaced with the public name. The
-            # authors of Zooscope's own sessions are kept, because they are user names.
+            # The recorded author may be a session name derived from a restricted znode, so use the session's public
+            # name instead. Keep the author of a change made through Zooscope, because that author is a username.
             name = row.author if self._recorder.is_own_session(row.session) else public_names.get(row.session, "")
             if row.kind == "gap" or _path_of(row) in scope.readable_paths:
                 return msgspec.structs.replace(row, author=name)
@@ -188,7 +189,7 @@ class TreePlaybackCommands:
 
 @dataclass
 class _AclHistory:
-    """The recorded ACLs of one znode. Successive znodes at the same path each have their own."""
+    """The recorded ACLs of one znode. A znode that is deleted and created again gets a new history."""
 
     creation: Row | None
     # Maps each ACL version to the ACL as JSON, or to '' if the version was seen but the ACL was not recorded.
@@ -199,7 +200,7 @@ class _AclHistory:
 def _collect_acl_histories(
     initial_rows: Iterable[Row], changes: Iterable[Row], baseline_aversions: Mapping[Path, int]
 ) -> dict[Path, list[_AclHistory]]:
-    """Group the ACLs that applied at the start of a time range, and all later ones, by znode."""
+    """Collect the ACLs that each znode has had since the start of a time range."""
     histories: dict[Path, list[_AclHistory]] = defaultdict(list)
     for is_initial, rows in ((True, initial_rows), (False, changes)):
         for row in rows:
@@ -207,14 +208,15 @@ def _collect_acl_histories(
                 continue
             znodes = histories[_path_of(row)]
             if row.kind == "created":
-                # Nothing was recorded under an ACL that had been replaced before the history began.
+                # Ignore ACLs that were replaced before the history began. No data was recorded while they applied.
                 first_version = baseline_aversions.get(_path_of(row), 0) if is_initial and not row.acl else 0
                 znodes.append(_AclHistory(row, {first_version: row.acl}))
                 continue
             if not znodes:
                 znodes.append(_AclHistory(creation=None, acls={0: ""}))
             history = znodes[-1]
-            # The learner's snapshot supplies ACLs that were already in effect when the baseline was recorded.
+            # When the bridge connects as a learner, it can read ACLs from the leader's snapshot. Such a row describes
+            # an ACL that was already in effect when the history began, rather than a change.
             is_from_snapshot = row.acl and not row.is_exact and not any(history.acls.values())
             if row.kind == "deleted":
                 history.deletion = row
@@ -226,7 +228,10 @@ def _collect_acl_histories(
 
 
 def _classify_path(histories: Sequence[_AclHistory], reply: Reply | ZooKeeperError) -> Verdict:
-    """Decide whether every znode at one path was always world-readable. ``reply`` is the result of getACL now."""
+    """Decide whether every znode that has existed at one path was always world-readable.
+
+    ``reply`` is the result of reading the path's current ACL.
+    """
     if isinstance(reply, Reply):
         if not is_world_readable(reply.value[0]):
             return RESTRICTED
@@ -236,10 +241,10 @@ def _classify_path(histories: Sequence[_AclHistory], reply: Reply | ZooKeeperErr
     if not all(is_world_readable(msgspec.json.decode(acl, type=list[AclEntry])) for acl in recorded):
         return RESTRICTED
     current = unpack(reply.value[1]) if isinstance(reply, Reply) else None
-    return PUBLIC if histories and all(_is_complete(history, current) for history in histories) else UNKNOWN
+    return PUBLIC if histories and all(_are_all_acls_known(history, current) for history in histories) else UNKNOWN
 
 
-def _is_complete(history: _AclHistory, current: Znode | None) -> bool:
+def _are_all_acls_known(history: _AclHistory, current: Znode | None) -> bool:
     """Return whether every ACL that the znode has ever had is known.
 
     ACL changes can be missed, because watches do not report them.
@@ -247,8 +252,9 @@ def _is_complete(history: _AclHistory, current: Znode | None) -> bool:
     creation = history.creation
     known_versions = {version for version, acl in history.acls.items() if acl}
     if history.deletion is not None:
-        # If the deletion has a session, the learner recorded it, and so it also saw every ACL change. Containers and
-        # TTL znodes are an exception, because servers delete them without a session.
+        # A deletion has a session ID only if the bridge received it as a learner. In that case, the bridge also
+        # received every ACL change. Container and TTL znodes are exempt from this test, because servers delete them
+        # without a session.
         is_server_deletable = creation is not None and creation.znode_kind in ("container", "ttl")
         if not history.deletion.session and not is_server_deletable:
             return False
@@ -274,8 +280,8 @@ def _find_excluded_paths(
 
     A restricted znode is omitted with all its descendants, because listing children requires read access to the parent.
 
-    The ACL of a deleted znode is often unknown. Such a znode is included without its value, because a public parent
-    makes its name public. It is omitted if it had children or a restricted sibling.
+    The ACL of a deleted znode is often unknown. Such a znode is included without its data, because anyone could list
+    its name through the public parent. However, the znode is omitted if it had children or a restricted sibling.
 
     An application's state is derived from the values of its znodes, so the whole application is omitted if any of those
     znodes is omitted.
@@ -295,7 +301,7 @@ def _find_excluded_paths(
 def _detect_groups(
     rows: Iterable[Row], create_detector: Callable[[TreeReader], OrderedGroupDetector]
 ) -> list[tuple[Group, set[Path]]]:
-    """Detect the groups among all znodes in ``rows``, and return each with the paths it is derived from."""
+    """Detect the groups among all znodes in ``rows``, and return each group with the paths it is derived from."""
     states: dict[Path, dict[str, Row]] = {}
     for row in rows:
         if row.kind not in ("gap", "deleted"):
@@ -328,10 +334,10 @@ class _TreeReplayer:
         self._names = names
         self._counters = dict(counters)
         self._tree = Tree()
-        # The source of the `children` topic. It includes changes before the time range, which are needed to highlight
-        # znodes.
+        # The log from which the `children` topic is built. It includes changes from before the time range, which are
+        # needed to highlight recently changed znodes.
         self._full_log = ChangeLog()
-        # The source of the `changes` topic.
+        # The log from which the `changes` topic is built. It includes only the changes within the time range.
         self._range_log = ChangeLog()
         self._authors = changes.ChangeAuthors()
         self._detector = create_detector(self._tree)
@@ -402,7 +408,7 @@ class _TreeReplayer:
         self._emit_changes(changes.build_changes(topic, self._range_log, self._tree, self._authors, self._owner_name))
 
     def expire_deleted(self, until_ms: int) -> None:
-        """Emit frames that remove deleted children once they have faded out."""
+        """Emit frames that remove deleted children, which stay visible for `TOMBSTONE_TTL_MS` after deletion."""
         while self._deletion_times_ms and self._deletion_times_ms[0] + TOMBSTONE_TTL_MS <= until_ms:
             self._now_ms = max(self._now_ms, self._deletion_times_ms.popleft() + TOMBSTONE_TTL_MS)
             for parent in self._children.expire_deleted(self._now_ms):
@@ -412,7 +418,7 @@ class _TreeReplayer:
         return self._names.get(session, "")
 
     def _find_owner(self, row: Row) -> tuple[int, str]:
-        """Return the session and session name that owned the row's ephemeral znode, or ``(0, "")``."""
+        """Return the ID and name of the session that owned the row's znode, or ``(0, "")`` if it was not ephemeral."""
         creation = row if row.kind == "created" else self._states.get(_path_of(row), {}).get("created")
         if creation is None or creation.znode_kind != "ephemeral":
             return 0, ""
@@ -488,7 +494,8 @@ class _TreeReplayer:
     def _emit(self, key: str, value: Json, field_patches: Json | None = None) -> None:
         """Emit a frame if the topic's value has changed.
 
-        ``field_patches`` maps the names of large fields, which ``value`` omits, to their precomputed patches.
+        The caller can leave large fields out of ``value`` and pass their precomputed patches in ``field_patches``,
+        keyed by field name.
         """
         previous = self._latest.get(key)
         patch = value if previous is None else create_patch(previous, value)

@@ -1,4 +1,7 @@
-"""The command ``usage.read``: storage usage by subtree. Sizes come from the tree, and writes from the history."""
+"""The ``usage.read`` command, which reports storage usage by subtree.
+
+Sizes are computed from the current tree, and write statistics from the history.
+"""
 
 from __future__ import annotations
 
@@ -27,10 +30,10 @@ from zkbridge.runtime.dispatcher import Dispatcher
 # The size of a znode in a snapshot, excluding its path and data: two lengths, an ACL reference and the Stat.
 ZNODE_OVERHEAD_BYTES = 76
 
-# The largest znodes are reported individually. At most 100 can each hold 1% of the total.
+# A single znode is reported if it accounts for at least 1% of the total size. At most 100 znodes can be that large.
 MAX_LARGE_ZNODES = 100
 
-# Parents with the most children are reported regardless of their size.
+# The znodes with the most children ("wide parents") are reported regardless of their size in bytes.
 MAX_WIDE_PARENTS = 20
 MIN_WIDE_PARENT_CHILDREN = 100
 
@@ -47,8 +50,8 @@ class UsageCommands:
     """Report the largest, busiest and fastest-growing subtrees.
 
     Args:
-        find_live_sessions: Returns those of the given sessions that are open now.
-        chroot: The path of the root on the servers, or ''.
+        find_live_sessions: Takes a set of session IDs and returns the sessions among them that are still open.
+        chroot: The chroot of the connection, or '' if there is none.
     """
 
     def __init__(
@@ -80,7 +83,7 @@ class UsageCommands:
             raise CommandError("bad-request", f"'hours' must be from 0 to {MAX_USAGE_HOURS:,}.")
         async with self._lock:  # Concurrent requests share one computation.
             access_version = (self._tree.generation, frozenset(self._tree.unreadable))
-            if access_version != self._access_version:  # Cached answers may name znodes that are protected now.
+            if access_version != self._access_version:  # Cached results may name znodes that are now unreadable.
                 self._access_version = access_version
                 self._cache.clear()
             expires_at, usage = self._cache.get(hours, (0.0, None))
@@ -167,7 +170,9 @@ def _build_writer(writes: SessionWrites, session: Session | None) -> Writer:
 
 
 class TreeSizes:
-    """The snapshot size of each subtree. Call `measure` once before reading the results.
+    """Compute how much space each subtree takes in a ZooKeeper snapshot.
+
+    Call `measure` once before reading the results.
 
     Attributes:
         notable_paths: The largest subtrees, and the parents with the most children.
@@ -178,7 +183,8 @@ class TreeSizes:
         self._chroot_bytes = chroot_bytes
         self._bytes = SubtreeSizes()
         self._znodes = SubtreeSizes()
-        # The largest znodes. Their totals include the znode itself, whereas all other totals cover only descendants.
+        # The paths of the largest znodes. The total for such a path includes the znode itself, whereas the total for
+        # any other path covers only the descendants.
         self._large_paths: set[Path] = set()
         self.notable_paths: set[Path] = set()
 

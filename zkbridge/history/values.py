@@ -2,8 +2,8 @@
 
 DuckDB scans, sorts and checkpoints thousands of rows at a time, so a few hundred 1 MB values in a column exhaust its
 memory limit. Values above `MAX_INLINE_BYTES` are therefore stored in SQLite, which reads one at a time, and the
-``data`` column holds their SHA-256 digest. Equal values are stored once. A sweep deletes the values that no row refers
-to.
+``data`` column in DuckDB holds only their SHA-256 digest. Equal values are stored once. `ValueStore.sweep`
+garbage-collects the values that no DuckDB row refers to.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ VALUES_FILE = "values.sqlite"
 # A DuckDB row group has 122,880 rows, so this limits the values in one group to about 30 MB.
 MAX_INLINE_BYTES = 256
 
-# SQL condition for rows whose `data` is a digest. Setting `data` to NULL releases the value for the next sweep.
+# SQL condition for rows whose `data` is a digest. Setting `data` to NULL lets the next sweep delete the value.
 HAS_DIGEST = f"(data IS NOT NULL AND size > {MAX_INLINE_BYTES})"
 
 # SQL expression for the length of a row's value in bytes, or -1 if it is unknown.
 DATA_LENGTH = f"if(missing <> '' OR {HAS_DIGEST}, size, coalesce(octet_length(data), 0))"
 
-# Bounds the rollback journal, and the time for which a sweep blocks reads and writes.
+# This limits the size of the rollback journal, and how long a sweep can block reads and writes at a time.
 MAX_DELETE_BATCH_BYTES = 2_000_000
 
 SWEEP_PAGE_ROWS = 5_000
@@ -66,7 +66,10 @@ class ValueStore:
         return digests
 
     def resolve(self, data: bytes | None, size: int) -> bytes | None:
-        """Return the value for a row's ``data`` and ``size`` columns, or None if it is null or no longer stored."""
+        """Return a row's value, given its ``data`` and ``size`` columns.
+
+        Return None if ``data`` is null, or if the value is no longer stored.
+        """
         if data is None or size <= MAX_INLINE_BYTES:
             return data
         with self._lock:
@@ -74,7 +77,10 @@ class ValueStore:
         return matches[0][0] if matches else None
 
     def begin_sweep(self) -> None:
-        """Protect the values added from now on against the next `sweep`, whose caller may not see their rows yet."""
+        """Prevent the next `sweep` from deleting any value that is added from now on.
+
+        The rows that refer to those values may be written too late to appear in the caller's query for references.
+        """
         with self._lock:
             self._added_during_sweep = set()
 
@@ -82,7 +88,7 @@ class ValueStore:
         """Delete unreferenced values.
 
         Args:
-            referenced: The digests in use, in ascending order, queried after `begin_sweep`.
+            referenced: The digests that are in use, in ascending order. The caller must query them after `begin_sweep`.
         """
         batch: list[bytes] = []
         batch_bytes = 0

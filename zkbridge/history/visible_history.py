@@ -2,7 +2,7 @@
 
 An ACL may have changed since a row was recorded, and the learner records changes regardless of ACLs. Commands therefore
 read through `VisibleHistory`, which removes three things: the znodes under an unreadable ancestor, the ACLs of
-unreadable znodes, and session names that were derived from such znodes. Values are withheld separately by
+unreadable znodes, and session names derived from unreadable znodes. Values are withheld separately by
 `zkbridge.history.queries.ValueAccess`, which also reports the reason.
 """
 
@@ -28,8 +28,8 @@ from zkbridge.protocol.base import Hex, Path
 # If rereading the ACLs takes longer than this, the ACLs that the mirror saw last are used.
 RECHECK_TIMEOUT_SECONDS = 1.5
 
-# How many ephemerals of each session are rechecked. A session can own thousands, but its name is derived from only a
-# few.
+# The maximum number of ephemeral znodes per session whose ACLs are rechecked. A session can own thousands, but its name
+# is derived from only a few.
 MAX_RECHECKED_EPHEMERALS = 20
 
 MAX_QUERIES_PER_PAGE = 8
@@ -41,16 +41,16 @@ class _Filter:
 
     visibility: Visibility
     protected_until: Mapping[Path, int]
-    # Maps each session that has owned an unreadable ephemeral to its current name, which is shown instead of the
-    # recorded one.
+    # The current names of the sessions that have owned an unreadable ephemeral znode. These names replace the recorded
+    # ones, which may have been derived from that znode.
     current_names: Mapping[int, str]
 
     def access(self, path: Path, zxid: int) -> Access:
         return self.visibility.access(path, zxid, self.protected_until)
 
     def shows(self, row: Row) -> bool:
-        # Ignore the zxid of a reconciled deletion. It is the zxid of the reconciliation, which can be long after the
-        # znode became unlistable.
+        # If a deletion was found by comparing the history with the tree, ignore its zxid. That zxid dates from the
+        # comparison, which may have happened long after the znode's ancestor became unreadable.
         zxid = ANY_ZXID if row.kind == "deleted" and row.number >= messages.MIN_RECONCILED_NUMBER else row.zxid
         return row.kind == "gap" or self.access(_path_of(row), zxid).shows_name
 
@@ -76,10 +76,10 @@ class _Filter:
 
 
 class VisibleHistory:
-    """Offer the read methods of `ChangeRecorder`, filtered by the visibility policy.
+    """Wrap the read methods of `ChangeRecorder`, and filter their results with the visibility policy.
 
     Args:
-        recheck: Rereads znodes and their ancestors, because no event reports a changed ACL.
+        recheck: Rereads znodes and their ancestors to detect ACL changes, which trigger no watch event.
         current_name: Returns the name that live pages use for a session, or ''.
     """
 
@@ -98,7 +98,7 @@ class VisibleHistory:
         self._current_name = current_name
 
     async def read(self, query: messages.ReadChanges) -> messages.ChangePage:
-        # If a page has rows from an unlistable subtree, repeat the query without that subtree. A busy subtree could
+        # If a page has rows from below an unreadable znode, repeat the query without that subtree. A busy subtree could
         # otherwise fill every page with rows that must be dropped.
         for _ in range(MAX_QUERIES_PER_PAGE):
             result = await self._recorder.read(query)
@@ -185,10 +185,15 @@ class VisibleHistory:
         return replace(result, sessions=[past for past in sessions if text in f"{past.name} {past.client}".lower()])
 
     async def _build_filter(self, paths: Iterable[Path], sessions: Iterable[int] = ()) -> _Filter:
-        """Recheck the relevant ACLs, and return the filter for a response with these paths and named sessions."""
-        lineage = with_ancestors(paths)
+        """Recheck the relevant ACLs, and return the filter for a response that mentions these paths and sessions."""
+        paths_with_ancestors = with_ancestors(paths)
         named_sessions = set(sessions) - {0}
-        parents = {ancestor for path in lineage for ancestor in islice(ancestors(path), 1) if ancestor in self._tree}
+        parents = {
+            ancestor
+            for path in paths_with_ancestors
+            for ancestor in islice(ancestors(path), 1)
+            if ancestor in self._tree
+        }
         owners = self._tree.owners
         ephemerals = {
             path for session in named_sessions for path in islice(owners.get(session, ()), MAX_RECHECKED_EPHEMERALS)
@@ -197,7 +202,7 @@ class VisibleHistory:
             async with asyncio.timeout(RECHECK_TIMEOUT_SECONDS):
                 await self._recheck(parents | ephemerals)
         unreadable_znodes = await self._recorder.read_unreadable_znodes(
-            messages.ReadUnreadableZnodes(list(lineage), list(named_sessions))
+            messages.ReadUnreadableZnodes(list(paths_with_ancestors), list(named_sessions))
         )
         withheld_sessions = {
             session

@@ -1,5 +1,8 @@
-"""The lab: a ZooKeeper ensemble and application nodes that Zooscope starts and controls itself.
+"""The demo lab: a ZooKeeper ensemble and client processes ("nodes") that Zooscope starts and controls.
 
-`demo` launches everything under the `supervisor`, which injects `faults` and routes traffic through the `relay`. The
-bridge reaches the supervisor through `client`. The subpackages are `scenarios`, `classroom` and `workload`.
+- `demo` launches the lab.
+- `supervisor` runs the lab's processes and injects the faults that are defined in `faults`.
+- `relay` forwards the lab's network traffic.
+- `client` connects the bridge to the supervisor.
+- `scenarios`, `classroom` and `workload` are subpackages with demonstrations that run in the lab.
 """

@@ -1,6 +1,7 @@
-"""Run the demo from a checkout, and reload it when the source changes. This is ``make dev``.
+"""Implement ``make dev``: run the demo from a checkout, and reload it when the source code changes.
 
-Only the bridge and the web process are restarted. The servers and nodes keep running, and so does the tree.
+Only the bridge and the web process are restarted. The ZooKeeper servers and the demo's client processes keep running,
+so the znodes are preserved.
 Open pages reload themselves after a front-end build (see static/build.js).
 """
 
@@ -18,10 +19,11 @@ import watchfiles
 ROOT = Path(__file__).resolve().parents[2]
 FRONTEND_DIR = ROOT / "static" / "src"
 
-# The argument that identifies each process on its command line.
+# Each process is recognized by an argument in its command line.
 MARKER_BY_PROCESS = {"bridge": "bridge", "web": "dashboard.server"}
 
-# The processes to restart for a change in each directory. The web process indexes static files at startup.
+# Maps each directory to the processes that must restart when a file in it changes. A front-end change requires a
+# restart of the web process, because that process indexes static files only at startup.
 PROCESSES_BY_DIR = {
     ROOT / "zkbridge": {"bridge", "web"},
     ROOT / "dashboard": {"web"},
@@ -37,7 +39,7 @@ def main(demo_arguments: list[str]) -> int:
     if not _build_frontend():
         return 1
     demo = psutil.Popen([sys.executable, str(ROOT / "manage.py"), "demo", *demo_arguments])
-    # Ctrl-C reaches the demo too. Keep running until it has shut down the lab.
+    # Ignore Ctrl-C here. The demo receives the same signal, and this process must wait for the demo to shut down.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, lambda *_: demo.terminate())
 
@@ -61,8 +63,8 @@ def _build_frontend() -> bool:
 def _reload(demo: psutil.Process, paths: list[Path]) -> None:
     directories = {directory for directory in PROCESSES_BY_DIR for path in paths if path.is_relative_to(directory)}
     if FRONTEND_DIR in directories and not _build_frontend():
-        # The build failed, so keep the web process running. After a restart, open pages would show an error page,
-        # which does not reload itself after the next build.
+        # The build failed, so do not restart the web process for this change. A restart would leave browsers on an
+        # error page, and that page does not reload itself after the next build.
         directories.remove(FRONTEND_DIR)
 
     names = {name for directory in directories for name in PROCESSES_BY_DIR[directory]}

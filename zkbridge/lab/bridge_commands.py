@@ -1,4 +1,7 @@
-"""Bridge commands that control the lab's nodes, servers and links. Each is recorded before it runs."""
+"""Bridge commands that control the lab's servers, network links and nodes (client processes).
+
+Each command is recorded in the lab's process log before it runs.
+"""
 
 from __future__ import annotations
 
@@ -59,11 +62,11 @@ logger = logging.getLogger(__name__)
 class LabCommands:
     """Validate lab commands and forward them to the supervisor.
 
-    A command that would lose the quorum is refused unless it is forced.
+    A command that would cause a loss of quorum is refused unless the request sets ``force``.
 
     Args:
         find_node: Returns a node as the diagram shows it.
-        lab: The supervisor client.
+        lab: The client that sends requests to the supervisor.
         write_record: Appends to the lab's process log. It is called before each action.
     """
 
@@ -222,7 +225,7 @@ class LabCommands:
         return server
 
     async def _take_down(self, server_id: str, operation: Awaitable[None]) -> None:
-        """Await ``operation``, and count the server as down immediately, before any probe has failed."""
+        """Mark the server as down without waiting for a probe to fail, and then await ``operation``."""
         self._downed_at_ms[server_id] = self._clock()
         try:
             await operation
@@ -232,7 +235,7 @@ class LabCommands:
             raise
 
     def _check_quorum_without(self, ensemble: Ensemble, server: Server) -> None:
-        """Raise `CommandError` if taking ``server`` down would lose the quorum."""
+        """Raise `CommandError` if taking ``server`` down would cause a loss of quorum."""
         serving = self._serving_voters(ensemble)
         partitions = self._partitioned_pairs()
         leader = ensemble.leader
@@ -251,7 +254,7 @@ class LabCommands:
             )
 
     def _check_quorum_after_partition(self, origin: str, to: str, both: bool) -> None:
-        """Raise `CommandError` if partitioning this link would lose the quorum."""
+        """Raise `CommandError` if partitioning this link would cause a loss of quorum."""
         ensemble = self._read_ensemble()
         rule = QuorumRule.from_members(ensemble.servers.values())
         servers = [f"server-{server_id}" for server_id in ensemble.servers]
@@ -266,7 +269,9 @@ class LabCommands:
         """Return the IDs of the serving voters, excluding those that were just stopped, killed or paused."""
         now = self._clock()
         down = {
-            server_id for server_id, downed_at_ms in self._downed_at_ms.items() if now - downed_at_ms < ASSUME_DOWN_MS
+            server_id
+            for server_id, taken_down_at_ms in self._downed_at_ms.items()
+            if now - taken_down_at_ms < ASSUME_DOWN_MS
         }
         return {
             server.id

@@ -1,4 +1,4 @@
-"""The bridge's access to a lab: a client for the supervisor's socket, the process log, and resource usage."""
+"""Let the bridge send commands to a lab's supervisor, read and write its process log, and measure resource usage."""
 
 from __future__ import annotations
 
@@ -25,12 +25,16 @@ from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.zookeeper.sasl import DigestMd5Exchange
 
-# This is shorter than the time that a web process waits for the bridge, so that the user sees the specific error.
+# This is shorter than the web process's timeout for calls to the bridge. The user therefore learns that the supervisor
+# did not respond, instead of seeing a generic timeout.
 REQUEST_TIMEOUT_SECONDS = 8.0
 
 
 class LabError(CommandError):
-    """The supervisor refused a request or did not respond. If the code is ``unknown``, the action may have run."""
+    """The supervisor refused a request or did not respond.
+
+    If the error code is ``unknown``, the action may have been performed anyway.
+    """
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.code, problem.message, problem.hint)
@@ -44,7 +48,7 @@ class LabClient:
 
     Args:
         endpoint: The path of the socket, from the lab description.
-        peer_name: The name of the receiving process in error messages.
+        peer_name: The name that error messages use for the process that listens on the socket.
     """
 
     def __init__(
@@ -77,7 +81,9 @@ class LabClient:
         await self.request("start-node", name=id)
 
     async def add_server(self, role: str, members: Sequence[str]) -> tuple[str, str]:
-        """Start a server that follows the ensemble formed by ``members`` (``server.N=…`` lines) without joining it.
+        """Start a server that connects to the ensemble but is not yet one of its members.
+
+        ``members`` contains the ``server.N=…`` lines of the current members.
 
         Returns:
             The server's name, such as 'server-4', and its own ``server.N=…`` line.
@@ -169,7 +175,7 @@ class UsageMeter:
             del self._pids[record.process_id]
 
     def read(self) -> ResourceUsage:
-        """Measure all processes, skipping any that has just exited. This takes about 0.1 ms per process."""
+        """Measure all processes, skipping any that have just exited. This takes about 0.1 ms per process."""
         usage: dict[str, tuple[int, float]] = {}
         for name in self._cpu_samples.keys() - self._pids.keys():
             del self._cpu_samples[name]
@@ -204,7 +210,7 @@ logger = logging.getLogger(__name__)
 
 
 class BridgeLab:
-    """The bridge's handle on a lab: its servers, its process log and its resource usage.
+    """The bridge's interface to a lab's servers, process log and resource usage.
 
     ``on_hosts`` is called when the set of servers may have changed. Call `close` when done.
     """
@@ -248,7 +254,7 @@ class BridgeLab:
         """Acquire the lock that a bridge holds while it runs a scenario.
 
         Returns:
-            A file that holds the lock until it is closed, or None if another bridge holds the lock.
+            The open lock file, or None if another bridge holds the lock. Close the file to release the lock.
         """
         lock = Path(self._records_path).with_name("scenario.lock").open("ab")
         try:
@@ -259,14 +265,14 @@ class BridgeLab:
         return lock
 
     async def follow_classroom(self, on_change: Callable[[Classroom], None]) -> None:
-        """Call ``on_change`` with each value of the ``classroom`` topic. Runs until canceled."""
+        """Call ``on_change`` with each new value of the ``classroom`` topic, until canceled."""
         while self._classroom_socket:
             try:
                 async with ipc.connect(self._classroom_socket) as (reader, writer):
                     await ipc.send(writer, rpc.Request("follow"))
                     while True:
                         on_change(await ipc.receive(reader, _classroom_decoder))
-            except (OSError, ValueError) as error:  # The process may still be starting.
+            except (OSError, ValueError) as error:  # The classroom process may still be starting.
                 logger.info("The classroom process is not responding: %r", error)
             on_change(Classroom())
             await asyncio.sleep(RECONNECT_DELAY_SECONDS)
@@ -276,7 +282,7 @@ class BridgeLab:
         return self._usage_meter.read()
 
     def annotate_members(self, members: Iterable[Member]) -> tuple[Member, ...]:
-        """Complete the ensemble's ``members`` with details that only the lab has, such as AdminServer ports."""
+        """Return ``members`` with added details that only the lab knows, such as AdminServer ports."""
         lab_members = {(member.host, member.port): member for member in self._members}
         return tuple(_merge_member(member, lab_members.get((member.host, member.port))) for member in members)
 

@@ -1,4 +1,4 @@
-"""The supervisor's commands, which other processes send with `zkbridge.lab.client.LabClient`."""
+"""The commands of the demo lab's supervisor, which other processes send with `zkbridge.lab.client.LabClient`."""
 
 from __future__ import annotations
 
@@ -20,13 +20,16 @@ if TYPE_CHECKING:
 
 
 class ServerProvisioner:
-    """Add, remove and wipe the files, processes and links of lab servers, without changing ensemble membership."""
+    """Add, remove and wipe lab servers.
+
+    This class manages the servers' files, processes and network links. It does not change the ensemble's membership.
+    """
 
     def __init__(self, supervisor: LabSupervisor) -> None:
         self._supervisor = supervisor
 
     async def add(self, role: str, members: Iterable[str]) -> dict[str, str]:
-        """Start a server that follows the ensemble formed by ``members``. The server does not become a member."""
+        """Start a server that syncs with the ensemble formed by ``members``, without adding it to the membership."""
         supervisor = self._supervisor
         lab_servers = self._require_lab_servers()
         number, spec = lab_servers.add(role, members)
@@ -67,7 +70,7 @@ class ServerProvisioner:
 
     @contextlib.contextmanager
     def _reserve(self, name: str) -> Iterator[None]:
-        """Reserve a server for a wipe or a removal, so that healing a fault cannot start it in the meantime."""
+        """Reserve a server for a wipe or a removal, so that reverting a fault cannot restart the server meanwhile."""
         reserved = self._supervisor.reserved_servers
         if name in reserved:
             raise CommandError("invalid-state", f"{name} is being wiped or removed.", "Try again in a moment.")
@@ -85,7 +88,7 @@ class ServerProvisioner:
             try:
                 await supervisor.network.remove_server(parse_process_number(name))
             except RelayError:
-                # The relay reloads its plan when it restarts.
+                # The error is harmless, because the network relay loads the current configuration when it restarts.
                 return
 
     def _require_server(self, name: str) -> None:

@@ -1,11 +1,14 @@
 """The credentials of a lab.
 
-Every local user can reach the lab's ports, so each run generates a password and stores it in a file that only its owner
-can read. It is the password of ZooKeeper's superuser, who bypasses all ACLs; the bridge and the nodes use it. Other
-clients can read what nodes create. They can also create znodes under the shared parents, and so take part in the
-election.
+Every local user can reach the lab's ports, so each run generates a password for ZooKeeper's superuser, who bypasses all
+ACLs. The password is stored in a file that only the file's owner can read. The bridge and the lab's client processes
+(the *nodes*) log in with it.
 
-The same password authenticates servers to each other, and signs the requests between nodes and to the storage.
+Other clients can read the znodes that the nodes create. They can also create children under any *shared parent*, which
+is a znode with `SHARED_PARENT_ACL`. This lets them take part in the election.
+
+The servers use the same password to authenticate to each other. The nodes also use it to sign their requests to other
+nodes and to the lab's storage service.
 """
 
 from __future__ import annotations
@@ -24,13 +27,13 @@ from kazoo.security import ACL, make_acl, make_digest_acl_credential
 
 from zkbridge.zookeeper.sasl import DigestMd5Exchange
 
-# The file in the run directory. It contains user:password, like the ``digest_file`` of a cluster.
+# The name of the credentials file in the run directory. Like a cluster's ``digest_file``, it contains user:password.
 FILE_NAME = "identity"
 
 READ_ONLY_ACL = [make_acl("world", "anyone", read=True)]
 
-# Other clients may create children but not delete them, because ZooKeeper checks the delete permission on the parent.
-# A child is removed only by the superuser or when its session ends.
+# Other clients may create children but not delete them. ZooKeeper checks the delete permission on the parent, so that
+# permission would let a client delete any child. A child is removed only by the superuser or when its session ends.
 SHARED_PARENT_ACL = [make_acl("world", "anyone", read=True, create=True)]
 
 # Other clients may create and delete children of '/', but cannot change its ACL to lock anyone out.
@@ -92,8 +95,8 @@ def set_acl(hosts: str, user: SuperUser, path: str, acl: Sequence[ACL]) -> None:
 def ensure_shared_parent(client: KazooClient, path: str) -> None:
     """Ensure that ``path`` exists and has `SHARED_PARENT_ACL`.
 
-    An existing znode is checked too, because any client can delete it while it is empty and recreate it with a
-    different ACL.
+    If the znode already exists, its ACL is checked. Any client could have deleted the znode while it had no children
+    and recreated it with a different ACL.
     """
     if not client.auth_data:
         client.ensure_path(path)

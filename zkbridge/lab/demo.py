@@ -1,4 +1,7 @@
-"""``zooscope demo``: run an ensemble, nodes, the bridge and the web process on this machine."""
+"""``zooscope demo``: run the lab, the bridge and the web process on this machine.
+
+The lab consists of a ZooKeeper ensemble and of client processes, which are called nodes.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ MAX_NODES = 40
 
 
 class Demo(Site):
-    """Run a lab with the dashboard.
+    """Run a lab together with a dashboard that shows it.
 
     Args:
         servers: The ensemble size, one of `ENSEMBLE_SIZES`.
@@ -69,7 +72,10 @@ class Demo(Site):
         self.storage = f"{fenced_storage.HOST}:{readiness.free_ports(1)[0]}"
 
     async def start_and_serve(self) -> None:
-        """Start everything, concurrently where possible, and report the steps in a fixed order."""
+        """Start all processes and serve until canceled.
+
+        The processes start concurrently where possible, but their progress is printed in a fixed order.
+        """
         await self.launch_processes()
         # The ensemble belongs to the demo, so operators are allowed to reconfigure it.
         permissions = ("--permit", "ensemble.reconfig", "--permit", "alerts.change")
@@ -102,7 +108,7 @@ class Demo(Site):
         await self.start_bridges("--lab", str(self.run_dir.path), *self.start_tracing_proxy(self.ensemble.hosts))
 
     async def wait_until_ready(self) -> None:
-        """Wait for the quorum, start the nodes, and wait until they and the bridge are ready."""
+        """Wait for a quorum, start the nodes, and then wait until the nodes and the bridge are ready."""
         await self._wait_for_servers()
         await asyncio.gather(
             self._start_nodes(),
@@ -146,7 +152,7 @@ class Demo(Site):
         self.terminal.print_step("quorum", f"server-{leader} is the leader")
 
     async def _start_nodes(self) -> None:
-        tail = ProcessLogReader(self.records)
+        log_reader = ProcessLogReader(self.records)
         pending_nodes = set()
         if self.nodes:
             pending_nodes.update(await self.lab.add_nodes(self.nodes))
@@ -154,7 +160,7 @@ class Demo(Site):
 
         async def have_all_joined() -> bool:
             nonlocal leader
-            for record in tail.read_new():
+            for record in log_reader.read_new():
                 if record.kind == "acknowledged":
                     pending_nodes.discard(record.process_id)
                 if record.kind == "elected":
@@ -162,7 +168,7 @@ class Demo(Site):
             return not pending_nodes
 
         await self.wait_for("node-1", have_all_joined)
-        tail.close()
+        log_reader.close()
         if self.nodes:
             self.terminal.print_step("nodes", f"{self.nodes} joined; {leader} is the leader")
 

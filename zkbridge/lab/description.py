@@ -23,7 +23,7 @@ class LabDescription(msgspec.Struct, frozen=True):
     tick_ms: int
     # The connect string.
     hosts: str
-    # All servers of the lab. /zookeeper/config lists those that are members of the ensemble.
+    # All of the lab's servers, including any that are not currently members of the ensemble.
     members: tuple[Member, ...]
     process_log: str
     # The socket on which the supervisor accepts commands (see `zkbridge.lab.client.LabClient`).
@@ -31,9 +31,9 @@ class LabDescription(msgspec.Struct, frozen=True):
     max_nodes: int = 40
     # Whether links can be partitioned or slowed down (see `zkbridge.lab.network`).
     has_network_faults: bool = False
-    # Whether other clients have read-only access to the lab's znodes (see `zkbridge.lab.credentials`).
+    # Whether ACLs prevent clients outside the lab from changing the lab's znodes (see `zkbridge.lab.credentials`).
     has_acls: bool = False
-    # The socket on which the relay publishes traces (see `zkbridge.tracing.feed`). Empty without a network.
+    # The socket on which the lab's TCP relay publishes traces (see `zkbridge.tracing.feed`). Empty if it has no relay.
     trace_socket: str = ""
     # The socket of the classroom process (see `zkbridge.lab.classroom.participants`). Empty if there is none.
     classroom_socket: str = ""
@@ -49,7 +49,7 @@ class LabInfo(msgspec.Struct, frozen=True):
     has_network_faults: bool = False
 
     def to_profile(self, hidden: PathFilter = NO_FILTER) -> ClusterProfile:
-        """Describe the lab to the bridge's features, without the groups that are hidden."""
+        """Return the lab's `ClusterProfile`. The election and registry paths are left empty if they are hidden."""
         return ClusterProfile(
             is_managed=True,
             is_detailed=True,

@@ -1,4 +1,4 @@
-"""Plug a running lab into a bridge: its process log, its commands and its background tasks."""
+"""The bridge extension for the demo lab. It reads the lab's process log, and adds commands and background tasks."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ WATCH_POLL_INTERVAL_SECONDS = 1.0
 
 
 class LabConnection(Connection):
-    """A connection that also reads the lab's process log, and uses what the lab knows about its servers.
+    """A connection that also reads the lab's process log, and takes server details from the lab.
 
     Attributes:
         log_drained: Sent when a read of the process log has found no more records.
@@ -86,13 +86,14 @@ class LabConnection(Connection):
         with watch_process_log(self._log_path, has_records.set):
             while True:
                 has_records.clear()
-                if self.read_records():  # A long log takes several reads.
+                if self.read_records():  # There may be more records, because a long log is read in chunks.
                     await asyncio.sleep(MIN_LOG_READ_INTERVAL_SECONDS)
                 else:
                     await has_records.wait()
 
     def _send_tick(self) -> None:
-        self.read_records()  # Only one bridge of a lab is notified of each record, so also poll for them.
+        # Poll the log as well. If several bridges share a lab, only one of them is notified of each new record.
+        self.read_records()
         super()._send_tick()
 
     def _on_changes(self, changes: list[Change]) -> None:
@@ -116,7 +117,7 @@ class LabConnection(Connection):
         )
 
     def _get_quorum_host(self, leader: Member, spec: ServerSpec) -> str:
-        return leader.host  # Only the servers can resolve the host names in their configuration.
+        return leader.host  # The bridge cannot resolve the host names in the servers' configuration.
 
 
 class LabExtension:
@@ -199,7 +200,7 @@ class LabExtension:
         services.on_shutdown.append(engine.close)
 
     def _report_progress(self, process_name: str, step: str) -> None:
-        """Record a step of a membership change. The change continues even if that fails."""
+        """Record a step of a membership change. Errors are ignored so that they do not interrupt the change."""
         with contextlib.suppress(OSError):
             self._connection.write_record(
                 ProcessRecord(self._connection.clock(), process_name, "server-changed", action=step)
@@ -207,7 +208,7 @@ class LabExtension:
 
     def _lock_scenarios(self) -> IO[bytes] | None:
         lock = self._connection.lab.lock_scenarios()
-        self._connection.read_records()  # Another bridge may have just finished its run.
+        self._connection.read_records()  # Another bridge may have just finished running a scenario.
         return lock
 
     async def _measure_usage(self, feature: LabFeature) -> None:
@@ -217,9 +218,10 @@ class LabExtension:
             await asyncio.sleep(aligned_delay(USAGE_INTERVAL_SECONDS))
 
     async def _poll_watches(self, features: Features) -> None:
-        """List the servers' watches while the diagram shows a client that does not report its own.
+        """Poll the servers for their watches while the diagram shows a client that does not report its own watches.
 
-        Only the lab polls for watches. Listing them is expensive for a server, so other clusters do it on request.
+        Listing watches is expensive for a server, so only the lab polls. For other clusters, Zooscope lists the watches
+        on request.
         """
         while True:
             await asyncio.sleep(aligned_delay(WATCH_POLL_INTERVAL_SECONDS))
@@ -228,7 +230,7 @@ class LabExtension:
                     await self._connection.watch_reader.get_listing(max_age_ms=0)
 
     async def _follow_node_traces(self, features: Features) -> None:
-        """Receive the requests of the lab's nodes from the relay, if the lab has one."""
+        """Receive request traces of the lab's nodes (its client processes), if the lab has a relay that traces them."""
         socket = self._connection.lab.trace_socket
         if socket is None:
             return

@@ -1,7 +1,7 @@
-"""Inject and heal the lab's faults: partitions, slow links, and paused or stopped processes.
+"""Inject and heal the lab's faults: network partitions, slow links, and paused or stopped processes.
 
-The supervisor owns the faults, so that each expires on time even if the bridge and the web process are down. It writes
-every change to the process log, where other processes read it.
+Faults are managed in the lab's supervisor process, so they expire on time even if the bridge and the web process are
+down. The supervisor writes every change to the process log, which the other processes read.
 """
 
 from __future__ import annotations
@@ -53,14 +53,14 @@ class Fault(msgspec.Struct, frozen=True):
 
     @property
     def verb(self) -> str:
-        """The second part of the kind: 'pause' for 'node.pause'."""
+        """The part of ``kind`` after the dot, such as 'pause' for 'node.pause'."""
         return self.kind.partition(".")[2]
 
 
 def validate_duration(seconds: float | None) -> float:
-    """Return the duration of a fault in seconds, or the default for None.
+    """Return ``seconds`` as the duration of a fault, or the default duration if ``seconds`` is None.
 
-    Raise `CommandError` if it is out of range.
+    Raise `CommandError` if the duration is out of range.
     """
     if seconds is None:
         return DEFAULT_FAULT_SECONDS
@@ -72,7 +72,7 @@ def validate_duration(seconds: float | None) -> float:
 ENSEMBLE = "ensemble"
 SHUTDOWN_VERBS = ("stop", "kill")
 
-# The delay before retrying to heal an expired fault.
+# How long to wait before trying again if a server cannot be restarted when its fault expires.
 RETRY_DELAY_SECONDS = 5.0
 
 logger = logging.getLogger(__name__)
@@ -97,7 +97,7 @@ class FaultInjector:
         self._faults: dict[str, Fault] = {}
         self._timers: dict[str, asyncio.TimerHandle] = {}
         self._tasks: set[asyncio.Task[Any]] = set()
-        # Maps each server that must be restarted once its process has exited to the user who requested the restart.
+        # The servers to restart as soon as their processes exit. Each value is the user who requested the restart.
         self._pending_restarts: dict[str, str] = {}
         self._last_id = 0
 
@@ -157,7 +157,7 @@ class FaultInjector:
     # Processes
 
     def on_paused(self, name: str, seconds: float | None, actor: str) -> None:
-        """Record that a process was paused. A new time limit replaces that of an earlier pause."""
+        """Record that a process was paused. If it was already paused, the new duration replaces the old one."""
         duration_seconds = validate_duration(seconds)
         self._deactivate_matching(name, ("pause",), actor)
         kind: FaultKind = "server.pause" if name.startswith("server-") else "node.pause"
@@ -179,7 +179,7 @@ class FaultInjector:
         self._deactivate_matching(name, ("pause", *SHUTDOWN_VERBS), actor="")
 
     def on_exited(self, name: str) -> None:
-        """Clear the faults that ended with the process, and run its pending restart."""
+        """Clear the faults that no longer apply to an exited process, and restart it if a restart is pending."""
         self._deactivate_matching(name, ("pause",), actor="")
         actor = self._pending_restarts.pop(name, None)
         if actor is not None:
@@ -189,7 +189,7 @@ class FaultInjector:
             for fault in link_faults:
                 self._deactivate(fault, actor="")
             if self.network is not None:
-                # The addresses are added again if a node restarts under this name.
+                # Release the node's network addresses. They are added again if a node restarts under this name.
                 self.network.forget_node(parse_process_number(name))
                 self._spawn(self._apply() if link_faults else self.network.try_reload())
 
@@ -212,7 +212,7 @@ class FaultInjector:
             The number of links healed, processes resumed and servers started.
 
         Raises:
-            CommandError: The first failure, after everything else has been attempted.
+            CommandError: If a fault cannot be healed. The other faults are still healed before the error is raised.
         """
         errors: list[CommandError] = []
         links = self._link_faults()
@@ -248,7 +248,7 @@ class FaultInjector:
             message = f"There is no link from {origin} to {target}."
             raise CommandError("bad-request", message, "A link needs at least two servers.")
         for other in self._link_faults():
-            # The latest fault of a kind on a link replaces the earlier ones.
+            # The new fault replaces an older fault of the same kind if it covers all of that fault's directions.
             if other.kind == kind and set(self._directions_of(other)) <= directions:
                 self._deactivate(other, actor)
         self._activate(fault)
@@ -293,7 +293,7 @@ class FaultInjector:
         return self.directions(fault.subject, fault.to, fault.both)
 
     def _split_remaining(self, fault: Fault, healed: set[str]) -> list[Fault]:
-        """Split the directions of ``fault`` that were not healed into one fault per link."""
+        """Return the faults that replace a partially healed ``fault``: one for each link that is still affected."""
         directions = [key for key in self._directions_of(fault) if key not in healed]
         remaining = []
         while directions:
@@ -444,7 +444,8 @@ async def _attempt(operation: Awaitable[object], errors: list[CommandError]) -> 
     try:
         await operation
     except CommandError as error:
-        if error.problem.code != "invalid-state":  # 'invalid-state' means that another request got there first.
+        # 'invalid-state' means that another request has already healed the fault.
+        if error.problem.code != "invalid-state":
             errors.append(error)
         return False
     return True

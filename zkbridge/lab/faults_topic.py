@@ -1,4 +1,8 @@
-"""The ``lab`` topic: active faults from the process log, and the resource usage of the lab's processes."""
+"""The ``lab`` topic: the active faults, such as network partitions, and the resource usage of the lab's processes.
+
+Faults are read from the process log (`zkbridge.model.process_log`). A *node* is one of the lab's client processes. A
+*link* is the network path from one process to another, in one direction.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +55,7 @@ class LabTopicState:
         self._usage = usage
 
     def servers(self) -> list[str]:
-        """Return the servers' endpoint names."""
+        """Return the names that identify the servers in links, such as 'server-1'."""
         return [f"server-{probe.member.id}" for probe in self._ensemble_state.probes]
 
     def list_directions(self, fault: ProcessRecord) -> list[tuple[str, str]]:
@@ -138,7 +142,7 @@ class LabTopicState:
         )
 
     def get_quorum_warnings(self) -> dict[str, str]:
-        """Return a warning for each link between servers whose partition would lose the quorum."""
+        """Return a warning for each link between servers that cannot be cut without losing the quorum."""
         ensemble_state = self._ensemble_state
         servers = self.servers()
         partitions = server_pairs(endpoints for endpoints, link in self.links().items() if link.state == "cut")

@@ -1,6 +1,6 @@
-"""Set up the ``lab``, ``workload``, ``scenario`` and ``classroom`` topics.
+"""Set up the demo lab's topics: ``lab``, ``workload``, ``scenario`` and ``classroom``.
 
-`zkbridge.lab.extension` supplies their data.
+Browsers subscribe to these topics, and `zkbridge.lab.extension` supplies the data for them.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from zkbridge.runtime.signals import Phase, Signal
 
 
 class LabFeature:
-    """Add the lab's topics, and show its faults, workload, scenarios and classroom in the other features.
+    """Register the lab's topics, and pass the lab's state on to the ensemble, events, overview and history features.
 
     Attributes:
-        usage_measured: Sent with the resource usage of the lab's processes.
+        usage_measured: Sent when the resource usage of the lab's processes has been measured.
         scenarios_reported: Sent when the scenario engine publishes a new state.
         classroom_reported: Sent when the classroom process publishes a new state.
     """
@@ -46,7 +46,7 @@ class LabFeature:
         events.change_filters.append(self.workload.owns)
         events.tree_reloaded.connect(self.workload.rescan)
         inputs = context.inputs
-        # The workload must see a change before the correlator asks whether it owns that change.
+        # The workload must process each change early, before the change filter above calls `WorkloadView.owns`.
         inputs.changes.connect(lambda changes, now_ms: self.workload.apply_changes(changes), Phase.EARLY)
         inputs.changes.connect(lambda changes, now_ms: self._report_workload())
         inputs.record.connect(self._on_record)

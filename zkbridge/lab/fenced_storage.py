@@ -2,13 +2,13 @@
 
     python -m zkbridge.lab.fenced_storage --port 2190 --records FILE --identity FILE
 
-ZooKeeper cannot protect an external value. A leader that is paused until its session expires still believes that it is
-the leader when it resumes, possibly in the middle of a write. Each write therefore carries a fencing token: the czxid
-of the writer's candidate znode, which increases with each leader. The storage rejects any token below the highest one
-that it has seen.
+ZooKeeper cannot protect a value that is stored elsewhere. Suppose that a leader is paused in the middle of a write, and
+its session expires. When the process resumes, it still believes that it is the leader and completes the write. To
+prevent this, each write carries a fencing token, which is the czxid of the writer's candidate znode. Each new leader
+has a higher token, and the storage rejects any token below the highest one that it has seen.
 
-The first write of each leader and every rejected write go to the process log, from which a restarted service restores
-the highest tokens.
+The service records each leader's first write and every rejected write in the process log. After a restart, it restores
+the highest tokens from that log.
 
 Only the lab's processes may write. Otherwise anyone could send a token high enough to lock out all future leaders.
 """
@@ -42,7 +42,7 @@ _TOKEN = re.compile(r"0x[0-9a-f]{1,16}")
 
 
 class WriteRequest(msgspec.Struct, forbid_unknown_fields=True):
-    """A write by the leader of ``election``. ``token`` is the czxid of its ``candidate`` znode."""
+    """A write by the leader of ``election``. ``token`` is the czxid of the leader's ``candidate`` znode."""
 
     election: str
     candidate: str
@@ -63,7 +63,7 @@ class StoredValue(msgspec.Struct):
 class Storage:
     """Accept or reject writes, one at a time.
 
-    ``write_record`` receives a record for the first write with each token and for each rejection.
+    ``write_record`` is called with a log record whenever a new token is accepted or a write is rejected.
     """
 
     def __init__(self, write_record: Any) -> None:
@@ -124,7 +124,7 @@ def build_handler(storage: Storage, secret: str = "") -> type[BaseHTTPRequestHan
     class Handler(BaseHTTPRequestHandler):
         timeout = 2.0
 
-        def do_PUT(self) -> None:  # noqa: N802 - the name that http.server calls
+        def do_PUT(self) -> None:  # noqa: N802 - http.server requires this name
             size = self.headers.get("Content-Length", "")
             if self.path != "/value" or not size.isdigit() or int(size) > MAX_REQUEST_BYTES:
                 return self._respond(400, {})
@@ -155,10 +155,10 @@ def main() -> None:
     parser.add_argument("--identity", required=True, type=Path, help="file with the lab's credentials")
     options = parser.parse_args()
     storage = Storage(ProcessLogWriter(options.records).write)
-    tail = ProcessLogReader(options.records)
-    while records := tail.read_new():
+    log_reader = ProcessLogReader(options.records)
+    while records := log_reader.read_new():
         storage.restore(records)
-    tail.close()
+    log_reader.close()
     server = ThreadingHTTPServer((HOST, options.port), build_handler(storage, credentials.read(options.identity)))
     signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
     server.serve_forever(poll_interval=0.2)

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 DEBIAN_JAR_DIR = Path("/usr/share/java")
-# The jars that the server and AdminServer need. Their manifests pull in the rest.
+# The jars that the server and AdminServer need. Their manifests add all other dependencies to the classpath.
 DEBIAN_JARS = (
     "zookeeper",
     "zookeeper-jute",
@@ -50,7 +50,7 @@ class Java(NamedTuple):
 
 
 def supports_hosts_file(java: str) -> bool:
-    """Return whether Java supports ``jdk.net.hosts.file`` (JDK 9 and later). Assume so if the version is unknown."""
+    """Return whether Java supports ``jdk.net.hosts.file`` (JDK 9 and later). Return True if the version is unknown."""
     with contextlib.suppress(OSError):
         release = Path(java).resolve().parents[1].joinpath("release").read_text(errors="replace")
         return 'JAVA_VERSION="1.' not in release
@@ -58,7 +58,11 @@ def supports_hosts_file(java: str) -> bool:
 
 
 def find(environ: Mapping[str, str] = os.environ) -> Java:
-    """Locate Java through JAVA_HOME, Homebrew or PATH, and ZooKeeper through ZOOKEEPER_HOME, Debian or Homebrew."""
+    """Locate Java and ZooKeeper.
+
+    Look for Java in JAVA_HOME, then in Homebrew's directories, and then on PATH. Look for ZooKeeper in ZOOKEEPER_HOME,
+    and then in the directories used by Debian and Homebrew.
+    """
     return Java(_find_java(environ), _find_classpath(environ))
 
 
@@ -96,7 +100,7 @@ def _find_classpath(environ: Mapping[str, str]) -> str:
 
 
 def _iter_jar_dirs(home: Path) -> Iterator[Path]:
-    """Yield the directories of a ZooKeeper installation that contain its jars."""
+    """Yield the directories in ``home`` that contain ZooKeeper's jars."""
     for directory in (home / "lib", home / "libexec/lib", home):
         if any(directory.glob("zookeeper-[0-9]*.jar")):
             yield directory

@@ -1,9 +1,12 @@
 """Value types for the lab's network: addresses, routes and link states.
 
-On Linux, a process can listen on any address in 127.0.0.0/8. Each process therefore reaches each server at an address
-that is unique to the pair. The relay (`zkbridge.lab.relay`) listens there on the server's ports, while the server
-itself listens on 127.0.0.1. The ensemble configuration uses host names so that it is identical everywhere, and each
-server resolves them with its own hosts file.
+To simulate network partitions and slow links, the lab sends traffic through a relay (`zkbridge.lab.relay`). Each
+combination of a connecting process and a target server has its own loopback address. This is possible because Linux
+lets a process listen on any address in 127.0.0.0/8. The relay listens on those addresses, using the target server's
+ports. The server itself listens on 127.0.0.1.
+
+The ensemble configuration must be identical on all servers, so it contains host names instead of addresses. Each server
+resolves those names with its own hosts file.
 """
 
 from __future__ import annotations
@@ -13,12 +16,13 @@ from typing import Literal
 import msgspec
 
 HOST = "127.0.0.1"
-# Server IDs are never reused. The limit keeps the servers' addresses below those of the nodes, which start at 127.200.
+# Server IDs are never reused, so this limits the number of servers over the lab's lifetime. It keeps the addresses that
+# servers connect to below 127.200.0.0, where the range for nodes (the lab's client processes) begins.
 MAX_SERVER_ID = 60
 # Nodes use the addresses 127.200.1.x to 127.254.250.x.
 MAX_NODE_NUMBER = 55 * 250
 
-# The maximum for each setting of a slow link, in the units of `LinkState`.
+# The maximum value of each setting of a slow link. See `LinkState` for the units.
 SLOW_LINK_LIMITS = {"latency": 60_000, "jitter": 60_000, "rate": 1_000_000, "loss": 90}
 
 
@@ -30,7 +34,7 @@ class LinkState(msgspec.Struct, frozen=True, omit_defaults=True):
         latency: The added delay in milliseconds.
         jitter: The maximum deviation from ``latency`` in milliseconds.
         rate: The bandwidth limit in kilobytes per second, or 0 for none.
-        loss: The percentage of data that is retransmitted.
+        loss: The packet loss as a percentage. Lost data is delayed, as if it had been retransmitted.
     """
 
     cut: bool = False
@@ -107,9 +111,9 @@ def build_node_route(node: int, server: int, port: int) -> Route:
 
 
 def format_hosts_file(server: int) -> str:
-    """Return a server's ``jdk.net.hosts.file``, which lists every server that the lab can ever have.
+    """Return the contents of a server's ``jdk.net.hosts.file``, with an entry for every possible server ID.
 
-    Java uses no other resolver when this file is set, so it also defines localhost.
+    The file must also define localhost, because Java uses no other resolver when a hosts file is configured.
     """
     lines = [f"{HOST} localhost server-{server}"]
     others = (other for other in range(1, MAX_SERVER_ID + 1) if other != server)

@@ -1,4 +1,8 @@
-"""The lab's network: assign addresses to processes and keep the relay's plan up to date."""
+"""Configure the lab's relay, the TCP proxy that simulates network partitions and latency.
+
+Servers and nodes (the lab's client processes) connect to the servers through the relay. The relay's configuration is
+called the plan. It lists the addresses to listen on and the state of each link.
+"""
 
 from __future__ import annotations
 
@@ -40,9 +44,9 @@ def is_supported() -> bool:
 
 
 class Network:
-    """Control the relay by writing its configuration (the plan) to a file and asking it to reload that file.
+    """Control the relay by writing the plan to a file and asking the relay to reload that file.
 
-    Call `initialize` first.
+    Call `initialize` before any other method.
     """
 
     def __init__(self, directory: Path, socket_dir: Path) -> None:
@@ -57,7 +61,7 @@ class Network:
 
     @property
     def names(self) -> list[str]:
-        """The servers' endpoint names."""
+        """The names that identify the servers in links, such as 'server-1'."""
         return [f"server-{number}" for number in sorted(self.servers)]
 
     def initialize(self, ensemble: EnsemblePlan) -> list[str]:
@@ -70,7 +74,7 @@ class Network:
         await self._reload(RELAY_START_TIMEOUT_SECONDS)
 
     async def add_server(self, number: int, ports: ServerPorts) -> None:
-        """Add the addresses of a new server before it starts. Raise `RelayError` on failure."""
+        """Add the addresses of a server that is about to start. Raise `RelayError` on failure."""
         self.servers[number] = ports
         await self._reload(RELAY_TIMEOUT_SECONDS)
 
@@ -79,7 +83,7 @@ class Network:
         await self._reload(RELAY_TIMEOUT_SECONDS)
 
     async def add_nodes(self, numbers: Iterable[int]) -> None:
-        """Add the addresses of new nodes before they start.
+        """Add the addresses of nodes that are about to start.
 
         Raises:
             RelayError: The relay did not accept the addresses. All new nodes are then removed from the plan, so that
@@ -95,16 +99,16 @@ class Network:
             raise
 
     def forget_node(self, number: int) -> None:
-        """Drop a node's addresses from the next plan. Its open connections are unaffected."""
+        """Remove a node's addresses at the next reload. The node's open connections are unaffected."""
         self.nodes.discard(number)
 
     async def try_reload(self) -> None:
-        """Send the current plan to the relay and ignore failures. A restarted relay reads the plan anyway."""
+        """Ask the relay to reload the plan. Failures are ignored, because the relay also reads it on restart."""
         with contextlib.suppress(RelayError):
             await self._reload(RELAY_TIMEOUT_SECONDS)
 
     async def set_link_states(self, states: Mapping[str, LinkState]) -> None:
-        """Set the links in ``states`` and reset all others. Raise `RelayError` unless the relay confirms."""
+        """Apply ``states`` and restore all other links to normal. Raise `RelayError` on failure."""
         self._states = dict(states)
         await self._reload(RELAY_TIMEOUT_SECONDS)
 
@@ -140,7 +144,7 @@ class Network:
             raise RelayError(f"The lab's relay cannot listen: {'; '.join(failures[:3])}.")
 
     async def _request_reload(self) -> list[str]:
-        """Retry until the relay responds, and return its errors."""
+        """Send a reload request, retrying until the relay responds. Return the errors that the relay reports."""
         while True:
             with contextlib.suppress(OSError):
                 async with ipc.connect(self.socket) as (reader, writer):

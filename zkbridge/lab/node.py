@@ -1,18 +1,19 @@
-"""The program that every application node of the lab runs.
+"""The sample ZooKeeper client of the demo lab. Each process that runs this program is called a node.
 
     python -m zkbridge.lab.node --zookeeper 127.0.0.1:2181 --name node-2 --records FILE
 
 A node takes part in a leader election and a service registry, and writes what it observes to the process log
-(`zkbridge.model.process_log`). The tree can be ahead of that log: a node can be first in line without knowing it yet.
+(`zkbridge.model.process_log`). That log can lag behind the tree. For example, a node may have the lowest sequence
+number but not know yet that it is the leader.
 
-Election: every node creates an ephemeral sequential znode /election/c_N, and the lowest number is the leader. Every
-other node watches only its predecessor, so a failure wakes up one node. In the 'herd' variant, which uses a separate
-election, all nodes watch the leader instead (`zkbridge.lab.variants`).
+Election: every node creates an ephemeral sequential znode /election/c_N, called its candidate. The node with the lowest
+number is the leader, and the others are workers. Each worker watches only its predecessor, so a failure wakes up one
+node. In the 'herd' variant, which uses a separate election, all workers watch the leader (`zkbridge.lab.variants`).
 
 Registry: every worker creates an ephemeral znode /service_registry/n_N that holds its address. A node that becomes the
-leader deletes its own entry, watches the others, and announces itself to them (`LeaderListener`).
+leader deletes its own entry, watches the registry, and announces itself to the workers (`LeaderListener`).
 
-Storage: the leader writes to a storage service that rejects earlier leaders (`StorageWriter`).
+Storage: the leader writes to a storage service that rejects writes from former leaders (`StorageWriter`).
 
 Workload: see `zkbridge.lab.workload.worker`.
 
@@ -56,7 +57,7 @@ from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Hex
 from zkbridge.protocol.znodes import get_sequence_number
 
-# The leader retries a worker that does not respond within this time.
+# If a worker does not respond to an announcement within this time, the leader sends it again later.
 ANNOUNCE_TIMEOUT_SECONDS = 1.0
 
 MAX_ANNOUNCEMENT_BYTES = 300
@@ -66,11 +67,11 @@ _ADDRESS = re.compile(r"http://127\.0\.0\.1:(\d{1,5})")
 
 
 class LeaderListener:
-    """A worker's HTTP server, on a free loopback port, that receives the leader's announcement.
+    """The HTTP server on which a worker receives the leader's announcement. It listens on a free loopback port.
 
     The leader finds the workers' addresses in the registry and sends ``PUT /leader`` with the path of its candidate
-    znode. Workers therefore need no watch on the leader. When the leader dies, only its successor wakes up, and it
-    notifies the others a few milliseconds after the tree shows the change.
+    znode. Workers therefore need no watch on the leader. When the leader dies, only its successor wakes up. The
+    successor then notifies the other workers within a few milliseconds.
 
     The candidate's sequence number acts as a fencing token: the worker rejects numbers below the highest one it has
     seen. This stops a leader that was paused until its session expired and still believes that it leads. Requests are
@@ -172,8 +173,8 @@ class StorageWriter:
 
     Args:
         address: The host:port of the storage, or '' if there is none.
-        on_rejected: Called on the background thread with the rejected token and the storage's newer one. Writing then
-            stops.
+        on_rejected: Called on the background thread with the rejected token and the storage's newer token. The writer
+            stops using the rejected token.
         secret: The lab's signing secret.
     """
 
@@ -307,7 +308,7 @@ class Node:
         self.workers: list[str] = []
         # The registry entries of workers that have accepted this node as the leader.
         self.notified_workers: set[str] = set()
-        # Parents under which a create request is unanswered, so the znode may or may not exist.
+        # The parent paths of create requests that received no reply. The requested znodes may or may not exist.
         self.unconfirmed_parents: set[str] = set()
 
     def run(self) -> None:
@@ -393,7 +394,7 @@ class Node:
             if self.client.exists(watch_target, watch=self.on_watch):
                 self.follow(watch_target)
                 break
-            # The watch target was deleted after the listing. Its watch would never fire, so list the children again.
+            # The target was deleted after the children were listed. The watch would never fire, so list them again.
         self.is_settled = True
         return None
 
@@ -494,7 +495,7 @@ class Node:
     # Helpers
 
     def create_sequential(self, parent: str, prefix: str, data: bytes = b"") -> str:
-        """Create an ephemeral sequential znode, or find the one that an interrupted attempt created."""
+        """Create an ephemeral sequential znode. If an earlier attempt succeeded without a reply, reuse its znode."""
         if parent in self.unconfirmed_parents:
             for name in self.list_in_sequence(parent):
                 stat = self.client.exists(join(parent, name))
@@ -518,7 +519,8 @@ class Node:
     def get_server_address(self) -> str:
         """Return the host:port of the connected server, for which kazoo has no public API.
 
-        The node's relay address is replaced with the server's own. The port is the same.
+        A node may connect through the lab's TCP relay, which listens on another loopback address but on the same port.
+        In that case, the relay's address is replaced with the server's real address.
         """
         try:
             host, port = self.client._connection._socket.getpeername()[:2]  # noqa: SLF001 - no public equivalent
@@ -530,7 +532,7 @@ class Node:
         self.records.write(ProcessRecord(at=time.time() * 1000, process_id=self.name, kind=kind, **fields))
 
     def stop(self, *_: object) -> None:
-        """Handle SIGTERM. If the session cannot be closed in time, exit and let it expire."""
+        """Handle SIGTERM. If the session cannot be closed in time, exit anyway and let the session expire."""
         kill_timer = threading.Timer(SHUTDOWN_TIMEOUT_SECONDS, os._exit, (1,))
         kill_timer.daemon = True
         kill_timer.start()

@@ -1,4 +1,4 @@
-"""Build the command lines of the lab's nodes, and enforce the node limit."""
+"""Build the command lines of the lab's nodes (its client processes), and limit the number of nodes."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ class NodeFactory:
     """Create node programs, named node-1, node-2 and so on. Names are never reused.
 
     Args:
-        template: A program without a node name or connect string.
-        get_hosts: Returns the connect string for a lab without a network.
+        template: The program that all nodes run. The factory adds each node's name and connect string.
+        get_hosts: Returns the connect string to use if the lab has no simulated `Network`.
     """
 
     def __init__(self, template: Program, max_nodes: int, get_hosts: Callable[[], str]) -> None:
@@ -57,7 +57,11 @@ class NodeFactory:
         return programs
 
     def recreate(self, program: Program, running_count: int, network: Network | None) -> Program:
-        """Return an exited node's program with the current connect string. Raise `CommandError` if the lab is full."""
+        """Return a copy of an exited node's program, updated with the current connect string.
+
+        Raises:
+            CommandError: The maximum number of nodes is already running.
+        """
         self._check_capacity(running_count, 1)
         command = list(program.command)
         hosts_index = command.index(HOSTS_OPTION) + 1

@@ -3,8 +3,8 @@
     python -m zkbridge.lab.relay --plan FILE --socket PATH --trace-socket PATH
 
 The plan (`zkbridge.lab.links.RelayPlan`) lists the addresses to listen on and the state of each link. The relay reads
-it at startup and whenever it receives a request on the control socket, and responds once the plan is applied.
-A restarted relay therefore resumes with the same faults, although its previous connections are lost.
+the plan at startup, so a restarted relay resumes with the same faults, although its previous connections are lost. A
+request on the control socket makes the relay reload the plan. The response is sent once the plan has been applied.
 
 The relay also traces the nodes' requests and publishes them on a second Unix socket (`zkbridge.tracing.feed`).
 """
@@ -37,9 +37,9 @@ SEGMENT_BYTES = 1_400
 RETRANSMIT_TIMEOUT_SECONDS = 0.2
 MAX_RETRANSMITS = 6
 
-# How long the relay retries a port that refuses connections. A new leader opens its quorum port slightly after its
-# followers first connect. By then the relay has accepted the follower's connection, and closing it would make the
-# follower start a new election.
+# How long the relay keeps retrying if a server refuses a connection, by type of port. Followers try to connect to a new
+# leader slightly before the leader opens its quorum port. The relay has already accepted the follower's connection at
+# that point, and closing that connection would make the follower start a new election.
 CONNECT_RETRY_WINDOW_SECONDS = {"client": 0.0, "quorum": 0.8, "election": 0.0}
 
 _CONNECT_RETRY_DELAY_SECONDS = 0.02
@@ -52,11 +52,11 @@ _MAX_ELECTION_ADDRESS_BYTES = 2_048
 
 
 class FaultyLink(Link):
-    """One direction of a link, with the faults that ``get_state`` currently returns."""
+    """One direction of a network link. It simulates the faults that ``get_state`` currently returns."""
 
     def __init__(self, get_state: Callable[[], LinkState]) -> None:
         self._get_state = get_state
-        # On a rate-limited link, when the last queued segment finishes sending.
+        # The time at which the last queued segment will have been sent. This is used only on a rate-limited link.
         self._busy_until = 0.0
 
     @property
@@ -141,7 +141,10 @@ class RelayedConnection(ProxiedConnection):
         self._relay.connections.discard(self)
 
     async def _simulate_tcp_handshake(self) -> None:
-        """Wait until the link has been unpartitioned for one round trip, measured at its current latency."""
+        """Wait for one round trip at the link's current latency.
+
+        If the link is partitioned, wait until the partition heals and then start the round trip again.
+        """
         loop = asyncio.get_running_loop()
         started_at = loop.time()
         while True:
@@ -163,7 +166,7 @@ def rewrite_election_address(data: bytes, address: str) -> bytes | None:
     """Replace the sender's address in the first message of an election connection.
 
     In this message a server announces its own address. A peer with a higher ID closes the connection and opens a new
-    one to that address, which must also go through the relay.
+    one to that address. The address is replaced so that the new connection also goes through the relay.
 
     Returns:
         The rewritten data, the original data if it is not such a message, or None if the message is incomplete.

@@ -1,4 +1,7 @@
-"""Method calls from the bridge to the lab's supervisor and classroom processes, with one connection per call."""
+"""Remote procedure calls from the bridge to the lab's supervisor and classroom processes.
+
+Each call uses its own connection.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,7 @@ async def respond(
     execute: Callable[[str, dict[str, Any]], Awaitable[object]],
     process_name: str,
 ) -> None:
-    """Run ``execute(method, params)``, and send its result or its error. ``process_name`` is used in messages."""
+    """Run ``execute(method, params)``, and send its result or error. ``process_name`` appears in error messages."""
     try:
         response = Response(msgspec.to_builtins(await execute(request.method, request.params)))
     except CommandError as error:

@@ -30,7 +30,7 @@ _frame_decoder = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | Err
 
 
 class ScenarioUnavailableError(Exception):
-    """The bridge refused the scenario or is unreachable."""
+    """The bridge refused to run the scenario, or the bridge is unreachable."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(f"{problem.message} {problem.hint}".rstrip())
@@ -80,7 +80,7 @@ class ScenarioClient:
             name: The name of the scenario.
             on_update: Called with the run after each change.
             hold: Keep the final state until `reset` is called.
-            slow: Pause between steps for an audience.
+            slow: Pause between steps, so that an audience can follow along.
 
         Raises:
             ScenarioUnavailableError: The scenario was refused, or the bridge stopped.
@@ -105,7 +105,7 @@ class ScenarioClient:
         await self._send_call("scenario.cancel", {})
 
     async def reset(self) -> None:
-        """Reset the lab after a hold."""
+        """Reset the lab after a scenario that was run with ``hold=True``."""
         await self._send_call("scenario.reset", {})
 
     async def _send_call(self, method: str, params: dict[str, Any]) -> int:
@@ -152,7 +152,7 @@ _FINAL_STATE_LABELS = {"passed": "PASSED", "failed": "FAILED", "canceled": "CANC
 
 
 class RunPrinter:
-    """Print a scenario's steps and checks as they complete. Call the instance with the run after each change."""
+    """Print a scenario's steps and checks as they complete. Call the instance whenever the run changes."""
 
     def __init__(self, terminal: Terminal) -> None:
         self._terminal = terminal
@@ -226,7 +226,7 @@ def _format_table(table: Table) -> list[str]:
     return [f"      {table.title}", *(f"        {line}" for line in lines)]
 
 
-# How long to wait for a lab that was just started or healed.
+# How long to wait for the lab to become ready. It may have just started, or may still be recovering from a fault.
 READY_TIMEOUT_SECONDS = 60.0
 
 
@@ -239,7 +239,7 @@ class ScenarioOutcome(NamedTuple):
 
 
 class ScenarioDemo(Demo):
-    """Start a lab without the web process, run the scenarios ``names`` in order, and collect their ``outcomes``."""
+    """Start a lab without the web process, run the named scenarios in order, and store the results in ``outcomes``."""
 
     def __init__(
         self,
@@ -272,8 +272,8 @@ async def run_scenarios(
 ) -> list[ScenarioOutcome]:
     """Run scenarios in order on the bridge at ``socket``.
 
-    Canceling this coroutine cancels the current scenario and waits for the lab to reset. With ``hold``, each final
-    state is kept until the user presses Enter.
+    Canceling this coroutine cancels the current scenario and waits for the lab to reset. If ``hold`` is true, the lab
+    stays in the final state of each scenario until the user presses Enter.
     """
     outcomes = []
     for name in names:
@@ -319,7 +319,10 @@ async def _reset_on_enter(client: ScenarioClient) -> None:
 
 
 async def _wait_until_runnable(client: ScenarioClient, name: str) -> None:
-    """Wait until the scenario can start. After a timeout, return anyway so that the bridge reports the reason."""
+    """Wait until the scenario can start.
+
+    A timeout is not an error. The caller then tries to start the scenario, and the bridge explains why it cannot run.
+    """
 
     def is_runnable(scenarios: Scenarios) -> bool:
         if not scenarios.available:

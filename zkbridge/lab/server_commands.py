@@ -1,7 +1,7 @@
 """Add, remove and wipe the servers of a lab's ensemble, one operation at a time.
 
-A new server is started first and becomes a member once it follows the leader. A departing server is removed from the
-configuration first and then stopped. If a step fails, the earlier steps are rolled back.
+A new server is started first, and is added to the configuration once it follows the leader. If it cannot be added, it
+is stopped and its files are deleted. A departing server is removed from the configuration first, and then stopped.
 """
 
 from __future__ import annotations
@@ -16,18 +16,19 @@ from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.ensemble import Ensemble, Reconfigure, ServerSpec
 from zkbridge.protocol.lab import AddedServer, RemovedServer, WipedServer
 
-# How long a started server may take to follow the leader. A fast machine needs about one second.
+# How long to wait for a newly started server to follow the leader. On a fast machine, this takes about one second.
 SERVER_START_TIMEOUT_SECONDS = 28.0
 
-# How long an operation waits for the bridge to reconnect. The bridge loses its connection when its server leaves, or
-# when a new leader is elected.
+# How long an operation waits for the bridge to reconnect. The bridge is disconnected when the server that it uses
+# leaves the ensemble, and when a new leader is elected.
 RECONNECT_TIMEOUT_SECONDS = 6.0
 
 POLL_INTERVAL_SECONDS = 0.1
 
 LEARNER_MODES = ("follower", "observer")
 
-# Receives a process name ('server-4') and the step that it has reached, for the lab's process log.
+# A callback that writes to the lab's process log. It takes a process name, such as 'server-4', and the step that the
+# process has reached.
 ProgressCallback = Callable[[str, str], None]
 
 
@@ -122,7 +123,7 @@ class LabServerCommands:
             return WipedServer(serving=True)
 
     async def _read_configuration(self) -> DynamicConfig:
-        """Read the current configuration, waiting for the bridge to reconnect after a previous change."""
+        """Read the current configuration. If a previous change disconnected the bridge, wait for it to reconnect."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + RECONNECT_TIMEOUT_SECONDS
         while True:

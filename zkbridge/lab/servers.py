@@ -1,4 +1,4 @@
-"""Plan a local ensemble: its members, their files and their command lines."""
+"""Configure the lab's local ZooKeeper servers: their ports, zoo.cfg files and Java command lines."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from zkbridge.protocol.ensemble import PeerType
 # Half the usual tickTime, so that students see a failure after about four seconds.
 TICK_TIME_MS = 1_000
 
-# The sizes that a lab can start with. It can later grow or shrink to any size up to MAX_SERVERS.
+# The ensemble sizes that a lab can start with. The ensemble can later grow or shrink to any size up to MAX_SERVERS.
 ENSEMBLE_SIZES = (1, 3, 5, 7)
 MAX_SERVERS = 7
 
@@ -58,16 +58,17 @@ class ServerPorts(msgspec.Struct, frozen=True):
 
 
 class EnsemblePlan(msgspec.Struct, frozen=True):
-    """The layout of an ensemble.
+    """The ports, directories and settings of an ensemble's servers.
 
-    ``ports[i]`` belongs to server ``i + 1``, and server N lives in ``directory/server-N``.
+    ``ports[i]`` belongs to server ``i + 1``, and the files of server N are in ``directory/server-N``.
     """
 
     directory: Path
     ports: tuple[ServerPorts, ...]
     tick_ms: int = TICK_TIME_MS
     heap_mb: int = DEFAULT_HEAP_MB
-    # Whether servers address each other by host name, through the relay (see `zkbridge.lab.links`).
+    # Whether traffic between servers goes through the relay that injects network faults. If so, the servers address
+    # each other by host name (see `zkbridge.lab.links`).
     relayed: bool = False
     # The superuser's digest, or empty for no superuser (see `zkbridge.lab.credentials`).
     super_digest: str = ""
@@ -170,13 +171,13 @@ def format_zoo_cfg(ensemble: EnsemblePlan, number: int, specs: Mapping[int, str]
         "initLimit": 10,
         "syncLimit": 4,
         "dataDir": _escape_path(ensemble.server_dir(number) / "data"),
-        # All lab sessions come from one IP address, and the default limit is 60.
+        # Remove the default limit of 60 connections per IP address, because all lab clients share one address.
         "maxClientCnxns": 0,
         # Skip fsync. The data still survives a process crash, which is enough for a lab.
         "forceSync": "no",
         "preAllocSize": 1024,
-        # Sync the bridge's learner from the transaction log rather than from a snapshot, however far behind it is
-        # (see `zkbridge.zookeeper.learner`).
+        # The bridge connects to the leader as a learner (see `zkbridge.zookeeper.learner`). Make the leader sync the
+        # bridge from the transaction log rather than from a snapshot, no matter how far behind the bridge is.
         "snapshotSizeFactor": 0,
         "autopurge.snapRetainCount": 3,
         "autopurge.purgeInterval": 1,
@@ -185,7 +186,7 @@ def format_zoo_cfg(ensemble: EnsemblePlan, number: int, specs: Mapping[int, str]
         "admin.enableServer": "true",
         "admin.serverAddress": HOST,
         "admin.serverPort": server_ports.admin,
-        # This lets an ensemble with one server grow.
+        # Run even a single server in quorum mode, so that more servers can be added later.
         "standaloneEnabled": "false",
         "reconfigEnabled": "true",
     }
@@ -204,7 +205,7 @@ def _escape_path(path: Path) -> str:
     return text.replace("\\", "\\\\")
 
 
-# Matches 'server.ID=peer address;client address', and captures the ID and the value.
+# Matches 'server.ID=peer address;client address', and captures the ID and the text after '='.
 _SERVER_LINE = re.compile(r"server\.(\d{1,3})=([A-Za-z0-9_.\-\[\]:|]{3,600};[A-Za-z0-9_.\-\[\]:]{1,300})")
 
 
@@ -212,9 +213,9 @@ class LabServers:
     """Track the lab's current servers and manage their files. The supervisor runs the processes.
 
     Args:
-        build_program: Returns the `Program` of a server.
-        on_change: Called after a server is added but before it starts, and before a discarded server's files are
-            deleted.
+        build_program: Returns the `Program` with which the supervisor runs a server.
+        on_change: Called when a server is added or discarded. The call happens before the new server starts, or before
+            the discarded server's files are deleted.
     """
 
     def __init__(

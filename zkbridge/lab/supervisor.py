@@ -1,4 +1,7 @@
-"""The lab's supervisor, which adds nodes, servers and faults to `zkbridge.launcher.supervisor`."""
+"""Extend `zkbridge.launcher.supervisor` to manage the lab's nodes and servers, and to inject faults.
+
+A *node* is a ZooKeeper client process in the demo lab.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,7 @@ class LabSupervisor(Supervisor):
         self.nodes: NodeFactory | None = None
         self.servers: LabServers | None = None
         self.faults = FaultInjector(self, network)
-        # Servers that are being wiped or removed. Only that operation may start them.
+        # Servers that are being wiped or removed. `start_server` refuses to start them in the meantime.
         self.reserved_servers: set[str] = set()
         # Held while nodes are counted and started, so that concurrent requests cannot exceed the node limit.
         self._node_lock = asyncio.Lock()
@@ -63,7 +66,7 @@ class LabSupervisor(Supervisor):
         """Start ``count`` more nodes and return the names of those that started.
 
         Raises:
-            CommandError: The limit would be exceeded, the variant is unknown, or no node could be started.
+            CommandError: The node limit would be exceeded, the variant is unknown, or no node could be started.
         """
         async with self._node_lock:
             programs = self._node_factory.create(len(self.names("node")), count, self.network, variant)
@@ -82,7 +85,11 @@ class LabSupervisor(Supervisor):
             return started
 
     async def start_node(self, name: str) -> str:
-        """Restart an exited node under the same name. Raise `CommandError` if it is running or the lab is full."""
+        """Restart an exited node under the same name.
+
+        Raises:
+            CommandError: The node is still running, or the node limit has been reached.
+        """
         async with self._node_lock:
             program = self._find_exited(name, "node")
             program = self._node_factory.recreate(program, len(self.names("node")), self.network)
@@ -116,7 +123,7 @@ class LabSupervisor(Supervisor):
         program = self.find(name)
         if program.kind != kind:
             raise CommandError(f"no-such-{kind}", f"{name} is not a {kind}.")
-        # The process may have exited before its SIGCHLD was handled.
+        # The process may have exited without its SIGCHLD having been handled yet.
         self.reap()
         if self.is_running(name):
             raise CommandError("invalid-state", f"{name} is running.")

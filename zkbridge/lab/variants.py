@@ -1,4 +1,4 @@
-"""The election variants of lab nodes: which znodes they use and which candidate they watch."""
+"""The leader election recipes that the lab's client processes (nodes) can use."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import msgspec
 
 
 class Variant(msgspec.Struct, frozen=True):
-    """An election recipe. Each variant has its own election and registry paths, so they can run side by side."""
+    """An election recipe. Each variant has its own election and registry paths, so variants can run side by side."""
 
     name: str
     election: str

@@ -1,4 +1,4 @@
-"""``zooscope datadir open``: run the bridge and the web process for a data directory."""
+"""``zooscope datadir open``: start the processes that show a ZooKeeper data directory in the dashboard."""
 
 from __future__ import annotations
 
@@ -19,11 +19,14 @@ PROGRESS_STEP_PERCENT = 20
 
 
 class DataDirectorySite(Site):
-    """Serve a data directory. Nothing is kept after the run, because the history contains the data of all znodes.
+    """Serve the dashboard for a data directory.
+
+    No state is kept after the command exits, because the history would contain the data of every znode.
 
     Args:
-        bridge_options: The bridge's arguments that name the files.
-        prints_viewer_link: Whether to print the invite link for viewers. This is opt-in, because the files bypass ACLs.
+        bridge_options: The command-line arguments that tell the bridge process which files to read.
+        prints_viewer_link: Whether to print the invite link for viewers. This is opt-in, because ACLs are not enforced
+            on data that is read from the files.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""Options that are set by a flag such as ``--trace-port`` or by the matching variable, ``ZOOSCOPE_TRACE_PORT``."""
+"""Read options from flags or environment variables, such as ``--trace-port`` or ``ZOOSCOPE_TRACE_PORT``."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ def get_variable_name(flag: str) -> str:
 
 
 def read_text(flag: str, flag_value: str) -> str:
-    """Return the value of the flag or, if it is not set, of its environment variable. Return '' if neither is set."""
+    """Read a string from the flag or its environment variable, or return '' if neither is set.
+
+    The flag takes precedence.
+    """
     return flag_value.strip() or os.environ.get(get_variable_name(flag), "").strip()
 
 
@@ -33,7 +36,10 @@ def read_integer(flag: str, flag_value: str, allowed: Collection[int], default: 
 
 
 def parse_integer(source: str, text: str, allowed: Collection[int]) -> int:
-    """Parse the value of the flag or variable ``source``. Raise `OptionError` if it is not in ``allowed``."""
+    """Parse ``text`` as an integer. Raise `OptionError` if the value is not in ``allowed``.
+
+    ``source`` is the name of the flag or environment variable, which is used in the error message.
+    """
     if text.isascii() and text.isdigit() and len(text) < 10 and int(text) in allowed:
         return int(text)
     if isinstance(allowed, range):

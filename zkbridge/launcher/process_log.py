@@ -1,4 +1,4 @@
-"""Write and follow the process log, a JSON Lines file that all processes of a run append to."""
+"""Write and follow the process log, a JSON Lines file to which the processes of a Zooscope instance append records."""
 
 from __future__ import annotations
 
@@ -16,17 +16,21 @@ from zkbridge.model.process_log import ProcessRecord, decode_record, encode_reco
 
 logger = logging.getLogger(__name__)
 
-# The most that one call to `read_new` reads. A reader that is further behind needs several calls to catch up.
+# One call to `read_new` reads at most this many bytes. A reader that is further behind needs several calls to catch up.
 READ_CHUNK_BYTES = 1 << 20
 
 MAX_LINE_BYTES = 1 << 16
 
-# Writers announce each record on a FIFO next to the log. This works on Linux and macOS, unlike inotify.
+# After each record, the writer wakes the reader through a FIFO next to the log. Unlike inotify, a FIFO works on both
+# Linux and macOS.
 FIFO_SUFFIX = ".fifo"
 
 
 class ProcessLogWriter:
-    """Append records. Each is one write in append mode, so lines from different processes never interleave."""
+    """Append records to the process log.
+
+    Each record takes a single write in append mode, so lines from different processes never interleave.
+    """
 
     def __init__(self, path: Path | str) -> None:
         self._file = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
@@ -49,7 +53,7 @@ class ProcessLogWriter:
 def watch_process_log(path: Path | str, on_write: Callable[[], None]) -> Iterator[None]:
     """Call ``on_write`` in the running event loop after records have been appended.
 
-    If several processes watch one log, only one of them is notified, so each must also read it periodically.
+    If several processes watch one log, only one of them is notified, so each process must also poll the log.
     """
     fifo_path = f"{path}{FIFO_SUFFIX}"
     with contextlib.suppress(FileExistsError):

@@ -53,14 +53,14 @@ async def poll_until(check: ReadinessCheck, timeout_seconds: float) -> bool:
     return True
 
 
-# The ports for lab servers. They are below the kernel's ephemeral range (from 32768 on Linux), so that no outgoing
-# connection takes the port of a killed server before it restarts.
+# The ports for lab servers. They are below the kernel's ephemeral range, which starts at 32768 on Linux. Otherwise, an
+# outgoing connection could take the port of a killed server before that server restarts.
 DEFAULT_PORT_RANGE = range(20_000, 32_000)
 
-# Ports are reserved in blocks. One block is enough for seven servers and several added later.
+# Ports are reserved in blocks. One block is enough for seven initial servers, with room to add several more.
 PORT_BLOCK_SIZE = 60
 
-# Overrides the port range, as 'first-last'.
+# The environment variable that overrides the port range. Its format is 'first-last'.
 PORT_RANGE_VARIABLE = "ZOOSCOPE_LAB_PORTS"
 
 
@@ -90,7 +90,7 @@ def is_free(host: str, port: int) -> bool:
 
 
 def read_port_range(environ: Mapping[str, str]) -> range:
-    """Return the port range for servers. Raise `OptionError` if the variable is invalid."""
+    """Return the port range for servers. Raise `OptionError` if `PORT_RANGE_VARIABLE` has an invalid value."""
     text = environ.get(PORT_RANGE_VARIABLE, "").strip()
     if not text:
         return DEFAULT_PORT_RANGE
@@ -116,7 +116,10 @@ def free_ports(count: int) -> list[int]:
 
 
 class PortPool:
-    """Allocate ports from randomly chosen blocks. A process owns a block while it has bound the block's first port."""
+    """Allocate ports from randomly chosen blocks.
+
+    A process claims a block by binding a socket to the block's first port. It owns the block until that socket closes.
+    """
 
     def __init__(self, ports: range) -> None:
         self._ports = ports
@@ -146,7 +149,7 @@ class PortPool:
             raise NoFreePortError(f"Fewer than {count} ports are free on 127.0.0.1 between {ports[0]} and {ports[-1]}.")
 
     def _claim_block(self) -> bool:
-        """Claim a random block that no process owns, and return whether there was one."""
+        """Claim a random block that no process owns. Return False if every block is taken."""
         first_ports = self._ports[::PORT_BLOCK_SIZE]
         for first_port in random.sample(first_ports, len(first_ports)):
             if first_port in self._claims:
@@ -164,7 +167,10 @@ class PortPool:
         return False
 
     def _reclaim_idle_ports(self, allocated: list[int]) -> bool:
-        """Reuse allocated ports that have no listener. This is the last resort when no block is left."""
+        """Make previously allocated ports available again if nothing is listening on them.
+
+        This is the last resort when every block is taken. Return whether any such port was found.
+        """
         self._unused = [
             port
             for first_port in self._claims
@@ -174,7 +180,7 @@ class PortPool:
         return bool(self._unused)
 
     def _shuffle_block(self, first_port: int) -> list[int]:
-        """Return the ports of a block in random order, except the first, which holds the claim."""
+        """Return the ports of a block in random order. The first port is omitted because it is bound as the claim."""
         ports = range(first_port + 1, min(first_port + PORT_BLOCK_SIZE, self._ports.stop))
         return random.sample(ports, len(ports))
 
@@ -185,7 +191,11 @@ def _get_pool(ports: range) -> PortPool:
 
 
 def listen_from(host: str, preferred_port: int, allow_next_port: bool = True) -> socket.socket:
-    """Listen on ``preferred_port`` or, if allowed, the next free one. Raise `NoFreePortError` on failure."""
+    """Listen on ``preferred_port``. If that port is in use and ``allow_next_port`` is true, try the following ports.
+
+    Raises:
+        NoFreePortError: Every port that was tried is in use.
+    """
     attempts = 50 if allow_next_port else 1
     for port in range(preferred_port, min(preferred_port + attempts, 65_536)):
         listener = listen(host, port)
@@ -202,7 +212,7 @@ _frame_decoder = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | Err
 
 
 async def follow_status(socket: str) -> AsyncIterator[Status]:
-    """Yield every status that the bridge publishes, reconnecting whenever it is down."""
+    """Yield every status that the bridge publishes, reconnecting whenever the connection fails."""
     while True:
         try:
             async with unix_connect(socket, max_size=1 << 20) as connection:

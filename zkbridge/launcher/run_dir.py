@@ -1,10 +1,12 @@
-"""Create and clean up run directories. Each supervisor has its own, which it keeps locked while it runs.
+"""Create and clean up run directories.
+
+A run directory holds the files of one run of Zooscope. The run's supervisor keeps the directory locked until it exits.
 
     .run/<name>/  lock  processes  lab.json  records.jsonl[.fifo]  logs/  server-N/  web/  *.sock
     .run/kept-<port>/  held  web/  alerts/
 
-The lock file contains its owner's pid, and the lock is released however the process exits. An unlocked directory is
-therefore abandoned: `remove_abandoned` kills the processes in its registry and deletes it.
+The lock file contains the supervisor's pid. The operating system releases the lock even if the supervisor crashes, so
+an unlocked directory is abandoned. `remove_abandoned` kills the processes listed in such a directory, then deletes it.
 
 When Zooscope monitors an existing cluster, the web process's state (users, tokens, the audit log) outlives the run. It
 is stored per port, so that a restart on the same address finds the same users.
@@ -30,7 +32,7 @@ BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 
 
 class ProcessIdentity(msgspec.Struct, frozen=True):
-    """A pid with its start time from `read_start_time`, which together identify a process."""
+    """Identify a process by its pid and its start time, as returned by `read_start_time`."""
 
     name: str
     pid: int
@@ -38,7 +40,7 @@ class ProcessIdentity(msgspec.Struct, frozen=True):
 
 
 class ProcessRegistry:
-    """The processes that a supervisor started, stored on disk so that they can be found after it crashes.
+    """The processes that a supervisor started, stored on disk so that they can be found if the supervisor crashes.
 
     The file has one `ProcessIdentity` per line, as JSON. It includes start times because pids are reused.
     """
@@ -93,7 +95,7 @@ def read_start_time(pid: int) -> str:
 def signal_processes(
     processes: Iterable[ProcessIdentity], signal_number: signal.Signals = signal.SIGKILL
 ) -> list[ProcessIdentity]:
-    """Signal those of ``processes`` that are still running, and return them."""
+    """Send a signal to each process that is still running. Return the processes that were signaled."""
     signaled = []
     for process in processes:
         if read_start_time(process.pid) == process.start:
@@ -106,7 +108,7 @@ def signal_processes(
 # Operating systems limit the path of a Unix socket to between 104 and 108 bytes.
 MAX_SOCKET_PATH_BYTES = 100
 
-# A run locks this file in the persistent state directory that it uses.
+# The lock file in a persistent state directory. It prevents two runs from using the directory at the same time.
 STATE_LOCK_FILE = "held"
 
 HOME_HINT = "Set ZOOSCOPE_HOME to another directory."
@@ -163,7 +165,7 @@ class RunDirectory:
         self._state_lock = state_lock
 
     def remove(self, keep_logs: bool = False) -> None:
-        """Delete the run's files, optionally except the logs. All its processes must have exited."""
+        """Delete the run's files, and optionally keep the logs. All processes of the run must have exited."""
         _delete(self.path, keep_logs)
         for file in (self._lock, self._state_lock):
             if file is not None:
@@ -204,7 +206,7 @@ def _create(home: Path, kind: str) -> tuple[RunDirectory, list[ProcessIdentity]]
 def remove_abandoned(home: Path) -> list[ProcessIdentity]:
     """Clean up after supervisors that were killed. Kill their leftover processes, and return those processes.
 
-    The caller must ensure that no run directory is being created at the same time, as `create` does.
+    The caller must ensure that no run directory is being created at the same time. `create` uses a lock for this.
     """
     killed: list[ProcessIdentity] = []
     failed_runs = []
@@ -237,8 +239,8 @@ def find_web_dirs(home: Path) -> tuple[list[Path], bool]:
     """Find the state directories of web processes.
 
     Returns:
-        The directories of the running web processes, and True. If none is running, the directories of earlier runs,
-        and False.
+        A tuple ``(directories, is_running)``. If any web processes are running, only their directories are returned.
+        Otherwise, the directories of earlier runs are returned.
     """
     web_dirs = sorted(path.parent for path in home.glob("*/web/secret-key"))
     live_dirs = [web for web in web_dirs if _is_locked(web.parent / "lock") or _is_locked(web.parent / STATE_LOCK_FILE)]
@@ -288,7 +290,7 @@ def _delete(path: Path, keep_logs: bool) -> None:
 
 @contextlib.contextmanager
 def _hold_lock(path: Path) -> Iterator[None]:
-    """Lock ``path``, so that concurrent starts do not remove each other's new directory."""
+    """Lock ``path``, so that supervisors that start at the same time do not remove each other's directories."""
     file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         fcntl.flock(file, fcntl.LOCK_EX)

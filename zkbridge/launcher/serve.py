@@ -11,11 +11,12 @@ from zkbridge.launcher.site import DATABASE_VARIABLE, BridgeSpec, Site
 from zkbridge.model.text import format_count
 from zkbridge.protocol.status import SERVED_STATES, MirrorStatus, Status
 
-# A problem that was seen within this time is not reported again, unless the state changed in between.
+# A status message that recurs within this time is printed again only if the state or the number of critical findings
+# has changed.
 DEDUPLICATION_WINDOW_SECONDS = 60.0
 
-# After catching up, the bridge must stay live for this long before that is reported. During a bulk load, it falls
-# behind and catches up many times.
+# After the bridge catches up, it must stay live for this long before the recovery is reported. The delay avoids a flood
+# of messages during a bulk load, when the bridge falls behind and catches up many times.
 RECOVERY_HOLD_SECONDS = 10.0
 
 
@@ -45,11 +46,11 @@ class Serve(Site):
                 reporter.cancel()
 
     def start_helpers(self) -> list[str]:
-        """Start the processes that the bridge depends on, and return the bridge's arguments for them."""
+        """Start the processes that the bridge depends on, and return the arguments that tell it how to use them."""
         return []
 
     async def _report_status(self, bridge: BridgeSpec) -> None:
-        """Print the changes of a bridge's connection state."""
+        """Print a message whenever a bridge's connection state changes."""
         status_filter = StatusFilter()
         label = "bridge" if len(self.bridges) == 1 else bridge.cluster.name
         latest: Status | None = None
@@ -100,7 +101,7 @@ class StatusFilter:
         self._live_since_seconds: float | None = None
 
     def update(self, status: Status, now_seconds: float) -> str | None:
-        """Return the message to print for ``status`` at a monotonic time, or None if there is nothing new."""
+        """Return the message to print for ``status``, or None if nothing is new. ``now_seconds`` is monotonic."""
         if self._is_recovery_pending(status.state, now_seconds):
             return None
         self._has_been_live = status.state == "live" or (self._has_been_live and status.state in SERVED_STATES)

@@ -1,4 +1,4 @@
-"""The common base of ``demo`` and ``serve``: launch the bridges and the web process, and shut them down on a signal."""
+"""Launch the bridges and the web process, and stop them on a signal. The ``demo`` and ``serve`` commands use this."""
 
 from __future__ import annotations
 
@@ -58,9 +58,9 @@ def plan_bridges(clusters: Sequence[Cluster], sockets: Path) -> tuple[BridgeSpec
 def write_config(directory: Path, clusters: Sequence[BridgeSpec]) -> Path:
     """Write ``clusters.json`` atomically, readable only by its owner, and return its path.
 
-    The file lives in the web process's state directory, where management commands also find it. It is a snapshot of the
-    configuration validated at startup, so later edits to the original cannot break a restarted process or give it
-    different clusters.
+    The file is written to the web process's state directory, where management commands also look for it. It is a copy
+    of the configuration that was validated at startup. Later edits to the user's configuration file therefore cannot
+    affect a process that restarts.
     """
     tables = {bridge.cluster.name: msgspec.to_builtins(bridge.cluster) for bridge in clusters}
     for table in tables.values():
@@ -79,7 +79,7 @@ logger = logging.getLogger(__name__)
 # The timeout for each startup step. On a fast machine, all steps together take a few seconds.
 STEP_TIMEOUT_SECONDS = 60.0
 
-# A process that exits this many times within the window is in a crash loop.
+# A process that exits this many times within CRASH_WINDOW_SECONDS is in a crash loop.
 MAX_CRASHES = 3
 CRASH_WINDOW_SECONDS = 15
 
@@ -90,7 +90,8 @@ IMPORT_ROOT = Path(__file__).resolve().parents[2]
 WILDCARD_HOSTS = ("0.0.0.0", "::")
 LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "::1")
 
-# Unauthenticated requests can trigger these warnings, so the number printed to the terminal is limited.
+# The maximum number of warnings about settings that are printed to the terminal. The limit is needed because
+# unauthenticated requests can trigger these warnings.
 MAX_SETTING_WARNINGS = 20
 
 # Matches a warning in the web process's log that names a ZOOSCOPE_ setting. The line can be in text or JSON format, and
@@ -102,14 +103,14 @@ DATABASE_VARIABLE = "DATABASE_URL"
 
 
 class StartupError(Exception):
-    """A startup step failed. The message says which step, why, and where to look."""
+    """Raised if a startup step fails. The message names the step and the cause, and points to further details."""
 
 
 class Address(msgspec.Struct, frozen=True):
     """The dashboard's listening address.
 
-    The supervisor owns the socket and the web process inherits it. No other process can take the port, and browsers
-    wait while the web process restarts.
+    The supervisor owns the socket, and the web process inherits it. The socket therefore stays open while the web
+    process restarts, so no other process can take the port, and new connections wait instead of being refused.
     """
 
     host: str
@@ -125,7 +126,7 @@ class Address(msgspec.Struct, frozen=True):
 
     @property
     def reachable_host(self) -> str:
-        """The listening host or, for a wildcard address, one that other machines can reach."""
+        """The host to show in URLs. A wildcard address is replaced with an address that other machines can reach."""
         return _find_outbound_address() if self.host in WILDCARD_HOSTS else _list_host_names(self.host)[0]
 
     @property
@@ -174,7 +175,7 @@ class Site(ABC):
 
     @abstractmethod
     async def start_and_serve(self) -> None:
-        """Start everything and report each step. The site shuts down when this returns."""
+        """Start all processes, and report each step on the terminal. The site shuts down when this method returns."""
 
     async def run(self) -> int:
         """Run until SIGINT, SIGTERM or SIGHUP, stop all processes, and return the exit code."""
@@ -211,14 +212,17 @@ class Site(ABC):
         return 1 if failure else 0
 
     async def _watch_terminal(self) -> None:
-        """Quit when the terminal closes. Only the session leader gets SIGHUP, and make does not forward it."""
+        """Quit when the terminal closes.
+
+        SIGHUP is not reliable for this, because only the session leader receives it, and ``make`` does not forward it.
+        """
         while True:
             if self.terminal.is_closed():
                 self._quit.set()
             await asyncio.sleep(1)
 
     async def _print_setting_warnings(self) -> None:
-        """Copy each distinct settings warning from the web log to the terminal, where users look first."""
+        """Copy warnings about settings from the web log to the terminal, so that users notice them. Skip duplicates."""
         log = self.run_dir.logs / "web.log"
         printed: set[str] = set()
         log.touch()
@@ -232,7 +236,7 @@ class Site(ABC):
                 await asyncio.sleep(1)
 
     async def start_bridges(self, *options: str) -> None:
-        """Launch a bridge for each cluster, without waiting for it."""
+        """Launch a bridge for each cluster. Do not wait for the bridges to become ready."""
         write_config(self.run_dir.web, self.bridges)
         # The history and the alert state are stored next to the web process's state, so that they outlive this run.
         data_options = ("--data-dir", str(self.run_dir.web.parent / "history"))
@@ -340,7 +344,8 @@ class Site(ABC):
         }
         log = self.run_dir.logs / f"{name}.log"
         secrets = {DATABASE_VARIABLE, *(name for bridge in self.bridges for name in bridge.secrets)}
-        # The cluster variables are already in the configuration file, and setting both is an error.
+        # Also exclude the environment variables that define a cluster. Their values are already in the configuration
+        # file, and a child process refuses to start if it is given both.
         excluded = tuple({*secrets, *list_cluster_variables()} - set(needed_secrets))
         return Program(name, "helper", command, log, environment, excluded, IMPORT_ROOT, respawn, grace_seconds=1.5)
 
@@ -370,7 +375,7 @@ class Site(ABC):
 
 
 def build_web_command(*listen_options: str) -> list[str]:
-    """Return the command line of the web process. It must run in `IMPORT_ROOT`."""
+    """Return the command line of the web process. The command must be run from the directory `IMPORT_ROOT`."""
     return [sys.executable, "-m", "dashboard.server", *listen_options]
 
 
@@ -381,7 +386,10 @@ def listen(
     external_origins: Sequence[str] = (),
     allow_next_port: bool = True,
 ) -> Address:
-    """Listen on ``preferred_port`` or, if allowed, the next free one. Raise `StartupError` on failure."""
+    """Listen on ``preferred_port``, or raise `StartupError`.
+
+    If that port is in use and ``allow_next_port`` is true, use the next free port instead.
+    """
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     try:
         with socket.socket(family) as probe:
@@ -405,7 +413,7 @@ def _format_exit(exit_status: ExitStatus) -> str:
 
 
 def _list_host_names(host: str) -> list[str]:
-    """Return the names under which a browser can reach ``host``, the preferred one first."""
+    """Return the names under which a browser can reach ``host``. The preferred name comes first."""
     if host in ("127.0.0.1", "localhost"):
         return ["127.0.0.1", "localhost"]
     if host not in WILDCARD_HOSTS:
@@ -420,7 +428,7 @@ def _list_host_names(host: str) -> list[str]:
 
 
 def _find_outbound_address() -> str:
-    """Return the source address of the default route, or else any non-loopback address, or else loopback."""
+    """Return the source address of the default route. Fall back to any non-loopback address, and then to 127.0.0.1."""
     with contextlib.suppress(OSError), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         probe.connect(("198.51.100.1", 9))  # A reserved address (RFC 5737). This selects a route but sends nothing.
         return str(probe.getsockname()[0])

@@ -1,6 +1,7 @@
-"""Start processes, record their exits, restart some of them, and shut them all down.
+"""A process supervisor that starts, restarts and stops child processes, and records their exits.
 
-The supervisor outlives the bridge and the web process, so restarting those does not affect servers and nodes.
+The supervisor runs in its own process, so the bridge and the web process can be restarted without affecting the lab's
+servers and nodes.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ SERVER_GRACE_SECONDS = 1.0
 
 RESPAWN_DELAY_SECONDS = 0.5
 
-# These kinds of processes are stopped last, because the others need them in order to close their sessions.
+# These kinds of processes are stopped last, because clients need the servers and the network to close their sessions.
 STOPPED_LAST = ("server", "network")
 
 
@@ -38,13 +39,13 @@ class Program(msgspec.Struct, frozen=True):
 
     Attributes:
         command: The argument list. It never goes through a shell.
-        log: The file that the output is appended to. Unlike a pipe, it survives the supervisor.
+        log: The file that the output is appended to. Unlike a pipe, a file stays writable if the supervisor exits.
         env: Variables to add to the supervisor's environment.
-        excluded_env: Variables to remove from it, because they hold the secrets of other processes.
+        excluded_env: Variables that the process must not inherit, because they hold the secrets of other processes.
         respawn: Whether to restart the process whenever it exits.
-        listener: The file descriptor of a listening socket to inherit.
-        grace_seconds: The time from SIGTERM to SIGKILL.
-        group: For a node, the path of its election if that is not the default one.
+        listener: The file descriptor of a listening socket that the process inherits.
+        grace_seconds: How long to wait after SIGTERM before sending SIGKILL.
+        group: The path of the election that a node takes part in. Empty for the default election.
     """
 
     name: str
@@ -69,7 +70,10 @@ class ExitStatus(msgspec.Struct, frozen=True):
 
 
 class Supervisor:
-    """Run child processes. Await `start` in the main thread, and `stop` to shut them all down."""
+    """Run child processes.
+
+    Call `start` from the main thread before launching any process. Call `stop` to shut down all processes.
+    """
 
     def __init__(self, run_dir: RunDirectory, records: ProcessLogWriter) -> None:
         self.run_dir = run_dir
@@ -132,7 +136,10 @@ class Supervisor:
             logger.warning("%s of %s could not be recorded: %s", record.kind, record.process_id, error)
 
     def signal(self, name: str, signal_number: signal.Signals) -> int:
-        """Signal a running process and return its pid. SIGTERM also resumes a paused process, so that it can exit."""
+        """Send a signal to a running process and return its pid.
+
+        SIGTERM is followed by SIGCONT, so that a paused process can exit.
+        """
         if name not in self._running:
             raise CommandError("invalid-state", f"{name} is not running.")
         # The process has not been reaped yet, so its pid cannot belong to another process.
@@ -152,7 +159,7 @@ class Supervisor:
         asyncio.get_running_loop().remove_signal_handler(signal.SIGCHLD)
 
     async def terminate(self, name: str) -> None:
-        """Send SIGTERM and wait for the exit. After the grace period, kill the whole process group."""
+        """Send SIGTERM and wait for the process to exit. If the grace period runs out, kill its whole process group."""
         if not self.is_running(name):
             return
         pid = self.signal(name, signal.SIGTERM)
@@ -169,7 +176,10 @@ class Supervisor:
         self._programs.pop(name, None)
 
     def find(self, name: str) -> Program:
-        """Return the program of a server or a node. Other processes cannot be controlled from outside."""
+        """Return the `Program` of a server or a node.
+
+        Raise `CommandError` for any other name, because users are not allowed to control other kinds of processes.
+        """
         program = self._programs.get(name)
         if program is None or program.kind not in ("server", "node"):
             kind = "server" if name.startswith("server-") else "node"
@@ -208,7 +218,7 @@ class Supervisor:
             asyncio.get_running_loop().call_later(RESPAWN_DELAY_SECONDS, self._respawn, program)
 
     def process_exited(self, name: str) -> None:
-        """Do nothing by default. Subclasses override this hook, which is called for each exit except during `stop`."""
+        """Hook for subclasses that is called when a process exits. It is not called during shutdown."""
 
 
 def _now_ms() -> float:

@@ -12,7 +12,10 @@ _STEP_TEXT_WIDTH = 58
 
 
 class Terminal:
-    """Print progress. A closed terminal is not an error, because the processes must still be shut down."""
+    """Print progress messages.
+
+    Write errors are ignored, because the launcher must still stop its child processes after the terminal is closed.
+    """
 
     def __init__(self, out: TextIO = sys.stdout) -> None:
         self._out = out
@@ -41,7 +44,7 @@ class Terminal:
 async def wait_for_enter() -> None:
     """Wait until the user presses Enter, or return immediately if there is no interactive input.
 
-    This avoids a reader thread, which would keep the process from exiting.
+    The event loop watches standard input, because a thread blocked on a read would keep the process from exiting.
     """
     loop = asyncio.get_running_loop()
     ready = asyncio.Event()

@@ -2,10 +2,11 @@
 
 `mirror` coordinates the other modules:
 
-- `tree` stores the znodes, and `change_log` the recent changes.
-- `source` defines where changes come from. `watch_source` and `stream_source` implement it.
+- `tree` stores the znodes, and `change_log` stores the recent changes.
+- `source` defines the interface for a source of changes. `watch_source` and `stream_source` implement that interface.
 - `reconcile` turns watch events into log entries, and `transactions` does the same for the transaction stream.
-- `reader` sends the requests of a `walk` (the whole tree) or a `batch` (some znodes).
-- `self_check` compares the replica with the ensemble in the background, and `data_loss` detects a restored ensemble.
-- `unlisted` withholds the names that Zooscope is not allowed to list.
+- `walk` reads the whole tree, and `batch` reads selected znodes. `reader` sends the requests for both.
+- `self_check` compares the replica with the ensemble in the background.
+- `data_loss` detects that the ensemble has lost changes, for example because it was restored from a backup.
+- `unlisted` hides the children of znodes that Zooscope is not allowed to read.
 """

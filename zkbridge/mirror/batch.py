@@ -18,7 +18,8 @@ from zkbridge.zookeeper.errors import NO_AUTH
 # The assumed data size of a znode that is not in the tree yet.
 ASSUMED_DATA_BYTES = 10_000
 
-# How many bytes of untruncated values a batch keeps for the history. The history fetches the remaining values again.
+# How many bytes of untruncated znode data a batch keeps for the change history. Data that exceeds this limit is
+# discarded, and has to be fetched again before it can be recorded in the history.
 MAX_COMPLETE_BYTES = 32_000_000
 
 
@@ -29,12 +30,12 @@ class Batch:
         events: The watch events that the batch handles.
         paths: The znodes to read.
         paths_to_list: The znodes whose children to list.
-        is_self_check: Whether the batch only verifies znodes that are not known to have changed.
+        is_self_check: True if the batch verifies that the tree matches the server, instead of handling known changes.
         callbacks: Called once the results have been applied to the tree.
 
     Attributes:
         states: Maps each path that was read to its znode, or to None if it does not exist.
-        complete: The untruncated version of each znode whose data is truncated in ``states``.
+        complete: Untruncated copies of the znodes whose data is truncated in ``states``, up to `MAX_COMPLETE_BYTES`.
         unreadable: The paths that Zooscope is not allowed to read.
         names: Maps each listed path to the names of its children.
     """
@@ -66,7 +67,8 @@ class Batch:
     ) -> tuple[list[str], list[str]] | None:
         """Return the paths to read and the paths to list in the next request, or None if all have been requested.
 
-        ``get`` looks up a znode in the tree. Its last known size is used to keep the reply near `TARGET_REPLY_BYTES`.
+        ``get`` looks up a znode in the tree. The last known sizes of the znodes are used to keep the size of the reply
+        close to `TARGET_REPLY_BYTES`.
         """
         data: list[str] = []
         children: list[str] = []
@@ -97,7 +99,10 @@ class Batch:
         return data, children
 
     def add_reply(self, data: Sequence[str], children: Sequence[str], results: Sequence[object]) -> list[str]:
-        """Store one reply. Return the unreadable paths, whose Stat the caller must pass to `add_unreadable`."""
+        """Store one reply, and return the paths that were unreadable.
+
+        The caller must fetch the Stat of each returned path and pass it to `add_unreadable`.
+        """
         self._pending_replies -= 1
         denied: dict[str, None] = {}
         for path, result in zip(data, results, strict=False):
@@ -129,7 +134,7 @@ class Batch:
                 self._complete_bytes += len(packed)
 
     def add_unreadable(self, path: str, packed: PackedZnode | None) -> None:
-        """Store the Stat of an unreadable znode, or None if it no longer exists."""
+        """Store the Stat of an unreadable znode. ``packed`` is None if the znode no longer exists."""
         self._pending_replies -= 1
         self.states[path] = packed
         if packed is not None:

@@ -21,12 +21,12 @@ ChangeKind = Literal["created", "data", "deleted", "children", "acl", "gap"]
 
 MAX_LOG_ENTRIES = 5_000
 MAX_TRACKED_PATHS = 50_000
-# If a child is created or deleted this soon after its parent was created, the parent still counts as just created.
+# For this long after a znode is created, its last change remains 'created' even if children are added or deleted.
 CREATION_GRACE_MS = 1_000
 
 
 class ChangeEntry(msgspec.Struct):
-    """A `Change` that has not been numbered yet. Zxids and the owner are integers, and 0 means unknown."""
+    """A `Change` that has not been numbered yet. The zxids and the owner are integers, or 0 if unknown."""
 
     kind: ChangeKind
     path: str
@@ -45,7 +45,7 @@ class ChangeEntry(msgspec.Struct):
 class ChangeLog:
     """Keep the latest changes. For each recently changed path, also keep the time and kind of its last change.
 
-    ``last_id`` and ``writes`` are the initial values of the counters, for a log that continues an earlier one.
+    To continue an earlier log, pass the values of its counters as ``last_id`` and ``writes``.
     """
 
     def __init__(
@@ -64,12 +64,12 @@ class ChangeLog:
 
     @property
     def last_id(self) -> int:
-        """The id of the latest change, or 0 if there is none."""
+        """The ID of the latest change, or 0 if there is none."""
         return self._last_id
 
     @property
     def writes(self) -> int:
-        """The number of writes in all changes so far."""
+        """The total number of writes logged so far. One change can represent several writes."""
         return self._writes
 
     def append(self, entry: ChangeEntry) -> Change:
@@ -97,7 +97,10 @@ class ChangeLog:
         return change
 
     def latest(self, limit: int = 200, under: str = "/") -> list[Change]:
-        """Return the last ``limit`` changes in the subtree ``under``, oldest first. Gaps are always included."""
+        """Return the last ``limit`` changes in the subtree at the path ``under``, oldest first.
+
+        Gap entries, which mark periods in which changes may have been missed, match every subtree.
+        """
         prefix = under if under == "/" else under + "/"
         matching = (
             change

@@ -1,4 +1,4 @@
-"""Detect that the ensemble has lost changes which the mirror had already seen."""
+"""Detect data loss: changes that Zooscope has already seen, but that the ensemble no longer has."""
 
 from __future__ import annotations
 
@@ -20,12 +20,14 @@ DATA_LOSS_HINT = (
 
 
 def detect_data_loss(differences: Sequence[Difference], get: Callable[[str], Znode | None]) -> Problem | None:
-    """Return a problem if the ``differences`` after a gap show that the ensemble was restored or rebuilt.
+    """Return a problem if the ``differences`` show that the ensemble was restored from a backup or rebuilt.
 
     The ensemble's zxid alone does not reveal a loss, because a restored ensemble soon reaches the old zxid with
-    different transactions. But in an ensemble that keeps its data, the zxids in a znode's Stat never decrease.
+    different transactions. This function compares the zxids in each znode's Stat instead. Those never decrease unless
+    data was lost.
 
     Args:
+        differences: How the tree changed while Zooscope was not receiving changes, such as during a disconnection.
         get: Looks up a znode in the new tree.
     """
     lost_changes = [
@@ -54,12 +56,12 @@ def _is_system_path(path: str) -> bool:
 
 
 def _is_lost(difference: Difference, get: Callable[[str], Znode | None]) -> bool:
-    """Return whether no client operation could have caused the difference."""
+    """Return whether the difference indicates data loss, because no client operation could have caused it."""
     old, new = difference.old, difference.new
     if old is None:
         return False
     if new is None:
-        # A deletion changes the parent's pzxid, which is then higher than the czxid of the deleted znode.
+        # A real deletion would have raised the parent's pzxid above the czxid of the deleted znode.
         parent = get(parent_of(difference.path))
         return parent is not None and parent.pzxid < old.czxid
     if new.czxid != old.czxid:

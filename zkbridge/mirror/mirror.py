@@ -1,19 +1,20 @@
-"""Keep the tree in sync with the ensemble.
+"""Keep an in-memory copy of the znode tree in sync with the ensemble.
 
-The active `ChangeSource` is either the watches or, if it is enabled and healthy, the transaction stream.
+The mirror learns about changes from one `ChangeSource` at a time. It uses the leader's transaction stream if the stream
+is enabled and healthy, and watch events otherwise.
 
 **Watch mode.** On each connection, the mirror sets a persistent recursive watch, sends a sync, and reads the whole tree
-(a *walk*). Events during the walk only mark paths as dirty. Once those have been reread, the new tree atomically
-replaces the old one.
+(a *walk*). An event that arrives during the walk only marks its paths as dirty. Once the dirty paths have been reread,
+the new tree atomically replaces the old one.
 
 After that, each event causes a reread of the affected znodes. The first read is sent immediately. Under load, events
 are batched, with at most one batch per `MIN_BATCH_INTERVAL_SECONDS`. If the backlog is so long that a walk is faster,
 the mirror starts a new walk.
 
 **Stream mode.** The leader sends every transaction, so nothing is reread, and a reconnect needs no walk. The mirror can
-switch to the stream without missing or repeating a change, because a read reply divides the watch events exactly: those
-before the reply belong to transactions up to its zxid, and those after it belong to later ones. Switching back to watch
-mode always requires a walk.
+switch to the stream without missing or repeating a change, because a server sends events and replies in order. Events
+that arrive before a reply belong to transactions up to the reply's zxid, and events that arrive after it belong to
+later transactions. Switching back to watch mode always requires a walk.
 """
 
 from __future__ import annotations
@@ -67,7 +68,7 @@ MAX_LIVE_LAG_MS: Ms = 500.0
 
 PROGRESS_INTERVAL_MS: Ms = 100.0
 
-# A recheck reads at most this many paths at a time, so that watch events can be handled in between.
+# `Mirror.recheck` reads at most this many paths at a time, so that watch events can be handled between chunks.
 RECHECK_CHUNK_SIZE = 1_000
 
 # Limits concurrent reads of complete values, so that watch events do not queue behind many large replies.
@@ -88,9 +89,10 @@ class Mirror:
     Args:
         preview_bytes: How much of each znode's data to keep.
         hidden_parents: The znodes that may have hidden children (`zkbridge.model.hidden`).
-        stream: The producer whose items are passed to `on_transactions`, or None to use only watches.
-        may_read: Returns whether an ACL is certain to let Zooscope read.
-        on_changes: Receives new changes. After a gap, a 'gap' change comes first, followed by the inferred differences.
+        stream: The transaction stream that feeds `on_transactions`, or None to use only watches.
+        may_read: Returns whether an ACL definitely grants Zooscope read access.
+        on_changes: Receives new changes. If changes were missed, it receives a change of kind 'gap', followed by the
+            changes that were inferred by comparing the old and new trees.
         on_session: Receives the status whenever it changes.
         on_protected: Called when znodes have become unreadable.
     """
@@ -134,9 +136,9 @@ class Mirror:
         self._status = SessionStatus("connecting", clock())
         self._last_progress_at = 0.0
         self._data_loss: Problem | None = None
-        self._is_data_loss_accepted = False  # If true, the next walk may publish an older tree.
+        self._is_data_loss_accepted = False  # If true, the next walk may replace the tree with an older state.
 
-        # The reads in progress. Both are set while a walk rereads its dirty paths, which it does with a batch.
+        # The reads in progress. A walk uses a batch to reread its dirty paths, so both can be set at the same time.
         self._walk: Walk | None = None
         self._batch: Batch | None = None
         # The number of events that arrived during the walk's latest pass over dirty paths.
@@ -208,7 +210,10 @@ class Mirror:
         return self._tree.get(path) if packed is None else unpack(packed)
 
     async def fetch_complete(self, paths: Sequence[str]) -> dict[str, Znode | None]:
-        """Sync with the leader, then read znodes with their complete values. Errors are those of `Session.request`."""
+        """Sync with the leader, then read znodes with their complete values.
+
+        This method raises the same exceptions as `Session.request`.
+        """
         await self.catch_up()
         znodes: dict[str, Znode | None] = {}
         for start in range(0, len(paths), MAX_CONCURRENT_FETCHES):
@@ -220,8 +225,8 @@ class Mirror:
     async def catch_up(self, *paths: str) -> None:
         """Wait until the tree has every write that was acknowledged to any client before this call.
 
-        ``paths`` are also checked for changes that trigger no event (see `check_requested`). Errors are those of
-        `Session.request`.
+        ``paths`` are also checked for changes that trigger no event (see `check_requested`). This method raises the
+        same exceptions as `Session.request`.
         """
         # Before a server answers a sync, it sends the events for all transactions that it has applied.
         if not self._session.read_only:
@@ -242,9 +247,9 @@ class Mirror:
             return await self.recheck(paths)
 
     async def recheck(self, paths: Collection[str]) -> bool:
-        """Reread znodes, their ancestors and any changed child lists, to find changes that trigger no event.
+        """Look for changes that trigger no watch event, such as ACL changes.
 
-        ACL changes are the main example.
+        This rereads the znodes at ``paths``, their ancestors, and any child lists that have changed.
 
         Returns:
             Whether the mirror stayed live during the whole check.
@@ -252,8 +257,9 @@ class Mirror:
         epoch = self._session.epoch
         remaining = iter(paths)
         while chunk := list(islice(remaining, RECHECK_CHUNK_SIZE)):
-            # A recheck takes three batches. The first reads the znodes, the second lists those that have new children,
-            # and the third reads those children. The self-check supplies the paths of the last two.
+            # A recheck takes three batches. The first reads the znodes, the second lists the children of any znode that
+            # has gained some, and the third reads the new children. The self-check chooses the paths for the second and
+            # third batches.
             for paths_to_check in (chunk, (), ()):
                 finished = asyncio.Event()
                 self.self_check.request(paths_to_check, finished.set)
@@ -276,7 +282,10 @@ class Mirror:
         return True
 
     async def run(self) -> None:
-        """Run the periodic lag checks and the self-check until canceled. `Session.run` drives everything else."""
+        """Run the periodic lag checks and the self-check until canceled.
+
+        All other work is triggered by callbacks from the session and the transaction stream.
+        """
         while True:
             for _ in range(LAG_CHECKS_PER_SECOND):
                 await asyncio.sleep(aligned_delay(1.0 / LAG_CHECKS_PER_SECOND))
@@ -294,7 +303,7 @@ class Mirror:
         session = self._session
         root = session.hosts.to_absolute("/")
         self._stream.on_connected()
-        if session.read_only:  # A read-only server has no leader.
+        if session.read_only:  # A read-only server is cut off from the leader, so the stream cannot be used.
             self._switch_to_watches()
         if not self._uses_stream:
             self._prepare_walk()
@@ -333,7 +342,7 @@ class Mirror:
         if self._flush_handle is not None:
             self._flush_handle.cancel()
             self._flush_handle = None
-        self._schedule_flush()  # The stream does not depend on the session.
+        self._schedule_flush()  # Transactions from the stream can still be applied without a connection.
         self._report_status()
 
     def on_problem_changed(self) -> None:
@@ -368,9 +377,8 @@ class Mirror:
     def _try_switch_to_stream(self) -> None:
         """Switch to the stream if it has caught up.
 
-        Call this only if no event has arrived since the last reply.
-
-        The events up to that reply's zxid must still be handled in watch mode, so the switch may take several calls.
+        Call this only if no watch event has arrived since the server's last reply. The events up to that reply's zxid
+        must still be handled in watch mode, so the switch may take several calls.
         """
         self._watches.pause()
         if not self._stream.can_continue_from(self._watches.pause_zxid):
@@ -393,7 +401,7 @@ class Mirror:
         self._schedule_flush()
 
     def _go_live_without_walk(self) -> None:
-        """Mark a new connection as live, now that the stream has caught up with its server."""
+        """Mark the tree as live after a reconnect, once the stream has caught up with the newly connected server."""
         self._state = TreeState.LIVE
         self._tree.epoch = self._session.epoch
         self._update_chroot_problem(clear_others=True)
@@ -406,7 +414,7 @@ class Mirror:
         self._start_walk()
 
     def _switch_to_watches(self) -> None:
-        """Leave the stream. Watch events were ignored until now, so a walk must follow."""
+        """Make watches the active source. The caller must start a walk, because events were ignored in stream mode."""
         if self._uses_stream:
             self._watches.gap_since = self._stream.current_as_of
             self._stream.forget_applied()
@@ -440,7 +448,7 @@ class Mirror:
         return backlog > max(MAX_LOG_ENTRIES, len(self._tree) // WALK_ZNODES_PER_EVENT)
 
     def _flush_events(self) -> None:
-        """Start rereading the znodes of the oldest watch events."""
+        """Start rereading the znodes affected by the oldest watch events."""
         self._last_flush_at = asyncio.get_running_loop().time()
         watches = self._watches
         if self._is_walk_faster(watches.queue_length):
@@ -486,7 +494,7 @@ class Mirror:
             self._continue_walk(self._reread_dirty_paths)
 
     def _prepare_walk(self) -> None:
-        """Replace the current reads and the queued events with a new walk, but send nothing yet."""
+        """Cancel the reads in progress, discard the queued events, and set up a new walk without starting it."""
         if self._batch is not None:
             for callback in self._batch.callbacks:
                 self.self_check.request(self._batch.paths, callback)
@@ -520,8 +528,9 @@ class Mirror:
     def _finish_walk(self, walk: Walk) -> None:
         """Publish the new tree, unless more work is needed first.
 
-        If many events have arrived in the meantime, the dirty paths are reread in another pass, as long as each pass at
-        least halves the backlog. If the server is behind the old tree, the connection is dropped.
+        If many events have arrived in the meantime, the dirty paths are reread in another pass. The passes continue
+        only as long as each one reduces the backlog by more than half. If the server's zxid is lower than that of the
+        old tree, the connection is dropped.
         """
         session = self._session
         previous_backlog = self._backlog_after_last_pass
@@ -563,7 +572,7 @@ class Mirror:
         self._schedule_flush()
 
     def _restore_kinds(self, fresh_tree: FreshTree) -> None:
-        """Mark the containers and TTL znodes that the stream has reported. A walk reads them as persistent."""
+        """Restore the kinds of container and TTL znodes from the stream. Servers report these znodes as persistent."""
         for path in self._stream.list_container_and_ttl_paths():
             siblings = fresh_tree.directories.get(parent_of(path), {})
             if packed := siblings.get(name_of(path)):
@@ -606,7 +615,7 @@ class Mirror:
         self._source.after_read(partial(self._finish_batch, batch))
 
     def _finish_batch(self, batch: Batch) -> None:
-        if batch is not self._batch:  # A walk or a disconnect has canceled it.
+        if batch is not self._batch:  # A new walk or a disconnect has canceled the batch.
             return
         self._batch = None
         if self._walk is not None:
@@ -617,7 +626,7 @@ class Mirror:
         has_just_received_reply = bool(batch.paths or batch.paths_to_list)
         if not self._uses_stream and has_just_received_reply:
             self._try_switch_to_stream()
-        # Let queued events go first, or repeated self-check requests could starve them.
+        # Give priority to queued events, because repeated self-check requests could otherwise starve them.
         if not (batch.is_self_check and self._watches.has_queued_changes):
             self._start_self_check()
         self._schedule_flush()
@@ -642,10 +651,10 @@ class Mirror:
         self._update_chroot_problem()
         entries = self._reconciler.build_entries(batch.events, concurrent, differences, tree, zxid, now)
         entries = self._unlisted.filter_entries(entries, differences, concurrent)
-        # A znode whose ACL does not name Zooscope counts as unreadable until a read succeeds, which can happen because
-        # of skipACL, an ip entry or superuser access. Its ACL has not changed in that case, so nothing is logged.
-        # Observers are still notified, so that they refresh the znode.
-        readable = {difference.path for difference in differences if _is_readable_with_same_acl(difference)}
+        # A znode whose ACL does not name Zooscope is assumed to be unreadable. A read can still succeed, because of
+        # skipACL, an ip entry or superuser access. The znode then becomes readable without any change to its ACL, so
+        # nothing is logged. The `on_changes` callback is still notified, so that views of the znode are refreshed.
+        readable = {difference.path for difference in differences if _became_readable_with_same_acl(difference)}
         changes = self._append_to_log([entry for entry in entries if entry.kind != "acl" or entry.path not in readable])
         changes += [Change(self._log.last_id, now, "acl", path, format_hex(zxid), inferred=True) for path in readable]
         self._complete_values = {
@@ -667,7 +676,7 @@ class Mirror:
         return [self._log.append(entry) for entry in visible]
 
     def _check_reply(self, error: int, *harmless_errors: int) -> bool:
-        """Return whether the connection is still usable after a reply with ``error``, and drop it if not."""
+        """Return whether a reply's error code is 0 or harmless. Drop the connection on an unexpected error."""
         if error == 0 or error in harmless_errors:
             return True
         if error != CONNECTION_LOSS:
@@ -696,8 +705,8 @@ class Mirror:
     def _update_min_zxid(self) -> None:
         """Make the session reject servers that are behind the tree.
 
-        The lower 32 bits of a zxid are its counter. A zxid with counter 0 is skipped, because it marks the start of an
-        epoch rather than a transaction, and a follower may not report it.
+        The lower 32 bits of a zxid are a counter. A zxid whose counter is 0 is never used as the minimum. It marks the
+        start of an epoch rather than a transaction, so an up-to-date follower might report a lower zxid.
         """
         if self._tree.zxid & 0xFFFFFFFF:
             self._session.min_zxid = self._tree.zxid
@@ -705,7 +714,7 @@ class Mirror:
     def _update_chroot_problem(self, *, clear_others: bool = False) -> None:
         """Report a problem if the chroot is missing, and clear that problem once the chroot exists.
 
-        With ``clear_others``, other session problems are cleared too. A data loss is never cleared.
+        With ``clear_others``, other session problems are cleared too. This method never clears a report of data loss.
         """
         problem = self._session.problem
         chroot = self._session.hosts.chroot
@@ -748,7 +757,7 @@ class Mirror:
             _notify(self.on_session, status)
 
 
-def _is_readable_with_same_acl(difference: Difference) -> bool:
+def _became_readable_with_same_acl(difference: Difference) -> bool:
     old = difference.old
     new = difference.new
     return (
@@ -766,7 +775,7 @@ def _call_all(callbacks: Iterable[Callable[[], None]]) -> None:
 
 
 def _notify(observer: Callable[[Any], None], value: object) -> None:
-    """Call an observer. An exception is logged, so that it does not break the connection."""
+    """Call an observer. Log any exception instead of propagating it, which would break the connection."""
     try:
         observer(value)
     except Exception:

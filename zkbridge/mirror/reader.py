@@ -1,6 +1,7 @@
-"""Send the requests of a walk or a batch, with a limited number in flight.
+"""Pipeline the read requests of a walk or a batch, limiting the number of requests in flight.
 
-Replies arrive in session order. Replies that belong to a canceled walk or batch are ignored.
+A walk reads the whole tree, and a batch rereads specific znodes. Replies arrive in the order in which the requests were
+sent. Replies that belong to a canceled walk or batch are ignored.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 MIN_REQUESTS_IN_FLIGHT = 2
 MAX_REQUESTS_IN_FLIGHT = 8
-# Each multiple of this in the round-trip time allows one more request in flight.
+# One more request may be in flight for every 4 ms of round-trip time.
 ROUND_TRIP_SECONDS_PER_REQUEST = 0.004
 
 
@@ -39,7 +40,8 @@ class PipelinedReader:
     """Run one walk or batch at a time.
 
     Args:
-        check_reply: Takes an error code and any harmless codes, and returns whether the connection is still usable.
+        check_reply: Returns whether the connection is still usable after a reply. Its arguments are the reply's error
+            code, followed by any error codes that should be tolerated.
         preview_bytes: How much of each znode's data to keep.
         get: Looks up a znode in the tree.
     """
@@ -62,7 +64,9 @@ class PipelinedReader:
         self._in_flight = 0
 
     async def read(self, path: str) -> tuple[Znode, bytes] | None:
-        """Return a znode and its complete data (b'' if it is unreadable), or None if it does not exist.
+        """Return a znode and its untruncated data, or None if the znode does not exist.
+
+        The data is b'' if the znode is unreadable.
 
         Raises:
             ZooKeeperError: If the request fails.
@@ -89,7 +93,7 @@ class PipelinedReader:
             return unpack(self._last_known_stat(path), is_unreadable=True), b""
 
     def _last_known_stat(self, path: str) -> PackedZnode:
-        """Return the last known Stat of an unreadable znode. Since 3.8.4, servers no longer return its current Stat."""
+        """Return the last known Stat of an unreadable znode. Since 3.8.4, servers refuse to return the current one."""
         return pack(msgspec.structs.replace(self._get(path) or Znode(), data=b"", is_null=False))
 
     def run_walk(self, walk: Walk, on_progress: Callable[[], None], on_done: Callable[[], None]) -> None:

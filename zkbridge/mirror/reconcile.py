@@ -7,6 +7,9 @@ only if the read is certain to reflect that event.
 Before 3.9, ZooKeeper sends no zxid with an event. The zxid is then taken from a Stat: the znode's czxid for a create,
 its mzxid for a write, and its parent's pzxid for a delete. If a later change has overwritten that field, the entry is
 marked as uncertain and gets an upper bound instead: the zxid of the next entry whose zxid is known.
+
+A "gap" is a period in which watch events were missed, for example during a disconnection. A "walk" is a read of the
+whole tree.
 """
 
 from __future__ import annotations
@@ -46,7 +49,7 @@ class EventQueue:
         return path in self._create_delete_counts
 
     def has_child_event(self, path: str) -> bool:
-        """Return whether the creation or deletion of a child is queued."""
+        """Return whether the queue has an event for the creation or deletion of a child of ``path``."""
         return path in self._child_event_counts
 
     def add(self, event: WatchEvent) -> None:
@@ -83,7 +86,7 @@ class Reconciler:
     """Turn watch events into log entries.
 
     A read can return changes whose events have not been handled yet, which puts the tree ahead of the log. For each
-    such znode, the reconciler remembers its state after its last log entry.
+    znode that is ahead, the reconciler remembers the state that the znode had as of its last log entry.
     """
 
     def __init__(self, hidden_parents: Container[str] = ()) -> None:
@@ -99,12 +102,14 @@ class Reconciler:
         zxid: int,
         now: Ms,
     ) -> list[ChangeEntry]:
-        """Return the log entries for ``events``. Their znodes and the parents must already have been reread.
+        """Return the log entries for ``events``.
+
+        The caller must already have reread the affected znodes and their parents.
 
         Args:
             pending: The events that arrived before the last read, but are not in ``events``.
             differences: The changes that the reads made to ``tree``.
-            zxid: The highest transaction that the reads can reflect.
+            zxid: The zxid of the latest transaction that the reads can reflect.
         """
         changed = {difference.path: difference for difference in differences}
         indexes_by_path: dict[str, list[int]] = {}
@@ -136,10 +141,9 @@ class Reconciler:
         return result
 
     def resume(self, differences: Sequence[Difference], pending: Iterable[WatchEvent]) -> list[Difference]:
-        """Resume after a gap, and return those of the ``differences`` that must be logged now.
+        """Resume after a gap, and return the ``differences`` that must be logged now.
 
-        A difference that one of the ``pending`` events may have caused is omitted, and is logged with that event
-        instead.
+        If a ``pending`` event may explain a difference, the difference is omitted. It is logged later with that event.
         """
         first_kinds: dict[str, WatchEventKind] = {}
         for event in pending:
@@ -169,7 +173,7 @@ class Reconciler:
         self.resume([Difference(event.path, None, tree.get(event.path)) for event in pending], pending)
 
     def reset(self) -> None:
-        """Discard the logged states before a walk or a switch to the stream."""
+        """Discard the logged states before a walk, or before switching from watches to the transaction stream."""
         self._logged_states.clear()
 
     def _state_before(self, path: str, changed: Mapping[str, Difference], tree: Tree) -> _LoggedState:
@@ -179,7 +183,7 @@ class Reconciler:
         return _LoggedState(znode, is_exact=True)
 
     def _retain_state(self, path: str, after: _LoggedState, pending: EventQueue, tree: Tree) -> None:
-        """Remember the last logged state of ``path`` if the tree is already ahead of it."""
+        """Remember the last logged state of ``path`` if the tree already has a newer state."""
         if pending.has_event(path) and after.znode != tree.get(path):
             self._logged_states[path] = after
 
@@ -240,8 +244,8 @@ def _write_entry(
     """Return the entry for ``write_count`` consecutive writes, and the resulting state.
 
     Args:
-        is_exact: If false, ``state`` may already include some of the writes, or lack writes from a gap.
-        final: The znode that was read, if it reflects exactly the last of these writes.
+        is_exact: If false, ``state`` may already include some of the writes, or may lack writes made during a gap.
+        final: The znode as it was read, or None if it may have changed again after the last of these writes.
     """
     entry = ChangeEntry("data", event.path, event.at, event.zxid, is_zxid_certain=event.zxid != 0, writes=write_count)
     if final is None or final.is_unreadable:
@@ -264,7 +268,8 @@ def _write_entry(
 def _create_entry(event: WatchEvent, final: Znode | None) -> tuple[ChangeEntry, Znode | None]:
     """Return the entry for a create, and the resulting state.
 
-    ``final`` is the znode that was read, if this event created it. It may have been written since.
+    ``final`` is the znode as it was read, which may reflect later writes. It is None if the znode may have been deleted
+    or recreated after this event.
     """
     entry = ChangeEntry("created", event.path, event.at, event.zxid, is_zxid_certain=event.zxid != 0, version=0)
     if final is None or final.is_unreadable:
@@ -282,7 +287,7 @@ def _delete_entry(
 
     Args:
         state: The znode before the delete, if known.
-        parent: The parent as it was read, or None unless this delete is what set its pzxid.
+        parent: The parent as it was read, or None if another change may have overwritten the parent's pzxid.
         final: The znode that was read at the same path afterward, if it has been recreated.
         has_later_events: Whether more events for this path follow.
     """
@@ -335,7 +340,7 @@ def _entries_without_events(
     pending: EventQueue,
     now: Ms,
 ) -> list[ChangeEntry]:
-    """Return entries for differences that triggered no event, such as ACL changes and unreadable znodes."""
+    """Return entries for differences that triggered no event, such as changes to ACLs or to unreadable znodes."""
     result = []
     for path, difference in changed.items():
         if path in indexes_by_path or pending.has_event(path):
@@ -372,10 +377,10 @@ def _entry_for_difference(difference: Difference, now: Ms, *, include_children: 
 
 def _fill_unknown_zxids(entries: Sequence[ChangeEntry], zxid: int) -> None:
     """Give each entry without a zxid an upper bound: the next known zxid, or ``zxid`` if none follows."""
-    highest = zxid
+    upper_bound = zxid
     for entry in reversed(entries):
         if entry.is_zxid_certain and entry.zxid:
-            highest = min(highest, entry.zxid)
+            upper_bound = min(upper_bound, entry.zxid)
         elif not entry.zxid:
-            entry.zxid = highest
+            entry.zxid = upper_bound
             entry.is_zxid_certain = False

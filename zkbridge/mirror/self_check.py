@@ -1,7 +1,7 @@
-"""The background consistency check, which compares the tree with the ensemble.
+"""The background consistency check, which compares the in-memory copy of the tree with the ensemble.
 
-It also finds the changes that trigger no watch event: ACL changes, and changes to unreadable znodes. Other modules can
-request an immediate check of specific paths.
+The check also finds the changes that trigger no watch event: ACL changes, and changes to unreadable znodes. Other
+modules can request an immediate check of specific paths.
 """
 
 from __future__ import annotations
@@ -25,12 +25,13 @@ ZNODES_PER_STEP = 64
 class SelfCheck:
     """Choose the znodes to compare next, and count the results.
 
-    The check cycles through the tree in small steps. Parents whose child count looks wrong are checked first.
+    The check cycles through the tree in small steps. A *suspect parent* is a znode whose children in the tree may be
+    wrong. Suspect parents are checked first.
 
     Attributes:
         checked: The number of znodes compared.
-        mismatches: How many of them were out of date. The cause is either a bug, or a znode that became
-            unreadable and was then deleted.
+        mismatches: The number of compared znodes that were out of date. A mismatch indicates a bug, unless the znode
+            became unreadable and was then deleted.
     """
 
     def __init__(self, tree: Tree) -> None:
@@ -53,7 +54,7 @@ class SelfCheck:
         self._callbacks.append(callback)
 
     def cancel(self) -> None:
-        """Drop all requests and call their callbacks, because there is no connection."""
+        """Drop all requests and call their callbacks. Use this when there is no connection to ZooKeeper."""
         self._requested.clear()
         callbacks = self._callbacks
         self._callbacks = []
@@ -61,7 +62,7 @@ class SelfCheck:
             callback()
 
     def restart(self) -> None:
-        """Start a new cycle after the whole tree was reread."""
+        """Start a new cycle after the whole tree has been reread."""
         self._scan = self._iterate_paths()
         self._suspect_parents.clear()
         self._new_children.clear()
@@ -78,8 +79,8 @@ class SelfCheck:
                 paths_to_list.append(path)
             else:
                 paths.append(path)
-        # Also read all ancestors, because the ACL of any of them can conceal a name. This includes the ancestors that
-        # are missing from the tree, which may be unreadable.
+        # Also read all ancestors, because an unreadable ancestor hides the names of its children. Include the ancestors
+        # that are missing from the tree, because they may be unreadable too.
         paths += sorted(with_ancestors(self._requested) - self._requested.keys())
         if is_due:
             step = list(islice(self._scan, ZNODES_PER_STEP))
@@ -129,8 +130,8 @@ class SelfCheck:
     ) -> None:
         """Schedule a listing of each znode whose children in the tree may be wrong.
 
-        The children may be wrong if the znode's Stat has a different child count than the tree. They may also be wrong
-        if its pzxid changed in ``unreported``, which holds the differences that triggered no event.
+        A znode is suspect if the child count in its Stat differs from the number of its children in the tree. It is
+        also suspect if its pzxid changed without a watch event. ``unreported`` holds the changes that had no event.
         """
         changed_parents = {
             difference.path
@@ -144,7 +145,7 @@ class SelfCheck:
                 self._suspect_parents.add(path)
 
     def record_results(self, batch: Batch, differences: Sequence[Difference], now: Ms) -> None:
-        """Update the counters with the ``differences`` that a batch made to the tree."""
+        """Update the counters after a batch. ``differences`` are the changes that the batch made to the tree."""
         self.checked += len(batch.paths)
         stale_paths = [difference.path for difference in differences if self._is_mismatch(difference)]
         if stale_paths:
@@ -162,7 +163,10 @@ class SelfCheck:
                 yield join(parent, name)
 
     def _is_mismatch(self, difference: Difference) -> bool:
-        """Return whether the tree was wrong. ACL changes and unreadable znodes trigger no events and do not count."""
+        """Return whether a difference shows that the tree was wrong.
+
+        ACL changes and changes to unreadable znodes do not count, because they trigger no watch events.
+        """
         old, new = difference.old, difference.new
         if old is not None and new is not None:
             return (old.czxid, old.mzxid) != (new.czxid, new.mzxid) and not (old.is_unreadable or new.is_unreadable)

@@ -1,4 +1,7 @@
-"""The interface between the mirror and its two sources of changes."""
+"""The interface through which the mirror receives changes, either from watches or from the transaction stream.
+
+The mirror maintains an in-memory copy of the znode tree.
+"""
 
 from __future__ import annotations
 
@@ -10,27 +13,28 @@ from zkbridge.protocol.base import Ms
 
 
 class ChangeSource(Protocol):
-    """Queue the changes that the tree lacks, and order them relative to the mirror's reads.
+    """Queue the changes that have not been applied to the tree yet, and order them relative to the mirror's reads.
 
     `zkbridge.mirror.watch_source.WatchSource` and `zkbridge.mirror.stream_source.StreamSource` implement this
-    interface, and exactly one of them is active at a time. The mirror reads znodes in both modes, at least for the
-    self-check. The source ensures that such a read neither undoes a newer change nor logs a change twice.
+    interface, and exactly one of them is active at a time. With either source, the mirror also reads znodes, for
+    example for its self-check. The source ensures that such a read neither undoes a newer change nor causes a change
+    to be logged twice.
     """
 
     @property
     def has_queued_changes(self) -> bool:
-        """Whether changes have been received that the mirror has not taken yet."""
+        """Whether any changes are waiting for the mirror to take them from the queue."""
 
     @property
     def is_caught_up(self) -> bool:
-        """Whether the mirror has taken every change that the server has reported."""
+        """Whether the mirror has dequeued every change that the server has reported."""
 
     @property
     def current_as_of(self) -> Ms:
         """The latest time at which the tree is known to have matched the server."""
 
     def call_when_applied(self, callback: Callable[[], None]) -> None:
-        """Call ``callback`` once the tree has every change that the server has reported so far."""
+        """Call ``callback`` once every change that the server has reported so far has been applied to the tree."""
 
     @property
     def concurrent_events(self) -> EventQueue:

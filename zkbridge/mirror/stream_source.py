@@ -1,8 +1,8 @@
-"""The transaction stream as a source of changes.
+"""Feed the mirror with changes from the transaction stream, as an alternative to watches.
 
 A transaction contains the new state of its znodes, so nothing is reread (see `zkbridge.mirror.transactions`). The
-stream and the replies to the mirror's reads arrive on different connections, so either can be ahead of the other. They
-are put in order by comparing zxids.
+stream and the replies to the mirror's reads arrive on different connections, so either can be ahead of the other. The
+mirror compares zxids to apply transactions and replies in the right order.
 """
 
 from __future__ import annotations
@@ -47,7 +47,8 @@ class StreamSource:
         self._session = session
         self._tree = tree
         self._clock = clock
-        self._applied_events = EventQueue()  # Changes that the tree has, but the session's server may not have yet.
+        # Changes that have been applied to the tree, but that may not have reached the session's server yet.
+        self._applied_events = EventQueue()
         self._waiters: list[tuple[int, Callable[[], None]]] = []
         self._target_zxid = UNREACHABLE_ZXID  # The server's zxid at the last successful lag check.
         self._caught_up_at = clock()
@@ -107,14 +108,14 @@ class StreamSource:
         self._applied_events = EventQueue()
 
     def notify_waiters(self) -> None:
-        """Call the callbacks of `call_when_applied` whose zxid the tree has reached."""
+        """Run each callback registered with `call_when_applied` if the tree has reached the zxid that it waits for."""
         ready = [callback for zxid, callback in self._waiters if zxid <= self._tree.zxid]
         self._waiters = [(zxid, callback) for zxid, callback in self._waiters if zxid > self._tree.zxid]
         for callback in ready:
             callback()
 
     def take_waiters(self) -> list[Callable[[], None]]:
-        """Remove and return the callbacks of `call_when_applied` that have not been called yet."""
+        """Remove and return the pending callbacks registered with `call_when_applied`."""
         callbacks = [callback for _, callback in self._waiters]
         self._waiters = []
         return callbacks
@@ -122,7 +123,7 @@ class StreamSource:
     # Lag
 
     def on_connected(self) -> None:
-        """Restart the lag checks. They fail until `on_synced`, because the new server's zxid is not known yet."""
+        """Restart the lag checks. They fail until `on_synced` records the new server's zxid."""
         self._target_zxid = UNREACHABLE_ZXID
         self._failed_lag_checks = 0
 
@@ -130,7 +131,7 @@ class StreamSource:
         self._target_zxid = self._session.zxid
 
     def check_lag(self) -> StreamLag:
-        """Compare the stream with the server. Call this `LAG_CHECKS_PER_SECOND` times a second."""
+        """Check whether the stream lags behind the server. Call this `LAG_CHECKS_PER_SECOND` times a second."""
         if self._is_streaming and self.buffer.complete_zxid >= self._target_zxid:
             self._target_zxid = self._session.zxid
             self._caught_up_at = self._clock()
@@ -155,7 +156,7 @@ class StreamSource:
         return [path[len(chroot) :] or "/" for path in self.buffer.container_and_ttl_owners]
 
     def with_true_kind(self, path: Path, znode: Znode) -> Znode:
-        """Return the znode with the kind that the stream has reported for it, if it is a container or TTL znode."""
+        """Return the znode, with its kind corrected if the stream has reported it as a container or TTL znode."""
         return self.buffer.with_true_kind(self._session.hosts.to_absolute(path), znode)
 
     def with_true_kinds(self, states: Mapping[Path, Znode | None]) -> Mapping[Path, Znode | None]:

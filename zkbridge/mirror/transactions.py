@@ -1,7 +1,7 @@
 """Buffer the transaction stream and apply it to the tree.
 
-A transaction has nearly everything that a read would show. The rest follows from ZooKeeper's rules: creating or
-deleting a child increments the parent's ``cversion`` and sets its ``pzxid``.
+A transaction contains nearly all the information that reading the znode would return. The rest follows from
+ZooKeeper's rules: creating or deleting a child increments the parent's ``cversion`` and sets its ``pzxid``.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ MAX_BUFFERED_BYTES = 64_000_000
 
 
 class TransactionBuffer:
-    """The transactions that the tree does not have yet.
+    """The transactions that have not been applied to the tree yet.
 
     The buffer holds every transaction after ``after_zxid``, up to and including ``complete_zxid``. The mirror can
-    switch to the stream if its tree is anywhere in that range.
+    switch from watches to the stream if the zxid of its tree is in that range.
 
     Attributes:
-        container_and_ttl_owners: Maps the absolute path of each container and TTL znode to a pair: a zxid at which it
-            existed, and its ephemeralOwner. This is needed because reads report such znodes as persistent.
+        container_and_ttl_owners: Maps the absolute path of each container and TTL znode to a zxid at which the znode
+            existed and to the znode's ephemeralOwner. This is needed because reads report such znodes as persistent.
         kinds_known_zxid: ``container_and_ttl_owners`` is complete for the znodes created up to this zxid.
     """
 
@@ -50,7 +50,7 @@ class TransactionBuffer:
         self._buffered_bytes = 0
 
     def extend(self, items: Sequence[Transaction | TransactionGap], complete_zxid: int) -> bool:
-        """Add items from the learner. Return False if there was a gap or the buffer overflowed."""
+        """Add transactions and gaps from the stream. Return False if there was a gap or the buffer overflowed."""
         is_continuous = True
         for item in items:
             if isinstance(item, TransactionGap):
@@ -84,7 +84,7 @@ class TransactionBuffer:
         return is_continuous
 
     def discard_through(self, zxid: int) -> None:
-        """Discard the transactions up to ``zxid``, which the tree already has."""
+        """Discard the transactions up to and including ``zxid``, because the tree already reflects them."""
         while self.transactions and self.transactions[0].zxid <= zxid:
             self.pop()
 
@@ -112,20 +112,20 @@ def _data_bytes(transaction: Transaction) -> int:
 class TreeUpdate:
     """Compute the effect of a series of transactions on the tree.
 
-    The tree may already have some of these changes, or later ones, because a znode can be read after the zxid at which
-    the stream took over.
+    The tree may already reflect some of these transactions, or even later ones. This happens when a znode was read
+    after the zxid at which the mirror switched to the stream.
 
     Args:
         get: Looks up a znode in the tree.
         chroot: The prefix to strip from the paths in transactions.
-        may_read: Returns whether an ACL is certain to let Zooscope read.
+        may_read: Returns whether an ACL is certain to give Zooscope read access.
 
     Attributes:
         states: Maps each changed path to its new znode, or to None if it was deleted.
         entries: The entries for the change log.
         events: The equivalent watch events, plus events for ACL changes.
         paths_to_verify: Znodes to read, because only the server can decide whether Zooscope has read access.
-        acl_writes: The last write of each znode whose new ACL may deny Zooscope read access.
+        acl_writes: Maps each path to the last write that gave it an ACL that may deny Zooscope read access.
     """
 
     def __init__(
@@ -160,7 +160,7 @@ class TreeUpdate:
             if write.acl is not None and not self._may_read(write.acl):
                 self.acl_writes[path] = write
             if old is not None and old.czxid >= zxid and path not in created_or_deleted:
-                old = None  # The tree already has this transaction, and the path may have been reused since.
+                old = None  # The tree already reflects this transaction, and the path may have been reused since.
             elif kind == "created":
                 self._set_data(path, self._new_znode(write, transaction), write)
                 created_or_deleted.add(path)
@@ -225,8 +225,8 @@ class TreeUpdate:
         if version_distance(write.version, znode.aversion) <= 0:
             return
         is_unreadable = znode.is_unreadable
-        has_access_changed = write.acl is not None and self._may_read(write.acl) == znode.is_unreadable
-        if has_access_changed:
+        may_change_access = write.acl is not None and self._may_read(write.acl) == znode.is_unreadable
+        if may_change_access:
             self.paths_to_verify.append(path)
             is_unreadable = True
         znode = msgspec.structs.replace(znode, aversion=write.version, is_unreadable=is_unreadable)

@@ -1,8 +1,8 @@
-"""The mirror's in-memory tree.
+"""The in-memory copy (mirror) of the znode tree.
 
-Each znode is a single ``bytes`` object (a prefix of its data, then its 68-byte Stat in wire format), stored by name in
-its parent's dictionary. That is compact enough for a million znodes. Znodes are compared as bytes, and unpacked only on
-demand.
+Each znode is packed into a single ``bytes`` object: a prefix of its data, followed by its 68-byte Stat in wire format.
+Each parent has a "directory", a dictionary that maps the names of its children to their packed znodes. This
+representation is compact enough for a million znodes. Znodes are compared as bytes and unpacked only on demand.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from zkbridge.protocol.znodes import Change
 _OWNER_START = 44 - STAT.size
 _OWNER_END = 52 - STAT.size
 _NO_OWNER = bytes(8)
-# Used to recognize the JSON of a service instance; see `Tree.services`.
+# Used to recognize the JSON data of a Curator service instance; see `Tree.services`.
 _OPENING_BRACE = ord("{")
 _ADDRESS_KEY = b'"address"'
 _SERVICE_KEYS = (_ADDRESS_KEY, b'"name"', b'"id"')
@@ -29,7 +29,7 @@ _NO_CHILDREN: Mapping[str, PackedZnode] = {}
 
 
 class Difference(msgspec.Struct, frozen=True, gc=False):
-    """A change to one path. None means that the znode does not exist."""
+    """A change to one path. ``old`` is None if the znode was created, and ``new`` is None if it was deleted."""
 
     path: str
     old: Znode | None
@@ -37,7 +37,7 @@ class Difference(msgspec.Struct, frozen=True, gc=False):
 
 
 class FreshTree(msgspec.Struct):
-    """The result of a walk. ``directories`` maps each parent path to its children by name."""
+    """The result of reading the whole tree. ``directories`` maps each parent path to its children, keyed by name."""
 
     root: PackedZnode | None = None
     directories: dict[str, dict[str, PackedZnode]] = {}
@@ -48,13 +48,14 @@ class Tree:
     """The last known state of all znodes.
 
     Attributes:
-        epoch: The number of the connection on which the tree was last complete.
-        generation: Increases when the tree is replaced or pruned, which invalidates everything derived from it.
-        zxid: The highest transaction that the tree includes.
+        epoch: The number of the last connection to ZooKeeper during which the tree was complete. This is unrelated to
+            ZooKeeper's leader epoch.
+        generation: Increases when the tree is replaced or pruned. Anything derived from the tree must then be rebuilt.
+        zxid: The zxid of the latest transaction that the tree includes.
         kinds_known_zxid: A non-ephemeral znode created after this zxid has an unknown kind, because clients cannot
             distinguish containers and TTL znodes from persistent ones.
-        observers: Called after every change with all differences, or with None if the tree was replaced without a
-            comparison. They must not raise.
+        observers: Callbacks that receive the list of differences after every change. They receive None instead if the
+            tree was replaced by `adopt`. They must not raise exceptions.
     """
 
     def __init__(self) -> None:
@@ -85,7 +86,7 @@ class Tree:
         return self._directories.get(path, _NO_CHILDREN).keys()
 
     def children(self, path: str) -> Mapping[str, PackedZnode]:
-        """Return the packed children by name. This avoids the cost of unpacking if there are very many."""
+        """Return the children by name, still packed. Unpacking would be slow for a znode with very many children."""
         return self._directories.get(path, _NO_CHILDREN)
 
     def count_children(self, path: str) -> int:
@@ -98,7 +99,7 @@ class Tree:
 
     @property
     def services(self) -> Collection[str]:
-        """The paths of up to 20,000 persistent znodes that look like instances of Curator's ServiceDiscovery."""
+        """The paths of up to 20,000 persistent znodes that look like Curator ServiceDiscovery instances."""
         return self._services
 
     @property
@@ -126,16 +127,16 @@ class Tree:
         return list(self._directories)
 
     def find_by_name(self, names: frozenset[str]) -> Iterator[str]:
-        """Yield the paths of all znodes with one of ``names``. The tree must not change during the iteration."""
+        """Yield the paths of all znodes whose name is in ``names``. The tree must not change during iteration."""
         for parent, children in self._directories.items():
             for name in names & children.keys():
                 yield join(parent, name)
 
     def apply(self, states: Mapping[str, Znode | None], zxid: int = 0) -> list[Difference]:
-        """Store new states, and return the differences in arbitrary order.
+        """Store the new state of each given znode, and return the differences in arbitrary order.
 
-        None deletes a znode and its descendants. Znodes whose parent is not in the tree are ignored. The tree's
-        ``zxid`` never decreases.
+        A state of None deletes the znode and its descendants. Znodes whose parent is not in the tree are ignored. The
+        tree's ``zxid`` never decreases.
         """
         differences: list[Difference] = []
         for path in sorted(states, key=len):

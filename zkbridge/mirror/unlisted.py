@@ -1,8 +1,9 @@
 """Prevent the mirror from revealing the children of znodes that Zooscope is not allowed to read.
 
-The mirror can learn such names, because the learner receives every transaction, and servers before 3.8.4 send watch
-events for unreadable znodes (CVE-2024-23944). This module removes them. The tree holds a child of an unreadable znode
-only if a user opened that child by its full path.
+The mirror is Zooscope's in-memory copy of the tree. It can learn the names of such children in two ways. Zooscope
+receives every transaction when it connects to the leader as a learner, and servers before 3.8.4 send watch events for
+unreadable znodes (CVE-2024-23944). This module calls these children "unlistable" and filters them out. The tree holds a
+child of an unreadable znode only if a user opened that child by its full path.
 """
 
 from __future__ import annotations
@@ -31,9 +32,9 @@ Acl = tuple[AclEntry, ...]
 class Revocation(NamedTuple):
     """A notification that Zooscope has lost read access to some znodes."""
 
-    # The znodes that have become unreadable. Some may have been deleted since.
+    # The znodes that have become unreadable. Some of them may already have been deleted.
     protected: Collection[Path]
-    # Their descendants, which were removed from the tree without entries in the change log.
+    # The descendants of those znodes. They were removed from the tree without being recorded in the change log.
     pruned: Collection[Path]
 
     @property
@@ -46,8 +47,8 @@ class UnlistedNames:
     """Remove unlistable names from the tree, from watch events and from the change log.
 
     Args:
-        may_read: Returns whether an ACL is certain to let Zooscope read. The server may also allow reads in other
-            cases, for example if Zooscope is a superuser.
+        may_read: Returns True if an ACL definitely grants Zooscope read access. The server may allow a read even if
+            this returns False, for example if Zooscope is a superuser.
         on_protected: Called when znodes have become unreadable.
     """
 
@@ -63,12 +64,12 @@ class UnlistedNames:
         self._confirmed_acls: set[Acl] = set()
 
     def may_read(self, acl: Acl) -> bool:
-        """Return whether Zooscope is known to be allowed to read a znode with this ACL."""
+        """Return whether this ACL is known to grant Zooscope read access."""
         return acl in self._confirmed_acls or self._may_read(acl)
 
     @contextmanager
     def requesting(self, paths: Iterable[Path]) -> Iterator[None]:
-        """Allow these znodes into the tree within this context, even if their parent is unreadable."""
+        """While this context is active, allow these znodes to be added to the tree even if a parent is unreadable."""
         missing = Counter(with_ancestors(path for path in paths if path not in self._tree))
         self._requested += missing
         try:
@@ -77,12 +78,12 @@ class UnlistedNames:
             self._requested -= missing
 
     def mask(self, event: WatchEvent) -> WatchEvent:
-        """Replace an event about an unlistable znode with one that only rereads its unreadable ancestor."""
+        """Replace an event about an unlistable znode with a "children" event for the znode's unreadable ancestor."""
         ancestor = self._visibility.unlistable_ancestor(event.path)
         return event if ancestor is None else WatchEvent("children", ancestor, event.at, event.zxid)
 
     def after_transactions(self, acl_writes: dict[Path, Write], changed: Iterable[Path]) -> None:
-        """Record which of the ``acl_writes`` still need a read to show whether Zooscope has access."""
+        """Track the writes that set a restrictive ACL, until a read shows whether Zooscope still has access."""
         self._unconfirmed |= acl_writes
         resolved_writes = {
             path: self._unconfirmed.pop(path)
@@ -95,7 +96,7 @@ class UnlistedNames:
         )
 
     def after_read(self, read: Iterable[Path], differences: Sequence[Difference]) -> list[Difference]:
-        """Prune the tree after the server has answered for the paths in ``read``.
+        """Remove unlistable znodes from the tree after the paths in ``read`` have been read from the server.
 
         Returns:
             The ``differences`` that may be reported.
@@ -119,7 +120,7 @@ class UnlistedNames:
         ]
 
     def after_walk(self, differences: Sequence[Difference]) -> list[Difference]:
-        """Prune the tree after a walk, and return the ``differences`` that may be reported."""
+        """Remove unlistable znodes after the whole tree was read. Return the ``differences`` that may be reported."""
         return self.after_read(list(self._unconfirmed), differences)
 
     def prune(self, paths: Iterable[Path]) -> list[Path]:
@@ -134,9 +135,9 @@ class UnlistedNames:
     ) -> list[ChangeEntry]:
         """Return the entries whose paths are known to be listable.
 
-        Masking events on arrival is not enough, for two reasons. An event can be queued before its ancestor turns out
-        to be unreadable. Also, newer servers send events for a readable znode but not for its unreadable ancestor,
-        which is then missing from the tree.
+        Calling `mask` on each event as it arrives is not enough, for two reasons. First, an event can be queued before
+        Zooscope learns that an ancestor of the znode is unreadable. Second, newer servers send events for a readable
+        znode but not for its unreadable ancestor, so that ancestor is missing from the tree.
         """
         reported = {difference.path for difference in differences}
         logged = {entry.path for entry in entries}
@@ -150,13 +151,13 @@ class UnlistedNames:
         return [entry for entry in entries if entry.path in reported or is_listable(entry.path)]
 
     def _confirm(self, path: Path) -> bool:
-        """Resolve an unconfirmed ACL after its znode was read. Return whether the ACL has revoked Zooscope's access."""
+        """Return whether a znode's new ACL has revoked Zooscope's access. Call this after the znode has been read."""
         write = self._unconfirmed.pop(path)
         znode = self._tree.get(path)
         if znode is None or znode.is_unreadable:
             return write.kind == "acl"
-        # Remember that this ACL allows reading. If Zooscope is a superuser, it would otherwise treat every new znode
-        # with this ACL as unreadable at first, and miss its first children.
+        # Remember that this ACL allows reading, which matters if Zooscope is a superuser. Otherwise, every new znode
+        # with this ACL would be treated as unreadable at first, and Zooscope would miss that znode's first children.
         if write.acl is not None and znode.aversion == write.version and len(self._confirmed_acls) < MAX_CONFIRMED_ACLS:
             self._confirmed_acls.add(write.acl)
         return False

@@ -1,8 +1,8 @@
 """Plan the requests that read the whole tree, and collect their results.
 
 ZooKeeper builds each reply in memory, so requests are sized to produce replies of about `TARGET_REPLY_BYTES`. The sizes
-of znodes are not known in advance. The first request for a directory therefore reads a single child, and later requests
-are sized from the znodes seen so far.
+of znodes are not known in advance. The first request for a *directory* (a znode with children) therefore reads a single
+child. The size of later requests is based on the znodes that have been read so far.
 """
 
 from __future__ import annotations
@@ -21,20 +21,20 @@ from zkbridge.zookeeper.errors import NO_AUTH
 
 TARGET_REPLY_BYTES = 1_000_000
 
-# Limits how long one request delays other clients. A server reads this many znodes in one or two milliseconds.
+# This limits how long one request can delay other clients. A server reads this many znodes in one or two milliseconds.
 MAX_PATHS_PER_REQUEST = 500
-# The total length of the paths in one request. A server sends nothing while it receives a request, so a long request
-# over a slow link could make the connection time out. The limit also keeps requests below jute.maxbuffer.
+# The maximum total length of the paths in one request. A server sends nothing while it receives a request, so a long
+# request over a slow link could make the connection time out. The limit also keeps requests below jute.maxbuffer.
 MAX_PATH_CHARACTERS = 16_000
 
-# A limit that no path can exceed, because the request that created it had to fit into jute.maxbuffer.
+# No path can be longer than this, because the request that created the znode had to fit into jute.maxbuffer.
 UNLIMITED_CHARACTERS = 1 << 20
 
-# How many znodes of a directory can be in flight for each one that has been read.
+# For each child of a directory that has been read, this many reads of other children may be in flight.
 GROWTH_FACTOR = 8
 
-# The znode size in a directory is estimated as a weighted average of its own znodes and of all znodes at the same
-# depth. The average at that depth has the weight of this many znodes.
+# The size of a directory's unread children is estimated from two averages: that of the children read so far, and that
+# of all znodes at the same depth. The second average is given the same weight as this many children.
 DEPTH_AVERAGE_WEIGHT = 4
 
 # The size of a znode in a reply, excluding its data.
@@ -66,7 +66,7 @@ class ReadPlan(msgspec.Struct):
 class _DepthStats:
     """The count and total size of the znodes that have been read at one depth.
 
-    To keep the first requests small, it starts with one imaginary znode of `TARGET_REPLY_BYTES`.
+    To keep the first requests small, the totals initially include one imaginary znode of `TARGET_REPLY_BYTES`.
     """
 
     __slots__ = ("read_count", "total_bytes")
@@ -98,7 +98,7 @@ class _Directory:
 
     @property
     def expected_znode_bytes(self) -> float:
-        """The estimated size of the next znodes. Until many have been read, the average at this depth dominates."""
+        """The estimated size of an unread child. Until several have been read, the average at this depth dominates."""
         depth_bytes = DEPTH_AVERAGE_WEIGHT * self.depth_stats.total_bytes / self.depth_stats.read_count
         estimate = (self.total_bytes + depth_bytes) / (self.read_count + DEPTH_AVERAGE_WEIGHT)
         return max(estimate, self.total_bytes / self.read_count) if self.read_count else estimate
@@ -128,8 +128,8 @@ class Walk:
     """One read of the whole tree. Call `plan` until it returns None, and pass the replies to `add_reply` in order.
 
     Args:
-        get_old_children: Returns a path's children in the old tree. Unchanged znodes are shared with it, so the two
-            trees need little more memory than one.
+        get_old_children: Returns a path's children in the old tree. The new tree reuses the unchanged znodes, so the
+            two trees together need little more memory than one.
 
     Attributes:
         dirty_paths: The paths that may have changed after they were read.
@@ -191,7 +191,10 @@ class Walk:
         return not self._has_started or bool(self._pending_listings or self._unfinished_directories)
 
     def add_reply(self, plan: ReadPlan, results: Sequence[object]) -> list[str]:
-        """Store the reply to a plan. Return the unreadable paths, whose Stat must be passed to `add_unreadable`."""
+        """Store the reply to a plan. Return the paths of the unreadable znodes.
+
+        The caller must read the Stat of each unreadable znode and pass it to `add_unreadable`.
+        """
         denied: list[str] = []
         offset = 0
         for parent, names in plan.groups:
@@ -270,9 +273,9 @@ class Walk:
             self._ready_directories.append(directory)
 
     def add_unreadable(self, path: str, packed: PackedZnode | None) -> None:
-        """Store the Stat of an unreadable znode, or None if it no longer exists.
+        """Store the Stat of an unreadable znode. ``packed`` is None if the znode no longer exists.
 
-        Its children cannot be listed either, so the walk reads those that the old tree has.
+        The children of an unreadable znode cannot be listed, so the walk takes their names from the old tree.
         """
         if packed is None:
             self._discard(path)

@@ -1,8 +1,11 @@
-"""Watch events as a source of changes.
+"""Queue ZooKeeper watch events for the mirror, which is the bridge's in-memory copy of the tree.
 
-An event says only that a znode has changed, so the mirror takes events in batches and rereads their znodes. ZooKeeper
-sends events and replies in a single order, so a reply reflects every event before it. Replies from an older connection
-cannot arrive, because a connection fails all its requests before the next one begins.
+An event says only that a znode has changed, so the mirror takes events in batches and rereads the affected znodes.
+ZooKeeper delivers events and replies in order, so a reply reflects every event that arrived before it. A reply from an
+earlier connection never arrives late, because the session fails all pending requests before it reconnects.
+
+In this module, a *walk* is a read of the whole tree. The *stream* is the transaction stream, which the mirror can use
+instead of watch events.
 """
 
 from __future__ import annotations
@@ -23,8 +26,9 @@ class WatchSource:
     Events are numbered in order of arrival. An event's number is its *position*.
 
     Attributes:
-        gap_since: The time from which events may have been missed. None if the last walk has closed the gap.
-        pause_zxid: While the source is paused, only the events up to this zxid are taken.
+        gap_since: The start of the period in which events may have been missed. Reset to None once a walk has brought
+            the tree up to date.
+        pause_zxid: The session's zxid when the source was paused. Later events are held back until it resumes.
     """
 
     def __init__(self, session: Session, clock: Callable[[], Ms]) -> None:
@@ -37,7 +41,7 @@ class WatchSource:
         self._received_position = 0
         self._applied_position = 0
         self._pause_position: int | None = None
-        # When the first event of the batch that is being read arrived.
+        # The arrival time of the oldest event in the batch that the mirror is processing.
         self._oldest_taken_at: Ms | None = None
         self._waiters: list[tuple[int, Callable[[], None]]] = []
 
@@ -73,9 +77,9 @@ class WatchSource:
 
     @property
     def reflected_zxid(self) -> int:
-        # A reply's zxid can be ahead of its data, because the server keeps applying transactions while it answers. The
-        # events of those transactions arrive before the reply, so the tree includes everything before the first queued
-        # event.
+        # The zxid in a reply can be newer than the reply's data, because the server keeps applying transactions while
+        # it answers. The events for those transactions arrive before the reply and are queued. If there are queued
+        # events, the tree is therefore only known to include the changes that precede the first of them.
         return self._zxid_before_queue if self._queue.events else self._session.zxid
 
     def before_read(self) -> None:
@@ -113,7 +117,7 @@ class WatchSource:
             callback()
 
     def clear(self) -> None:
-        """Discard all events, because a walk or the stream will supply their changes."""
+        """Discard all queued events. Call this when a walk or the stream will supply the same changes."""
         self._queue = EventQueue()
         self._oldest_taken_at = None
         self._pause_position = None
@@ -141,7 +145,7 @@ class WatchSource:
         return self._pause_position is not None and self._taken_position >= self._pause_position
 
     def take_waiters(self) -> list[Callable[[], None]]:
-        """Remove and return the callbacks of `call_when_applied` that have not been called yet."""
+        """Remove and return the pending callbacks that were passed to `call_when_applied`."""
         callbacks = [callback for _, callback in self._waiters]
         self._waiters = []
         return callbacks

@@ -1,7 +1,8 @@
-"""Match the servers of a configuration with the client addresses that reach them.
+"""Determine the client address at which Zooscope can reach each server in the ensemble's configuration.
 
-A configuration often has no client address (``server.1=host:2888:3888``), or has one for another network, such as a
-container network. The connect string has addresses that work from here, but does not say which server is at which.
+The configuration often omits client addresses (``server.1=host:2888:3888``), or lists addresses on another network,
+such as a container network. The connect string lists addresses that Zooscope can reach, but does not say which server
+each address belongs to.
 """
 
 from __future__ import annotations
@@ -22,7 +23,10 @@ FOREIGN_SERVER = -2
 
 
 class Endpoint(msgspec.Struct, frozen=True):
-    """A server in the configuration. ``host`` is for clients, and ``port`` is None if no client port is configured."""
+    """A server in the configuration.
+
+    ``host`` and ``port`` form the client address. ``port`` is None if no client port is configured.
+    """
 
     id: str
     host: str
@@ -112,9 +116,9 @@ def _guess_address(
 ) -> Address | None:
     """Guess a server's client address, or return None if there is no basis for a guess.
 
-    The first choice is the configured client address, although it may work only from another network. The second is the
-    server's host with the port of the connect string. That requires all addresses in the connect string to use the same
-    port, and no other server to share the host.
+    Prefer the configured client address, even though it may work only from another network. Otherwise, combine the
+    server's host with the port from the connect string. This fallback is used only if all addresses in the connect
+    string have the same port and no other server shares the host.
     """
     if server.port is not None:
         return server.host, server.port

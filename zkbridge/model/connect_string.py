@@ -1,6 +1,7 @@
 """Parse connect strings such as ``host:port,[::1]:port/chroot``.
 
-Like ZooKeeper's own clients, the parser accepts extra commas, and the same chroot after each server.
+Like ZooKeeper's own clients, the parser ignores extra commas. It also allows the chroot to be repeated after each
+server.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ DEFAULT_PORT = 2181
 
 
 class ConnectStringError(ValueError):
-    """The connect string is invalid. ``problem`` has the reason."""
+    """The connect string is invalid. The ``problem`` attribute explains why."""
 
     def __init__(self, text: str) -> None:
         super().__init__(text)
@@ -52,7 +53,7 @@ def parse_connect_string(connect: str) -> ConnectString:
     """Parse a connect string.
 
     Raises:
-        ConnectStringError: If it is invalid.
+        ConnectStringError: The connect string is invalid.
     """
     parts = [part.strip().partition("/") for part in connect.split(",") if part.strip()]
     servers = tuple(_parse_address(name) for name, _, _ in parts if name)

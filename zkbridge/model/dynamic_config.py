@@ -18,11 +18,11 @@ _WEIGHT_LINE = re.compile(r"^weight\.(\d{1,19})=(\d{1,18})$", re.MULTILINE)
 
 
 class DynamicConfig(msgspec.Struct, frozen=True):
-    """A parsed ``/zookeeper/config``. All dictionaries are keyed by server id."""
+    """A parsed ``/zookeeper/config``. All dictionaries are keyed by server ID."""
 
     version: int
     specs: dict[str, ServerSpec]
-    # The raw text after "server.N=". It can list several addresses, whereas the spec has only the first.
+    # The raw text after "server.N=". It can list several addresses, whereas `ServerSpec` holds only the first.
     texts: dict[str, str]
     # The group and the weight of each server in a hierarchical quorum.
     groups: dict[str, str] = {}
@@ -44,7 +44,7 @@ class DynamicConfig(msgspec.Struct, frozen=True):
 
 @functools.lru_cache(maxsize=4)
 def parse_config(text: str) -> DynamicConfig:
-    """Parse a configuration. A standalone server's configuration lists no servers.
+    """Parse the contents of ``/zookeeper/config``. On a standalone server, the result lists no servers.
 
     The result is cached, so callers must not modify it.
     """

@@ -1,6 +1,7 @@
 """The paths that a cluster's configuration conceals from all users.
 
-*Hidden* znodes never reach the bridge (`zkbridge.zookeeper.filter`). *Redacted* znodes arrive without their data.
+`zkbridge.zookeeper.filter` drops *hidden* znodes before the rest of the bridge sees them. It lets *redacted* znodes
+through, but removes their data.
 """
 
 from __future__ import annotations
@@ -39,11 +40,11 @@ class PathFilter:
         return prefixes.is_covered(self.redacted, path)
 
     def conceals(self, sources: Sources) -> bool:
-        """Return whether a record with these sources reveals a hidden znode or redacted data."""
+        """Return whether a record derived from ``sources`` would reveal a hidden znode or redacted data."""
         return any(map(self.hides, (*sources.paths, *sources.data))) or any(map(self.redacts, sources.data))
 
     def filter_probes(self, probes: tuple[Probe, ...]) -> tuple[Probe, ...]:
-        """Remove the servers' znode counts, which include hidden znodes."""
+        """If any znodes are hidden, remove the servers' znode counts, because the counts include those znodes."""
         return tuple(msgspec.structs.replace(probe, znodes=None) for probe in probes) if self.hidden else probes
 
     def filter_details(self, details: ServerMetricsReport) -> ServerMetricsReport:

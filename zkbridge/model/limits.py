@@ -1,8 +1,8 @@
-"""The size limits of a cluster's servers, as far as Zooscope's configuration states them.
+"""The size limits of a cluster's servers, such as jute.maxbuffer, as stated in Zooscope's configuration.
 
-The limits are not read from the servers, because both ways to do so have side effects. AdminServer reports them only
-together with all Java system properties, which can include passwords. Probing for them (`zkbridge.zookeeper.limits`)
-makes the server log an error.
+There are two ways to read the limits from the servers, but neither is used here. AdminServer reports the limits only
+together with all Java system properties, which can include passwords. Probing for the limits
+(`zkbridge.zookeeper.limits`) makes the server log an error.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import NamedTuple
 from zkbridge.protocol.clusters import DEFAULT_JUTE_MAXBUFFER_BYTES, Cluster
 from zkbridge.protocol.health import LimitSource
 
-# The minimum for jute.maxbuffer.extrasize. ZooKeeper's BinaryInputArchive uses this if the setting is lower.
+# The minimum for jute.maxbuffer.extrasize. ZooKeeper's BinaryInputArchive raises a lower setting to this value.
 MIN_EXTRA_SIZE_BYTES = 1_024
 
 
@@ -24,7 +24,7 @@ class Limit(NamedTuple):
 
 @dataclass(frozen=True)
 class ServerLimits:
-    """The size limits from a cluster's configuration (`zkbridge.protocol.clusters.Cluster`). 0 means not set."""
+    """The size limits from a cluster's configuration (`Cluster`). A size of 0 means that the limit is not set."""
 
     jute_maxbuffer: int = 0
     jute_maxbuffer_extrasize: int = 0

@@ -23,13 +23,15 @@ def resolve_members(
     secure: bool = False,
     discovered: Mapping[Address, int] | None = None,
 ) -> tuple[Member, ...]:
-    """Return the configured servers, or those of the connect string if there is no configuration.
+    """Return the servers in the configuration. If there is no configuration, return those in the connect string.
 
     Args:
         config: The text of ``/zookeeper/config``. It is None until it has been read, and empty on a standalone server.
-        connect_addresses: The addresses of the connect string, which are known to work.
-        secure: Whether connections use TLS. The configured ports are plaintext, so they are ignored in that case.
-        discovered: Which server answered at which address (see `zkbridge.model.client_addresses`).
+        connect_addresses: The addresses in the connect string. They are assumed to be reachable.
+        secure: Whether connections use TLS. If so, the client ports in the configuration are ignored, because they are
+            plaintext ports.
+        discovered: Maps each address to the ID of the server that answered there (see
+            `zkbridge.model.client_addresses`).
     """
     parsed = parse_config(config or "")
     endpoints = [_to_endpoint(spec, secure) for spec in list(parsed.specs.values())[:_MAX_MEMBERS]]
@@ -61,7 +63,7 @@ def lists_every_server(config: str, connect_addresses: Sequence[Address]) -> boo
 
 
 def with_admin_port(members: Sequence[Member], port: int | None) -> tuple[Member, ...]:
-    """Set the AdminServer port, which is configured once for all servers.
+    """Return copies of ``members`` with the AdminServer port set. Zooscope has one port setting for all servers.
 
     Servers without an address are skipped. Servers that share a host are skipped too, because only one of them can own
     the port, and there is no way to know which.
@@ -97,7 +99,8 @@ class MembershipChange(msgspec.Struct, frozen=True):
 def diff_membership(before: Mapping[str, bool], after: Mapping[str, bool]) -> MembershipChange | None:
     """Compare two results of `voter_flags`.
 
-    Return None if they are equal, or if the servers still have temporary ids because the configuration was not read.
+    Return None if they are equal. Also return None if the servers still have temporary ids, which they do until the
+    configuration has been read.
     """
     if before == after or not before or not all(server_id.isdigit() for server_id in (*before, *after)):
         return None

@@ -2,8 +2,8 @@
 
 Packages that do I/O create these values, and pass them to the packages that interpret them.
 
-Session ids and zxids are signed 64-bit integers here, as in ZooKeeper. Only wire messages have them as text
-(`format_hex`).
+Session ids and zxids are signed 64-bit integers here, as in ZooKeeper. They are converted to text with
+`format_hex` only in the messages that the bridge sends.
 """
 
 from __future__ import annotations
@@ -46,10 +46,14 @@ class SessionStatus(msgspec.Struct, frozen=True):
     """The state of the bridge's own ZooKeeper session.
 
     Attributes:
-        state: 'connecting' until the first sync is complete; 'live' while the tree is up to date; 'catching-up' while
-            connected but behind; 'stale' while disconnected; 'read-only' on a server that allows reads without a
-            quorum. The probes, not this state, determine whether the ensemble has a quorum. With 'data-directory', the
-            tree was read from files.
+        state: One of the following values. To find out whether the ensemble has a quorum, use the probes instead.
+
+            - 'connecting': The tree has not been read completely yet.
+            - 'live': The mirrored tree is up to date.
+            - 'catching-up': The session is connected, but the mirrored tree is behind.
+            - 'stale': The session is disconnected.
+            - 'read-only': The session is connected to a server in read-only mode.
+            - 'data-directory': The tree was read from files rather than from a server.
         epoch: Increases with each connection.
         uses_transaction_stream: Whether changes arrive from the leader's transaction stream rather than from watches.
     """
@@ -73,7 +77,7 @@ class SessionStatus(msgspec.Struct, frozen=True):
 
 
 class MirrorOverhead(msgspec.Struct, frozen=True):
-    """The load that the bridge's session has put on the ensemble, and the results of the self-check."""
+    """The load that the bridge's session has put on the ensemble, and the results of the mirror's self-check."""
 
     watches: int = 0  # The number of watches that are currently set.
     requests: int = 0  # The number of requests sent, including pings.
@@ -83,14 +87,15 @@ class MirrorOverhead(msgspec.Struct, frozen=True):
     last_mismatch: Ms | None = None
 
 
-# known: the address is in the connect string, or the server has answered there.
-# guess: the address may be wrong, so a failed probe proves nothing.
-# nowhere: there is no address, so the server cannot be probed.
+# How certain Zooscope is of a server's client address:
+# - known: The address is in the connect string, or the server has answered at this address.
+# - guess: The address may be wrong, so a failed probe does not prove that the server is down.
+# - nowhere: There is no address, so the server cannot be probed.
 AddressCertainty = Literal["known", "guess", "nowhere"]
 
 
 class Member(msgspec.Struct, frozen=True):
-    """A server from ``/zookeeper/config``, or from the connect string until the configuration is known."""
+    """A server that is listed in ``/zookeeper/config``. Until that znode has been read, the connect string is used."""
 
     id: str
     host: str
@@ -123,10 +128,10 @@ class Probe(msgspec.Struct, frozen=True):
     """The result of probing one server.
 
     Attributes:
-        mode: Empty if the server did not answer. 'looking' if it answers but does not serve requests. 'mute' if it is
-            up but reports nothing else.
-        reason: Why ``mode`` is empty or 'mute', or why it came from a source other than ``srvr``.
-        sessions: None if neither AdminServer nor ``cons`` is available.
+        mode: The server's role, or '' if the server did not answer. 'looking' means that the server is not serving
+            requests. 'mute' means that the server is up but does not report its role.
+        reason: Why ``mode`` is empty or 'mute', or why the mode was obtained from a source other than ``srvr``.
+        sessions: The server's client connections, or None if neither AdminServer nor ``cons`` is available.
         expiries: When each session expires unless its client sends a request. Only the leader reports this.
         missing_hint: Describes the unavailable information and the server setting that would enable it.
         at_connection_limit: The server resets each connection immediately, as it does at ``maxClientCnxns``.
@@ -160,7 +165,7 @@ class ListedWatches(msgspec.Struct, frozen=True):
     at: Ms = 0
     # The highest zxid known before the query. If a znode has changed since, its watches may have fired.
     zxid: int = 0
-    # One mapping per responding server, from absolute path to watching sessions.
+    # One mapping for each server that responded. It maps absolute paths to the sessions that watch them.
     lists: tuple[Mapping[str, Collection[int]], ...] = ()
     chroot: str = ""
 
@@ -177,7 +182,10 @@ class MetricSummary(msgspec.Struct, frozen=True):
 
 
 class SessionCounters(msgspec.Struct, frozen=True):
-    """The session metrics of one server. ``opened`` and ``closed`` are cumulative; the counts are current values."""
+    """The session metrics of one server.
+
+    ``opened`` and ``closed`` are cumulative. ``global_count`` and ``local_count`` are the current numbers of sessions.
+    """
 
     is_leader: bool  # Also true for a standalone server.
     # Requests for a new session on this server, excluding reconnects and four-letter words.
@@ -203,7 +211,7 @@ class FaultCounters(msgspec.Struct, frozen=True):
 
 
 class ServerSettings(msgspec.Struct, frozen=True):
-    """The result of one query for a server's settings. It is empty if the server does not allow the query."""
+    """The result of one query for a server's settings. It has no values if the server does not allow the query."""
 
     at: Ms
     values: dict[str, int] = {}  # The numeric settings, keyed by their names in zoo.cfg.
@@ -225,7 +233,7 @@ class ServerMetricsReport(msgspec.Struct, frozen=True):
     source: Literal["", "mntr", "AdminServer"] = ""
     watches: int | None = None
     ephemerals: int | None = None
-    data_size: int | None = None  # Approximate bytes of data and paths.
+    data_size: int | None = None  # The approximate total size of all znode data and paths, in bytes.
     serving_since: Ms | None = None  # When the server began serving in its current role.
     open_files: int | None = None
     max_files: int | None = None

@@ -1,7 +1,8 @@
-"""The lab's process log, which has one JSON record per line.
+"""The demo lab's process log, which has one JSON record per line.
 
-Nodes, the supervisor and the bridge append to the same file, so records are in the order they were written. The log is
-independent of the tree: a node can be the leader according to the tree before it knows that itself.
+The lab's client processes (called "nodes"), the supervisor and the bridge all append to the same file, so the records
+are in the order in which they were written. The log shows what each process knows, which can lag behind the tree. For
+example, a node can be the leader according to the tree before the node itself has noticed.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ RecordKind = Literal[
     "members",
     "stopping",
     "fenced",
-    # The outcome of a leader's write to the fenced storage.
+    # The outcome of a leader's write to the storage that checks fencing tokens.
     "stored",
     "refused",
     # Written by the bridge when a scenario starts, and after the lab has been restored.
@@ -54,13 +55,14 @@ TIME_LIMIT = "its time limit"
 
 
 class LabState(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The state of a lab before a scenario, which is restored afterward."""
+    """The state of the lab before a scenario runs. The lab is reset to this state afterward."""
 
     servers: list[str] = []  # Server ids.
     nodes: int = 0  # The number of running nodes.
     # The number of running nodes in the herd effect demo, an election in which every candidate watches the leader.
     herd: int = 0
-    existing_paths: list[Path] = []  # Which of the znodes that scenarios create and delete existed.
+    # Scenarios create and delete certain znodes. This lists the ones that already existed.
+    existing_paths: list[Path] = []
 
 
 class ProcessRecord(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -80,7 +82,7 @@ class ProcessRecord(msgspec.Struct, frozen=True, omit_defaults=True):
     - fenced (the node learned that its write was refused): ``path`` of its candidate znode, ``token``,
       ``highest_token``.
     - fault: ``fault`` (its id), ``action``, ``actor``, ``since``, ``until`` (0 if there is no time limit). A fault on
-      the link from ``process_id`` also has ``to``, ``both``, ``latency``, ``jitter``, ``rate`` and ``loss``.
+      a network link also has ``to``, ``both``, ``latency``, ``jitter``, ``rate`` and ``loss``.
     - healed: ``fault``, ``action``, ``actor``, ``to``, ``both``.
     - inherited: ``path`` of the leader's candidate znode, ``count``.
     - reassigned: ``path`` of the dead worker's assignments, ``count``.

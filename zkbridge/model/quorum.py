@@ -1,7 +1,8 @@
 """Quorum arithmetic: which servers form a quorum, how many can fail, and what a partition would do.
 
 ZooKeeper has two rules. By default, a quorum is a majority of the voters. A hierarchical quorum (``group.N=`` and
-``weight.N=`` in ``/zookeeper/config``) needs a majority of the weight in a majority of the groups with nonzero weight.
+``weight.N=`` in ``/zookeeper/config``) needs a majority of the groups, and a group counts if more than half of its
+weight is present. Groups whose total weight is zero are ignored.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ class Voter(Protocol):
 
 
 class VotingGroup:
-    """A group of weighted servers. An observer's weight counts toward the total, although it never votes."""
+    """A group of weighted servers. Observers never vote, but their weight counts toward the group's total."""
 
     def __init__(self, name: str, weights: Mapping[str, int], voters: Collection[str]) -> None:
         self.name = name
@@ -105,7 +106,7 @@ class QuorumRule:
 
     @property
     def unit(self) -> Unit:
-        """The unit that the quorum is counted in. A hierarchy with a single group is counted in weighted votes."""
+        """The unit in which the quorum is measured. A hierarchical quorum with one group uses weighted votes."""
         if not self.groups:
             return "servers"
         return "votes" if len(self._counted_groups) == 1 else "groups"
@@ -152,7 +153,7 @@ class QuorumRule:
         return max(cliques, key=lambda clique: (self.has_quorum(clique), self.count_units(clique), len(clique)))
 
     def smallest_blocking_set(self, up: Collection[str]) -> tuple[str, ...]:
-        """Return a smallest subset of ``up`` whose failure would lose the quorum, or () if there is no quorum."""
+        """Return a smallest subset of ``up`` whose failure would break the quorum, or () if there is no quorum."""
         if not self.has_quorum(up):
             return ()
         blocking_sets = sorted(
@@ -162,7 +163,7 @@ class QuorumRule:
         return tuple(server_id for blocking_set in blocking_sets[: spare_groups + 1] for server_id in blocking_set)
 
     def fault_tolerance(self, up: Collection[str]) -> int:
-        """Return how many arbitrary servers in ``up`` can fail without losing the quorum."""
+        """Return how many servers in ``up`` can fail without breaking the quorum, whichever servers they are."""
         return max(0, len(self.smallest_blocking_set(up)) - 1)
 
     def min_quorum_size(self, up: Collection[str]) -> int:
@@ -195,7 +196,7 @@ _SERVER_PREFIX = "server-"
 
 
 def directed_links(origin: str, target: str, bidirectional: bool, servers: list[str]) -> list[tuple[str, str]]:
-    """Return the (source, destination) links between two ends, either of which can be `ENSEMBLE`."""
+    """Return the links from ``origin`` to ``target`` as (source, destination) pairs. Either can be `ENSEMBLE`."""
     origins = servers if origin == ENSEMBLE else [origin]
     targets = servers if target == ENSEMBLE else [target]
     links = [(source, destination) for source in origins for destination in targets if source != destination]
@@ -205,7 +206,7 @@ def directed_links(origin: str, target: str, bidirectional: bool, servers: list[
 
 
 def server_pairs(links: Iterable[tuple[str, str]]) -> frozenset[ServerPair]:
-    """Return the pairs of server ids that ``links`` connect, ignoring links to or from nodes."""
+    """Return the pairs of server ids that ``links`` connect. Links that involve a lab client are ignored."""
     return frozenset(
         frozenset(end.removeprefix(_SERVER_PREFIX) for end in link) for link in links if all(map(_is_server, link))
     )
@@ -218,7 +219,9 @@ def describe_quorum_loss(
     partitions: Collection[ServerPair],
     new_partitions: Collection[ServerPair],
 ) -> str:
-    """Explain why adding ``new_partitions`` would lose the quorum. Return '' if it would not, or if it is already lost.
+    """Explain why adding ``new_partitions`` would cause a loss of quorum.
+
+    Return '' if the quorum would survive or is already lost.
 
     Two servers communicate only while both directions work, so a one-way partition has the same effect as a full one.
     """
@@ -245,10 +248,10 @@ class QuorumEvidence(msgspec.Struct, frozen=True):
         up: The voters that answer probes.
         serving: The subset of ``up`` that serves clients.
         unresponsive: Voters that do not answer Zooscope but may still serve clients.
-        has_leader: Whether a server in ``up`` is the leader or follows one.
+        has_leader: Whether any server in ``up`` is the leader or is following a leader.
         is_confirmed_by_session: Whether the ensemble serves Zooscope's own session and accepts writes.
-        is_leader_unresponsive: Whether the followers' leader does not answer.
-        probe_session_failed: Whether a test session could not be opened, which means that there is no leader.
+        is_leader_unresponsive: True if the followers report a leader that does not answer Zooscope's probes.
+        probe_session_failed: True if an attempt to open a test session failed, which means that there is no leader.
         unknown: The number of voters for which there is no evidence.
     """
 
@@ -265,8 +268,8 @@ class QuorumEvidence(msgspec.Struct, frozen=True):
 def evaluate_quorum(rule: QuorumRule, evidence: QuorumEvidence) -> Quorum:
     """Determine the state of the quorum from all evidence.
 
-    If the ensemble serves the bridge's session, it has a quorum even if too few servers answer or none reports a
-    leader.
+    If the bridge's own session is working, the ensemble must have a quorum. This holds even if too few servers answer
+    probes or no server reports a leader.
     """
     result = compute_quorum(
         rule, evidence.up, evidence.has_leader and not evidence.probe_session_failed, evidence.serving
@@ -293,7 +296,7 @@ def evaluate_quorum(rule: QuorumRule, evidence: QuorumEvidence) -> Quorum:
 def compute_quorum(
     rule: QuorumRule, up: Collection[str], has_leader: bool, serving: Collection[str] | None = None
 ) -> Quorum:
-    """Apply ``rule`` to the servers that are ``up``. ``serving`` defaults to all of them."""
+    """Apply ``rule`` to the servers that are ``up``. ``serving`` defaults to ``up``."""
     if not rule.voters:
         return Quorum(0, 0, 0, 0, has_quorum=False, message="no servers known", uncertain=True, membership_known=False)
     size = rule.size
@@ -334,7 +337,7 @@ def summarize_quorum(
 
     Args:
         quorum: The result of `evaluate_quorum` for ``up`` and ``serving``.
-        has_foreign: Whether the connect string also lists servers of other installations.
+        has_foreign: Whether the connect string also lists servers of other ZooKeeper installations.
     """
     groups = rule.groups or (VotingGroup("", dict.fromkeys(rule.voters, 1), rule.voters),)
     blocking_set = rule.smallest_blocking_set(serving) if quorum.has_quorum and not quorum.lower_bound else ()
@@ -371,7 +374,7 @@ def summarize_quorum(
 
 
 def _format_headline(rule: QuorumRule, quorum: Quorum, up: Collection[str]) -> tuple[str, str]:
-    """Return the status and the verdict."""
+    """Return the two parts of the headline, such as ("3 of 3 up", "can lose 1")."""
     if not rule.voters:
         return "No servers are known", ""
     counts = f"{len(up)} of {len(rule.voters)} up"

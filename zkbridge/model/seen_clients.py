@@ -12,7 +12,7 @@ from zkbridge.protocol.znodes import ZnodeKind
 
 
 class QueueActivity(msgspec.Struct, omit_defaults=True):
-    """One client's activity under a parent znode, since it first tried to create a sequential child there.
+    """One client's activity under a parent znode, starting with its first attempt to create a sequential child.
 
     Elections and locks both work as a queue of sequential children. A *read* is a listing of the children or a read of
     another client's child.
@@ -22,25 +22,25 @@ class QueueActivity(msgspec.Struct, omit_defaults=True):
     own_znodes: dict[Path, ZnodeKind] = {}
     last_create_at: Ms = 0  # The time of the last attempt to create a child, even if it failed.
     last_activity_at: Ms = 0  # The time of the last request, reply or watch event.
-    # The time of the last activity, ignoring listings that set a watch and the events of those watches.
+    # Like `last_activity_at`, but ignores listings that set a child watch, and the events from such watches.
     last_direct_activity_at: Ms = 0
     pending_requests: int = 0
-    # The sibling whose deletion the client last learned of. The next read clears it.
+    # The last sibling that the client found to be deleted. The next read clears this field.
     deleted_sibling: Path = ""
-    # `read_count` is the number of reads since `reads_since`, the time of the latest create, watch event or connection.
-    reads_since: Ms = 0
-    read_count: int = 0
+    reads_since: Ms = 0  # The time of the latest create, watch event or connection.
+    read_count: int = 0  # The number of reads since `reads_since`.
     last_read_at: Ms = 0  # 0 if there has been no read since the last create.
     max_read_interval_ms: Ms = 0
     # The number of predecessors that the client has listed, minus those that it knows to be deleted; -1 if unknown.
     predecessor_count: int = -1
     # Whether the client has set a watch on a sibling since its last listing.
     watches_sibling: bool = False
-    # Whether the client has also listed the children without a watch. If so, its child watch is not part of the queue.
+    # Whether the client has listed the children without setting a watch. If so, any child watch that the client has is
+    # assumed to be unrelated to the queue.
     listed_without_watch: bool = False
     # Whether the client created a second child after a connection loss.
     created_after_reconnect: bool = False
-    # Whether the client has deliberately had several children, without a connection loss in between.
+    # Whether the client has owned several children at once on purpose, rather than as a result of a connection loss.
     has_multiple_znodes: bool = False
 
 
@@ -63,7 +63,7 @@ class ClientTrace(msgspec.Struct, omit_defaults=True):
     persistent_watches: set[Path] = set()
     recursive_watches: set[Path] = set()
     queues: dict[Path, QueueActivity] = {}  # Maps each parent path to the client's activity under it.
-    steps: list[ClientStep] = []  # The client's most recent steps, oldest first.
+    steps: list[ClientStep] = []  # The most recent requests, watch events and connection changes, oldest first.
 
     def map_paths(self, translate: Callable[[Path], Path | None]) -> ClientTrace:
         """Return a copy with every path translated. Paths for which ``translate`` returns None are dropped."""

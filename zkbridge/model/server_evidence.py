@@ -2,10 +2,12 @@
 
 The UI, alerts, metrics and events all use these roles. A server is in one of four states:
 
-- In the quorum (leading, following, observing, standalone): it reports that, or the other servers' reports imply it.
-- Outside the quorum (looking, read-only): it answers, but does not serve.
-- Down: it does not answer, and there is evidence that it failed.
-- Unknown: there is no evidence either way. An address at which Zooscope never reached a server proves nothing.
+- In the quorum (leading, following, observing, standalone): the server reports one of these roles, or the role can be
+  inferred from the other servers' reports.
+- Outside the quorum (looking, read-only): the server answers, but is not part of a quorum.
+- Down: the server does not answer, and there is evidence that it has failed.
+- Unknown: there is not enough evidence. If Zooscope has never reached a server at its address, the lack of an answer
+  does not prove that the server is down.
 """
 
 from __future__ import annotations
@@ -18,17 +20,17 @@ from zkbridge.model.observations import Probe
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, Contact, Role
 
-# A leader's report is ignored after this time, which covers two rounds of mntr queries and their timeout.
+# A leader's report is ignored once it is this old. This allows for two mntr polling intervals plus the query timeout.
 MAX_REPORT_AGE_MS = 12_000.0
 
-# How long a leader may keep counting a follower that has closed its connections.
+# How long a crashed follower may still be included in the leader's synced_followers.
 CRASH_DETECTION_MS = 1_000.0
-# How long a leader may keep counting a follower that hangs. That depends on syncLimit * tickTime, which is 10 s in
-# ZooKeeper's sample configuration.
+# How long a hung follower may still be included in the leader's synced_followers. The actual time depends on
+# syncLimit * tickTime, which is 10 s in ZooKeeper's sample configuration.
 HANG_DETECTION_MS = 15_000.0
 
-# How long server modes must be unchanged before leaderServes=no is assumed. An election briefly looks the same: one
-# server is looking while the others still report that they are following.
+# If one server reports looking while the others report following, that server may be a leader with leaderServes=no.
+# The same pattern occurs briefly during an election, so the modes must first remain unchanged for this long.
 ELECTION_SETTLE_MS = 5_000.0
 
 _REPORTED_ROLES: dict[str, Role] = {
@@ -46,10 +48,12 @@ class LeaderReport(msgspec.Struct, frozen=True):
     """What the leader's ``synced_followers`` implies about the voters that do not answer Zooscope.
 
     Attributes:
-        is_complete: Whether the leader counts every voter that is not known to be outside the quorum.
+        is_complete: True if the count includes all expected followers. Voters that are known to be outside the quorum
+            are not expected.
         inside: The unresponsive voters that must be in the quorum.
         outside: The unresponsive voters that must be outside the quorum.
-        unidentified_outside: How many more voters are outside the quorum than are known to be down.
+        unidentified_outside: The number of voters that must be outside the quorum in addition to those known to be
+            down.
     """
 
     leader: str
@@ -61,14 +65,14 @@ class LeaderReport(msgspec.Struct, frozen=True):
 
 
 class ServerEvidence:
-    """Accumulate evidence across rounds of probes."""
+    """Accumulate evidence across polling rounds. Each round produces one `Probe` per server."""
 
     def __init__(self) -> None:
         self._reached: set[str] = set()
         self._unresponsive_since: dict[str, Ms] = {}
         self._report: LeaderReport | None = None
         self._probes: Mapping[str, Probe] = {}
-        # Whether the latest known leader answered srvr, which makes leaderServes=no unlikely.
+        # True if the last known leader reported its role through srvr. That makes leaderServes=no unlikely.
         self._leaders_serve = False
         self._modes_changed_at: Ms = 0
         # Servers that answered srvr as the leader and have not restarted since. They cannot have leaderServes=no.
@@ -78,8 +82,8 @@ class ServerEvidence:
         if [probe.mode for probe in probes.values()] != [probe.mode for probe in self._probes.values()]:
             self._modes_changed_at = now
         self._probes = probes
-        # Track reachability by address, because ids change when the configuration is first read. A server with a new
-        # address counts as never reached.
+        # Track reachability by address, because server IDs change when the configuration is first read. A server with
+        # a new address counts as never reached.
         self._reached &= {probe.member.address for probe in probes.values()}
         self._reached |= {probe.member.address for probe in probes.values() if probe.mode}
         self._unresponsive_since = {
@@ -155,11 +159,11 @@ class ServerEvidence:
         return True if server in report.inside and silence_ms >= detection_ms else None
 
     def leader_candidates(self, roles: Mapping[str, Role], excluded: Collection[str], now: Ms) -> list[str]:
-        """Return the voters that may be the leader, if there are followers but no server reports that it leads.
+        """Return the voters that may be the leader when some servers are following but none claims to lead.
 
         With ``leaderServes=no``, a healthy leader gives the same reply to every four-letter word as a server that is
         looking for a leader (Leader.lead does not call setZooKeeperServer). The result is empty unless at least one
-        candidate gives that reply.
+        candidate appears to be looking.
 
         Args:
             roles: The roles of the voters.

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Path
 
-# A subtree is heavy if it holds this fraction of the total, not counting the heavy subtrees within it.
+# A subtree is called heavy if it holds at least this fraction of the total size. Heavy subtrees that are nested inside
+# it do not count toward that fraction.
 HEAVY_FRACTION = 0.01
 
 PATHS_PER_STEP = 5_000
@@ -20,7 +21,7 @@ class SubtreeSizes:
 
     Attributes:
         totals: The size of each subtree.
-        heavy_paths: The roots of the heavy subtrees. There are at most 100 unless some sizes are negative.
+        heavy_paths: The roots of the heavy subtrees. There are at most 100, provided that no size is negative.
     """
 
     def __init__(self) -> None:

@@ -8,7 +8,8 @@ from collections.abc import Sequence
 
 MAX_NAME_LENGTH = 80
 
-# Matches Curator's "_c_<UUID>-" prefix, or kazoo's 32 hexadecimal digits followed by more text.
+# Matches the random prefix of a znode name: "_c_<UUID>-" for Curator, or 32 hexadecimal digits for kazoo. A name that
+# consists of only those 32 digits does not match.
 _RANDOM_PREFIX = re.compile(r"^(_c_[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}-|[0-9a-f]{32}(?=.))")
 
 # Control characters, bidi marks, surrogates, private-use and unassigned code points, and line separators.
@@ -39,15 +40,15 @@ def _escape(char: str) -> str:
 
 
 def shorten_name(name: str) -> str:
-    """Strip the random prefix that Curator and kazoo add to a znode name: '…latch-0000000003'."""
+    """Replace the random prefix that Curator and kazoo add to a name with an ellipsis, as in '…latch-0000000003'."""
     return sanitize_name(_RANDOM_PREFIX.sub("…", name))
 
 
 def format_duration(ms: float) -> str:
-    """Return '31 ms', '4.2 s', '2 min 5 s', '2 min' or '3 h 2 min'."""
+    """Format a duration, for example as '31 ms', '4.2 s', '2 min 5 s' or '3 h 2 min'."""
     if ms < 1:
         return "less than 1 ms"
-    # The thresholds are the values that would be rounded up to "1000 ms" and "60.0 s".
+    # These thresholds prevent rounding from producing "1000 ms" or "60.0 s".
     if ms < 999.5:
         return f"{ms:.0f} ms"
     if ms < 59_950:
@@ -65,7 +66,7 @@ def format_timeout(ms: float) -> str:
 
 
 def format_bytes(size: float) -> str:
-    """Return '512 bytes', '1.5 KiB' or '2.4 MiB'."""
+    """Format a size, for example as '512 bytes', '1.5 KiB' or '2.4 MiB'."""
     for unit, unit_bytes in (("GiB", 2**30), ("MiB", 2**20), ("KiB", 2**10)):
         if size >= unit_bytes:
             return f"{size / unit_bytes:,.1f} {unit}"
@@ -73,7 +74,7 @@ def format_bytes(size: float) -> str:
 
 
 def format_ordinal(number: int) -> str:
-    """Return '1st', '2nd' or '11th'."""
+    """Format an ordinal number, such as '1st', '2nd' or '11th'."""
     if number % 100 in (11, 12, 13):
         return f"{number}th"
     suffix = {1: "st", 2: "nd", 3: "rd"}.get(number % 10, "th")
@@ -81,16 +82,16 @@ def format_ordinal(number: int) -> str:
 
 
 def format_count(number: int, singular: str, plural: str = "") -> str:
-    """Return '1 server', '3 servers' or '12,345 znodes'."""
+    """Format a number with a singular or plural noun, such as '1 server' or '12,345 znodes'."""
     noun = singular if number == 1 else (plural or f"{singular}s")
     return f"{number:,} {noun}"
 
 
 def format_list(items: Sequence[str]) -> str:
-    """Return 'a', 'a and b' or 'a, b and c'."""
+    """Join items into an English list, such as 'a and b' or 'a, b and c'."""
     return " and ".join([", ".join(items[:-1]), items[-1]] if len(items) > 1 else items)
 
 
 def capitalize_name(name: str) -> str:
-    """Capitalize a name for the start of a sentence ('Broker 2'), unless it is an identifier ('pg1')."""
+    """Capitalize a name such as 'broker 2' to start a sentence. A single word, such as 'pg1', is left unchanged."""
     return name[:1].upper() + name[1:] if " " in name else name

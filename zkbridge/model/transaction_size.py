@@ -1,9 +1,9 @@
-"""Sizes of the transactions that a server builds itself, which can be larger than the request that causes them.
+"""Compute the sizes of transactions that can be larger than the requests that cause them.
 
 A server checks the size of requests against ``jute.maxbuffer``, but does not check the transactions that it writes.
-Transactions are checked only when they are read back, from the leader or from the log. That limit is ``jute.maxbuffer``
-plus ``zookeeper.jute.maxbuffer.extrasize`` (BinaryInputArchive.checkLength). An oversized transaction therefore
-disconnects the followers and prevents restarts.
+Transactions are checked only when they are read back, from the leader or from the log. The limit for reading is
+``jute.maxbuffer`` plus ``zookeeper.jute.maxbuffer.extrasize`` (BinaryInputArchive.checkLength). An oversized
+transaction therefore disconnects the followers and prevents the servers from restarting.
 """
 
 from __future__ import annotations
@@ -22,11 +22,13 @@ _DIGEST_SUFFIX_BYTES = 45  # ":" and the Base64 of a 256-bit hash. The default, 
 
 
 def close_session_bytes(paths: Iterable[str], chroot: str = "") -> int:
-    """Return the size of the closeSession transaction, which lists every ephemeral znode since ZooKeeper 3.6.
+    """Return the size of a session's closeSession transaction.
+
+    Since ZooKeeper 3.6, this transaction lists all ephemeral znodes of the session.
 
     Args:
         paths: The session's ephemeral znodes. If some are missing, the result is a lower bound.
-        chroot: The prefix that the servers have in front of each path.
+        chroot: The chroot that ``paths`` are relative to.
     """
     per_path_bytes = _LENGTH_PREFIX_BYTES + len(chroot.encode())
     list_bytes = _LENGTH_PREFIX_BYTES + sum(per_path_bytes + len(path.encode()) for path in paths)
@@ -44,5 +46,5 @@ def expanded_auth_bytes(identities: Iterable[tuple[str, str]]) -> int:
     return sum(
         _ACL_ENTRY_BYTES + len(scheme) + len(name.encode()) + (_DIGEST_SUFFIX_BYTES if scheme == "digest" else 0)
         for scheme, name in identities
-        if scheme != "ip"  # An address does not count as authenticated.
+        if scheme != "ip"  # ZooKeeper does not treat an IP address as an authenticated identity.
     )

@@ -1,7 +1,8 @@
 """The transactions that the ensemble has committed.
 
-The learner receives every transaction from the leader. Watch events carry less information, so in watch mode the
-unknown fields keep their defaults.
+Zooscope has two sources of transactions. If it connects to the leader as a learner, it receives every transaction in
+full. Otherwise, it runs in watch mode and derives transactions from watch events. Those events carry less information,
+so the unknown fields keep their defaults.
 """
 
 from __future__ import annotations
@@ -20,11 +21,11 @@ class Write(msgspec.Struct, frozen=True, gc=False):
 
     kind: Literal["created", "data", "deleted", "acl"]
     path: Path  # The absolute path, including Zooscope's chroot.
-    # The data version (created, data) or ACL version (acl) after the change, or -1 if unknown.
+    # The data version after the change, or the ACL version for an 'acl' write; -1 if unknown.
     version: int = -1
     data: bytes | None = None  # None if the data is null or unknown.
     is_data_unknown: bool = False
-    # If the data is withheld because Zooscope is not allowed to read it, its size in bytes, or -1 if it is null.
+    # The size of the data in bytes, or -1 for null data. Set only if Zooscope is not allowed to read the data itself.
     length: int = 0
     acl: tuple[AclEntry, ...] | None = None  # The ACL that a 'created' or 'acl' write sets; None if unknown.
     znode_kind: ZnodeKind | Literal[""] = ""  # The kind of a created znode; '' if unknown.
@@ -47,22 +48,22 @@ class Transaction(msgspec.Struct, frozen=True, gc=False):
     session: int = 0  # The session that sent the request, or 0 if unknown.
     writes: tuple[Write, ...] = ()  # The writes in order. A multi request has several.
     opened_timeout_ms: int | None = None  # The session timeout, if the transaction creates the session.
-    closes_session: bool = False  # If True, ``writes`` deletes the session's ephemeral znodes.
+    closes_session: bool = False  # If True, ``writes`` holds the deletions of the session's ephemeral znodes.
     is_expiry: bool = False  # Whether the session was closed by the server rather than by its client.
 
 
 class TransactionGap(msgspec.Struct, frozen=True):
-    """A range of transactions that was not received. The stream is complete again after it.
+    """A range of transactions that was not received. The stream resumes after ``until_zxid``.
 
     Attributes:
         after_zxid: The last zxid received before the gap, or 0 if there was none.
         until_zxid: The last zxid in the gap. If it equals ``after_zxid``, nothing is missing since Zooscope last ran.
-        is_restore: The ensemble has lost transactions that were received earlier, for example because it was restored
-            from a backup. ``until_zxid`` can then be lower than ``after_zxid``.
+        is_restore: True if the ensemble has lost transactions that Zooscope received earlier, for example after a
+            restore from a backup. ``until_zxid`` can then be lower than ``after_zxid``.
         custom_acls: Maps paths to their ACLs as of ``until_zxid``. Znodes that have always had the open ACL are
             omitted. None if unknown.
-        owners: The ephemeralOwner of every container and TTL znode at ``until_zxid``, which clients cannot
-            distinguish from persistent znodes. None if unknown.
+        owners: The ephemeralOwner of every container and TTL znode as of ``until_zxid``, or None if unknown. Without
+            this value, such znodes cannot be distinguished from persistent ones.
     """
 
     after_zxid: int
@@ -73,10 +74,12 @@ class TransactionGap(msgspec.Struct, frozen=True):
 
 
 class TransactionStream(Protocol):
-    """The status of a source that delivers every `Transaction` in zxid order, with a `TransactionGap` for any loss.
+    """The status of a source of transactions.
 
-    `zkbridge.zookeeper.learner.Learner` implements this interface. The mirror and the history use it, so that they do
-    not depend on the learner itself.
+    The source delivers every `Transaction` in zxid order. If it misses any, it delivers a `TransactionGap` instead.
+
+    `zkbridge.zookeeper.learner.Learner` implements this interface. The mirror and the history depend only on the
+    interface, not on the learner itself.
     """
 
     @property

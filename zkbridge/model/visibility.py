@@ -1,9 +1,12 @@
 """The visibility policy: what viewers may learn about a znode.
 
-Every read path consults `Visibility`. It combines the cluster's configuration (`zkbridge.model.hidden`) with what
-ZooKeeper's ACLs allow Zooscope's own credentials to do. ZooKeeper uses one permission, READ, for both getData and
-getChildren, so an unreadable znode also conceals the names of its descendants. The learner, the tracing proxy and the
-servers' watch lists bypass ACLs, and the history remembers what used to be readable, so all of them need this check.
+All code that shows znodes to users consults `Visibility`. The policy combines the hidden and redacted paths in the
+cluster's configuration (`zkbridge.model.hidden`) with the ACLs that apply to Zooscope's own credentials. ZooKeeper uses
+one permission, READ, for both getData and getChildren, so an unreadable znode also conceals the names of its
+descendants. This module calls a znode *protected* if Zooscope's credentials cannot read it.
+
+Zooscope cannot rely on the servers to enforce ACLs. The learner, the tracing proxy and the servers' watch lists all
+bypass ACLs, and the history contains znodes that are no longer readable.
 """
 
 from __future__ import annotations
@@ -18,11 +21,11 @@ from zkbridge.model.znode import Znode, parent_of
 from zkbridge.protocol.base import Path, Sources
 from zkbridge.protocol.editing import AclEntry
 
-# Pass this as the zxid to ask about the znode that is at a path now. It is higher than any real zxid.
+# A zxid that is higher than any real one. Pass it to ask about the znode that currently exists at a path.
 CURRENT_ZXID = 1 << 63
 
-# Pass this if the zxid is unknown. The path then counts as protected if any znode that was ever there ended up
-# protected.
+# Pass this if the zxid is unknown. A path then counts as protected if its current znode is unreadable, or if an earlier
+# znode at that path was unreadable when last seen.
 ANY_ZXID = 0
 
 _NO_PATHS: Mapping[Path, int] = MappingProxyType({})
@@ -51,7 +54,7 @@ class Access(Enum):
 
     @property
     def shows_data(self) -> bool:
-        """Whether the data may be shown, including anything derived from it, such as the name of a member."""
+        """Whether the data may be shown. This also applies to anything derived from it, such as a member's name."""
         return self is Access.READABLE
 
 
@@ -75,9 +78,11 @@ class Visibility:
         """Return how much of a znode may be shown now.
 
         Args:
-            zxid: For a recorded change, its zxid. A different znode may be at the path by now.
-            protected_until: Used for recorded changes, which must stay protected after their znode is deleted. Maps
-                each path whose znode was unreadable when last seen to the last zxid before the path was reused.
+            zxid: The zxid of a recorded change. It identifies the znode, which may since have been replaced by another
+                at the same path.
+            protected_until: Keeps the recorded changes of a znode protected after the znode is deleted. Each key is the
+                path of a znode that was unreadable when last seen. Its value is the last zxid before the path was
+                reused.
         """
         if self.configured.hides(path):
             return Access.HIDDEN
@@ -88,13 +93,13 @@ class Visibility:
         return Access.REDACTED if self.configured.redacts(path) else Access.READABLE
 
     def allows(self, sources: Sources, protected_until: Mapping[Path, int] = _NO_PATHS) -> bool:
-        """Return whether to show a record that is derived from ``sources``, at an unknown zxid."""
+        """Return whether a record derived from ``sources`` may be shown. The record's zxid is treated as unknown."""
         if not all(self.access(path, ANY_ZXID, protected_until).shows_name for path in sources.paths):
             return False
         return all(self.access(path, ANY_ZXID, protected_until).shows_data for path in sources.data)
 
     def shows_observed(self, path: Path) -> bool:
-        """Return whether to show a path that another client has used, as seen by the proxy or in a watch list.
+        """Return whether a path that was reported by the tracing proxy or in a server's watch list may be shown.
 
         The path is shown only if the mirror knows that its parent can be listed. An ancestor that is missing from the
         tree may be unreadable, because servers send no event when an unreadable znode is created.
@@ -125,19 +130,22 @@ class Visibility:
 
 
 def is_world_readable(acl: Iterable[AclEntry]) -> bool:
-    """Return whether any client may read a znode with this ACL. Shared recording files include only such znodes."""
+    """Return whether this ACL grants read access to everyone.
+
+    Recordings that are exported for sharing include only world-readable znodes.
+    """
     return any((ace.scheme, ace.id) == ("world", "anyone") and "r" in ace.perms for ace in acl)
 
 
 def ancestors(path: Path) -> Iterator[Path]:
-    """Yield the parent of ``path``, its parent, and so on up to the root."""
+    """Yield the ancestors of ``path``, from its parent up to the root."""
     while path != "/":
         path = parent_of(path)
         yield path
 
 
 def with_ancestors(paths: Iterable[Path]) -> set[Path]:
-    """Return ``paths`` and all their ancestors. Shared ancestors are visited once, so deep trees stay cheap."""
+    """Return ``paths`` and all their ancestors. For efficiency, each shared ancestor is visited only once."""
     result: set[Path] = set()
     for path in paths:
         while path not in result:

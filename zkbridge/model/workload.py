@@ -1,4 +1,4 @@
-"""The data model of the lab's task workload: paths, znode contents and task assignment.
+"""The data model of the demo lab's task queue workload: paths, znode contents and task assignment.
 
 A task is a znode that moves from /tasks/task-N (waiting) to /assign/<worker>/task-N (assigned) to /status/task-N
 (done). Each move is one transaction, so a task is always at exactly one path. See docs/teaching/workload.md.
@@ -22,10 +22,10 @@ TASK_PREFIX = "task-"
 
 MAX_TASKS = 100_000
 MAX_TASKS_PER_SECOND = 2_000
-MAX_DURATION_SECONDS = 600  # The longest time that creating all tasks may take.
+MAX_DURATION_SECONDS = 600  # The maximum time allowed for creating all tasks.
 MAX_WORK_MS = 60_000  # The longest time that one task may take.
 MAX_TASKS_PER_WORKER = 24
-MAX_RESULT_ZNODES = 500  # Older results are recorded only in `CompletedTasks`.
+MAX_RESULT_ZNODES = 500  # Older result znodes are deleted, and their tasks are recorded in `CompletedTasks`.
 
 Span = tuple[int, int]  # An inclusive range of task numbers.
 
@@ -43,8 +43,8 @@ class WorkloadSpec(msgspec.Struct, frozen=True, omit_defaults=True):
     tasks: int = 0
     rate: int = 0  # Tasks created per second, or 0 for no limit.
     work: int = 0  # Milliseconds per task.
-    # 'stopped' means that no more tasks are created, but existing ones are finished. '' means that the workload was
-    # cleared.
+    # 'stopped' means that no more tasks are created, although workers still finish the existing tasks.
+    # '' means that the workload was cleared.
     state: Literal["", "creating", "stopped"] = ""
 
 
@@ -55,20 +55,21 @@ class Task(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Reassignments(msgspec.Struct, frozen=True):
-    """The number of tasks that were reassigned because their worker died, stored as JSON in /assign."""
+    """The JSON data of /assign: the number of tasks that were reassigned because their worker died."""
 
     count: int = 0
 
 
 class CompletedTasks(msgspec.Struct, frozen=True):
-    """The finished tasks whose result znodes have been deleted, stored as JSON in /status."""
+    """The JSON data of /status: the finished tasks whose result znodes have been deleted."""
 
-    done: int = 0  # The number of finished tasks. It is serialized first, so that it can be read from truncated data.
-    twice: int = 0  # The number of duplicate completions, which must be 0.
+    # The number of finished tasks. This field is serialized first, so that it can be read even from truncated data.
+    done: int = 0
+    twice: int = 0  # The number of duplicate completions. Any value other than 0 indicates a bug.
     spans: list[Span] = []
 
     def with_numbers(self, numbers: Iterable[int]) -> CompletedTasks:
-        """Return a copy with the task ``numbers`` added."""
+        """Return a copy that also includes the given task numbers."""
         added = list(numbers)
         new_numbers = {number for number in added if not self.contains(number)}
         merged: list[Span] = []
@@ -85,14 +86,17 @@ class CompletedTasks(msgspec.Struct, frozen=True):
 
 
 class TaskResult(msgspec.Struct, frozen=True):
-    """The node that finished a task and its registry entry, stored as JSON in /status/task-N."""
+    """The JSON data of /status/task-N, which identifies the worker that finished the task.
+
+    ``node`` is the name of the worker's process, and ``entry`` is the name of the worker's znode in the registry.
+    """
 
     node: str = ""
     entry: str = ""
 
 
 def parse_task_number(name: str) -> int | None:
-    """Return the number in a task's znode name, or None if the name is not that of a task."""
+    """Return the number in a task's znode name, or None if ``name`` is not a task name."""
     match = _TASK_NAME.match(name)
     return int(match.group(1)) if match else None
 
@@ -105,7 +109,7 @@ def sort_tasks(names: Iterable[str]) -> list[str]:
 def assign_tasks(
     tasks: Sequence[str], queue_lengths: Mapping[str, int], max_queue_length: int | None = None
 ) -> dict[str, list[str]]:
-    """Assign each task to the worker with the shortest queue, and return the new tasks by worker.
+    """Assign each task to the worker with the shortest queue, and return each worker's newly assigned tasks.
 
     Tasks remain unassigned once every queue has reached ``max_queue_length``.
     """
@@ -124,7 +128,7 @@ def assign_tasks(
 
 
 def decode_json(data: bytes, struct_type: type[T]) -> T:
-    """Decode a znode's data. Return the default value if another client has overwritten it with invalid data."""
+    """Decode a znode's JSON data. If the data is empty or invalid, return a ``struct_type`` with default values."""
     try:
         return msgspec.json.decode(data, type=struct_type) if data else struct_type()
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):

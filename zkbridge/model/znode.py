@@ -21,11 +21,11 @@ TTL_OWNER = -(1 << 56)
 
 QUOTA_ROOT = "/zookeeper/quota"
 
-# A znode as bytes: a prefix of its data, followed by its Stat in the format of STAT.
+# A znode as bytes: the first bytes of its data, followed by its Stat, packed with the STAT struct below.
 PackedZnode = bytes
 
 # In ZooKeeper's order: czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, length, children, pzxid.
-# ZooKeeper reports length 0 for null data and marks it as null outside the Stat. Here, null data has length -1.
+# In ZooKeeper's Stat, both null data and empty data have length 0. A packed znode uses length -1 for null data.
 STAT = struct.Struct("!qqqqiiiqiiq")
 # The offsets of some of STAT's fields, counted from the end of a packed znode.
 _CVERSION_FROM_END = 32
@@ -89,7 +89,10 @@ def kind_of(owner: int) -> ZnodeKind:
 
 
 def displayed_kind(znode: Znode, kinds_known_zxid: int) -> ReportedZnodeKind:
-    """Return the znode's kind, or 'unknown' if it looks persistent but was created after ``kinds_known_zxid``."""
+    """Return the znode's kind, or 'unknown' if it looks persistent but was created after ``kinds_known_zxid``.
+
+    Servers report container and TTL znodes as persistent. The true kinds are known only up to ``kinds_known_zxid``.
+    """
     return "unknown" if znode.owner == 0 and znode.czxid > kinds_known_zxid else znode.kind
 
 
@@ -181,8 +184,8 @@ def with_fewer_children(packed: PackedZnode, removed_count: int) -> PackedZnode:
 def version_distance(version: int, base_version: int) -> int:
     """Return how many changes ``version`` is ahead of ``base_version``, or a negative number if it is behind.
 
-    Versions are signed 32-bit integers that overflow: -2147483648 follows 2147483647. Newer servers skip -1
-    (ZOOKEEPER-4743), but it is counted here.
+    Versions are signed 32-bit integers that overflow: -2147483648 follows 2147483647. Newer servers skip version -1
+    (ZOOKEEPER-4743), but this function still counts it.
     """
     return (version - base_version + _INT32_OFFSET) % (2 * _INT32_OFFSET) - _INT32_OFFSET
 
@@ -190,8 +193,8 @@ def version_distance(version: int, base_version: int) -> int:
 def next_sequence_number(cversion: int, children: int) -> int:
     """Return the sequence number of the next sequential child, given the parent's Stat.
 
-    That is the number of children ever created. The Stat's cversion is twice that number minus the current number of
-    children, as a signed 32-bit integer that overflows.
+    The sequence number equals the number of children ever created. The Stat reports ``cversion`` as
+    ``2 * created - children``, in a signed 32-bit integer that can overflow.
     """
     return (cversion + children) % (2 * _INT32_OFFSET) // 2
 
@@ -211,7 +214,7 @@ def join(parent: str, name: str) -> str:
 
 
 def to_stat(znode: Znode) -> Stat:
-    """Return the znode's Stat as a wire type."""
+    """Return the znode's Stat in the form that the bridge sends to the dashboard."""
     return Stat(
         format_hex(znode.czxid),
         format_hex(znode.mzxid),

@@ -1,4 +1,5 @@
 """``zooscope datadir open``: an extension that serves a data directory in place of a running cluster.
 
-It first loads the tree as of the last transaction in the files, and then imports the history from the logs.
+The extension first loads the tree as of the last transaction in the files, and then imports the history from
+the transaction logs.
 """

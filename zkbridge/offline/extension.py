@@ -1,4 +1,4 @@
-"""The bridge extension that serves the tree, the history and the timeline of a data directory."""
+"""The bridge extension for offline mode. It serves the tree, history and timeline from a ZooKeeper data directory."""
 
 from __future__ import annotations
 
@@ -99,7 +99,8 @@ class OfflineConnection(Connection):
             self._problem = Problem("failed", replace_control_characters(message))
             return
         tree = self._context.tree
-        tree.kinds_known_zxid = (1 << 63) - 1  # Unlike a server's replies, the files have the kind of every znode.
+        # Unlike a server's replies, the files reveal the kind of every znode, including containers and TTL znodes.
+        tree.kinds_known_zxid = (1 << 63) - 1
         tree.adopt(loaded.fresh_tree, epoch=1, zxid=loaded.zxid)
         self.session.open(tree, loaded.details)
         self._at_ms = loaded.at_ms
@@ -138,7 +139,7 @@ class OfflineConnection(Connection):
 
 
 class _OfflineMonitor:
-    """Wrap a health monitor, and report the checks that need running servers as skipped."""
+    """Wrap a health monitor. Checks that need running servers are reported as skipped."""
 
     def __init__(self, monitor: Monitor) -> None:
         self._monitor = monitor

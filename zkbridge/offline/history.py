@@ -4,8 +4,9 @@ A *run* is a sequence of transactions without a gap. Each run needs a *baseline*
 The baseline comes from the oldest snapshot that includes everything before the run.
 
 That snapshot may also include some of the run's own changes, because it was taken later or is fuzzy (written while
-transactions continued). The zxids in each znode's Stat tell the two apart. Changes from before the run become inferred
-rows. Later changes are ignored, because the run's own transactions supply them.
+transactions continued). The zxids in each znode's Stat show whether a change happened before or during the run. Changes
+from before the run are added to the history as *inferred* rows. Later changes are ignored, because the run's own
+transactions describe them.
 """
 
 from __future__ import annotations
@@ -35,7 +36,8 @@ from zkbridge.zookeeper.transactions import ZnodeTracker
 MAX_BATCH_ROWS = 10_000
 MAX_BATCH_BYTES = 4_000_000
 
-# Orders the inferred rows that share a zxid, as in `zkbridge.history.change_store`.
+# The starting row number for each kind of inferred row. Rows with the same zxid are sorted by number, so this gives
+# them the same order as in `zkbridge.history.change_store`.
 _FIRST_NUMBERS = {
     kind: order * MIN_RECONCILED_NUMBER for order, kind in enumerate(("deleted", "created", "data", "acl"), 1)
 }
@@ -51,15 +53,16 @@ class _Run:
     """The run that is being converted.
 
     Attributes:
-        follows_gap: Whether transactions are known to be missing before the run. It can become True later, if the
-            snapshot has changes that the history lacks.
+        follows_gap: Whether transactions are known to be missing before the run. This is also set to True if the
+            snapshot turns out to contain changes that the history lacks.
         has_baseline: Whether a snapshot has supplied everything that happened before the run.
-        exact_zxid: The first transaction after which the history is certain to match the real tree.
+        exact_zxid: The zxid from which the history is certain to match the real tree.
         exact_since_ms: The time from which the history matches the real tree, or None if it does not match yet.
-        missing_znodes: Maps the znodes that are in the history but not in the snapshot to their mzxids. They count as
-            deleted before the run. A znode is removed from here if the run shows that it still existed.
-        acl_rows: Rows for the ACLs that differ between the history and the snapshot. They count as changed before the
-            run. A row is removed if the run turns out to have made that change itself.
+        missing_znodes: The path and mzxid of each znode that is in the history but not in the snapshot. These znodes
+            are assumed to have been deleted before the run. An entry is removed if the run modifies or deletes that
+            znode, which proves that the znode still existed.
+        acl_rows: Rows for the ACLs that differ between the history and the snapshot. These ACLs are assumed to have
+            changed before the run. A row is removed if a transaction in the run turns out to have made the change.
     """
 
     first_zxid: int
@@ -75,11 +78,11 @@ class _Run:
 
 
 class HistoryBuilder:
-    """Build the requests for the history process, and the timeline.
+    """Fill in the timeline, and build the batches of rows that the history process stores.
 
     Args:
-        snapshot_zxids: The zxids in the names of the snapshots, in order.
-        read_snapshot: Returns the znodes of one of those snapshots, or None if it is damaged.
+        snapshot_zxids: The zxids in the snapshots' file names, in ascending order.
+        read_snapshot: Returns the znodes in the snapshot with the given zxid, or None if the snapshot is damaged.
         on_gap: Called with the zxids before and after each range of missing transactions.
     """
 
@@ -97,7 +100,7 @@ class HistoryBuilder:
         self._run: _Run | None = None
         self._zxid = 0
         self._time_ms = 0
-        # The state according to the rows so far: the mzxid of every existing znode, and every nonzero aversion.
+        # The tree as the rows built so far describe it: the mzxid of every existing znode, and every nonzero aversion.
         self._mzxids: dict[Path, int] = {}
         self._aversions: dict[Path, int] = {}
         self._tracker = ZnodeTracker(lambda acl: True)
@@ -111,8 +114,8 @@ class HistoryBuilder:
 
         Args:
             transactions: The logged transactions in zxid order. None of them is after ``last_zxid``.
-            last_zxid: The zxid at which the history ends. It is after the last transaction if a snapshot is newer than
-                the logs.
+            last_zxid: The zxid at which the history ends. If a snapshot is newer than the logs, this is higher than the
+                zxid of the last transaction.
         """
         for transaction in transactions:
             zxid = transaction.zxid
@@ -120,7 +123,7 @@ class HistoryBuilder:
                 yield from self._start_run(zxid, int(transaction.at), follows_gap=True)
             elif zxid != self._zxid + 1:
                 # An epoch can end at any zxid, so zxids alone do not show whether its last transactions are missing.
-                # Only a snapshot from between the two transactions can show that.
+                # The only possible evidence is a snapshot whose zxid lies between those of the two transactions.
                 skipped = [snapshot for snapshot in self._snapshot_zxids if self._zxid < snapshot < zxid]
                 follows_gap = not is_successor(self._zxid, zxid) or any(map(counter_of, skipped))
                 if follows_gap or skipped:
@@ -159,7 +162,8 @@ class HistoryBuilder:
             if write.kind == "created":
                 self._mzxids[path] = zxid
                 continue
-            # The snapshot already had the effect of this or a later change, so the previous state is unknown.
+            # If the baseline lacks this znode, the snapshot already included this change or a later one. The state of
+            # the znode before this change is then unknown.
             if path not in self._mzxids and run.has_baseline:
                 run.missing_znodes.pop(path, None)
                 run.exact_zxid = max(run.exact_zxid, zxid)
@@ -181,8 +185,8 @@ class HistoryBuilder:
         timeline.add(at_ms, zxid, len(self._mzxids), len(transaction.writes))
         if zxid <= run.exact_zxid:
             run.exact_since_ms = timeline.last_ms if zxid == run.exact_zxid else None
-        # The run has passed `exact_zxid` without meeting it. That happens if it is the start of an epoch, which is not
-        # a transaction.
+        # The run has passed `exact_zxid`, but no transaction had that zxid. This happens if `exact_zxid` is the start
+        # of an epoch.
         elif run.exact_since_ms is None:
             run.exact_since_ms = timeline.last_ms
         if self._zxid and epoch_of(zxid) != epoch_of(self._zxid):
@@ -250,7 +254,7 @@ class HistoryBuilder:
                 self._tracker.add_ephemeral(path, znode.owner)
             if self._mzxids[path] > previous_mzxid:
                 self._infer_writes(run, path, znode, acl, previous_mzxid)
-            # Servers set the ACL of the configuration at startup, with version -1.
+            # Ignore ACL version -1, which servers assign to /zookeeper/config at startup.
             if znode.aversion not in (-1, self._aversions.get(path, 0)):
                 self._aversions[path] = znode.aversion
                 row = self._build_undated_row(run, "acl", path)
@@ -269,7 +273,7 @@ class HistoryBuilder:
         self, run: _Run, path: Path, znode: Znode, acl: tuple[AclEntry, ...], previous_mzxid: int
     ) -> None:
         """Add inferred rows for a znode: its creation if it is new, and its last write if that was before the run."""
-        # An inferred change proves that transactions are missing. The configuration is an exception, because servers
+        # An inferred change proves that transactions are missing. /zookeeper/config is an exception, because servers
         # rewrite it at startup without a transaction.
         run.follows_gap |= path != CONFIG_PATH
         parent = parent_of(path)
@@ -307,7 +311,7 @@ class HistoryBuilder:
             self._add_row(Row(znode.mzxid, number, znode.mtime, "data", parent, name, znode.version, writes, data=data))
 
     def _build_undated_row(self, run: _Run, kind: Literal["deleted", "acl"], path: Path) -> Row:
-        """Return the row for a deletion or an ACL change, whose zxid and time a snapshot does not record."""
+        """Build the row for a deletion or an ACL change. A snapshot does not record when these happened."""
         return Row(
             run.first_zxid - 1,
             self._next_number(kind),
@@ -327,7 +331,7 @@ class HistoryBuilder:
         run = self._run
         if run is None:
             return
-        if run.exact_since_ms is None and is_last:  # A fuzzy snapshot is ahead of the logs.
+        if run.exact_since_ms is None and is_last:  # The snapshot is newer than the end of the logs.
             run.exact_since_ms = self._time_ms
         if run.exact_since_ms is None:
             # The logs end before the snapshot, so the deletions and ACL changes may have happened after this run. Leave

@@ -1,6 +1,6 @@
-"""Read the tree and the history from a data directory, and collect the damage that is found while reading.
+"""Read the tree and the history from a data directory, and report any corruption in its files.
 
-Unlike a server, the loader continues after damage, because a post-mortem needs every transaction that is left.
+Unlike a server, the loader keeps reading past damaged data, because a postmortem needs every surviving transaction.
 """
 
 from __future__ import annotations
@@ -51,7 +51,8 @@ class LoadingCanceledError(Exception):
 class LoadedTree:
     """The tree after the transaction ``zxid``.
 
-    ``at_ms`` is the time of that transaction. If no log has it, ``at_ms`` is the time of the latest write to a znode.
+    ``at_ms`` is the time of that transaction. If the transaction is not in any log, ``at_ms`` is the time of the latest
+    write to a znode.
     """
 
     fresh_tree: FreshTree
@@ -63,10 +64,10 @@ class LoadedTree:
 class Loader:
     """Load the tree and the history of a data directory.
 
-    The methods block, so they run in a thread. The event loop may read the attributes meanwhile.
+    The methods are blocking, so callers run them in a thread. The event loop may read the attributes in the meantime.
 
     Attributes:
-        percent: The progress of the current method.
+        percent: The progress of `load_tree` or `read_history`, whichever is running.
     """
 
     def __init__(self, directory: DataDirectory, max_memory_mb: int) -> None:
@@ -117,7 +118,11 @@ class Loader:
         return LoadedTree(*self._convert_to_tree(database, preview_bytes), database.zxid, at_ms)
 
     def read_history(self, timeline: Timeline) -> Iterator[Batch]:
-        """Yield the history up to the state of `load_tree`, and fill ``timeline``. Raise `OSError` if a read fails."""
+        """Yield the history that leads up to the tree from `load_tree`, and fill in ``timeline``.
+
+        Raises:
+            OSError: A file cannot be read.
+        """
 
         def on_progress(step: str, done: int, total: int) -> None:
             self._log_fraction = done / total
@@ -143,7 +148,7 @@ class Loader:
         )
 
     def _read_newest_snapshot(self) -> tuple[Database, int]:
-        """Return the newest intact snapshot's database, and the last zxid that the fuzzy snapshot may include."""
+        """Read the newest intact snapshot. Return its database and the highest zxid whose changes it may include."""
         for file in reversed(self.directory.snapshots):
             if (snapshot := self._read_snapshot(file, self._make_progress_callback(0, 25))) is not None:
                 return snapshot.database, snapshot.end_zxid or 0
@@ -243,9 +248,9 @@ class Loader:
         self._add_problem(next_zxid, Problem("missing-transactions", message, hint))
 
     def _add_problem(self, key: object, problem: Problem) -> None:
-        """Add a problem, unless an earlier pass over the files has found it."""
+        """Add a problem, unless an earlier pass over the files has already added one with the same ``key``."""
         if len(self._problems) >= MAX_PROBLEMS and key not in self._problems:
             key = "more"
             problem = Problem("damaged-log", "There are more problems than can be listed here.", CHECK_HINT)
-        # A file name that is not valid UTF-8 cannot be sent as JSON.
+        # Sanitize the message, because it may contain a file name that is not valid UTF-8 and cannot be sent as JSON.
         self._problems.setdefault(key, replace(problem, message=replace_control_characters(problem.message)))

@@ -1,4 +1,4 @@
-"""Offline replacements for the session and the mirror, which answer reads from a tree in memory."""
+"""Replacements for the ZooKeeper session and the mirror that serve an in-memory tree instead of using a server."""
 
 from __future__ import annotations
 
@@ -26,14 +26,17 @@ from zkbridge.zookeeper.session import Session
 
 @dataclass
 class ZnodeDetails:
-    """Data that the mirror's tree does not store: values longer than a preview, and ACLs other than the open one."""
+    """The data that the mirror's tree does not store: the full values of large znodes, and ACLs except `OPEN_ACL`."""
 
     values: dict[Path, bytes] = field(default_factory=dict)
     acls: dict[Path, tuple[AclEntry, ...]] = field(default_factory=dict)
 
 
 class OfflineSession(Session):
-    """Answer reads as a server would to a superuser, and reject all other requests. Call `open` instead of `run`."""
+    """Answer read requests without checking ACLs, and reject all other requests.
+
+    Start this session with `open` instead of `run`.
+    """
 
     _tree = Tree()
     _details = ZnodeDetails()
@@ -86,7 +89,7 @@ class OfflineSession(Session):
 
 
 class OfflineMirror(Mirror):
-    """A mirror that never runs, because its tree is loaded once and cannot change."""
+    """A mirror that does not watch for changes, because its tree is loaded once and never modified."""
 
     @property
     def is_live(self) -> bool:

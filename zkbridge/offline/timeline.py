@@ -1,6 +1,8 @@
-"""The recording for time travel in a data directory.
+"""Build the playback recording that lets users browse the past states of an offline ZooKeeper data directory.
 
-Only the ``status`` topic has frames. The znode topics are computed from the history, as they are for a live cluster.
+A recording is a sequence of frames, each of which updates a topic. Browsers load the frames in batches called segments.
+This recording contains frames only for the ``status`` topic. The znode topics are computed from the change history, as
+they are for a live cluster.
 """
 
 from __future__ import annotations
@@ -32,17 +34,18 @@ FRAMES_PER_SEGMENT = 2_000
 # The estimated size of one frame, used to report the size of the recording.
 COMPRESSED_FRAME_BYTES = 10
 
-# Once there are this many markers, no more are added for sessions.
+# A marker flags a notable event on the timeline. Session markers are dropped once there are this many markers in total.
 MAX_SESSION_MARKERS = 20_000
 
 _get_time = attrgetter("at")
 
 
 class Timeline:
-    """The zxid and the size of the tree after each millisecond that has a transaction.
+    """Record the zxid and the number of znodes over time, with one entry per millisecond in which a transaction ran.
 
     Attributes:
-        exact_ranges: The first and last millisecond of each period in which the history has the exact tree, in order.
+        exact_ranges: The periods for which the tree can be reconstructed exactly, oldest first. Each period is a pair
+            of its first and last millisecond.
     """
 
     def __init__(self) -> None:
@@ -59,7 +62,11 @@ class Timeline:
         return self._times_ms[-1]
 
     def add(self, at_ms: int, zxid: int, znode_count: int, change_count: int) -> None:
-        """Add the state after a transaction. If a leader's clock was behind, the previous time is kept."""
+        """Record the state after a transaction.
+
+        If ``at_ms`` is not later than the last entry, update that entry instead of adding one. This keeps the entries
+        in order even if a new leader's clock was behind.
+        """
         self._change_total += change_count
         if self._times_ms and at_ms <= self._times_ms[-1]:
             self._zxids[-1] = zxid
@@ -72,15 +79,17 @@ class Timeline:
             self._change_totals.append(self._change_total)
 
     def mark(self, kind: MarkerKind, message: str) -> None:
-        """Add a marker at the latest time."""
+        """Add a marker at the time of the most recent transaction."""
         if kind != "session" or len(self._markers) < MAX_SESSION_MARKERS:
             self._markers.append(RecordedMark(self.last_ms, kind, message, "", Sources()))
 
     def read_segment(self, at: float, status: Status) -> EncodedSegment:
-        """Return the segment that contains a time, or else the next one, or else the last one.
+        """Return the segment that contains the time ``at``.
+
+        If no segment contains that time, return the next segment. If there is no later segment, return the last one.
 
         Args:
-            status: The current status. Each frame overrides its zxid and its number of znodes.
+            status: The current status. It is the template for the frames, which replace only the zxid and znode count.
         """
         first_ms, last_ms = next(
             ((first_ms, last_ms) for first_ms, last_ms in self.exact_ranges if at < last_ms + 1), self.exact_ranges[-1]

@@ -22,11 +22,11 @@ IDLE_TIMEOUT_MS = 60_000
 # If more subtrees than this are active under one top-level znode, their bursts are merged into one.
 MAX_SUBTREES = 3
 
-# A burst that consists only of ephemeral znodes is listed once it has this many changes. Smaller ones are usually
-# members that join or leave, which the summary already reports.
+# A burst that affects only ephemeral znodes is not listed until it has this many changes. Smaller bursts are usually
+# caused by members joining or leaving, which the summary already reports.
 MIN_EPHEMERAL_CHANGES = 20
 
-# Each update is recorded for time travel, so the count of a long-running burst is updated less often.
+# A long-running burst is updated less often, because every update takes space in the time travel recording.
 UPDATE_INTERVAL_MS = 1_000
 LONG_RUNNING_UPDATE_INTERVAL_MS = 10_000
 LONG_RUNNING_MS = 60_000
@@ -34,7 +34,7 @@ LONG_RUNNING_MS = 60_000
 
 @dataclass
 class _Tally:
-    """The running totals of an ongoing burst. ``owner`` is the session that owns all of its znodes, if any."""
+    """The running totals of an ongoing burst. ``owner`` is set if one session owns all of the burst's znodes."""
 
     id: str
     kind: BurstKind
@@ -74,7 +74,7 @@ class BurstTracker:
     Args:
         is_omitted: Returns whether to leave out the burst at a path.
         get_name: Returns a session's display name, or '' if it has none.
-        get_name_sources: Returns the znodes that this name is derived from.
+        get_name_sources: Returns the znodes that a session's display name is derived from.
 
     Attributes:
         bursts: The most recently active bursts, by ID.
@@ -96,8 +96,9 @@ class BurstTracker:
 
     def add(self, changes: Sequence[Change]) -> None:
         """Count a batch of changes. They appear in `bursts` after the next `update`."""
-        # Inferred changes are normally skipped, because they happened at an unknown time. After an overload they are
-        # recent, so they are counted, although the mirror may have missed some while it reloaded the tree.
+        # Inferred changes are normally skipped, because they happened at an unknown time. The exception is an overload,
+        # in which a flood of writes makes the mirror reload the tree. The inferred changes are then known to be recent,
+        # so they are counted.
         is_overload = any(change.overloaded for change in changes)
         for change in changes:
             if change.kind == "gap" or change.kind == "children" or (change.inferred and not is_overload):
@@ -107,7 +108,7 @@ class BurstTracker:
                 tally.count += change.writes
                 tally.ephemeral_count += change.writes if change.owner else 0
         if is_overload:
-            # The changes that the reload skipped can belong to any ongoing burst.
+            # The mirror may have missed changes while reloading, and those could belong to any ongoing burst.
             for tallies in self._tallies.values():
                 for tally in tallies.values():
                     tally.is_incomplete = True
@@ -130,7 +131,7 @@ class BurstTracker:
         return has_changed
 
     def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
-        """Drop the bursts that are derived from znodes that ``is_allowed`` rejects."""
+        """Keep only the bursts whose source znodes pass ``is_allowed``."""
         self.bursts = {key: burst for key, burst in self.bursts.items() if is_allowed(burst.sources or Sources())}
         for key, tallies in self._tallies.items():
             self._tallies[key] = {
@@ -145,7 +146,7 @@ class BurstTracker:
             if top_level == "/zookeeper":
                 return None
             if len(self._tallies) >= MAX_BURSTS:
-                top_level = "/"  # A client that writes to countless top-level znodes must not exhaust the memory.
+                top_level = "/"  # Limit memory use when a client writes to very many top-level znodes.
             tallies = self._tallies.setdefault((kind, top_level), {})
         if top_level in tallies:
             return tallies[top_level]

@@ -1,4 +1,4 @@
-"""The ``node.dismiss`` command, which removes a dead node from the diagram."""
+"""The ``node.dismiss`` command, which removes a dead node (a client process) from the diagram."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from zkbridge.runtime.dispatcher import Dispatcher
 
 
 def require_node(find_node: Callable[[str], Node | None], node_id: str) -> Node:
-    """Return a node of the diagram, or raise `CommandError` if there is none with this ID."""
+    """Return the node with this ID, or raise `CommandError` if the diagram has no such node."""
     node = find_node(node_id)
     if node is None:
         raise CommandError(

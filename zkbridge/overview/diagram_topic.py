@@ -1,4 +1,10 @@
-"""The ``diagram`` topic: the members of a group, combining the tree with what each node reports."""
+"""The ``diagram`` topic, which shows the members of a group and their states.
+
+A group is an application, election, lock or registry that was detected in the tree. The diagram combines the group's
+znodes with information from the servers and with the reports of the lab's nodes.
+
+Each member has a slot, which is a position in the diagram that does not change when other members join or leave.
+"""
 
 from __future__ import annotations
 
@@ -39,12 +45,13 @@ _MAX_WATCHES_PER_NODE = 8
 # a third of its timeout, and abandons a silent connection after two thirds.
 _SILENCE_TIMEOUT_FRACTION = 2 / 3
 
-# The diagram is refreshed for this much longer than an element is visible, so that the element's removal is published.
+# Some elements, such as fired watches, are shown only for a limited time. Keep refreshing the diagram for this long
+# after such an element expires, so that browsers receive a diagram without it.
 _REFRESH_MARGIN_MS = 1_000
 
 
 class DiagramRenderer:
-    """Render a group's slots using the process states, the tree and the servers' responses."""
+    """Build a group's diagram from the state of its members' processes, the tree, and the servers' responses."""
 
     def __init__(
         self,
@@ -120,7 +127,11 @@ class DiagramRenderer:
     def _render_node(
         self, member_id: str, slot: Slot, group: Path, queue: list[Path], is_leader: bool, watches: list[str], now: Ms
     ) -> Node:
-        """Render one member. ``queue`` lists the members' znodes in succession order, or is empty if there is none."""
+        """Render one member.
+
+        ``queue`` lists the members' znodes in the order in which they will become the leader. It is empty if the group
+        has no such order.
+        """
         process = self._correlator.get_process(member_id)
         session = parse_hex(process.session)
         ephemerals = sorted(self._tree.owners.get(session, ())) if session else []
@@ -174,13 +185,19 @@ class DiagramRenderer:
         )
 
     def _find_server(self, process: Process, session_info: TrackedSession) -> str:
-        """Return the ID of the server that lists the session, or else of the server that the node itself reports."""
+        """Return the ID of the server that the member is connected to.
+
+        Prefer the server that lists the member's session. If there is none, use the address that the node reports.
+        """
         if session_info.connected and session_info.server:
             return session_info.server
         return self._sessions.server_ids_by_address.get(process.server, "")
 
     def _joined_at(self, slot: Slot) -> Ms | None:
-        """Return when the member's znode was created, falling back to its ctime, which uses the ensemble's clock."""
+        """Return when the member's znode was created.
+
+        If Zooscope did not observe the creation, use the znode's ctime, which comes from the ensemble's clock.
+        """
         join_event = self._correlator.log.get(("joined", slot.path))
         znode = self._tree.get(slot.path) if slot.is_present else None
         if join_event is not None and not join_event.is_inferred:
@@ -229,8 +246,8 @@ class DiagramRenderer:
     def _watch_targets(self, group_slots: GroupSlots, now: Ms) -> dict[str, list[str]]:
         """Return the members that each member watches.
 
-        The watches of a traced client come from its requests. An untraced lab node reports its own watches. For any
-        other client, they come from the servers' watch lists.
+        If a client connects through the tracing proxy, its watches are derived from its requests. Otherwise, a lab node
+        reports its own watches, and the watches of any other client come from the servers' watch lists.
         """
         members_by_path = {slot.path: member_id for member_id, slot in group_slots.slots.items() if slot.is_present}
         listed = self._listed_watch_targets(members_by_path) if now - self.listed_watches.at < WATCH_LIST_TTL_MS else {}
@@ -341,9 +358,9 @@ _MAX_OTHER_GROUPS = 16
 
 
 class DiagramTopic:
-    """Build the diagrams of the main group and of the most recently viewed other groups.
+    """Build the diagrams of the main group and of any other groups that were viewed recently.
 
-    Each member has a slot, which is a position in the diagram that does not change when other members join or leave.
+    The main group is ``fixed_main_group`` if that is given. Otherwise, `ApplicationDetector.main_group` chooses it.
 
     Args:
         describe_link: Returns the state of a process's network links.
@@ -421,11 +438,17 @@ class DiagramTopic:
 
     @property
     def followed_group(self) -> Path:
-        """The group that is shown by default: that of the current scenario once it exists, otherwise the main group."""
+        """The group that is shown by default.
+
+        This is the group that the current scenario acts on, if that group exists. Otherwise, it is the main group.
+        """
         return self._scenario_group if self._detector.get(self._scenario_group) is not None else self._main.path
 
     def lanes(self, group: Path, now: Ms) -> tuple[list[Lane], Path]:
-        """Return a group's timeline lanes in slot order, and its path. ``group`` defaults to `followed_group`."""
+        """Return a group's timeline lanes in slot order, and the group's path.
+
+        If ``group`` is '', `followed_group` is used.
+        """
         group = group or self.followed_group
         slots = sorted(self._get_group_slots(group, now).slots.items(), key=lambda item: item[1].number)
         lanes = [
@@ -478,7 +501,10 @@ class DiagramTopic:
         return group_slots
 
     def on_classroom(self, value: Classroom) -> bool:
-        """Update the participants. Return whether any were removed, or the set of unresponsive ones changed."""
+        """Update the classroom participants.
+
+        Return True if a participant was removed from the diagram, or if the set of unresponsive participants changed.
+        """
         previous = self._renderer.participants
         participants = {
             f"{CLASSROOM_PATH}/c_{participant.number:010d}": participant for participant in value.phones.values()

@@ -1,4 +1,8 @@
-"""Measure failovers from the event log, with detection and election reported separately."""
+"""Measure how long leader failovers take, based on the event log.
+
+A failover has two phases, which are timed separately. Detection lasts from the fault until the old leader's ephemeral
+znode is deleted. The election lasts from that deletion until a new leader takes over.
+"""
 
 from __future__ import annotations
 
@@ -20,14 +24,14 @@ _FAILOVER_CAUSES: dict[type[Event], FailureCause] = {
 
 
 def last_failover(correlator: EventCorrelator, group: Path) -> Failover | None:
-    """Return the last change of a group's leader, or None if none was observed."""
+    """Return the most recent failover of the election at the path ``group``, or None if no failover was observed."""
     current = correlator.groups.get(group)
     election = correlator.log.get(("elected", current.leader)) if current is not None else None
     return _trace_failover(election) if isinstance(election, ev.LeaderElected) else None
 
 
 def measure_failover(election: ev.LeaderElected) -> FailoverTiming | None:
-    """Return the timing of the failover that ended with this election, or None if its start was not observed."""
+    """Return the timing of the failover that led to ``election``, or None if the failover's start was not observed."""
     traced = _trace_failover(election)
     if traced is not None and traced.detection_ms is not None:
         election_ms = round(election.at - traced.at, 1)
@@ -42,7 +46,10 @@ def measure_failover(election: ev.LeaderElected) -> FailoverTiming | None:
 
 
 def _trace_failover(election: ev.LeaderElected) -> Failover | None:
-    """Follow the causes of an election back to the fault that started it. Only the lab records faults."""
+    """Follow the chain of causes from an election back to the fault that triggered the failover.
+
+    Faults are recorded only in the demo lab. If no fault is known, the result has no cause and no detection time.
+    """
     deletion = next((event for event in iter_causes(election) if isinstance(event, ev.EphemeralDeleted)), None)
     if deletion is None:
         return None
@@ -52,7 +59,7 @@ def _trace_failover(election: ev.LeaderElected) -> Failover | None:
         return Failover(deletion.at, deletion.subject, election.subject, election_ms=election_ms)
     fault = faults[-1]  # The root cause.
     is_clean_exit = isinstance(fault, ev.ProcessExited) and fault.reason is ev.ExitReason.STOPPED
-    was_closed = is_clean_exit and deletion.at - fault.at < CLEAN_CLOSE_WINDOW_MS
-    cause: FailureCause = "stopped" if was_closed else _FAILOVER_CAUSES[type(fault)]
+    was_session_closed = is_clean_exit and deletion.at - fault.at < CLEAN_CLOSE_WINDOW_MS
+    cause: FailureCause = "stopped" if was_session_closed else _FAILOVER_CAUSES[type(fault)]
     detection_ms = round(deletion.at - fault.at, 1)
     return Failover(deletion.at, deletion.subject, election.subject, detection_ms, election_ms, cause)

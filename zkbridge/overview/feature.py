@@ -1,7 +1,8 @@
 """Set up the Overview page.
 
-This registers the ``diagram``, ``timeline``, ``groups``, ``summary`` and ``activity`` topics, and the ``node.dismiss``
-command.
+This module registers the ``diagram``, ``timeline``, ``groups``, ``summary`` and ``activity`` topics, and the
+``node.dismiss`` command. A node is a client process that appears in the diagram. A group is an application, an
+election, a lock or a registry that was detected in the tree.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ T = TypeVar("T")
 
 
 class OverviewFeature:
-    """Own the state behind the Overview page's topics, and update it from the bridge's inputs.
+    """Hold the state from which the Overview page's topics are computed, and update it from the bridge's inputs.
 
     Attributes:
         diagram_changed: Sent when only the appearance of a node has changed.
@@ -148,9 +149,9 @@ class OverviewFeature:
         ).register(services.dispatcher)
 
     def persist(self, records: RecordStore, clock: Callable[[], Ms]) -> None:
-        """Keep the summary, the bursts, the timeline and the leader terms across restarts."""
+        """Save the summary, the bursts of changes, the timeline and each group's leader history across restarts."""
         if self._context.profile.is_managed:
-            return  # The lab replays its process log instead, which also covers the downtime.
+            return  # In the lab, this state is rebuilt from the process log, which also covers the bridge's downtime.
         previous = self._previous_runs
         initial = self._initial_state
 
@@ -203,14 +204,14 @@ class OverviewFeature:
         )
 
     def get_group_of(self, node_id: str) -> Path:
-        """Return the election that a node has reported, or else the main group."""
+        """Return the path of the election that a node has reported joining, or else that of the main group."""
         return self._correlator.get_process(node_id).election or self.diagram.main_group
 
     def find_node(self, node_id: str, now_ms: Ms) -> Node | None:
         return self.diagram.value(self.get_group_of(node_id), now_ms).nodes.get(node_id)
 
     def dismiss(self, node_id: str) -> bool:
-        """Remove a dead node from the diagram, and return whether it was there."""
+        """Remove a dead node from the diagram, and return whether the node was being shown."""
         was_shown = self.diagram.dismiss(node_id)
         self.layout_changed.send()
         return was_shown
@@ -241,7 +242,7 @@ class OverviewFeature:
         return truncate_groups(groups, histories)
 
     def _filter_previous_runs(self) -> None:
-        """Apply the current ACLs to the restored records, if the tree has been read."""
+        """Drop the restored records that reveal unreadable znodes. No records are dropped until the tree is loaded."""
         if self._initial_state.live_since is not None:
             visible = RevocationFilter(self._context.tree, Revocation(protected=(), pruned=()))
             self._previous_runs.retain(visible.allows)

@@ -1,4 +1,4 @@
-"""Limit the size of the ``groups`` topic."""
+"""Limit the size of the ``groups`` topic, which lists the detected elections, locks and other applications."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import msgspec
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.groups import Group, GroupHealth, Groups, Leadership
 
-# A browser parses this much in about a second.
+# A browser takes about a second to parse this much JSON.
 MAX_TOPIC_BYTES = 8_000_000
 
 _MAX_GROUPS = 10_000
@@ -19,7 +19,10 @@ _STATE_PRIORITY: tuple[GroupHealth, ...] = ("broken", "attention", "unknown", "o
 
 
 def truncate_groups(groups: Mapping[Path, Group], leader_history: Mapping[Path, list[Leadership]]) -> Groups:
-    """Return as many groups as fit, and the number omitted. Recognized and unhealthy groups take priority."""
+    """Return the groups that fit within the size limits, together with the number of omitted groups.
+
+    Recognized applications are included before unrecognized groups. Within each category, unhealthy groups come first.
+    """
 
     def rank(group: Group) -> tuple[bool, int, Path]:
         return not group.kind, _STATE_PRIORITY.index(group.state), group.path

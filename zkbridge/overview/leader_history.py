@@ -1,6 +1,7 @@
 """Track the leader terms and the missing members of each group for 24 hours.
 
-Both are derived from events but stored separately, because the event log retains only a few hundred events.
+A group is an application, election, lock or registry that was detected in the tree. Terms and missing members are
+derived from events. They are stored outside the event log, because the log retains only a few hundred events.
 """
 
 from __future__ import annotations
@@ -38,11 +39,11 @@ class LeaderHistory:
     def __init__(self, correlator: EventCorrelator) -> None:
         self._correlator = correlator
         self._terms: dict[Path, deque[Leadership]] = {}
-        # For each group, maps a term's start time to its election event. The failover timing is computed on demand,
-        # because later observations can refine it.
+        # For each group, maps a term's start time to its election event. The failover timing is computed from that
+        # event on demand, because later observations can make the timing more precise.
         self._elections: dict[Path, dict[Ms, ev.LeaderElected]] = {}
-        # Maps each group to the term that was open when the bridge disconnected, and to that term's start time
-        # according to the leader's znode. An entry is removed when an event about its group arrives.
+        # The terms that were in progress when the bridge disconnected, by group. Each value is (term, start time
+        # according to the leader's znode). An entry is removed if its group is deleted or changes its leader.
         self._interrupted_terms: dict[Path, tuple[Leadership, Ms | None]] = {}
         correlator.log.listeners.append(self.on_event)
 
@@ -112,7 +113,7 @@ class LeaderHistory:
         return group_state.since if group_state is not None else None
 
     def _begin_inferred_term(self, group: Path, term: Leadership, at: Ms) -> None:
-        """Record a term that was in progress at ``at``, and whose start was not observed."""
+        """Record a term whose start was not observed. The term is known to have begun no later than ``at``."""
         reported_since = self._reported_term_start(group) if term.leader else None
         since = at if reported_since is None else min(reported_since, at)
         self._begin_term(group, msgspec.structs.replace(term, since=since, since_or_earlier=reported_since is None))
@@ -135,11 +136,11 @@ class _Absence(NamedTuple):
 
 
 class AbsenceTracker:
-    """Track members that left and have not returned. A returning member has the same name but a new session."""
+    """Track members that left and have not returned. Members are matched by name, because their sessions change."""
 
     def __init__(self, correlator: EventCorrelator) -> None:
         self._correlator = correlator
-        # For each group, maps the stable name of a missing member to its absence.
+        # The missing members of each group, keyed by the member's name without its host (see `stable_name`).
         self._absences: dict[Path, dict[str, _Absence]] = {}
         correlator.log.listeners.append(self.on_event)
 
@@ -158,7 +159,10 @@ class AbsenceTracker:
         self._absences = {group: missing for group, missing in self._absences.items() if is_unaffected(group)}
 
     def annotate(self, group: Group, now: Ms) -> Group:
-        """Return the group with its missing members: those that left, and those that its own znodes list as missing."""
+        """Return ``group`` annotated with its missing members.
+
+        A member is missing if it has left and not returned, or if the application's own znodes list it as missing.
+        """
         missing = self._absences.get(group.path, {})
         if group.failed or not (missing or group.missing):
             return group

@@ -1,8 +1,10 @@
 """Keep the summary entries, bursts, timeline and leader terms across restarts of the bridge.
 
-Records are stored in their rendered form, because an event can only be described while its group and its clients are
-known. Entries, spans and terms that were open when a run ended are closed at that time, and the downtime is shown as
-unknown.
+A run lasts from the start of a bridge process until its exit. Entries, spans and terms that were still open when a run
+ended are restored with the end of the run as their end time. The downtime between runs is shown as a gap.
+
+Records are stored as they are displayed, rather than as raw events. Describing an event requires its group and its
+clients, which a later run may not know.
 """
 
 from __future__ import annotations
@@ -42,11 +44,11 @@ class PreviousRuns:
     For each kind of record, ``restore_*`` loads the saved records, ``extend_*`` adds them to a topic's value, and
     ``list_*`` returns the records to save.
 
-    ACLs may have changed during the downtime, so a record that is derived from znodes is withheld until `retain` has
-    been called with the current tree.
+    ACLs may have changed during the downtime. A record that is derived from znodes is therefore withheld until `retain`
+    has checked it against the current tree.
 
     Args:
-        started_at: When this run started. It also makes the IDs of this run's records unique across runs.
+        started_at: When this run started. This time also prefixes the IDs of this run's records, to keep them unique.
     """
 
     def __init__(self, started_at: Ms) -> None:
@@ -60,7 +62,7 @@ class PreviousRuns:
         self._has_checked_acls = False
 
     def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
-        """Drop the records that are derived from znodes that ``is_allowed`` rejects."""
+        """Keep only the records whose source znodes pass ``is_allowed``."""
 
         def is_visible(sources: Sources | None, group: Path = "") -> bool:
             return sources is not None and is_allowed(sources | Sources.of([group]))
@@ -135,7 +137,10 @@ class PreviousRuns:
         self._downtime_start = ended_at if ended_at < self._started_at else None
 
     def extend_timeline(self, timeline: Timeline, group: Path, live_since: Ms | None, now: Ms) -> Timeline:
-        """Add the restored items that belong to the timeline's lanes, and a gap that ends at ``live_since``."""
+        """Add the restored events and spans that belong to the timeline's lanes.
+
+        The downtime is added as a gap that ends at ``live_since``, the time when this run first read the tree.
+        """
         lane_ids = {lane.id for lane in timeline.lanes}
         events = [
             event.item
@@ -229,7 +234,7 @@ class PreviousRuns:
 
 
 def _keep_newest(records: Mapping[str, Record[T]], limit: int, since_ms: Ms = 0) -> dict[str, Record[T]]:
-    """Return at most ``limit`` records that are ongoing or not older than ``since_ms``."""
+    """Return the newest ``limit`` records, omitting any from before ``since_ms``. Ongoing records count as newest."""
 
     def get_time(key: str) -> Ms:
         at_ms = records[key].at_ms

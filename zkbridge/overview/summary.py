@@ -1,7 +1,11 @@
 """The ``summary`` topic, in which each entry describes one chain of causally related events.
 
-An entry lists its events in chronological order, followed by the resulting state: the current leader, and what is
-expected next. Once a chain is final, its text no longer changes.
+An entry is a few sentences of text. It describes the events in chronological order, in one clause per event or set of
+similar events. It then describes the resulting state: who leads now, and what is expected to happen next. The
+dashboard shows the most important entry as its headline.
+
+A chain becomes *final* when no more events are expected for it, and is then no longer rendered on every refresh.
+The *initial* entry describes the cluster as Zooscope found it at startup. A *node* is a client process of the lab.
 """
 
 from __future__ import annotations
@@ -41,12 +45,12 @@ from zkbridge.protocol.scenarios import ResultSpan, ScenarioRun, Step
 
 MAX_ENTRIES = 50
 
-# The number of events that an entry describes. Further events are only counted.
+# The maximum number of clauses in an entry. Any further clauses are replaced with "and N more".
 MAX_CLAUSES = 4
 
 _MAX_DESCRIBED_GROUPS = 3
 
-# Above this number, znode changes, joins and repeated events are reported as a count.
+# If a chain has more than this many znode changes, joins or repetitions of an event, they are reported as a count.
 _AGGREGATION_THRESHOLD = 3
 
 MAX_EVENTS_PER_CHAIN = 100
@@ -54,16 +58,17 @@ MAX_EVENTS_PER_CHAIN = 100
 # A chain becomes final after this long without an event, unless an outcome is pending.
 SETTLE_MS = 3_000
 
-# While lab nodes are still joining, the startup phase ends only after this long without an event.
+# While lab nodes are still joining the election, the startup phase ends only after this long without an event.
 _NODE_STARTUP_SETTLE_MS = 10 * SETTLE_MS
 
-# Ensemble events are attributed to a server's failure or start within this time.
+# An ensemble event, such as an election, is added to the chain of a server's failure or start if it occurs within this
+# time of the chain's latest event.
 INCIDENT_WINDOW_MS = 15_000
 
-# How long an event waits for its cause to be reported, before it is summarized without one.
+# How long to wait for an event's cause to be reported. After that, the event is summarized without a cause.
 CAUSE_TIMEOUT_MS = 1_000
 
-# How long the loss of an application's leader stays the headline if there is no successor.
+# If an application loses its leader and no successor is elected, that entry remains the headline for up to this long.
 LEADERLESS_HEADLINE_MS = 3_600_000
 
 # After an outage, these events are attributed to the start of a server rather than to the original failure.
@@ -116,7 +121,7 @@ _STARTUP_EVENTS = (
     *(kind for kind in _ENSEMBLE_EVENTS if kind not in (ev.ServerDown, ev.QuorumLost)),
 )
 
-# If an entry has too many clauses, these events are dropped in this order. The timeline still shows them.
+# If an entry has too many clauses, these event types are dropped in the listed order. The timeline still shows them.
 _OPTIONAL_EVENTS = (
     ev.EphemeralDeleted,
     ev.SessionLossNoticed,
@@ -151,31 +156,32 @@ _STANDALONE_EVENTS = (ev.EnsembleReconfigured, ev.WriteRefused, ev.WorkloadUpdat
 class EventChain(msgspec.Struct, eq=False):
     """The related events from which one summary entry is rendered.
 
-    ``category`` says what the chain is about. It is a node ID, a group's path, 'ensemble', 'ensemble up',
-    'ensemble down', 'znodes', 'initial' or 'scenario'.
+    ``category`` says what the chain is about. It is usually a node ID, a group's path, 'ensemble', 'ensemble up',
+    'ensemble down', 'znodes', 'initial' or 'scenario'. An event that needs a chain of its own has a unique category.
     """
 
     id: str
     category: str
     at: Ms
     latest_at: Ms
-    # The scenario step whose result the entry shows. Before the first result, a placeholder holds the title.
+    # The scenario step whose result the entry shows. Until the scenario has a result, this is a placeholder step that
+    # contains the scenario's title.
     step: Step | None = None
     events: list[Event] = []
     # The number of events of each type, including those that were not stored because of `MAX_EVENTS_PER_CHAIN`.
     counts: Counter[type[Event]] = msgspec.field(default_factory=Counter)
     create_modes: Counter[ev.CreateMode] = msgspec.field(default_factory=Counter)
-    # The deepest path at or above all changed znodes.
+    # The root of the smallest subtree that contains all changed znodes.
     common_ancestor: Path = ""
     # The shortest changed path for each type of event.
     shortest_paths: dict[type[Event], Path] = {}
     entry: SummaryEntry | None = None
-    # The last description of the ensemble in which no election was pending.
+    # The most recent text about the ensemble's leader that was written while no election was pending.
     ensemble_state: Sentence = msgspec.field(default_factory=Sentence)
     is_final: bool = False
 
     def add(self, event: Event) -> bool:
-        """Count an event, and return whether it was also stored."""
+        """Add an event to the chain's counts, and store the event if there is room. Return whether it was stored."""
         self.is_final = False
         self.at = min(self.at, event.at)
         self.latest_at = max(self.latest_at, event.at)
@@ -212,7 +218,7 @@ class InitialState(msgspec.Struct):
     cluster: str
     # Why the bridge has not connected yet.
     problem: str = ""
-    # When the mirror was first in sync.
+    # When the bridge's copy of the tree was first in sync with ZooKeeper.
     live_since: Ms | None = None
     znode_count: int = 0
 
@@ -246,7 +252,10 @@ class SummaryBuilder:
         return Summary(entries, [chain.id for chain in order if chain.id in entries])
 
     def retain(self, is_allowed: Callable[[Sources], bool], is_visible: Callable[[Event], bool]) -> None:
-        """Drop the entries that would reveal inaccessible znodes. The initial entry is kept, but rendered again."""
+        """Drop the entries that would reveal inaccessible znodes.
+
+        The initial entry is never dropped. It is rendered again without those znodes instead.
+        """
 
         def is_shown(chain: EventChain) -> bool:
             sources = Sources.of([chain.common_ancestor, *chain.shortest_paths.values()]) | chain.ensemble_state.sources
@@ -320,7 +329,8 @@ class SummaryBuilder:
                 waiting.append(event)
             elif not event.is_inferred or isinstance(event, (ev.EphemeralDeleted, ev.SessionEnded)):
                 self._assign(event)
-                # Trim after every event. A burst can start thousands of chains, and each later event searches them all.
+                # Discard old chains after every event. Otherwise, a burst of events could start thousands of chains,
+                # and `_assign` would have to search all of them for each later event.
                 del self._chains[: -MAX_ENTRIES - 1]
         log.unsummarized = waiting
         self._check_startup_over(now)
@@ -358,7 +368,7 @@ class SummaryBuilder:
         if chain.add(event):
             self._chains_by_event[event.id] = chain
         for ancestor in iter_causes(event):
-            # Assign the causes that have no chain yet to this one, so that their other effects end up here too.
+            # If a cause has no chain yet, assign it to this chain, so that its other effects join this chain too.
             self._chains_by_event.setdefault(ancestor.id, chain)
 
     def _choose_chain(self, event: Event, cause_chain: EventChain | None) -> EventChain | None:
@@ -385,7 +395,7 @@ class SummaryBuilder:
         for chain in reversed(self._chains):
             if self._belongs_to(chain, event, category):
                 return chain
-        # Insert the new chain in chronological order, but never before the first one.
+        # Insert the new chain in chronological order, except that the first chain always stays first.
         index = len(self._chains)
         while index > 1 and self._chains[index - 1].at > event.at:
             index -= 1
@@ -394,7 +404,7 @@ class SummaryBuilder:
 
     def _is_omitted(self, event: Event) -> bool:
         if isinstance(event, ev.ZnodeEvent) and not self._correlator.is_detailed:
-            return True  # Outside the lab, the `activity` topic reports these.
+            return True  # Outside the lab, the `activity` topic reports znode changes.
         state = next((state for since, state in reversed(self._scenario_states) if since <= event.at), "")
         return state == "running" or (state == "resetting" and not isinstance(event, ev.QuorumLost))
 
@@ -402,7 +412,7 @@ class SummaryBuilder:
     def _belongs_to(chain: EventChain, event: Event, category: str) -> bool:
         """Return whether an event belongs to ``chain`` even though its cause is not in any chain."""
         if category == "ensemble":
-            # Elections and client reconnections belong to the server that failed or was started.
+            # Elections and client reconnections belong to the chain of the server that failed or was started.
             is_second_reconfig = isinstance(event, ev.EnsembleReconfigured) and chain.counts[ev.EnsembleReconfigured]
             return (
                 chain.category.startswith(category)
@@ -410,12 +420,13 @@ class SummaryBuilder:
                 and not is_second_reconfig
             )
         if category == "ensemble down" and event.at - chain.latest_at <= INCIDENT_WINDOW_MS:
-            # The lab stops a server after it has left the ensemble, and the JVM can take seconds to exit.
+            # The lab stops a server once a reconfiguration has removed it. The server's exit belongs to the chain of
+            # that reconfiguration, even though the JVM can take seconds to exit.
             changes = (other.change for other in chain.events if isinstance(other, ev.EnsembleReconfigured))
             if any(event.subject.removeprefix("server-") in change.left for change in changes):
                 return True
         if isinstance(event, _ACTION_EVENTS):
-            # Clients can report a server failure before the supervisor does.
+            # Clients can report a server failure before the supervisor does, so a chain for it may already exist.
             return (
                 category.startswith(chain.category)
                 and category != event.subject
@@ -450,7 +461,7 @@ class SummaryBuilder:
         self._is_startup_over = now - max(live_since, latest_at) > settle_ms
 
     def _outage_chain(self) -> EventChain | None:
-        """Return the chain that reports the current loss of quorum, which is the newest one about the ensemble.
+        """Return the chain that reports the current loss of quorum. This is the newest chain about the ensemble.
 
         Return None if there is a quorum, or if a scenario's result already reports the outage.
         """
@@ -479,7 +490,7 @@ class SummaryBuilder:
             self._add_failover_timing(sentence, chain)
             if chain is self._outage_chain():
                 self._write_outage(sentence, chain)
-            is_pending = self._write_aftermath(sentence, chain)
+            is_pending = self._write_resulting_state(sentence, chain)
         is_open = is_pending or (chain.category != "initial" and now - chain.latest_at <= SETTLE_MS)
         end = None if is_open else max((mark.at for mark in sentence.marks), default=chain.latest_at)
         if chain.category == "initial" and not self._is_startup_over:
@@ -491,7 +502,7 @@ class SummaryBuilder:
             self.version += 1
 
     def _render_step(self, chain: EventChain, step: Step, now: Ms) -> None:
-        """Render the result of a scenario step, with marks at the matching events in the log."""
+        """Render the result of a scenario step. Add a numbered mark wherever the text refers to a logged event."""
         sentence = Sentence()
         events = [event for event in reversed(self._correlator.log.sorted_events()) if event.at >= chain.at]
         for span in step.spans:
@@ -513,7 +524,7 @@ class SummaryBuilder:
                     if matches:
                         self._add_mark(sentence, matches[:1] if matches[0].subject == span.ref else matches)
         mark_times = [mark.at for mark in sentence.marks]
-        # The entry ends with its last event, not when the scenario started waiting for that event.
+        # Use the time of the last event as the entry's end time, rather than the time when the step began to wait.
         end = max(mark_times, default=step.at + (step.duration_ms or 0))
         entry = SummaryEntry(
             chain.id,
@@ -523,7 +534,7 @@ class SummaryBuilder:
             end=end,
             sources=self._sources(sentence),
         )
-        chain.is_final = now - chain.latest_at > SETTLE_MS  # Until then, more matching events can arrive.
+        chain.is_final = now - chain.latest_at > SETTLE_MS  # More matching events may still arrive.
         if entry != chain.entry:
             chain.entry = entry
             self.version += 1
@@ -597,16 +608,17 @@ class SummaryBuilder:
         occurrences = Counter[type[Event]](type(event) for event in events if isinstance(event, _FLAPPING_EVENTS))
         change_count = sum(total for kind, total in chain.counts.items() if issubclass(kind, ev.BULK_EVENTS))
         is_busy_group = chain.category.startswith("/") and sum(chain.counts.values()) > MAX_CLAUSES
-        # A session's end can affect several groups. One count of such events would attribute them all to one group.
+        # The end of a session can affect several groups. Event types that also occur in other groups are not merged
+        # into one count, because the count would attribute all those events to the chain's group.
         types_in_other_groups = {type(event) for event in events if event.group not in ("", chain.category)}
-        named_types = self._find_named_types(chain) if is_busy_group else set()
+        types_listed_by_name = self._find_types_listed_by_name(chain) if is_busy_group else set()
         clauses: dict[object, list[Event]] = {}
         action: ev.Action | None = None
         for event in events:
             if occurrences[type(event)] > _AGGREGATION_THRESHOLD:
                 if not isinstance(event, ev.BridgeReconnected):  # Repeated disconnections imply reconnections.
                     clauses.setdefault(type(event), [msgspec.structs.replace(event, count=occurrences[type(event)])])
-            elif type(event) in named_types:
+            elif type(event) in types_listed_by_name:
                 clauses.setdefault((type(event), event.group), []).append(event)
             elif (is_busy_group and type(event) not in types_in_other_groups) or (
                 isinstance(event, ev.BULK_EVENTS) and change_count > _AGGREGATION_THRESHOLD
@@ -620,8 +632,8 @@ class SummaryBuilder:
                 clauses.setdefault(self._clause_key(event, chain), []).append(event)
         return list(clauses.values())
 
-    def _find_named_types(self, chain: EventChain) -> set[type[Event]]:
-        """Return the event types (joins, departures) that involve few enough members to list them by name."""
+    def _find_types_listed_by_name(self, chain: EventChain) -> set[type[Event]]:
+        """Return the types of join and departure events whose members are few enough to be listed by name."""
         if self._correlator.get_application(chain.category) is None or len(chain.events) >= MAX_EVENTS_PER_CHAIN:
             return set()
         return {
@@ -632,7 +644,7 @@ class SummaryBuilder:
         }
 
     def _significant_events(self, chain: EventChain) -> list[Event]:
-        """Return the chain's events in chronological order, without those that other events imply."""
+        """Return the chain's events in chronological order, omitting any event that is implied by another."""
         failed = {
             event.subject
             for event in chain.events
@@ -650,7 +662,9 @@ class SummaryBuilder:
         if ev.QuorumLost not in last_quorum_events:
             return events
         is_standalone = self._correlator.quorum is not None and self._correlator.quorum.size == 1
-        if is_standalone or chain is self._outage_chain():  # `_write_outage` reports the loss, and there is no leader.
+        if is_standalone or chain is self._outage_chain():
+            # Omit the quorum and leadership events. They do not apply to a standalone server, and an ongoing outage is
+            # described by `_write_outage`.
             implied = (*_IMPLIED_BY_QUORUM_LOSS, ev.QuorumLost, ev.QuorumRestored, ev.ServerLeading)
             return [event for event in events if not isinstance(event, implied)]
         # The quorum can be lost and restored several times in quick succession. Report that as one loss.
@@ -661,7 +675,7 @@ class SummaryBuilder:
         ]
 
     def _clause_key(self, event: Event, chain: EventChain) -> object:
-        """Return a value that is equal for events that share a clause."""
+        """Return a grouping key. Events with the same key share a clause."""
         if isinstance(event, (ev.ClientSuspended, ev.ClientReconnected)):
             return type(event)
         if (
@@ -716,14 +730,14 @@ class SummaryBuilder:
             and (application := self._correlator.get_application(event.group)) is not None
             and application.kind != "lock"
         ]
-        # One crash can cause elections in several groups. The slowest one ends the outage.
+        # One crash can cause elections in several groups. Report the slowest, because the outage lasts until it ends.
         timings = [timing for timing in map(measure_failover, elections) if timing is not None]
         if not timings:
             return
         if description := format_failover(max(timings, key=lambda timing: timing.election_ms)):
             sentence.separate().text(description)
 
-    def _write_aftermath(self, sentence: Sentence, chain: EventChain) -> bool:
+    def _write_resulting_state(self, sentence: Sentence, chain: EventChain) -> bool:
         """Describe the state after the chain's events, and return whether an outcome is still pending."""
         events = [event for event in chain.events if not is_implied(event, self._correlator)]
         is_pending = False
@@ -750,7 +764,7 @@ class SummaryBuilder:
         """Describe the state of a node's session, and return whether the session is expected to end."""
         correlator = self._correlator
         process = correlator.get_process(subject)
-        # List the ephemerals in the node's election first.
+        # Sort the node's election znodes before its other ephemerals, because only the first znode is named.
         ephemerals = sorted(
             correlator.get_ephemerals(process.session), key=lambda path: parent_of(path) != parent_of(process.candidate)
         )
@@ -819,7 +833,7 @@ class SummaryBuilder:
         is_disconnected = correlator.disconnection is not None and correlator.disconnection in events
         reconnection = next((event for event in reversed(events) if isinstance(event, ev.BridgeReconnected)), None)
         quorum_loss = next((event for event in events if isinstance(event, ev.QuorumLost)), None)
-        # A lost quorum already implies that no changes were observed.
+        # After a loss of quorum, neither remark is needed, because the tree cannot change without a quorum.
         if is_disconnected and quorum_loss is None:
             sentence.text(" The data shown may be stale.")
         elif reconnection is not None and quorum_loss is None:
@@ -909,7 +923,7 @@ class SummaryBuilder:
             if initial.problem:
                 sentence.text(f" {initial.problem}")
             return True
-        # Describe leaderless applications first, then groups with a leader, then other recognized groups.
+        # Describe applications that lack a leader first, then groups with a leader, then other recognized groups.
         groups = sorted(
             correlator.groups.values(),
             key=lambda group: (
@@ -993,5 +1007,5 @@ _FAULT_STATES: dict[type[Event], str] = {
 
 
 def _action_key(action: ev.Action) -> object:
-    """Return a value that is equal for actions that can share one clause."""
+    """Return a grouping key. Actions with the same key can share a clause."""
     return type(action), action.user, action.is_automatic, format_detail(action)

@@ -1,6 +1,7 @@
 """The ``timeline`` topic, which arranges events and spans (periods such as "leading" or "paused") in lanes.
 
-There is one lane for each member of a group, one for the ensemble, and one for changes to other znodes.
+Each group, such as an election or a lock, has its own timeline. A timeline has one lane for each member of the group,
+one for the ensemble, and one for changes to other znodes.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ _HIDDEN_EVENTS = (ev.ExpiryRequested, ev.MemberAbsent, ev.GroupRemoved)
 # These events appear only in the timeline of the group in which they happened.
 _GROUP_EVENTS = (ev.MemberJoined, ev.LeaderElected, ev.LeaderLost)
 
-# Beyond this number of closed spans, the oldest are dropped and the timeline's window is shortened.
+# If there are more closed spans than this, the oldest ones are dropped and the timeline starts at a later time.
 MAX_CLOSED_SPANS = 2_000
 
 # Events that are at most this far apart belong to one burst.
@@ -42,11 +43,15 @@ def get_window_start(now: Ms) -> Ms:
 
 
 class SpanTracker:
-    """Derive spans from events. A span is identified by its lane, its kind and a scope: a group, a server or ''."""
+    """Derive spans from events.
+
+    A span is identified by its lane, kind and scope. The scope is the path of a group, the name of a server, or '' if
+    the span is not specific to either.
+    """
 
     def __init__(self) -> None:
-        # Maps (lane, kind) to the open span of each scope. A cluster can have thousands of locks, so scanning all
-        # spans for each event would be too slow.
+        # The open spans, indexed by (lane, kind) and then by scope. A cluster can have thousands of locks, so scanning
+        # all spans for each event would be too slow.
         self._open: dict[tuple[str, SpanKind], dict[str, Span]] = {}
         self._leader_lanes: dict[Path, str] = {}
         # Each closed span with its scope, oldest first.
@@ -76,7 +81,7 @@ class SpanTracker:
                 self._end(Event(self._reconfigured_at), ENSEMBLE_LANE, "down", scope=subject)
 
     def list_with_groups(self) -> list[tuple[Path, Span]]:
-        """Return each span with its group, or with '' if it belongs to all groups."""
+        """Return a (group, span) pair for each span. The group is '' if the span appears in every timeline."""
         all_spans = [*(entry for spans in self._open.values() for entry in spans.items()), *self.closed]
         return [(scope if scope.startswith("/") else "", span) for scope, span in all_spans]
 
@@ -111,7 +116,8 @@ class SpanTracker:
         elif isinstance(event, (ev.ProcessResumed, ev.SessionEnded)):
             self._end(event, subject, "paused", "unresponsive")
         elif isinstance(event, (ev.MemberJoined, ev.JoinReported)):
-            # A restarted bridge replays a node's exits but not its session expiries, so this span may still be open.
+            # A restarted bridge replays a node's exits but not its session expiries, so an earlier "unresponsive" span
+            # may still be open.
             self._end(event, subject, "unresponsive")
             self._begin(event, subject, "alive", group)
         elif isinstance(event, ev.EphemeralDeleted):
@@ -146,7 +152,7 @@ class SpanTracker:
 
 
 class TimelineBuilder:
-    """Build the timeline by replaying the event log, which is short.
+    """Build timelines by replaying the event log. This is cheap because the log has a limited size.
 
     When the log evicts an event, the spans that the event began or ended are kept.
     """
@@ -159,7 +165,10 @@ class TimelineBuilder:
         correlator.log.on_evicted = self._on_evicted
 
     def value(self, lanes: Sequence[Lane], group: Path, servers: Collection[str], now: Ms) -> Timeline:
-        """Return a group's timeline. ``lanes`` are its members in slot order. ``servers`` are the server IDs."""
+        """Return the timeline of ``group``.
+
+        ``lanes`` has one lane for each member, in display order. ``servers`` has the IDs of the current servers.
+        """
         correlator = self._correlator
         events = correlator.log.sorted_events()
         earliest = events[0].at if events and correlator.previous_bridge_exit is not None else correlator.started_at
@@ -195,11 +204,14 @@ class TimelineBuilder:
         return Timeline(all_lanes, timeline_events, visible_spans, start, evicted_count)
 
     def list_spans(self, servers: Collection[str]) -> list[tuple[Path, Span]]:
-        """Return the spans of all timelines, each with its group or ''."""
+        """Return the spans of all timelines as (group, span) pairs. The group is '' if all timelines share the span."""
         return self._replay(self._correlator.log.sorted_events(), servers).list_with_groups()
 
     def list_events(self, now: Ms) -> list[tuple[Path, TimelineEvent]]:
-        """Return the events of all timelines, each with its group or ''. Plain znode writes are left out."""
+        """Return the events of all timelines as (group, event) pairs, except for the events in the znodes lane.
+
+        The group is '' if the event is not specific to one group.
+        """
         events = []
         for event in self._correlator.log.sorted_events():
             lane = self._choose_lane(event, {event.subject}, event.group)
@@ -217,7 +229,7 @@ class TimelineBuilder:
         return spans
 
     def _render_cached(self, event: Event, lane: str, delta_ms: float | None) -> TimelineEvent:
-        """Render an event only if it has changed, which most events never do."""
+        """Render an event, reusing the previous result if the event is unchanged. Most events never change."""
         cache_key = (lane, delta_ms, msgspec.structs.astuple(event), self._correlator.names.version)
         if event.id not in self._cache or self._cache[event.id][0] != cache_key:
             self._cache[event.id] = (cache_key, self._render(event, lane, delta_ms))
@@ -239,7 +251,10 @@ class TimelineBuilder:
         )
 
     def _choose_lane(self, event: Event, lane_ids: set[str], group: Path) -> str:
-        """Return the event's lane, or '' to hide it. The initial state and members of other groups are hidden."""
+        """Return the lane for an event, or '' to hide the event.
+
+        The hidden events include those that only describe the initial state, and those about members of other groups.
+        """
         if isinstance(event, _HIDDEN_EVENTS):
             return ""
         if isinstance(event, (ev.LeaderElected, ev.LeaderLost)) and is_implied(event, self._correlator):

@@ -1,9 +1,9 @@
 """Wire types that the bridge, the web process and the browser exchange: frames, commands and topic values.
 
-This is the only part of `zkbridge` that the web process imports.
+The web process imports only this package and `zkbridge.ipc` from `zkbridge`.
 """
 
 import sys
 
-# The command that error messages suggest. In a source checkout, it is inside the virtual environment.
+# The command that error messages tell the user to run. In a source checkout, the executable is in .venv.
 CLI_COMMAND = ".venv/bin/zooscope" if sys.prefix.endswith("/.venv") else "zooscope"

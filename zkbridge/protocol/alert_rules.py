@@ -20,7 +20,7 @@ RECEIVER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,59}")
 
 MAX_DURATION_SECONDS = 86_400
 
-# Without a `clear` value, a rule clears at this fraction of its `above` threshold.
+# If a rule does not set `clear`, that threshold defaults to this fraction of its `above` threshold.
 DEFAULT_CLEAR_RATIO = 0.8
 
 _RULE_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9 ._-]{0,59}")
@@ -39,16 +39,22 @@ _KEYS_BY_KIND: dict[str, tuple[str, ...]] = {
     "sessions": ("above", "clear"),
     "members": ("path", "below", "clear"),
 }
-"""Maps each rule kind to the keys that it accepts in addition to the common ones. Only ``clear`` is optional."""
+"""Maps each rule kind to the keys that it accepts besides the common ones. All but ``clear`` are required."""
 
 
 class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
-    """An alert rule. It fires after ``for_seconds``, and resolves after being clear for ``clear_for`` seconds.
+    """An alert rule.
 
-    A ``lag`` (transactions), ``latency`` (ms) or ``sessions`` (ended per minute) rule is breached when its value
-    exceeds ``above``, and clears when the value is at most ``clear``. A ``members`` rule is breached when the group at
-    ``path`` has fewer than ``below`` members, and clears when the group has at least ``clear`` members.
-    A ``health`` rule is breached by each finding that has at least the rule's ``severity``.
+    The alert fires once the rule has been breached for ``for_seconds``. It resolves once the condition has been clear
+    for ``clear_for`` seconds.
+
+    A ``lag``, ``latency`` or ``sessions`` rule is breached when its value exceeds ``above``, and clears when the value
+    is at most ``clear``. The units are transactions, milliseconds, and ended sessions per minute, respectively.
+
+    A ``members`` rule is breached when the group at ``path`` has fewer than ``below`` members, and clears when the
+    group has at least ``clear`` members.
+
+    A ``health`` rule is breached by each health check finding that is at least as severe as the rule's ``severity``.
     """
 
     kind: RuleKind
@@ -79,7 +85,7 @@ DEFAULT_RULES: dict[str, Rule] = {
     "server-down": Rule("server-down", for_seconds=5, clear_for=5),
     "lag": Rule("lag", for_seconds=30, clear_for=30, above=1_000, clear=100),
     "stale": Rule("stale", for_seconds=15, clear_for=5),
-    # Shards are also without a leader for a few seconds during an election, and while a collection is created.
+    # The delay avoids false alarms: a Solr shard briefly has no leader during an election or while it is being created.
     "application": Rule("application", "critical", for_seconds=15, clear_for=5),
     "outside-quorum": Rule("outside-quorum", for_seconds=30, clear_for=5),
     "separate-installations": Rule("separate-installations", "critical", for_seconds=3, clear_for=5),
@@ -89,7 +95,7 @@ DEFAULT_RULES: dict[str, Rule] = {
 
 
 class InvalidRuleError(ValueError):
-    """The rule ``name`` is invalid. ``message`` describes the problem, and ``key`` names the setting that has it."""
+    """An alert rule is invalid. ``name`` identifies the rule, and ``key`` identifies the invalid setting."""
 
     def __init__(self, message: str, name: str = "", key: str = "") -> None:
         super().__init__(message)
@@ -99,7 +105,7 @@ class InvalidRuleError(ValueError):
 
 
 def parse_rules(tables: Any) -> dict[str, Rule]:
-    """Parse the configuration's rule tables into rules by name. Raise `InvalidRuleError` if one is invalid."""
+    """Parse the configuration's rule tables into a dict keyed by name. Raise `InvalidRuleError` if any is invalid."""
     if not isinstance(tables, dict):
         raise InvalidRuleError("must be tables [clusters.NAME.alerts.RULE].")
     if len(tables) > MAX_RULES:

@@ -1,4 +1,7 @@
-"""The ``alerts`` topic and its commands: firing and resolved alerts, and the delivery state of the receivers."""
+"""Message types for the ``alerts`` topic and the alert commands.
+
+Browsers subscribe to the topic to get the firing and resolved alerts, and the delivery state of their notifications.
+"""
 
 from __future__ import annotations
 
@@ -26,15 +29,17 @@ Sender = Literal["", "this", "another", "nobody", "unknown"]
 
 
 class AlertRule(Message, frozen=True):
-    """The current state of an alert rule. Its settings are in `zkbridge.protocol.alert_rules.Rule`."""
+    """The current state of an alert rule. The rule's settings are in `zkbridge.protocol.alert_rules.Rule`."""
 
     kind: RuleKind
     severity: Severity
     description: str
     """A description of the rule's condition."""
     state: Literal["inactive", "pending", "firing", "unknown"] = "inactive"
-    """``pending``: the condition has not held for long enough yet. ``unknown``: there is no data, so no alert fires or
-    resolves."""
+    """``pending`` means that the condition is true, but has not been true for long enough to fire an alert.
+
+    ``unknown`` means that the rule has no data, so none of its alerts can fire or resolve.
+    """
 
 
 class Alert(Message, frozen=True):
@@ -47,15 +52,15 @@ class Alert(Message, frozen=True):
     fired_at: Ms
     message: str
     subject: str = ""
-    """What the alert is about: a server ID, a path or a finding ID. Empty if it is about the whole ensemble."""
+    """What the alert is about: a server ID, a path or a finding ID. Empty for ensemble-wide alerts."""
     value: float | None = None
     """The measured value that the rule compares with its threshold, if the rule has one."""
     unknown: bool = False
-    """Whether the rule currently lacks data, so that the condition may or may not still hold."""
+    """True if the rule currently has no data. It is then unknown whether the condition still holds."""
     recovering: bool = False
-    """Whether the condition has cleared, but not yet for ``clear_for`` seconds."""
+    """True if the condition cleared less than ``clear_for`` seconds ago, so the alert has not resolved yet."""
     sources: Sources = Sources()
-    """The znodes that the message of a ``health`` alert is derived from."""
+    """For a ``health`` alert, the znodes from which the message is derived."""
 
 
 class ResolvedAlert(Message, frozen=True):
@@ -74,7 +79,7 @@ class Delivery(Message, frozen=True):
     """The delivery state of the webhook, or of all Apprise receivers combined."""
 
     state: Literal["ok", "failing", "unknown"]
-    """The result of the last attempt. Unknown until the first attempt after the bridge started."""
+    """The result of the last delivery attempt, or ``unknown`` if there has been none since the bridge started."""
     queued: int = 0
     """The number of notifications that have not been delivered yet."""
     dropped: int = 0
@@ -97,7 +102,7 @@ class Alerts(Message, frozen=True):
     changed_at: Ms | None = None
     """When the rules were edited in the dashboard. None if the configured rules apply."""
     sender: Sender = ""
-    """Which bridge sends the alerts, if several bridges elect a sender.
+    """Which bridge process sends the alerts. This applies only if several bridges elect one of them as the sender.
 
     Only the sender reports ``webhook`` and ``notifications``.
     """
@@ -106,11 +111,11 @@ class Alerts(Message, frozen=True):
 # Parameters and results of the commands that read, change and test the rules.
 
 RuleTable = dict[str, Any]
-"""A rule with the keys of the configuration file. See `zkbridge.protocol.alert_rules.parse_rules`."""
+"""A rule in the same format as in the configuration file. See `zkbridge.protocol.alert_rules.parse_rules`."""
 
 
 class ChangeRules(Request, frozen=True):
-    """``alerts.change``: replace all rules, or restore the configured ones if ``rules`` is None."""
+    """``alerts.change``: replace all rules. If ``rules`` is None, restore the rules from the configuration."""
 
     rules: dict[str, RuleTable] | None
     actor: str = ""
@@ -121,7 +126,7 @@ class AlertRules(Message, frozen=True):
 
     rules: dict[str, RuleTable]
     receivers: list[str]
-    """The names that are valid in a rule's ``to``."""
+    """The receiver names that can be used in a rule's ``to`` field."""
     user: str = ""
     """The user who last edited the rules."""
     changed_at: Ms | None = None
@@ -144,4 +149,4 @@ class RuleTestResult(Message, frozen=True):
     messages: list[str] = []
     """The message of each alert whose condition holds now."""
     deliveries: dict[str, str] = {}
-    """Maps each receiver to the error from sending the test notification, or to '' on success."""
+    """Maps each receiver to an error message, or to '' if the test notification was sent successfully."""

@@ -23,7 +23,10 @@ class ReadTable(Request, frozen=True):
     table: str = ""
     """The table's ID, or empty for the application's default table."""
     filter: Annotated[str, Meta(max_length=MAX_FILTER_CHARS)] = ""
-    """Terms that must all match a row. ``COLUMN:VALUE`` matches a whole cell, and other terms match any substring."""
+    """Search terms. A row must match all of them.
+
+    A term of the form ``COLUMN:VALUE`` must match a whole cell. Any other term can match part of a cell.
+    """
     problems: bool = False
     """Whether to return only rows that have a problem."""
     sort: str = STATUS_COLUMN
@@ -41,7 +44,7 @@ class TableColumn(Message, frozen=True):
     title: str
     type: Literal["text", "number", "bytes"] = "text"
     key: bool = False
-    """Whether the column is one of those that identify a row."""
+    """Whether the column is part of the key that identifies a row."""
 
 
 class TableRow(Message, frozen=True):
@@ -58,7 +61,7 @@ class TableSummary(Message, frozen=True):
     id: str
     title: str
     counts: dict[str, int]
-    """The number of rows in each state that occurs, regardless of the filter."""
+    """The number of rows in each state, regardless of the filter. States without rows are omitted."""
 
 
 class ApplicationTable(Message, frozen=True):
@@ -68,11 +71,11 @@ class ApplicationTable(Message, frozen=True):
     columns: list[TableColumn]
     rows: list[TableRow]
     matching: int
-    """The number of rows that match the request, on all pages together."""
+    """The total number of rows that match the request, across all pages."""
     progress: float | None = None
-    """The progress of the update, from 0 to 1, if it did not finish within ``wait`` seconds.
+    """How far Zooscope has progressed in updating the table, from 0 to 1.
 
-    The rows are then those of the previous update, if there was one.
+    Set only if the update did not finish within ``wait`` seconds. ``rows`` then comes from the previous update, if any.
     """
     warning: str = ""
     """Why rows may be missing."""

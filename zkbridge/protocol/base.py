@@ -14,7 +14,7 @@ Ms = float
 """Unix time in milliseconds on the bridge's clock."""
 
 Hex = str
-"""A 64-bit number, such as a zxid or session ID, as ``0x…``. It is text because JavaScript rounds above 2**53."""
+"""A 64-bit number, such as a zxid or session ID, as a ``0x…`` string. JavaScript rounds numbers above 2**53."""
 
 Path = str
 """An absolute znode path, such as ``/election/c_0000000003``."""
@@ -31,7 +31,7 @@ class Request(msgspec.Struct, omit_defaults=True, frozen=True, forbid_unknown_fi
 class Sources(Message, frozen=True):
     """The znodes that a record is derived from.
 
-    These decide who is allowed to see the record. Its text is never inspected.
+    Access to these znodes determines who may see the record. The record's text plays no part in that decision.
     """
 
     paths: list[Path] = []
@@ -43,7 +43,7 @@ class Sources(Message, frozen=True):
 
     @classmethod
     def of(cls, paths: Iterable[Path] = (), data: Iterable[Path] = (), sessions: Iterable[Hex] = ()) -> Sources:
-        """Build sources from sorted, deduplicated values, dropping empty strings."""
+        """Build a `Sources`. The values are sorted and deduplicated, and empty strings are dropped."""
         return cls(sorted(set(paths) - {""}), sorted(set(data) - {""}), sorted(set(sessions) - {""}))
 
     def __or__(self, other: Sources) -> Sources:

@@ -1,7 +1,7 @@
-"""The command table, and the permissions that users can be granted.
+"""Declarations of the bridge's commands and of the permissions that users can be granted.
 
-A web process runs a command by sending a `zkbridge.protocol.frames.Call` to the bridge, where a feature has registered
-the handler. Both processes read the command's requirements from this table.
+A web process runs a command by sending a `zkbridge.protocol.frames.Call` to the bridge, which passes the call to the
+registered handler. Both processes look up the command's requirements in `COMMANDS`.
 """
 
 from __future__ import annotations
@@ -33,12 +33,13 @@ ResultT = TypeVar("ResultT", bound=Message)
 
 DEFAULT_TIMEOUT_SECONDS = 10.0
 
-# The permission to view a cluster. Every other permission also requires it. An API token inherits it from its user.
+# The permission to view a cluster. It is a prerequisite for every other permission. An API token has this permission
+# whenever its user does.
 VIEW = "cluster.view"
 
 HEALTH_SECURITY = "health.security"
 
-# Maps each topic that requires more than `VIEW` to its permission. The web process enforces this.
+# The topics that require a permission in addition to `VIEW`. The web process checks these permissions.
 TOPIC_PERMISSIONS = {"security": HEALTH_SECURITY}
 
 
@@ -47,8 +48,8 @@ class Command(Generic[ParamsT, ResultT]):
     """The declaration of a bridge command.
 
     Attributes:
-        name: The method of the call, and the action in the audit log.
-        params: The type of the parameters. If it has an ``actor`` field, the bridge sets it to the calling user.
+        name: The method name in a call. It is also the name of the action in the audit log.
+        params: The type of the parameters. If the type has an ``actor`` field, the bridge fills in the calling user.
         result: The type of the response.
         permission: The permission that the user needs. The web process checks it.
         mutates: Whether the command writes to ZooKeeper on a user's behalf, which requires ``--allow-changes``.
@@ -198,7 +199,8 @@ CLASSROOM_QUESTION_SKIP = _declare("classroom.question.skip", Request, Message, 
 
 MUTATING_METHODS = frozenset(name for name, command in COMMANDS.items() if command.mutates)
 
-# The commands that require only `VIEW`. They include the steps of jobs, whose permissions are checked separately.
+# The commands that require only `VIEW`. The steps of subtree jobs are among them, because a job's permission is checked
+# separately.
 VIEWER_METHODS = tuple(name for name, command in COMMANDS.items() if command.permission == VIEW)
 
 

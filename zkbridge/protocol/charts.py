@@ -34,8 +34,8 @@ class Line(Message, frozen=True):
 
     - ``rate``: changes per second.
     - ``latency``: the average request latency of the last few seconds, in ms.
-    - ``average``: the average latency since the server started, in ms, if it reports nothing more recent.
-    - ``lag``: transactions behind the leader.
+    - ``average``: the average latency since the server started, in ms. Used if the server reports no recent latency.
+    - ``lag``: the number of transactions by which the server is behind the leader.
     - ``connections``, ``outstanding``, ``watches``, ``znodes`` and ``data_size`` (bytes): as the server reports them.
     - ``fsync``: the average fsync time of the last few seconds, in ms. It is unknown while nothing is written.
     - ``request_rate``: client requests per second, including pings.
@@ -50,7 +50,10 @@ class Line(Message, frozen=True):
 
 
 class Charts(Message, frozen=True):
-    """Time series in buckets. A row appears once its bucket is complete, and is omitted if it has no data."""
+    """Time series that are aggregated into fixed time intervals, called buckets.
+
+    Each bucket becomes a row once its interval has ended. Buckets without data are omitted.
+    """
 
     span: ChartSpan
     step: int
@@ -61,8 +64,8 @@ class Charts(Message, frozen=True):
     rows: dict[str, str] = {}
     """Maps bucket numbers to rows. Bucket N starts at Unix time N × ``step`` ms.
 
-    A row has one space-separated cell for each entry of ``lines``. A cell is a single value (``3.5``), the minimum,
-    average and maximum (``1/2.5/9``), or unknown (``-``). Trailing unknown cells are omitted.
+    A row has one space-separated cell for each entry of ``lines``. A cell has one of three forms: ``3.5`` is a single
+    value, ``1/2.5/9`` is minimum/average/maximum, and ``-`` means unknown. Trailing unknown cells are omitted.
     """
     persistent: bool = False
     """Whether the series are stored on disk."""

@@ -18,21 +18,25 @@ class Phone(Message, frozen=True):
     """A participant in the classroom's election: one student, who takes part from a phone."""
 
     state: Literal["in", "unresponsive", "gone"]
-    """``in``: the participant has a znode and a live session. ``unresponsive``: the znode still exists, but the session
-    sends no pings and will expire. ``gone``: the znode was deleted.
+    """The participant's state in the election.
+
+    Values:
+        in: The participant has a znode and a live session.
+        unresponsive: The znode still exists, but the session sends no pings and will expire.
+        gone: The znode was deleted.
     """
     since: Ms
     """When ``state`` began."""
     number: int
     """The sequence number of the participant's current or last znode, which determines the position in the election."""
     reason: DepartureReason = ""
-    """Why the participant is unresponsive or gone, or, in the state ``in``, why the previous znode was deleted.
+    """Why the participant is unresponsive or gone. For a participant who has rejoined, why the last znode was deleted.
 
     Values:
         left: The participant closed the session.
         crashed: The student pressed Crash.
         asleep: The page was closed or stopped responding.
-        lost: The session or the znode ended while the participant was active.
+        lost: The session ended or the znode was deleted unexpectedly, while the participant was active.
         dismissed: The lecturer ended all sessions.
     """
     watches: str = ""
@@ -62,7 +66,7 @@ class Departure(Message, frozen=True):
 
 
 class Wave(Message, frozen=True):
-    """Several participants that left at about the same time."""
+    """A group of departures that happened at about the same time."""
 
     departed_count: int
     notified_count: int
@@ -76,7 +80,10 @@ class Wave(Message, frozen=True):
 
 
 class Question(Message, frozen=True):
-    """A prediction question. The topic does not contain the correct answer until it is revealed."""
+    """A multiple-choice question that asks the class to predict what will happen.
+
+    The topic does not contain the correct answer until the answer is revealed.
+    """
 
     id: str
     text: str
@@ -85,16 +92,16 @@ class Question(Message, frozen=True):
     answers: dict[str, int] = {}
     """The number of votes for each option."""
     participant_count: int = 0
-    """The number of candidates, plus any other users who have voted."""
+    """The number of candidates in the election, plus any other users who have voted."""
     open: bool = False
     """Whether users can vote and change their vote."""
     correct: str = ""
     """The letter of the correct option. Empty until it is revealed."""
     explanation: str = ""
     source: Literal["lecturer", "scenario"] = "lecturer"
-    """Who asked the question, and will reveal the correct answer."""
+    """Who asked the question. The same party reveals the correct answer."""
     introduction: str = ""
-    """Background text that is shown before ``text`` while voting is open. It is outdated afterward."""
+    """Background text that is shown before ``text`` while voting is open. It no longer applies once voting ends."""
 
 
 class Classroom(Message, frozen=True):
@@ -108,7 +115,10 @@ class Classroom(Message, frozen=True):
     timeout: int = 0
     """The participants' session timeout in ms."""
     phones: dict[str, Phone] = {}
-    """The candidates by nickname, plus those that left in the last 10 s or still have their page open."""
+    """The participants by nickname.
+
+    A participant who has left is still listed for 10 seconds, or for as long as their page stays open.
+    """
     leader: str = ""
     """The nickname of the leader. A participant stays the leader until its znode is deleted, even if unresponsive."""
     last: Departure | None = None
@@ -117,7 +127,7 @@ class Classroom(Message, frozen=True):
     """The group of near-simultaneous departures that the latest departure belongs to, if any."""
     question: Question | None = None
     unreachable: bool = False
-    """Whether no participant can reach a server, so that the other fields may be stale."""
+    """True if every participant is disconnected from ZooKeeper. The other fields may then be stale."""
     follow_url: str = ""
     """The URL, including its query, of the page that the lecturer is presenting. Empty if there is none."""
 
@@ -175,7 +185,7 @@ class CloseVoting(Request, frozen=True):
 
 
 class ParticipantHeartbeat(Request, frozen=True):
-    """``participant.heartbeat``: the usernames of those whose browsers have responded in the last few seconds.
+    """``participant.heartbeat``: report the users whose browsers have responded in the last few seconds.
 
     Each web process sends this once per second while the classroom topic has subscribers.
     """

@@ -1,7 +1,7 @@
 """Cluster configuration, from a file or from environment variables.
 
-The configuration holds no secrets, only the names of the files and variables that do. Error messages name the file,
-table and key but not the value, in case a secret was put there by mistake.
+The configuration holds no secrets, only the names of the files and variables that contain them. Error messages name the
+file, table and key. They never include the value, in case a user has entered a secret by mistake.
 
 The docstrings of the fields are the source of docs/reference/configuration.md.
 """
@@ -40,7 +40,8 @@ RETENTION_DAYS_RANGE = range(1, 36_501)
 DEFAULT_JUTE_MAXBUFFER_BYTES = 1_048_575
 JUTE_MAXBUFFER_RANGE = range(1_000_000_000)
 
-# Stands in for the connect string in ``zooscope datadir open``. The domain is reserved, and never resolves (RFC 6761).
+# The placeholder connect string for ``zooscope datadir open``, which reads files instead of connecting to a server. The
+# .invalid domain is reserved and never resolves (RFC 6761).
 DATA_DIRECTORY_CONNECT_STRING = "data-directory.invalid:2181"
 
 # Fields of this type are resolved relative to the directory of the configuration file.
@@ -220,14 +221,15 @@ SUBTABLES: dict[str, type[msgspec.Struct]] = {
     "bridges": Bridges,
 }
 
-# Variables that hold a secret themselves. They are allowed next to a configuration file, which can refer to them.
+# Environment variables whose values are secrets. Unlike the other cluster variables, these may be set even when a
+# configuration file is used, because the file can refer to them.
 SECRET_VARIABLES = ("ZOOSCOPE_DIGEST", "ZOOSCOPE_SASL_PASSWORD", "ZOOSCOPE_WEBHOOK_URL", "ZOOSCOPE_BRIDGES_REDIS_URL")
 
 _ALERTS = "alerts"
 _KEYS_WITHOUT_VARIABLE = (*SUBTABLES, _ALERTS, "name", "title", "socket")
 _CLUSTER_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,59}")
 
-# Keys that users may try for an inline secret, and the keys to use instead.
+# Users may try to put a secret directly in the file. This maps the keys that they might use to the supported keys.
 _INLINE_SECRET_KEYS = {
     "password": "password_file or password_env",
     "digest": "digest_file or digest_env",
@@ -241,7 +243,7 @@ class ConfigError(ValueError):
 
 
 class _InvalidKeyError(Exception):
-    """``key`` of a cluster's table, or of its ``subtable``, is invalid."""
+    """A key in a cluster's configuration is invalid. ``subtable`` names the nested table that contains it, if any."""
 
     def __init__(self, message: str, key: str = "", subtable: str = "") -> None:
         super().__init__(message)
@@ -251,7 +253,10 @@ class _InvalidKeyError(Exception):
 
 
 def parse_clusters(document: Mapping[str, Any], file_name: str, directory: str) -> tuple[Cluster, ...]:
-    """Parse ``{"clusters": {name: table}}``, resolving relative paths against ``directory``. Raise `ConfigError`."""
+    """Parse a document of the form ``{"clusters": {name: table}}``.
+
+    Relative paths are resolved against ``directory``. Raise `ConfigError` if the document is invalid.
+    """
     for key in document.keys() - {"clusters"}:
         raise ConfigError(f"{file_name}: unknown key or table {key[:60]!r}. Only [clusters.NAME] tables are allowed.")
     tables = document.get("clusters")
@@ -263,7 +268,10 @@ def parse_clusters(document: Mapping[str, Any], file_name: str, directory: str) 
 
 
 def from_variables(environ: Mapping[str, str], title: str, directory: str) -> Cluster:
-    """Build a cluster from ``ZOOSCOPE_*`` variables, deriving its name from ``title``. Raise `ConfigError`."""
+    """Build a cluster from the ``ZOOSCOPE_*`` environment variables.
+
+    The cluster's name is derived from ``title``. Raise `ConfigError` if a variable is invalid.
+    """
 
     def read_variables(struct: type[msgspec.Struct], subtable: str = "") -> dict[str, Any]:
         keys = [key for key in struct.__struct_fields__ if subtable or key not in _KEYS_WITHOUT_VARIABLE]
@@ -283,14 +291,19 @@ def from_variables(environ: Mapping[str, str], title: str, directory: str) -> Cl
 
 
 def list_cluster_variables() -> list[str]:
-    """Return the variables that configure a cluster if there is no configuration file, except `SECRET_VARIABLES`."""
+    """Return the environment variables that configure a cluster when there is no configuration file.
+
+    `SECRET_VARIABLES` are not included.
+    """
     names = [get_variable_name(key) for key in Cluster.__struct_fields__ if key not in _KEYS_WITHOUT_VARIABLE]
     names += [get_variable_name(key, table) for table, struct in SUBTABLES.items() for key in struct.__struct_fields__]
     return [name for name in names if name not in SECRET_VARIABLES]
 
 
 def reject_cluster_variables(environ: Mapping[str, str], context: str, advice: str) -> None:
-    """Raise `ConfigError` if one of `list_cluster_variables` is set although it would be ignored.
+    """Raise `ConfigError` if any variable from `list_cluster_variables` is set.
+
+    Call this in situations where those variables would be silently ignored.
 
     Args:
         environ: The environment variables.
@@ -316,7 +329,10 @@ def get_variable_name(key: str, subtable: str = "") -> str:
 
 
 def _refer_to_secret_variables(table: dict[str, Any], environ: Mapping[str, str]) -> None:
-    """Replace secrets with references to their variables, because the launcher writes the configuration to disk."""
+    """Make ``table`` refer to secrets by the names of their environment variables.
+
+    The table must not contain the secrets themselves, because the launcher writes the configuration to disk.
+    """
     sasl = table.get("sasl", {})
     if environ.get("ZOOSCOPE_DIGEST") and not {"digest_file", "digest_env"} & table.keys():
         table["digest_env"] = "ZOOSCOPE_DIGEST"
@@ -502,7 +518,7 @@ def split_host_port(address: str) -> tuple[str, int] | None:
 
 
 def is_valid_url(url: str, *schemes: str) -> bool:
-    """Return whether ``url`` is valid and has one of ``schemes``, by default http or https."""
+    """Return whether ``url`` is valid and uses one of ``schemes``. The default schemes are http and https."""
     try:
         parts = urlsplit(url)
         has_scheme = parts.scheme in (schemes or ("http", "https"))

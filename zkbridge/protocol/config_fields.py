@@ -1,7 +1,8 @@
 """Validation of settings that are declared as fields of a `msgspec.Struct`.
 
-A field's annotation is its validation rule. `describe_type` describes that rule, for both error messages and the
-configuration reference. Give an annotation a ``Meta(title=...)`` if the generic description is not precise enough.
+Each field is validated against its type annotation. `describe_type` turns the annotation into a phrase that is used in
+error messages and in the configuration reference. If the generated phrase is not precise enough, supply your own by
+adding ``Meta(title=...)`` to the annotation.
 """
 
 from __future__ import annotations
@@ -28,8 +29,8 @@ def convert_fields(values: Mapping[str, Any], struct: type[msgspec.Struct], *, f
     Args:
         values: Raw values by field name.
         struct: The type that declares the fields.
-        from_text: The values come from environment variables. Numbers and booleans are then parsed from strings, lists
-            from ``a, b`` and dictionaries from ``a=1, b=2``.
+        from_text: Whether the values are strings from environment variables, which must be parsed. In such strings, a
+            list is written as ``a, b``, and a dictionary as ``a=1, b=2``.
 
     Raises:
         InvalidFieldError: A required field is missing, or a value is invalid.
@@ -65,7 +66,7 @@ def describe_type(annotation: Any) -> str:
 
 
 def _split(text: str, annotation: Any) -> Any:
-    """Split a variable's text into a list or dictionary if ``annotation`` requires one."""
+    """Split the value of an environment variable into a list or dictionary if ``annotation`` requires one."""
     if get_origin(annotation) is Annotated:
         annotation = get_args(annotation)[0]
     container = get_origin(annotation)

@@ -1,6 +1,9 @@
 """Parameters and results of the ``znode.*`` and ``subtree.*`` commands.
 
 Paths are relative to the chroot. In JSON, ``data`` is base64-encoded.
+
+The *mirror* is the bridge's in-memory copy of the tree. While the ensemble is unavailable, some commands can return the
+*last known state*, which is what Zooscope saw before it lost the connection.
 """
 
 from __future__ import annotations
@@ -25,7 +28,7 @@ class AclEntry(Request, frozen=True):
 # Servers replace the password digest in an ACL entry with this suffix if the reader lacks the ADMIN permission.
 HIDDEN_DIGEST_SUFFIX = ":x"
 
-# Stands in for an ACL that was not recorded. Like any other ACL with a hidden digest, it cannot be restored.
+# A placeholder for an ACL that was not recorded. Like any other ACL with a hidden digest, it cannot be restored.
 UNKNOWN_ACL = (AclEntry("digest", HIDDEN_DIGEST_SUFFIX, "cdrwa"),)
 
 OPEN_ACL = (AclEntry("world", "anyone", "cdrwa"),)
@@ -38,14 +41,14 @@ class CreateZnode(Request, frozen=True):
     path: Path
     data: bytes = b""
     kind: ZnodeKind = "persistent"
-    """The kind of znode to create. An ``ephemeral`` znode belongs to the bridge's session and is deleted with it."""
+    """The kind of znode to create. An ``ephemeral`` znode is deleted when the bridge's session ends."""
     sequential: bool = False
     ttl: int = 0
     """The TTL in ms, from 1 to 2**40 - 1. Only for the kind ``ttl``."""
     acl: list[AclEntry] = []
     """The ACL of the new znode. An empty list means `OPEN_ACL`."""
     parents: bool = False
-    """Also create missing parents, in the same transaction, as empty persistent znodes with the same ACL."""
+    """Whether to create missing parents in the same transaction. They are empty persistent znodes with the same ACL."""
     topmost_parent: Path = ""
     """The topmost missing parent that the user is allowed to create. Empty if there is no limit."""
 
@@ -84,7 +87,7 @@ class WriteResult(Message, frozen=True):
 
 
 class ReadZnode(Request, frozen=True):
-    """``znode.read``: the current state of one znode, after a sync."""
+    """``znode.read``: sync with the leader, and then read one znode."""
 
     path: Path
     allow_stale: bool = False
@@ -108,7 +111,7 @@ class ZnodeContents(Message, frozen=True):
     zxid: Hex = ""
     """The server's last zxid at the time of the reply."""
     redacted: bool = False
-    """Whether the configuration redacts the data, so that ``data`` is empty."""
+    """Whether the cluster's configuration redacts this znode's data. If so, ``data`` is empty."""
     acl_problem: Problem | None = None
     """Why Zooscope cannot change the ACL, if that is known."""
     data_problem: Problem | None = None
@@ -118,7 +121,7 @@ class ZnodeContents(Message, frozen=True):
     stale_since: Ms | None = None
     """When the data was last current. Set only if the answer comes from the last known state."""
     missing_reason: MissingDataReason = ""
-    """Why ``data`` is empty, if the answer comes from the last known state and that state lacks the data."""
+    """Why ``data`` is unavailable. Set only if the answer comes from the last known state."""
 
 
 class UseIdentity(Request, frozen=True):
@@ -130,7 +133,7 @@ class UseIdentity(Request, frozen=True):
 
 
 class IdentityChild(Message, frozen=True):
-    """A child, and whether the identity is denied read access to it."""
+    """A child znode. ``unreadable`` is true if the identity that was used for the read has no read access to it."""
 
     name: str
     unreadable: bool = False
@@ -139,8 +142,8 @@ class IdentityChild(Message, frozen=True):
 class IdentityReadResult(Message, frozen=True):
     """A znode as another identity sees it.
 
-    ``permissions`` has the ACL letters that the identity is known to have. ``unverified_permissions`` also apply if the
-    password is correct, which ZooKeeper does not report.
+    ``permissions`` lists the permissions that the identity is known to have, as letters from 'cdrwa'. The identity also
+    has ``unverified_permissions`` if the password is correct. ZooKeeper does not report whether a password is correct.
     """
 
     znode: ZnodeContents
@@ -156,13 +159,13 @@ class IdentityReadResult(Message, frozen=True):
     This happens if the ACL matches Zooscope's address or certificate, or if the servers skip ACL checks.
     """
     children: list[IdentityChild] | None = None
-    """The first children by name. None if the identity cannot list them."""
+    """The children, sorted by name and truncated if there are many. None if the identity cannot list them."""
     omitted_count: int = 0
     """The number of children that are not listed in ``children``."""
 
 
 class CaptureBaseline(Request, frozen=True):
-    """``znode.baseline``: record the state just before a write.
+    """``znode.baseline``: record the state of a znode and its parent just before a write.
 
     For a ``sequential`` znode, only the parent is recorded, because the znode's path is not known yet.
     """
@@ -172,7 +175,7 @@ class CaptureBaseline(Request, frozen=True):
 
 
 class WriteBaseline(Message, frozen=True):
-    """The state just before a write, used to determine the outcome if the reply is lost.
+    """The state of a znode just before a write. If the reply is lost, this is used to determine the write's outcome.
 
     ``stat`` is the Stat of the znode itself. ``ancestor`` is the path of its nearest existing ancestor, and ``parent``
     is that ancestor's Stat.
@@ -193,7 +196,7 @@ class WriteBaseline(Message, frozen=True):
 class ResolveOutcome(Request, frozen=True):
     """``znode.outcome``: determine the outcome of a write whose reply was lost.
 
-    Fails with ``invalid-state`` while the write can still take effect.
+    The command fails with ``invalid-state`` as long as the write could still take effect.
     """
 
     method: Literal["znode.create", "znode.set", "znode.delete", "znode.acl"]
@@ -204,7 +207,8 @@ class ResolveOutcome(Request, frozen=True):
 class WriteOutcome(Message, frozen=True):
     """The outcome of a write whose reply was lost, inferred from the current state of the ensemble.
 
-    It is ``undetermined`` if both outcomes would look the same, or if the ensemble is unreachable.
+    The verdict is ``undetermined`` if the ensemble is unreachable, or if its state would look the same whether or not
+    the write was applied.
     """
 
     verdict: Literal["applied", "not-applied", "undetermined"]
@@ -280,13 +284,13 @@ class ReadSubtreePage(Request, frozen=True):
 
     path: Path
     after: str = ""
-    """The ``next`` cursor of the previous page, which is a path that need not exist. Empty for the first page."""
+    """The ``next`` cursor of the previous page. Empty for the first page. A cursor is a path that need not exist."""
     children_first: bool = False
     """Reverse the order, so that children precede their parents."""
     data: bool = True
     acl: bool = True
     bytes: int = 400_000
-    """The approximate size of a page. A larger znode has a page of its own."""
+    """The approximate size of a page in bytes. A znode that exceeds this size is returned on a page of its own."""
     znodes: int = 2_000
     """The maximum number of znodes per page."""
     allow_stale: bool = False
@@ -296,8 +300,8 @@ class ReadSubtreePage(Request, frozen=True):
 class SubtreeEntry(Message, frozen=True):
     """A znode in a `SubtreePage`.
 
-    ``data`` and ``acl`` are absent if they were not requested or the znode is ``unreadable``. However, an unreadable
-    znode has its ``acl`` if the bridge has the ADMIN permission. ``data`` is also absent if it is null.
+    ``data`` is absent if it was not requested, is null, or is unreadable. ``acl`` is absent if it was not requested or
+    cannot be read. The bridge can read the ACL of an ``unreadable`` znode only if it has the ADMIN permission.
     """
 
     path: Path
@@ -316,16 +320,16 @@ class SubtreeEntry(Message, frozen=True):
     acl: list[AclEntry] | None = None
     unreadable: bool = False
     unlisted: int = 0
-    """The number of children that the bridge cannot list. They appear on no page."""
+    """The number of children that the bridge cannot list. These children are omitted from the pages."""
     sequence_counter: int = 0
     """The sequence number that the next sequential child would get, or 0 if it is unknown."""
     missing_reason: MissingDataReason = ""
-    """Why a znode from the history or the last known state is ``unreadable``."""
+    """Why the znode is ``unreadable``. Set only if the znode comes from the history or from the last known state."""
     pzxid: Hex = ""
     mtime: int = 0
     """The time of the last write, in Unix ms on the leader's clock.
 
-    Entries from the history lack this and ``pzxid``.
+    Entries that come from the history have neither ``mtime`` nor ``pzxid``.
     """
 
 
@@ -338,7 +342,7 @@ class SubtreePage(Message, frozen=True):
     stale_since: Ms | None = None
     """When the data was last current. Set only if the answer comes from the last known state.
 
-    In such an answer, an ACL that is not known is `UNKNOWN_ACL`.
+    In that case, any ACL that was not recorded is replaced with `UNKNOWN_ACL`.
     """
 
 
@@ -355,14 +359,16 @@ class Operation(Request, frozen=True):
     version: int = -1
     """The expected data version, or the expected ACL version if the action is ``acl``. -1 matches any version."""
     retain_access: bool = False
-    """Extend a new znode's ACL so that the bridge can create its children and set the final ACL later."""
+    """Add a temporary entry to the new znode's ACL, so that the bridge can create children and set the final ACL."""
 
 
 class ApplyBatch(Request, frozen=True):
-    """``subtree.apply``: apply up to 1,000 operations with 900,000 bytes in total, or a single larger one.
+    """``subtree.apply``: apply a batch of operations.
 
-    An ``atomic`` batch is one transaction, and cannot contain ``acl`` operations. Otherwise the operations run
-    separately, in order, even if some fail, and ``check`` is not allowed.
+    A batch can hold up to 1,000 operations and 900,000 bytes. A batch with only one operation can be larger.
+
+    An ``atomic`` batch is one transaction, and cannot contain ``acl`` operations. In a non-atomic batch, the operations
+    run separately and in order, and a failure does not stop the rest. Such a batch cannot contain ``check`` operations.
 
     ``subtree.check`` takes the same parameters and changes nothing. It fails with ``too-large`` if a server would
     reject the request.
@@ -382,8 +388,9 @@ class OperationFailure(Message, frozen=True):
 class BatchResult(Message, frozen=True):
     """The result of a batch.
 
-    ``done`` operations were applied. ``lost`` operations got no reply, so they may have been applied. The rest were not
-    applied, for the reasons in ``failed``. For an atomic batch, ``failed`` names the operation that aborted it.
+    ``done`` is the number of operations that were applied. ``lost`` is the number that got no reply and may or may not
+    have been applied. The remaining operations were not applied, and ``failed`` gives the reasons. For an atomic batch,
+    ``failed`` identifies the operation that aborted the transaction.
     """
 
     done: int

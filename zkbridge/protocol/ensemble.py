@@ -35,8 +35,8 @@ class LastSeen(Message, frozen=True):
 class Server(Message, frozen=True):
     """One ZooKeeper server.
 
-    Its role is ``looking`` if it responds but has no leader, and ``down`` if it does not respond and there is evidence
-    that it failed. It is ``unknown`` if there is no evidence either way.
+    The role is ``looking`` if the server responds but has no leader. If the server does not respond, the role is
+    ``down`` when there is evidence of a failure, and ``unknown`` when there is none.
     """
 
     id: str
@@ -48,11 +48,11 @@ class Server(Message, frozen=True):
     """When the server was first seen in this role."""
     voter: bool = True
     quorum_critical: bool = False
-    """Whether the quorum is lost if this server alone fails."""
+    """Whether the failure of this one server would cause the loss of the quorum."""
     group: str = ""
-    """The ID of its group in a hierarchical quorum."""
+    """The ID of the server's group in a hierarchical quorum."""
     weight: int = 1
-    """The weight of its vote in the group."""
+    """The weight of the server's vote within its group."""
     version: str = ""
     zxid: Hex = ""
     lag: int | None = None
@@ -72,7 +72,7 @@ class Server(Message, frozen=True):
     reason: str = ""
     """Why the server is down or unknown, or why a running server does not respond to Zooscope's probes."""
     guessed: bool = False
-    """Whether ``address`` is only a guess. A missing response from a guessed address is no evidence of a failure."""
+    """Whether ``address`` is only a guess. If so, a lack of response does not show that the server has failed."""
     recent_latency: float | None = None
     """The average request latency in ms between the last two ``mntr`` or ``monitor`` responses."""
     requests: int | None = None
@@ -94,8 +94,9 @@ class Server(Message, frozen=True):
 class Quorum(Message, frozen=True):
     """The state of the quorum.
 
-    ``has_quorum`` is true while Zooscope's own session works, unless a test shows that writes are not committed.
-    Without such a session, enough servers must respond, and one of them must be the leader or a follower.
+    While Zooscope's own session works, ``has_quorum`` is true unless a test shows that writes are not committed.
+    Without a working session, ``has_quorum`` is true only if enough servers respond and at least one of them is the
+    leader or a follower.
 
     ``unit`` says what ``size``, ``required`` and ``up`` count: servers, the groups of a hierarchical quorum, or the
     weighted votes of a hierarchical quorum with a single group.
@@ -126,19 +127,22 @@ class Ensemble(Message, frozen=True):
     leader: str = ""
     """The leader's server ID."""
     epoch: int | None = None
-    """The leader's epoch, which is the upper 32 bits of its zxid. It is unrelated to the ``epoch`` of frames."""
+    """The leader's epoch, which is the upper 32 bits of its zxid. It is unrelated to a frame's ``epoch``."""
     tick: int = 0
     """tickTime in ms; 0 if it is not known."""
     missing: str = ""
     """A description of the information that the servers do not report, and of the setting that would enable it."""
     processes: dict[str, ProcessState] = {}
-    """Maps the IDs of lab servers that have not joined the ensemble yet, or were removed, to their process states."""
+    """Process states by server ID, for the lab servers that have not joined the ensemble yet or have been removed."""
     answered: bool = True
     """Whether any server has ever responded. Until then, nothing is known about the quorum."""
     lost_since: Ms | None = None
-    """When the quorum was lost, if there is none now. Every page and alert uses this time."""
+    """When the quorum was lost. Set only while there is no quorum. All pages and alerts report this same time."""
     unidentified_outside: int = 0
-    """How many voters with the role ``unknown`` must be outside the quorum. Zooscope cannot tell which ones."""
+    """How many of the voters with the role ``unknown`` are certainly outside the quorum.
+
+    Zooscope can deduce their number, but cannot tell which voters they are.
+    """
     foreign: list[str] = []
     """Addresses in the connect string that belong to a different ZooKeeper installation than the one shown."""
 
@@ -160,8 +164,9 @@ class ServerDetail(Message, frozen=True):
     """The metrics of one server beyond those in `Server`."""
 
     latency_min: float | None = None
+    """The minimum request latency in ms since the server took its role."""
     latency_max: float | None = None
-    """The minimum and maximum request latency in ms since the server took its role."""
+    """The maximum request latency in ms since the server took its role."""
     source: Literal["", "mntr", "AdminServer"] = ""
     """Where the fields from ``watches`` to ``observers`` come from."""
     watches: int | None = None
@@ -192,12 +197,15 @@ class ServerConfiguration(Message, frozen=True):
     missing: list[MissingMetrics] = []
     """Why the ``conf`` command is unavailable.
 
-    Any values then come from the AdminServer, which reports fewer settings.
+    If this list is not empty, ``values`` comes from the AdminServer, which reports fewer settings.
     """
 
 
 class QuorumGroup(Message, frozen=True):
-    """Voters that need a majority of their total weight. A simple majority quorum is one group with weights of 1."""
+    """A group of voters. The group has a majority if the voters that are up hold more than half of its total weight.
+
+    A simple majority quorum is represented as a single group in which every voter has a weight of 1.
+    """
 
     name: str
     """The group ID from the configuration. Empty if the quorum is not hierarchical."""
@@ -211,7 +219,7 @@ class QuorumGroup(Message, frozen=True):
 
 
 class QuorumSummary(Message, frozen=True):
-    """A description of the quorum, with its arithmetic."""
+    """A description of the quorum, and the numbers that it is based on."""
 
     status: str
     """The first part of the headline, such as "3 of 5 up"."""
@@ -222,7 +230,7 @@ class QuorumSummary(Message, frozen=True):
     required: int
     """How many groups must have a majority."""
     worst: list[str] = []
-    """The smallest set of servers whose failure would end the quorum; empty if there is none."""
+    """The smallest set of servers whose failure would cause the loss of the quorum. Empty if there is no such set."""
 
 
 class LeaderTerm(Message, frozen=True):
@@ -234,7 +242,7 @@ class LeaderTerm(Message, frozen=True):
     exact: bool = False
     """Whether ``since`` was reported by the leader. If not, it is the time when Zooscope first observed the term."""
     first_observed: bool = False
-    """Whether this is the first term that Zooscope observed after it started. It may have begun earlier."""
+    """Whether this is the first term that Zooscope observed after startup. The term may predate ``since``."""
     until: Ms | None = None
     """When Zooscope observed the end of the term."""
     reason: str = ""
@@ -277,7 +285,7 @@ class RollingRestart(Message, frozen=True):
     """Whether the ``next`` server can be restarted now."""
     ended_at: Ms | None = None
     forced: bool = False
-    """Whether the user accepted that the quorum may be lost."""
+    """Whether the user accepted the risk of losing the quorum."""
 
 
 class Servers(Message, frozen=True):
@@ -314,8 +322,8 @@ class ServerList(Message, frozen=True):
 class RestartServers(Request, frozen=True):
     """``ensemble.restart``: start or cancel a rolling restart, or skip the server ``id``.
 
-    Returns the `RollingRestart`. Fails with ``would-lose-quorum`` if the quorum needs every server, unless ``force`` is
-    set.
+    Returns the `RollingRestart`. If the quorum needs every server and ``force`` is not set, the command fails with
+    ``would-lose-quorum``.
     """
 
     action: Literal["start", "skip", "cancel"] = "start"
@@ -349,7 +357,7 @@ class ServerSpec(Request, frozen=True):
 
 
 class Reconfigure(Request, frozen=True):
-    """A membership change. ``version`` is the expected configuration version, or empty for any."""
+    """A membership change. ``version`` is the expected configuration version, or empty to accept any version."""
 
     version: Hex = ""
     add: list[ServerSpec] = []
@@ -357,7 +365,10 @@ class Reconfigure(Request, frozen=True):
     roles: dict[str, PeerType] = {}
     """New roles for existing members, by server ID."""
     force: bool = False
-    """Add a server even if it is unreachable or has not caught up. A change that loses the quorum is still rejected."""
+    """Whether to add a server even if it is unreachable or has not caught up.
+
+    A change that would cause the loss of the quorum is still rejected.
+    """
 
 
 class MemberStatus(Message, frozen=True):
@@ -372,7 +383,7 @@ class MemberStatus(Message, frozen=True):
 
 
 class Preview(Message, frozen=True):
-    """The preview of a reconfiguration. ``refused`` is set if it would be rejected."""
+    """The preview of a reconfiguration. ``refused`` is set if the reconfiguration would be rejected."""
 
     version: Hex
     before: list[ServerSpec]

@@ -43,7 +43,7 @@ class Mark(Message, frozen=True):
 
 
 class SummaryEntry(Message, frozen=True):
-    """One chain of related events. It is ``open`` while more are expected, such as a pending session expiry."""
+    """A chain of related events. ``open`` is true while further events, such as a session expiry, are expected."""
 
     id: str
     at: Ms
@@ -57,8 +57,8 @@ class SummaryEntry(Message, frozen=True):
 class Summary(Message, frozen=True):
     """The last 50 entries. ``order`` lists their IDs, oldest first.
 
-    The last entry is the headline: a lost quorum, an application without a leader, or else the most severe of the
-    latest concurrent entries.
+    The last ID in ``order`` is the headline, which is not always the newest entry. A lost quorum or an application
+    without a leader takes priority. Otherwise, the headline is the most severe of the latest concurrent entries.
     """
 
     entries: dict[str, SummaryEntry]
@@ -69,7 +69,7 @@ BurstKind = Literal["created", "data", "deleted", "acl"]
 
 
 class Burst(Message, frozen=True):
-    """One or more changes of the same kind to a znode or a subtree, with no pause longer than a minute."""
+    """A series of changes of the same kind to a znode or a subtree. It ends after a minute without such a change."""
 
     kind: BurstKind
     path: Path
@@ -82,16 +82,16 @@ class Burst(Message, frozen=True):
     ephemeral: bool = False
     """Whether all of the changed znodes are ephemeral."""
     owner_name: str = ""
-    """The name of the client that owns the changed znodes, if they are all ephemeral and have the same named owner."""
+    """The name of the client that owns the changed znodes. Empty unless they are all ephemerals of one named client."""
     ongoing: bool = False
-    """Whether the burst is still open, so that a further change would be added to it."""
+    """Whether further changes can still be added to this burst."""
     incomplete: bool = False
     """Whether ``count`` is a lower bound, because Zooscope reloaded the tree instead of following each change."""
     sources: Sources | None = None
 
 
 class Activity(Message, frozen=True):
-    """The last 50 bursts of znode changes, by ID. It is empty in the lab, whose summary lists such changes."""
+    """The last 50 bursts of znode changes, by ID. This topic is empty in the lab, where the summary lists changes."""
 
     bursts: dict[str, Burst]
 
@@ -134,7 +134,10 @@ class TimelineEvent(Message, frozen=True):
     label: str
     zxid: Hex = ""
     delta: float | None = None
-    """The time in ms since the event's cause, or since the start of its burst."""
+    """The time in ms since the event's cause.
+
+    For an event without a cause, this is the time since the first in a series of closely spaced events.
+    """
     cause: str = ""
     """The ID of the event that caused this one."""
     path: Path = ""
@@ -147,7 +150,7 @@ SpanKind = Literal["alive", "leading", "unresponsive", "paused", "gap", "down"]
 
 
 class Span(Message, frozen=True):
-    """A time range on a lane. It has no ``end`` while it lasts."""
+    """A time range on a lane. ``end`` is not set while the span is ongoing."""
 
     id: str
     lane: str
@@ -166,7 +169,7 @@ class Lane(Message, frozen=True):
 
 
 class Timeline(Message, frozen=True):
-    """The last ten minutes, limited to 600 events. ``omitted_count`` counts those beyond the limit."""
+    """Up to 600 events from the last ten minutes. ``omitted_count`` is the number of events that did not fit."""
 
     lanes: list[Lane]
     events: dict[str, TimelineEvent]

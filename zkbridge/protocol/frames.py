@@ -1,4 +1,7 @@
-"""WebSocket frames. The bridge-to-hub and hub-to-browser connections use the same ones.
+"""The WebSocket frames that are exchanged between the bridge, hubs and browsers.
+
+A hub is the part of a web process that relays topics from a bridge to browsers. A topic is a value that browsers
+subscribe to. The hub is a client of the bridge and a server for the browsers, and both connections use the same frames.
 
 - Client to server: `Subscribe`, `Unsubscribe` and `Ack`. A hub also sends `Call` and `Presence`.
 - Server to client: `Hello`, `Heartbeat`, `Snapshot`, `Delta` and `ErrorFrame`. A hub also receives `Result` and
@@ -18,14 +21,15 @@ from zkbridge.protocol.base import Message, Ms, Problem, Request
 PROTOCOL_VERSION = 1
 
 MAX_BROWSER_FRAME_BYTES = 65_536
-MAX_HUB_FRAME_BYTES = 25_165_824  # Fits `zkbridge.protocol.editing.MAX_DATA_BYTES` in base64.
+MAX_HUB_FRAME_BYTES = 25_165_824  # Large enough for `zkbridge.protocol.editing.MAX_DATA_BYTES` in base64.
 MAX_BRIDGE_FRAME_BYTES = 67_108_864
 
-# A web process disconnects from a bridge, or from Redis, after this long without a frame. Heartbeats come every second.
+# A web process disconnects from a bridge or from Redis if no frame arrives for this long. Heartbeats are sent every
+# second.
 HEARTBEAT_TIMEOUT_SECONDS = 2.5
 
 QuotaUsage = tuple[int, int, int]
-"""A user's number of browser connections, parameterized topics and searches."""
+"""The numbers of browser connections, parameterized topics and searches that a user has open."""
 
 # The maximum usage per user and cluster, summed over all web processes.
 USER_QUOTA: QuotaUsage = (100, 400, 16)
@@ -34,9 +38,10 @@ NO_QUOTA_USAGE: QuotaUsage = (0, 0, 0)
 ClusterCondition = Literal[
     "connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "data-directory", "down", "critical"
 ]
-"""The state of a cluster: the state from its ``status`` topic, or ``down`` if its bridge is down.
+"""The overall state of a cluster.
 
-A cluster with a critical finding is ``critical`` instead of ``live``.
+This is usually the state in the cluster's ``status`` topic. It is ``down`` if the cluster's bridge is down. A live
+cluster that has a critical health finding is ``critical``.
 """
 
 
@@ -80,12 +85,15 @@ class Presence(Request, frozen=True, tag_field="op", tag="present"):
 
 
 class HubSubscribe(Subscribe, frozen=True, tag="subscribe"):
-    """A hub's subscription. Subscribing again changes only the priority."""
+    """A hub's request to subscribe to a topic.
+
+    Subscribing again with a different priority changes the priority without requesting a new snapshot.
+    """
 
     priority: int = 0
     """The scheduling priority. An overloaded bridge computes topics with lower numbers first.
 
-    It is the number of topics that the requesting user has open, or 0 for topics that every page needs.
+    The priority is the number of topics that the requesting user has open, or 0 for topics that every page needs.
     """
     published: bool = False
     """Whether the hub receives the topic's frames through Redis instead of this connection."""
@@ -117,35 +125,41 @@ class Hello(Message, frozen=True, tag_field="type", tag="hello"):
     permissions: list[str] = []
     """The permissions that the user has on at least one path. ``GET /api/me`` lists the paths."""
     read_only: bool = False
-    """Whether Zooscope runs without ``--allow-changes``, so that no user can change the tree."""
+    """True if Zooscope was started without ``--allow-changes``. No user can then change the tree."""
     name: str = ""
     """The cluster's name in URLs, if there are several clusters."""
     clusters: list[ClusterTitle] = []
     """All clusters that the user is allowed to view. Empty if there is only one."""
     hidden: list[str] = []
     redacted: list[str] = []
-    """The paths that the bridge hides and redacts. Only web processes receive them, never browsers."""
+    """The paths that the bridge hides and redacts. These lists are sent to web processes, but never to browsers."""
 
 
 class Heartbeat(Message, frozen=True, tag_field="type", tag="heartbeat"):
-    """Sent every second. A hub's heartbeat includes the state of the bridge."""
+    """A keepalive frame that is sent every second. A hub's heartbeat includes the state of the bridge."""
 
     at: Ms
     bridge: Literal["up", "unresponsive", "down"] = "up"
     since: Ms | None = None
-    """When ``bridge`` last changed. In a bridge's own heartbeat, when the bridge started or resumed after a pause."""
+    """The time at which ``bridge`` last changed.
+
+    In a bridge's own heartbeat, this is the time at which the bridge started, or resumed after a pause.
+    """
     viewers: int = 0
-    """The number of browser connections to this cluster. A bridge counts only those of the other web processes."""
+    """The number of browser connections to this cluster. A bridge excludes the connections of the receiving hub."""
     states: dict[str, ClusterCondition] = {}
     """The state of each cluster by name, if there are several."""
     command: str = ""
-    """The command that starts a bridge. A hub sends it until a bridge has responded for the first time."""
+    """The shell command that starts a bridge. A hub includes it until a bridge has responded for the first time."""
     bridges_down: list[str] = []
     """The addresses of unreachable bridges, if there are several bridges. A hub sends this only to admins."""
 
 
 class Limits(Message, frozen=True, tag_field="type", tag="limits"):
-    """This hub's share of the quota of each user who has reached `USER_QUOTA` across all hubs. Sent on change."""
+    """Per-hub limits for the users whose total usage across all hubs has reached `USER_QUOTA`.
+
+    Each limit is the receiving hub's share of the user's quota. The bridge sends this frame whenever the limits change.
+    """
 
     users: dict[str, QuotaUsage] = {}
 
@@ -160,7 +174,7 @@ class Snapshot(Message, frozen=True, tag_field="type", tag="snapshot"):
 
 
 class Delta(Message, frozen=True, tag_field="type", tag="delta"):
-    """A JSON merge patch (RFC 7396) on the topic's value at ``seq - 1`` of the same epoch."""
+    """A JSON merge patch (RFC 7396). It applies to the topic's value with the same ``epoch`` and ``seq - 1``."""
 
     topic: str
     epoch: int
@@ -169,7 +183,7 @@ class Delta(Message, frozen=True, tag_field="type", tag="delta"):
 
 
 class ErrorFrame(Message, frozen=True, tag_field="type", tag="error"):
-    """A client frame was rejected, or the server ended a subscription."""
+    """Report that the server has rejected a client frame or ended a subscription."""
 
     problem: Problem
     topic: str = ""
@@ -195,5 +209,5 @@ class Published(Message, frozen=True, tag_field="type", tag="published"):
 
 
 def get_redis_channel(run: str, topic: str = "") -> str:
-    """Return the Redis channel of a topic, or that of `Published` frames if ``topic`` is empty."""
+    """Return the Redis channel for a topic. If ``topic`` is empty, return the channel for `Published` frames."""
     return f"zooscope:{run}:{topic}"

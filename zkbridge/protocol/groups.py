@@ -1,4 +1,10 @@
-"""The ``groups`` and ``diagram`` topics: the applications, elections, locks and registries detected in the tree."""
+"""Messages for the ``groups`` and ``diagram`` topics.
+
+A *group* is an application, election, lock or registry that Zooscope has detected in the tree. Zooscope recognizes a
+group by its *layout*, which is the way that its znodes are named and arranged.
+
+A *node* is a client process that appears in the diagram. A *lab node* is a node that Zooscope's demo lab started.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +14,7 @@ from zkbridge.protocol.base import Hex, Message, Ms, Path, Sources
 from zkbridge.protocol.ensemble import LinkFault
 
 GroupKind = Literal["", "election", "lock", "membership", "registry"]
-"""The type of a group. Empty if sessions own ephemeral znodes under its path, but the layout is not recognized."""
+"""The type of a group. Empty if the group has ephemeral znodes but its layout is not recognized."""
 
 GroupHealth = Literal["ok", "attention", "broken", "unknown"]
 """The health of a group.
@@ -25,7 +31,7 @@ _MAX_READABLE_NAME_LENGTH = 24
 class Member(Message, frozen=True):
     path: Path
     session: Hex = ""
-    """The ephemeral owner. Empty if the znode is persistent, such as a service entry or an orphaned candidate."""
+    """The session that owns the znode. Empty for a persistent znode, such as a service entry or orphaned candidate."""
     number: int | None = None
     """The sequence number of the member's znode, if it has one."""
     label: str = ""
@@ -37,9 +43,11 @@ class Member(Message, frozen=True):
 
     @property
     def display_name(self) -> str:
-        """The label, or else the znode's name if it is short and sequential, or else the session.
+        """The name to display for the member.
 
-        A fixed name such as "leader" describes a role and does not identify a member.
+        This is the label, if there is one. Otherwise, it is the znode's name, provided that the znode is persistent or
+        has a short sequential name. Any other member is named after its session, because a fixed znode name such as
+        "leader" describes a role and does not identify a member.
         """
         znode_name = self.path.rpartition("/")[2]
         if self.label:
@@ -72,9 +80,12 @@ class Group(Message, frozen=True):
     leader_session: Hex = ""
     """The leader's session. It distinguishes successive leaders that use the same path."""
     since: Ms | None = None
-    """When the leader took over: the ``ctime`` of its dedicated leader znode. None if the layout has no such znode."""
+    """When the leader took over, according to the ``ctime`` of the dedicated leader znode.
+
+    None if the layout has no dedicated leader znode.
+    """
     certain: bool = True
-    """False if the layout is ambiguous, such as one that both elections and locks use."""
+    """False if the layout is ambiguous, for example because both elections and locks use it."""
     reason: str = ""
     """How the layout was recognized."""
     line: bool = False
@@ -85,10 +96,10 @@ class Group(Message, frozen=True):
     role: str = ""
     """The application's term for its leader, such as "primary", "controller" or "holder". Can be empty."""
     name: str = ""
-    """The name from the application's own configuration, such as that of a database cluster."""
+    """The group's name in the application's own configuration, such as the name of a database cluster."""
     state: GroupHealth = "unknown"
     message: str = ""
-    """The state as plain text: ``subject``, ``description`` and ``problems``, limited in length."""
+    """A plain-text summary of the state. It joins ``subject``, ``description`` and ``problems``, up to a size limit."""
     subject: str = ""
     """The leader's name, if ``message`` starts with it. Otherwise empty."""
     description: str = ""
@@ -96,22 +107,22 @@ class Group(Message, frozen=True):
     problems: list[str] = []
     """One sentence per problem."""
     critical: list[str] = []
-    """The problems in ``problems`` that make data unavailable, such as shards without a leader."""
+    """The entries of ``problems`` that make data unavailable, such as shards without a leader."""
     next: Path = ""
     """The path of the member that would become the next leader, if that is known."""
     no_failover: str = ""
-    """Why no member could take over from the leader. Empty if a member can."""
+    """The reason why no member can take over from the leader. Empty if failover is possible."""
     stable_names: bool = False
     """Whether members keep their names when they rejoin."""
     missing: list[MissingMember] = []
     """The members that left and have not returned. They also affect ``state`` and ``message``.
 
-    They are tracked only if ``stable_names`` is set.
+    Missing members are tracked only if ``stable_names`` is true.
     """
     failed: bool = False
-    """Whether Zooscope's code for this application raised an error, so that the leader is unknown."""
+    """True if Zooscope's analysis of this application raised an exception. The leader is then unknown."""
     incomplete: bool = False
-    """Whether some data is unread, malformed or too large to analyze, so that ``problems`` may be incomplete."""
+    """True if some data has not been read, is malformed or is too large. ``problems`` may then be incomplete."""
     has_tables: bool = False
     """Whether the ``application.table`` command has details about this group."""
     sources: Sources | None = None
@@ -125,8 +136,8 @@ class Group(Message, frozen=True):
 LossReason = Literal["unknown", "expired", "released"]
 """Why a leader lost its role.
 
-``released`` means that the leader resigned or closed its session, or that a user ended the session. No session timeout
-was involved.
+``released`` means that the role ended without a session timeout: the leader resigned, the leader closed its session, or
+a user ended the session.
 """
 
 
@@ -137,13 +148,13 @@ class FailoverTiming(Message, frozen=True):
     """The time from the deletion of the previous leader's znode until the new leader took over."""
     reason: LossReason
     detection_ms: float | None = None
-    """The time from the leader's failure until its znode was deleted. Only the lab records when a process fails."""
+    """The time from the leader's failure until its znode was deleted. The failure time is known only in the lab."""
     session_timeout_ms: int | None = None
     """The previous leader's session timeout. Detection takes at most this long, rounded up to the next server tick."""
 
 
 class Leadership(Message, frozen=True):
-    """A period in which one session led a group, or in which it had no leader."""
+    """A period during which a group was led by one session or had no leader."""
 
     leader: str
     """The leader's display name. Empty for a period without a leader."""
@@ -152,21 +163,22 @@ class Leadership(Message, frozen=True):
     """When the period ended. None if it has not ended."""
     session: Hex = ""
     since_or_earlier: bool = False
-    """Whether ``since`` is only the first observation, so that the period may have started earlier."""
+    """True if ``since`` is only the time when Zooscope first observed the period, which may have started earlier."""
     sources: Sources | None = None
     failover: FailoverTiming | None = None
-    """The failover that started this term, if Zooscope observed all of it."""
+    """The failover that started this period. Set only if Zooscope observed the entire failover."""
 
 
 class Groups(Message, frozen=True):
     groups: dict[Path, Group]
     leader_history: dict[Path, list[Leadership]] = {}
-    """Each group's leader terms of the last 24 hours, oldest first. Nothing is known about earlier times."""
+    """The leadership periods of each group in the last 24 hours, oldest first. Earlier periods are not included."""
     omitted_count: int = 0
-    """The number of groups beyond the size limit. Groups with problems are sent first."""
+    """The number of groups that were omitted because of the size limit. Groups with problems take priority."""
 
 
-# The ``diagram`` topic (or ``diagram?group=PATH``): an application's nodes, in fixed slots.
+# The ``diagram`` topic shows an application's nodes, each at a fixed position. ``diagram?group=PATH`` selects the
+# group.
 
 NodeState = Literal["starting", "alive", "unresponsive", "paused", "dead", "orphaned"]
 
@@ -181,13 +193,14 @@ class Fired(Message, frozen=True):
 
 
 class Node(Message, frozen=True):
-    """An application process: a lab node, or a session that owns a member of a group.
+    """An application process: either a lab node or another client whose session owns a member znode of a group.
 
     States:
 
     - ``unresponsive``: the process has exited or stopped responding, but its session has not expired yet.
-    - ``dead``: its znodes were deleted. It remains as a tombstone until it is dismissed.
-    - ``orphaned``: a persistent candidate without a process, whose ID is its path. It blocks all later candidates.
+    - ``dead``: the node's znodes were deleted. The node remains in the diagram until it is dismissed.
+    - ``orphaned``: the node stands for a persistent candidate znode that has no process and blocks all later
+      candidates. The node's ID is the path of that znode.
 
     ``znode``, ``position`` and ``leads`` are derived from the tree. ``elected_at``, ``acknowledges`` and ``connection``
     are reported by the node itself.
@@ -211,7 +224,7 @@ class Node(Message, frozen=True):
     server: str = ""
     """The ID of the server that the node is connected to."""
     last_seen_at: Ms | None = None
-    """The session's last activity, as its server reports it."""
+    """When the session was last active, according to its server."""
     group: Path = ""
     znode: Path = ""
     """The node's znode in the displayed group. A dead node keeps the path of its last znode."""
@@ -227,8 +240,8 @@ class Node(Message, frozen=True):
     watches: list[str] = []
     """The IDs of up to 8 nodes whose znodes this node watches.
 
-    They come from the first available source: the node's traced requests, a lab node's own report, or the servers'
-    watch lists. If the source is the servers' lists, an empty list means that the watches are unknown.
+    The watches come from the first available source: the node's traced requests, a lab node's own report, or the
+    servers' watch lists. With the last of these sources, an empty value means that the watches are unknown.
     """
     traced: bool = False
     """Whether the node's requests pass through the tracing proxy."""
@@ -243,7 +256,7 @@ class Node(Message, frozen=True):
     expires_at: Ms | None = None
     """When the session of an unresponsive or paused node will expire."""
     expiry: Literal["", "server", "estimated"] = ""
-    """Whether the ensemble's leader reported ``expires_at``, or Zooscope estimated it."""
+    """The source of ``expires_at``: ``server`` if the ensemble's leader reported it, or ``estimated`` otherwise."""
     cause: str = ""
     """Why the node is dead or unresponsive, such as "kill -9" or "its session expired"."""
     ended_at: Ms | None = None
@@ -253,7 +266,7 @@ class Node(Message, frozen=True):
     fired: Fired | None = None
     """The node's most recently fired watch."""
     link: LinkFault = ""
-    """The fault on the node's links to the servers, if any."""
+    """The network fault on the node's connections to the servers, if any."""
     pid: int | None = None
     lab: bool = False
     actions: list[str] = []
@@ -297,10 +310,10 @@ class Diagram(Message, frozen=True):
     blocked_by: Path = ""
     """The path of the first candidate, if that znode is persistent. There is no leader until it is deleted."""
     watches_listed_at: Ms | None = None
-    """When the servers listed the displayed watches, if that was more than 5 s ago."""
+    """When the displayed watches were fetched from the servers. Set only if they are more than 5 s old."""
     leaderless: bool = False
     """Whether the ensemble has no leader. Without a leader, sessions neither expire nor close."""
     followed: Path = ""
-    """The group whose members have lanes on the timeline."""
+    """The group that is shown by default. Each of its members has a lane on the timeline."""
     followed_leader: str = ""
     """The name of the leader of the ``followed`` group."""

@@ -40,7 +40,9 @@ class Silence(Message, frozen=True):
 
 
 class Finding(Message, frozen=True):
-    """A problem that one check has found with one subject. Texts may mark code with backticks.
+    """A problem that a check has found with a znode, a session, a server or the ensemble.
+
+    The text fields may contain inline code in backticks.
 
     Attributes:
         id: Identifies the check and the subject. It stays the same while the problem lasts.
@@ -51,8 +53,8 @@ class Finding(Message, frozen=True):
         remedy: What to do.
         docs: The check's documentation, as a path to append to Zooscope's URL.
         subject_name: A display name for the subject, such as the client that owns a session.
-        snippet: A setting or a command that belongs to the remedy.
-        limit_reached_at: When the value is expected to reach the limit. An estimate, unless the limit is a date.
+        snippet: A setting or a command that applies the remedy.
+        limit_reached_at: When the value is expected to reach the limit. This is an estimate unless the limit is a date.
         since: When Zooscope first reported the finding.
     """
 
@@ -81,7 +83,7 @@ class PassedCheck(Message, frozen=True):
 
 
 class SkippedCheck(Message, frozen=True):
-    """A check that lacks all or part of its input. It can still have findings for the part that it could examine.
+    """A check whose input is missing or incomplete. The check can still report findings from the available input.
 
     Attributes:
         reason: What is missing, and the setting that would provide it.
@@ -115,7 +117,7 @@ class Evidence(Message, frozen=True):
 
 
 class Incident(Message, frozen=True):
-    """A loss of the quorum or a burst of session expiries, with its possible causes, the most likely first."""
+    """A loss of the quorum or a burst of session expiries. The possible causes are sorted from most to least likely."""
 
     kind: Literal["quorum-lost", "sessions-expired"]
     at: Ms
@@ -124,11 +126,14 @@ class Incident(Message, frozen=True):
 
 
 class Health(Message, frozen=True):
-    """The value of the ``health`` and ``security`` topics. ``security`` has the checks that need an extra permission.
+    """The value of the ``health`` and ``security`` topics.
+
+    The ``security`` topic contains the results that a user needs an extra permission to see.
 
     Attributes:
-        findings: Maps IDs to findings. Clients sort them.
-        scans: Maps each `ScanName` to its latest run, if it has ever run. Both topics list all scans.
+        findings: Maps IDs to findings, in no particular order.
+        scans: The latest run of each scan, keyed by `ScanName`. Scans that have never run are omitted. Both topics have
+            the same scans.
         incidents: Recent incidents, newest first.
         current: Whether the checks have examined an up-to-date tree. Only the ``health`` topic sets this.
     """
@@ -152,8 +157,8 @@ class HealthReport(Message, frozen=True):
     """The response of ``GET /api/health``: the ``health`` topic, and ``security`` if the user may see it.
 
     Attributes:
-        current: False until the whole tree has been checked, and while Zooscope is not connected to the ensemble. The
-            findings are then incomplete, or the last known ones.
+        current: False if the whole tree has not been checked yet, or if Zooscope is disconnected from the ensemble. The
+            findings may then be incomplete or out of date.
         findings: The current findings, the most severe first.
     """
 

@@ -1,4 +1,7 @@
-"""Parameters and results of the ``history.*`` commands, which query the change history."""
+"""Parameters and results of the ``history.*`` commands, which query the change history.
+
+A gap is a period in which changes may have been missed, for example because Zooscope was not running.
+"""
 
 from __future__ import annotations
 
@@ -12,10 +15,11 @@ MAX_CHANGES_PER_PAGE = 1_000
 
 
 class ReadHistory(Request, frozen=True):
-    """``history.read``: list the changes of ``path``, and with ``recursive`` of its descendants, in a time range.
+    """``history.read``: list the changes to ``path`` in a time range.
 
-    ``after`` and ``before`` are exclusive bounds, each a change ID or a zxid. If there are more than ``limit`` changes,
-    the first ones are returned, or with ``latest`` the last ones.
+    If ``recursive`` is true, changes to descendants are included. ``after`` and ``before`` are exclusive bounds, and
+    each takes a change ID or a zxid. If more than ``limit`` changes match, the oldest are returned. Set ``latest`` to
+    get the newest instead.
     """
 
     path: Path
@@ -39,7 +43,10 @@ class ReadHistory(Request, frozen=True):
 
 
 class PastChange(Message, frozen=True):
-    """One recorded change. A ``gap`` has no path, and means that changes from ``since`` to ``at`` may be missing."""
+    """One recorded change, or a gap in the history.
+
+    An entry of the kind ``gap`` has no path. It means that changes between ``since`` and ``at`` may be missing.
+    """
 
     id: str
     zxid: Hex
@@ -49,28 +56,28 @@ class PastChange(Message, frozen=True):
     session: Hex = ""
     """The session that made the change. Empty if it is unknown."""
     author: str = ""
-    """The user who made the change through Zooscope, or else the session's name. Empty if it is unknown."""
+    """The username if the change was made through Zooscope, and otherwise the session's name. Empty if unknown."""
     version: int | None = None
-    """The data version after the change, or the ACL version for the kind ``acl``."""
+    """The data version after the change. If ``kind`` is ``acl``, this is the ACL version instead."""
     writes: int = 1
     """The number of writes that were coalesced into this change. Only the data of the last one is known."""
     certain: bool = True
     """False if ``zxid`` is only an upper bound."""
     data: bytes | None = None
-    """The data after the change. If it is absent without a ``missing_reason``, the data was null."""
+    """The data after the change. If this is None and ``missing_reason`` is empty, the znode's data was null."""
     missing_reason: MissingDataReason = ""
     acl: list[AclEntry] | None = None
     since: Ms | None = None
     """When a gap started, or 0 if nothing was recorded before the gap.
 
-    For a change that was detected after a gap, this is the earliest time at which the change can have happened.
+    For a change that was detected after a gap, this is the earliest time at which the change could have happened.
     """
     client: str = ""
     """The address of the session's client. Empty if it is unknown."""
 
 
 class History(Message, frozen=True):
-    """A page of changes, oldest first. Large values can make any page shorter than ``limit``."""
+    """A page of changes, oldest first. If the values are large, even a page that is not the last can be short."""
 
     changes: list[PastChange]
 
@@ -85,9 +92,9 @@ class ReadDiff(Request, frozen=True):
 
 
 class ZnodeDiff(Message, frozen=True):
-    """One znode at the start (``then``) and the end (``now``) of a diff. A side is absent if the znode did not exist.
+    """The state of one znode at the start (``then``) and at the end (``now``) of the compared period.
 
-    The entries' ``czxid`` and ``aversion`` are unknown.
+    A field is None if the znode did not exist at that time. The entries' ``czxid`` and ``aversion`` are unknown.
     """
 
     path: Path
@@ -96,7 +103,10 @@ class ZnodeDiff(Message, frozen=True):
 
 
 class DiffPage(Message, frozen=True):
-    """A page of a diff, in subtree order. ``gaps`` lists the history gaps that contain either point in time."""
+    """A page of a diff, in depth-first order.
+
+    If the start or the end of the compared period falls within a gap in the history, ``gaps`` lists that gap.
+    """
 
     pairs: list[ZnodeDiff]
     gaps: list[tuple[Ms, Ms]] = []
@@ -106,8 +116,8 @@ class DiffPage(Message, frozen=True):
 class ReadPastSubtree(Request, frozen=True):
     """``history.subtree``: read a subtree as it was just before the change whose ID or zxid is ``before``.
 
-    If that change deleted ``path``, the result is the subtree before the recursive delete started. To continue, pass
-    the previous page's ``next`` as ``after``, together with its ``before``.
+    If that change deleted ``path``, the result is the subtree as it was before the whole recursive delete started. To
+    get the next page, set ``after`` to the previous page's ``next``, and ``before`` to the previous page's ``before``.
     """
 
     path: Path
@@ -116,10 +126,11 @@ class ReadPastSubtree(Request, frozen=True):
 
 
 class PastSubtreePage(Message, frozen=True):
-    """A page of a past subtree. ``before`` is the ID of the first change after this point in time.
+    """A page of a subtree as it was just before the change whose ID is ``before``.
 
-    ``czxid`` and ``aversion`` are unknown, and an unknown ACL is `zkbridge.protocol.editing.UNKNOWN_ACL`. An entry is
-    ``unreadable`` if Zooscope cannot read the znode now, or if its data was not recorded.
+    The entries' ``czxid`` and ``aversion`` are unknown. An ACL that is not known is represented by
+    `zkbridge.protocol.editing.UNKNOWN_ACL`. An entry is marked ``unreadable`` if Zooscope cannot currently read the
+    znode, or if the znode's data was not recorded.
     """
 
     entries: list[SubtreeEntry]

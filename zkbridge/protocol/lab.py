@@ -1,4 +1,7 @@
-"""The ``lab`` topic, and the parameters and results of the commands on nodes, servers and links."""
+"""The ``lab`` topic, and the parameters and results of the lab's fault injection commands.
+
+The commands act on nodes (the lab's client processes), on servers, and on the network links between them.
+"""
 
 from __future__ import annotations
 
@@ -37,9 +40,12 @@ class Fault(Message, frozen=True):
 
     id: str
     kind: FaultKind
-    """The action that caused the fault. ``server.exit`` means that a server exited without an action in Zooscope."""
+    """The action that caused the fault. ``server.exit`` means that a server exited, but Zooscope did not stop it."""
     subject: str
-    """The affected process, such as ``node-3`` or ``server-1``, or one end of a link, which can be ``ensemble``."""
+    """The affected process, such as ``node-3`` or ``server-1``.
+
+    For a link fault, this is one end of the link. The value ``ensemble`` stands for all servers.
+    """
     since: Ms
     undo: str
     """The command that reverts the fault."""
@@ -75,7 +81,7 @@ class Process(Message, frozen=True):
 
 
 class EndedNode(Message, frozen=True):
-    """A node whose process has exited. ``node.start`` restarts it once its znodes are deleted."""
+    """A node whose process has exited. ``node.start`` can restart the node once its znodes have been deleted."""
 
     at: Ms
     reason: str
@@ -104,11 +110,14 @@ class Lab(Message, frozen=True):
     """Whether this operating system supports network fault injection."""
     machine: Machine | None = None
     ended: dict[str, EndedNode] = {}
-    """Up to 40 exited nodes, by name, that were neither restarted nor dismissed. ``lab.heal`` does not start them."""
-    quorum_warnings: dict[str, str] = {}
-    """Maps each link between servers whose partition would lose the quorum to a warning.
+    """The nodes that have exited and have been neither restarted nor dismissed, by name.
 
-    A key has the form ``server-1>server-2``. Its second end can also be ``ensemble``.
+    At most 40 are listed. ``lab.heal`` does not restart them.
+    """
+    quorum_warnings: dict[str, str] = {}
+    """A warning for each server-to-server link that cannot be partitioned without losing the quorum.
+
+    The keys have the form ``server-1>server-2`` or ``server-1>ensemble``.
     """
 
 
@@ -124,14 +133,14 @@ class PauseNode(Target, frozen=True):
 
 
 class TakeDownServer(Target, frozen=True):
-    """Stop, kill or pause a server. Without ``force``, this is refused if it would lose the quorum."""
+    """Stop, kill or pause a server. A request that would cause a loss of quorum requires ``force``."""
 
     seconds: FaultSeconds | None = None
     force: bool = False
 
 
 class WipeServer(Target, frozen=True):
-    """Restart a server without its data. Without ``force``, this is refused if it would lose the quorum."""
+    """Erase a server's data and restart the server. A request that would cause a loss of quorum requires ``force``."""
 
     force: bool = False
 
@@ -147,7 +156,7 @@ class AddNodes(Request, frozen=True):
 
 
 class AddedNodes(Message, frozen=True):
-    """The new nodes. ``id`` is the first, and ``warning`` is set if fewer started than were requested."""
+    """The new nodes. ``id`` is the first of ``ids``. ``warning`` is set if fewer nodes started than were requested."""
 
     id: str
     ids: list[str]
@@ -184,7 +193,7 @@ class LinkTarget(Request, frozen=True):
 
 
 class PartitionLink(LinkTarget, frozen=True):
-    """Drop a link's traffic. Without ``force``, this is refused if it would lose the quorum."""
+    """Drop a link's traffic. A request that would cause a loss of quorum requires ``force``."""
 
     seconds: FaultSeconds | None = None
     force: bool = False

@@ -1,4 +1,7 @@
-"""The responses of ``GET /api/overview`` and ``GET /api/clusters``, which the web process derives from topics."""
+"""The response types of ``GET /api/overview`` and ``GET /api/clusters``.
+
+The web process builds these responses from the topics that browsers subscribe to.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,10 @@ class ClusterProblem(Message, frozen=True):
 
 
 class KeyMetrics(Message, frozen=True):
-    """Current values. Unknown ones are omitted. ``sessions`` is a lower bound if ``sessions_incomplete`` is set."""
+    """The current values of a cluster's main metrics.
+
+    Unknown values are omitted. If ``sessions_incomplete`` is set, ``sessions`` is a lower bound.
+    """
 
     latency_ms: float | None = None
     writes_per_second: float | None = None
@@ -34,7 +40,7 @@ class KeyMetrics(Message, frozen=True):
 
 
 class ClusterStatus(Message, frozen=True):
-    """The health of a cluster, and its problems, the most severe first."""
+    """The health and problems of a cluster. The most severe problems are listed first."""
 
     name: str
     title: str
@@ -58,7 +64,7 @@ class RecentEvent(Message, frozen=True):
 
 
 class ClusterOverview(Message, frozen=True):
-    """The content of the Overview page. Events and bursts are sorted newest first."""
+    """The content of the Overview page. Events and bursts of znode changes are sorted newest first."""
 
     cluster: ClusterStatus
     servers: list[Server]

@@ -1,6 +1,7 @@
-"""JSON merge patches (RFC 7396) between two values of a topic.
+"""Create and apply JSON merge patches (RFC 7396), which describe changes to a topic that browsers subscribe to.
 
-Values are JSON objects without ``null``, because ``null`` in a patch removes a key. Arrays are replaced as a whole.
+A topic's value is a JSON object. The object must not contain ``null``, because ``null`` in a patch removes a key.
+A patch always replaces an array as a whole.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ _encode_json = msgspec.json.Encoder().encode
 
 
 def create_patch(old: Json, new: Json) -> Json:
-    """Return the smallest merge patch that turns ``old`` into ``new``. It is empty if they are equal."""
+    """Return the smallest merge patch that turns ``old`` into ``new``. Equal values give an empty patch."""
     patch: Json = dict.fromkeys(old.keys() - new.keys())
     for key, value in new.items():
         previous = old.get(key)
@@ -24,7 +25,7 @@ def create_patch(old: Json, new: Json) -> Json:
         if key not in old:
             patch[key] = value
         elif _is_json_equal(previous, value):
-            continue  # This is much faster than the recursion, and most nested objects are unchanged.
+            continue  # Most nested objects are unchanged, and comparing them is much faster than recursing.
         elif isinstance(previous, dict) and isinstance(value, dict):
             nested_patch = create_patch(previous, value)
             if nested_patch:
@@ -35,7 +36,7 @@ def create_patch(old: Json, new: Json) -> Json:
 
 
 def _is_json_equal(left: Any, right: Any) -> bool:
-    """Compare two values as JSON. Python's ``==`` treats True, 1 and 1.0 as equal, also inside containers."""
+    """Compare two values as JSON. Python's ``==`` treats True, 1 and 1.0 as equal, even inside containers."""
     return (
         type(left) is type(right)
         and left == right

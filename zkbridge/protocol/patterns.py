@@ -1,4 +1,7 @@
-"""Compile the globs and regular expressions that users enter. RE2 matches in linear time, without backtracking."""
+"""Compile the globs and regular expressions that users enter.
+
+Patterns are compiled with RE2, which matches in linear time, so no pattern can cause catastrophic backtracking.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,7 @@ def compile_regex(pattern: str, syntax: str = "regular expression") -> re2._Rege
         detail = reason.decode(errors="replace") if isinstance(reason, bytes) else str(reason)
         raise bad_query(f"The {syntax} is not valid: {detail}.", SYNTAX_HINTS[syntax]) from None
     finally:
-        re2.purge()  # The module caches the last 128 patterns, with all their memory.
+        re2.purge()  # Otherwise, re2 would keep the last 128 compiled patterns in memory.
     if compiled.programsize > MAX_REGEX_INSTRUCTIONS:
         raise bad_query(
             f"The {syntax} is too complex: it compiles to {compiled.programsize:,} instructions, and the limit is "
@@ -46,7 +49,11 @@ def compile_regex(pattern: str, syntax: str = "regular expression") -> re2._Rege
 
 
 def glob_to_regex(glob: str, target: SearchTarget) -> str:
-    """Translate a glob into a regular expression for a full path, its trailing segments, or a full line of data."""
+    """Translate a glob into a regular expression.
+
+    A path glob that starts with '/' must match the full path. Any other path glob must match the trailing segments of
+    the path. A data glob must match a full line.
+    """
     if target == "path":
         any_character = "[^/]"
         anchor = "^" if glob.startswith("/") else "/"
@@ -87,7 +94,7 @@ def _parse_glob_class(glob: str, position: int, target: SearchTarget) -> tuple[i
         raise bad_query(
             f"The glob has a '[' at position {position + 1} without a ']'.", "Write \\[ for the character itself."
         )
-    members = re.sub(r"[\\\[\]^&~]", r"\\\g<0>", match["members"])  # Escape what is special in a character class.
+    members = re.sub(r"[\\\[\]^&~]", r"\\\g<0>", match["members"])  # Escape character class metacharacters.
     if match["negation"]:
         return match.end(), f"[^{members}{'/' if target == 'path' else ''}]"
     return match.end(), f"[{members}]"

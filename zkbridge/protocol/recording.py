@@ -1,4 +1,4 @@
-"""The ``recording.read`` and ``recording.overview`` commands, which supply past topic values for time travel."""
+"""Messages for ``recording.read`` and ``recording.overview``, which let browsers play back the dashboard's past."""
 
 from __future__ import annotations
 
@@ -12,15 +12,19 @@ MAX_OVERVIEW_GAPS = 500
 
 
 class ReadSegment(Request, frozen=True):
-    """Read the recording segment that contains ``at``. If none does, read the next segment, or else the last one."""
+    """Read the segment of the recording that contains the time ``at``.
+
+    If no segment contains that time, read the first later segment. If there is no later segment, read the last one.
+    """
 
     at: Ms
 
 
 class EncodedSegment(Message, frozen=True):
-    """A segment of the recording, from ``begin`` to ``end`` (exclusive). It is immutable once ``complete``.
+    """A segment of the recording, from ``begin`` to ``end`` (exclusive).
 
-    ``body`` is gzipped JSON, which the API reference describes.
+    Once ``complete`` is true, the segment no longer changes. ``body`` is gzipped JSON, in the format that the API
+    reference describes.
     """
 
     begin: Ms
@@ -50,16 +54,16 @@ class RecordedMark(Message, frozen=True):
     kind: MarkerKind
     message: str
     group: Path
-    """The path of the affected group. Can be empty."""
+    """The path of the affected group, such as an election, or an empty string if no group is affected."""
     sources: Sources | None = None
 
 
 class Overview(Message, frozen=True):
-    """Activity in a time range.
+    """A summary of the recorded activity in a time range.
 
     ``first`` is the start of the whole recording, and ``last`` is the current time. ``parts`` is a histogram of znode
-    changes. ``size`` is the approximate compressed size of the range in bytes. ``enabled`` is whether recording is
-    enabled.
+    changes. ``size`` is the approximate compressed size of the range in bytes. ``enabled`` is false if recording is
+    turned off.
     """
 
     first: Ms

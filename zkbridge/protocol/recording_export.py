@@ -1,8 +1,13 @@
-"""The allow-list of topic data that can go into a recording file, or be played back after a znode became unreadable.
+"""Redact recorded topic values with an allow-list.
+
+A topic is a value that browsers subscribe to. Recorded values are redacted when they are exported to a recording file.
+They are also redacted during playback if a znode has become unreadable since it was recorded.
 
 A value is exported only if its topic is in `TOPICS` and its field is in `FIELDS`. Anything else is omitted, including
-fields that are added to the protocol later. A record that is derived from znodes is exported only if the `Scope`
-allows its declared sources. No decision depends on rendered text.
+fields that are added to the protocol later.
+
+A record that is derived from znodes lists those znodes in its ``sources`` field. Such a record is omitted or redacted
+unless the `Scope` allows its sources. Display text is never searched for paths.
 """
 
 from __future__ import annotations
@@ -48,8 +53,8 @@ TOPICS: dict[str, type[Message]] = {
     "classroom": classroom.Classroom,
 }
 
-# Maps each record type to its allowed fields. Before adding a field that can hold a path, or text derived from a znode,
-# handle it in `TopicExporter`.
+# Maps each record type to its allowed fields. If a new field can hold a path or text derived from a znode, make
+# `TopicExporter` redact the field before you list it here.
 FIELDS: dict[type[Message], str] = {
     status.Status: (
         "state since cluster epoch lab zxid server session timeout znodes rate rates read transactions overhead"
@@ -170,7 +175,7 @@ FIELDS: dict[type[Message], str] = {
     classroom.Question: "id text options answers participant_count open correct explanation source introduction",
 }
 
-# Rules of these kinds, and their alerts, describe only servers and Zooscope's own connection.
+# Alert rules of these kinds are safe to export, because they describe only servers and Zooscope's own connection.
 SERVER_RULE_KINDS = frozenset(
     {
         "no-quorum",
@@ -200,15 +205,16 @@ class TopicExporter:
     """Reduce recorded topic values to what ``scope`` allows.
 
     Args:
-        scope: What the audience is allowed to see.
-        keep_sources: Keep the allowed sources of each record, so that the result can be exported again.
+        scope: Decides which znodes the output may reveal.
+        keep_sources: Whether to keep each record's ``sources`` field if the scope allows it. The field is needed to
+            export the output again.
     """
 
     def __init__(self, scope: Scope, *, keep_sources: bool = False) -> None:
         self._scope = scope
         self._keep_sources = keep_sources
-        # Maps a record type to a function that returns whether to keep the record, and that may also modify it. The
-        # record's nested records have already been exported.
+        # Maps a record type to a function that returns whether to keep a record. The function may also redact the
+        # record in place. It is called after any nested records have been exported.
         self._rules: dict[type, Callable[[Json], bool]] = {
             events.Summary: self._export_summary,
             events.SummaryEntry: self._has_allowed_sources,
@@ -233,12 +239,13 @@ class TopicExporter:
             health.SkippedCheck: self._omit_reason,
             scenarios.ScenarioRun: self._export_scenario_run,
         }
-        # Maps the id() of an input record to that record and its result. Consecutive values of a topic share their
-        # unchanged records. Storing the input keeps it alive, so that its id() is not reused.
+        # Maps the id() of an input record to (input record, exported record). Caching by identity works because
+        # consecutive values of a topic reuse the objects of unchanged records. The cache holds a reference to the
+        # input record to prevent its id() from being reused.
         self._cache: dict[int, tuple[Json, Json | None]] = {}
 
     def export(self, topic_key: str, value: Json) -> Json | None:
-        """Return the part of a topic's value that the file may contain, or None if the topic is excluded."""
+        """Return the allowed part of a topic's value, or None if the whole topic is excluded."""
         try:
             topic = parse_topic(topic_key)
         except InvalidTopicError:
@@ -318,7 +325,7 @@ class TopicExporter:
         return True
 
     def _export_group(self, group: Json) -> bool:
-        # The description is also removed if a descendant is excluded, because it could name or count that descendant.
+        # The group's details could name or count any znode below it, so also remove them if such a znode is excluded.
         if not self._has_allowed_sources(group) or self._scope.excludes_descendant_of(group["path"]):
             _remove(group, "message", "subject", "description", "problems", "critical")
             _remove(group, "state", "no_failover", "missing", "next")
@@ -379,11 +386,11 @@ class TopicExporter:
         return True
 
     def _export_observation(self, record: Json) -> bool:
-        # Findings and evidence always declare their sources, but the JSON omits empty ones.
+        # Findings and evidence always declare their sources. If the field is missing from the JSON, it was empty.
         return self._scope.allows(record["sources"] or Sources())
 
     def _omit_reason(self, record: Json) -> bool:
-        """Replace a reason, which is free text and can name any znode."""
+        """Replace the ``reason`` field with a placeholder, because it is free text that could name any znode."""
         record["reason"] = "The reason is not part of this recording."
         return True
 
@@ -394,7 +401,7 @@ class TopicExporter:
 
 
 def export_frames(frames: list[Json], begin: float, end: float, exporter: TopicExporter) -> Iterator[Json]:
-    """Yield a snapshot of each exported topic at ``begin``, and then patches."""
+    """Yield the complete value of each exported topic at ``begin``, followed by a patch for each later change."""
     exported_values: dict[str, Json] = {}
     for at, topic, recorded_value in _replay(frames, begin, end):
         value = exporter.export(topic, recorded_value)

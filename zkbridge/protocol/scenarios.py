@@ -1,4 +1,7 @@
-"""The ``scenario`` topic and its commands: the lab's scripted demonstrations, and the progress of the current run."""
+"""Messages for the ``scenario`` topic and its commands.
+
+A *scenario* is a scripted demonstration in the lab, and a *run* is one execution of a scenario.
+"""
 
 from __future__ import annotations
 
@@ -12,13 +15,13 @@ RunOutcome = Literal["passed", "failed", "canceled"]
 
 
 class RunScenario(Request, frozen=True):
-    """``scenario.run``. Fails while another run is active or the lab has a fault."""
+    """``scenario.run``: start a scenario. Fails if another run is active or the lab has a fault."""
 
     name: str
     hold: bool = False
-    """Keep the final state for up to ten minutes before resetting the lab."""
+    """Whether to keep the final state for up to ten minutes before resetting the lab."""
     slow: bool = False
-    """Pause between steps so that an audience can follow."""
+    """Whether to pause between steps so that an audience can follow."""
     actor: str = ""
 
 
@@ -26,14 +29,14 @@ class CancelScenario(Request, frozen=True):
     """``scenario.cancel``: stop the current run and reset the lab."""
 
     name: str = ""
-    """If set, the command fails unless this is the running scenario."""
+    """If set, the command fails unless the running scenario has this name."""
 
 
 class ResetScenario(Request, frozen=True):
     """``scenario.reset``: reset the lab after a run with ``hold``. Fails if no run is keeping its final state."""
 
     name: str = ""
-    """If set, the command fails unless the held run belongs to this scenario."""
+    """If set, the command fails unless the scenario that is keeping its final state has this name."""
 
 
 class RunReference(Message, frozen=True):
@@ -54,14 +57,18 @@ class Scenario(Message, frozen=True):
     blocked_reason: str = ""
     """Why the scenario cannot run now. Empty if it can."""
     commands: list[str] = []
-    """Shell commands that start a lab with the required number of servers, one with and one without the dashboard.
+    """Shell commands that start a lab with the required number of servers.
 
-    Empty if the current lab has the right number.
+    One command also starts the dashboard, and the other does not. The list is empty if the current lab already has the
+    required number of servers.
     """
 
 
 class ResultSpan(Message, frozen=True):
-    """A piece of a step's result: text, a reference to a node, server or znode, or the number of an event's marker."""
+    """A piece of a step's result: either plain text or a link to a lab node, server, znode or event.
+
+    A link to an event is displayed as a numbered marker.
+    """
 
     text: str = ""
     kind: Literal["text", "node", "server", "znode", "event"] = "text"
@@ -79,7 +86,7 @@ class Step(Message, frozen=True):
     state: StepState = "running"
     duration_ms: float | None = None
     result: str = ""
-    """The result, with measured times. It also becomes the summary's headline."""
+    """The step's result as text, including any measured times. It is also shown as the headline of the summary."""
     spans: list[ResultSpan] = []
     """The same result as structured spans."""
 
@@ -109,7 +116,7 @@ class Table(Message, frozen=True):
 
 
 class Write(Message, frozen=True):
-    """A node's last write to the simulated storage that checks fencing tokens."""
+    """A lab node's most recent write to the simulated storage service, which checks fencing tokens."""
 
     node: str
     """The ID of the node."""
@@ -132,11 +139,11 @@ class ScenarioQuestion(Message, frozen=True):
     explanation: str = ""
     """Empty until the answer is revealed."""
     introduction: str = ""
-    """Background text that is shown before ``text`` while voting is open. It is outdated afterward."""
+    """Background information that is shown before ``text`` while voting is open. It no longer applies after that."""
 
 
 class ScenarioRun(Message, frozen=True):
-    """The current run, or else the last one."""
+    """The run in progress, or the most recent run if none is in progress."""
 
     run: str
     name: str
@@ -150,15 +157,15 @@ class ScenarioRun(Message, frozen=True):
     questions: list[ScenarioQuestion] = []
     ended_at: Ms | None = None
     message: str = ""
-    """The outcome and its reason. In the state ``holding``, it is the result of the run's checks."""
+    """The run's outcome and the reason for it. In the ``holding`` state, this is the result of the run's checks."""
     until: Ms | None = None
-    """When a run in the state ``holding`` will reset the lab."""
+    """When the lab will be reset. This applies to the ``holding`` state, in which the run keeps its final state."""
     group: Path = ""
     """The group that the diagram shows during the run. Empty for the default group."""
     writes: list[Write] = []
     """Writes to the fenced storage. If there are any, the diagram shows the storage."""
     highlight_at: Ms | None = None
-    """The start of the run's key event, if that was too brief to see live."""
+    """When the run's key event began. Set if the event was too brief to see, so that the UI can offer a slow replay."""
 
 
 class FinishedRun(Message, frozen=True):
@@ -177,7 +184,7 @@ class FinishedRun(Message, frozen=True):
 class Scenarios(Message, frozen=True):
     """The value of the ``scenario`` topic.
 
-    ``order`` lists the keys of ``available`` in course order. ``past`` has the last 20 runs, newest first.
+    ``order`` lists the keys of ``available`` in teaching order. ``past`` contains the last 20 runs, newest first.
     """
 
     available: dict[str, Scenario]

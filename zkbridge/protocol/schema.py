@@ -1,6 +1,7 @@
-"""The JSON Schema of all frames and topic values. ``python -m zkbridge.protocol.schema`` prints it.
+"""Build the JSON Schema of the WebSocket frames and topic values.
 
-The front end's types are generated from it, and a test compares it with docs/reference/protocol.md.
+``python -m zkbridge.protocol.schema`` prints the schema. The front end's types are generated from this output, and a
+test compares the schema with docs/reference/protocol.md.
 """
 
 from __future__ import annotations
@@ -70,7 +71,7 @@ TOPIC_VALUES: dict[str, type] = {
 
 
 def build_schema() -> dict[str, Any]:
-    """Return a schema with one definition per message, whose root maps each topic name to the type of its value."""
+    """Return a schema with one definition per message. The root object maps each topic name to its value's type."""
     messages = (*TOPIC_VALUES.values(), *FRAMES)
     references, definitions = msgspec.json.schema_components(messages, ref_template="#/definitions/{name}")
     for definition in definitions.values():
@@ -90,7 +91,7 @@ def build_schema() -> dict[str, Any]:
 
 
 def drop_null(field: dict[str, Any]) -> None:
-    """Remove ``null`` from a field's type, because absent values are omitted instead."""
+    """Remove ``null`` from a field's type, because a field whose value is None is omitted from the JSON."""
     if "anyOf" in field:
         alternatives = [kind for kind in field["anyOf"] if kind != {"type": "null"}]
         if len(alternatives) == 1:

@@ -1,4 +1,4 @@
-"""The ``search`` topic, which updates live, and the one-time ``search.read`` command."""
+"""Messages for the ``search`` topic, which updates live, and the ``search.read`` command, which searches once."""
 
 from __future__ import annotations
 
@@ -9,18 +9,18 @@ from zkbridge.protocol.znodes import ReportedZnodeKind
 
 
 class Hit(Message, frozen=True):
-    """A matching znode. Its first match extends from character ``start`` to ``end`` (exclusive)."""
+    """A znode that matches the query. ``start`` and ``end`` (exclusive) are the first match's character offsets."""
 
     path: Path
     kind: ReportedZnodeKind
     start: int
     end: int
     text: str = ""
-    """An excerpt of the data that contains the match. Set only in data searches. Undecodable bytes are U+FFFD."""
+    """An excerpt of the data around the match, with undecodable bytes replaced by U+FFFD. Set only in data searches."""
 
 
 class Search(Message, frozen=True):
-    """The results so far. They are updated as znodes are created, changed and deleted.
+    """The current results of a live search, which are updated as znodes are created, changed and deleted.
 
     Parameters: ``q``, ``in`` (``path`` or ``data``), ``mode`` (``substring``, ``glob`` or ``regex``) and ``limit`` (200
     by default, at most 1,000).
@@ -33,7 +33,7 @@ class Search(Message, frozen=True):
     total: int = 0
     """How many znodes there are to search."""
     done: bool = False
-    """Whether every znode was searched, or there are more hits than ``limit``."""
+    """True once the search has covered every znode or has found more than ``limit`` hits."""
     truncated: bool = False
     """Whether there are more hits than ``limit``."""
     preview: int = 0
@@ -55,13 +55,16 @@ class ReadSearch(Request, frozen=True):
     mode: Literal["substring", "glob", "regex"] = "substring"
     limit: int = 200
     full_data: bool = False
-    """Search each znode's complete data instead of its cached preview."""
+    """Whether to search each znode's complete data instead of only the first bytes, which the bridge caches."""
     allow_stale: bool = False
     """Whether to answer from the last known state if the ensemble is unavailable."""
 
 
 class SearchResult(Message, frozen=True):
-    """The first match in a znode's path or data. ``start`` and ``end`` (exclusive) index ``path`` or ``text``."""
+    """The first match in a znode's path or data.
+
+    ``start`` and ``end`` (exclusive) are offsets into ``path`` for a path match, and into ``text`` for a data match.
+    """
 
     path: Path
     kind: ReportedZnodeKind
@@ -69,7 +72,7 @@ class SearchResult(Message, frozen=True):
     start: int
     end: int
     text: str = ""
-    """An excerpt of the data that contains the match."""
+    """An excerpt of the data around the match."""
 
 
 class SearchResults(Message, frozen=True):
@@ -78,7 +81,7 @@ class SearchResults(Message, frozen=True):
     hits: list[SearchResult]
     """The matches in paths, followed by the matches in data."""
     truncated: bool
-    """Whether there are more path matches or more data matches than ``limit``."""
+    """True if either the path matches or the data matches exceed ``limit``."""
     preview: int
     """How many bytes of each znode's data the bridge caches."""
     partial_count: int

@@ -11,15 +11,18 @@ SessionEndCause = Literal["", "closed", "expired", "ended", "disconnected"]
 
 
 SessionCoverage = Literal["all", "connected", ""]
-"""Which sessions without ephemeral znodes the servers report: all, only connected ones, or none."""
+"""How completely the servers report sessions that own no ephemeral znodes: all, only connected ones, or none."""
 
-# The topic key of the first page of sessions. The bridge always computes this page to record it for time travel, so
-# reading the totals from it causes no extra work.
+# The topic key of the first page of sessions. The bridge always computes this page, because it records the page for
+# viewing past states. Reading the totals from this page therefore causes no extra work.
 SESSIONS_FIRST_PAGE = "sessions?offset=0&limit=50"
 
 
 class GroupRole(Message, frozen=True):
-    """A session's role in a group. A leader's other znodes in the group are listed as a second role."""
+    """A session's role in a group, such as an election or a lock.
+
+    If the session leads the group and also owns other znodes in it, those znodes are listed as a second role.
+    """
 
     group: Path
     kind: GroupKind
@@ -35,7 +38,7 @@ class Session(Message, frozen=True):
 
     id: Hex
     name: str = ""
-    """The name of a lab node, the name in its member znode, or "Zooscope"."""
+    """The name of the session's lab node, the name stored in the session's member znode, or "Zooscope"."""
     node: str = ""
     """The ID of the session's lab node in the ``diagram`` topic."""
     client: str = ""
@@ -55,11 +58,11 @@ class Session(Message, frozen=True):
     expiry: Literal["", "server", "estimated"] = ""
     """Where ``expires_at`` comes from: the ensemble's leader, or an estimate from ``last_seen_at`` and the timeout."""
     requests: float | None = None
-    """Requests per second over the last 5 to 10 s, including pings. Absent if its server does not count them."""
+    """Requests per second over the last 5 to 10 s, including pings. Absent if the server does not count them."""
     watches: int | None = None
-    """The session's number of watches at the time `Sessions.watches_counted_at`.
+    """The number of watches that the session had at `Sessions.watches_counted_at`.
 
-    Absent if its server did not respond, or if the session started later.
+    Absent if the session's server did not respond, or if the session started after that time.
     """
     ephemeral_count: int = 0
     ephemerals: list[Path] = []
@@ -70,7 +73,7 @@ class Session(Message, frozen=True):
     own: bool = False
     """Whether this is Zooscope's own session, which cannot be expired."""
     since: Ms | None = None
-    """When Zooscope first saw the session. Absent if it already existed when the bridge started."""
+    """When Zooscope first saw the session. Absent if the session already existed when the bridge started."""
     sources: Sources | None = None
 
 
@@ -79,7 +82,7 @@ class EndedSession(Message, frozen=True):
 
     id: Hex
     at: Ms
-    """When Zooscope noticed the end."""
+    """When Zooscope noticed that the session had ended."""
     name: str = ""
     client: str = ""
     cause: SessionEndCause = ""
@@ -123,14 +126,16 @@ class Sessions(Message, frozen=True):
     has_leader: bool = True
     """Whether the ensemble has a leader. Without a leader, no session expires."""
     connections: bool = True
-    """Whether all servers that serve clients list their connections. Otherwise, sessions without ephemeral znodes may
-    be missing."""
+    """Whether every server that serves clients lists its connections.
+
+    If not, sessions without ephemeral znodes may be missing from the list.
+    """
     countdowns: bool = True
     """Whether the ensemble's leader reports when sessions expire."""
     missing: str = ""
-    """A description of the information that the servers do not report, and of the setting that would enable it."""
+    """A message that says what the servers do not report, and which setting would make them report it."""
     watches_counted_at: Ms | None = None
-    """When the servers last listed their watches. Absent if no user has requested that."""
+    """When the servers last listed their watches. Absent if no user has requested a listing."""
     churn: SessionChurn | None = None
     """How many sessions ended recently. Requires the transaction stream, or the leader's ``mntr`` or AdminServer."""
 
@@ -170,12 +175,13 @@ class ExpiryPreview(Message, frozen=True):
     fingerprint: str = ""
     """Identifies the previewed state, so that ``session.expire`` can detect a change.
 
-    It covers the session's newest ephemeral znode (out of at most 5,000) and the groups that the session leads.
+    The fingerprint covers the groups that the session leads and the session's newest ephemeral znode. The znode is
+    omitted if the session owns more than 5,000 ephemeral znodes.
     """
     close_bytes: int = 0
     """The size of the transaction that closes the session."""
     close_bytes_is_lower_bound: bool = False
-    """Whether part of the tree is not visible, so that the session may own more ephemeral znodes."""
+    """True if Zooscope cannot see the whole tree. The session may then own more ephemeral znodes than were counted."""
 
 
 class PreviewExpiry(Request, frozen=True):
@@ -188,8 +194,9 @@ class ExpireSession(Request, frozen=True):
     """Parameters of ``session.expire``, which returns an `ExpiredSession`.
 
     ``ephemeral_count`` and ``fingerprint`` describe the preview that the user confirmed. The command fails with
-    ``invalid-state`` if the session now owns more znodes, with ``wrong-version`` if it owns newer znodes or leads other
-    groups, and with ``protected`` if it owns a znode at or under ``protected_paths``.
+    ``invalid-state`` if the session now owns more znodes. It fails with ``wrong-version`` if the session owns newer
+    znodes or leads different groups. It fails with ``protected`` if the session owns a znode at or under one of
+    ``protected_paths``.
     """
 
     id: Hex
@@ -207,7 +214,7 @@ class ExpiredSession(Message, frozen=True):
     server: str
     """The host:port of the server that closed the session."""
     duration_ms: float
-    """The time from connecting to the server until its acknowledgement."""
+    """The time from connecting to the server until the server acknowledged the request."""
     ephemeral_count: int
     """The number of ephemeral znodes that were deleted."""
     name: str = ""
@@ -215,10 +222,10 @@ class ExpiredSession(Message, frozen=True):
 
 
 class ResolveExpiryOutcome(Request, frozen=True):
-    """``session.outcome``: determine the outcome of a ``session.expire`` whose reply was lost.
+    """Parameters of ``session.outcome``, which returns a `zkbridge.protocol.editing.WriteOutcome`.
 
-    ``at`` is the time of that request on the caller's clock, and ``ephemeral_count`` the number of znodes that the
-    session owned then. Returns a `zkbridge.protocol.editing.WriteOutcome`.
+    The command determines the outcome of a ``session.expire`` request whose reply was lost. ``at`` is the time of that
+    request on the caller's clock. ``ephemeral_count`` is the number of znodes that the session owned at that time.
     """
 
     id: Hex
@@ -244,9 +251,9 @@ class WatchSource(Message, frozen=True):
     source: str = ""
     """Where the list came from: "AdminServer" or the name of a four-letter command. Empty if there is no list."""
     watches: int = 0
-    """The number of listed pairs of session and znode."""
+    """The number of (session, znode) pairs that the server listed."""
     problem: str = ""
-    """Why the server listed nothing, and the setting that would allow it."""
+    """Why the server did not list its watches, and which setting would enable the listing."""
 
 
 class Watchers(Message, frozen=True):
@@ -276,9 +283,9 @@ class Watches(Message, frozen=True):
     paths: dict[Path, Watchers]
     """The watched znodes, sorted by path. The list may be truncated; ``znodes`` is the total."""
     sessions: dict[Hex, SessionWatches]
-    """The watching sessions, named ones first. The list may be truncated; ``watchers`` is the total."""
+    """The sessions that have watches, with named sessions first. May be truncated; ``watchers`` is the total."""
     znodes: int
     watchers: int
     watches: int
     notes: list[str] = []
-    """The limitations of these lists."""
+    """Messages that explain the limitations of this listing."""

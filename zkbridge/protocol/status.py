@@ -19,11 +19,11 @@ Values that need an explanation:
 # The states in which the tree matches the server's.
 CURRENT_STATES: frozenset[str] = frozenset({"live", "read-only"})
 
-# The states in which the tree has been loaded completely, and reads are answered.
+# The states in which the tree is fully loaded and the bridge answers read requests.
 SERVED_STATES = CURRENT_STATES | {"catching-up", "data-directory"}
 
-# The problem codes for an ensemble that has lost changes that Zooscope had seen. The ``ensemble.accept`` command clears
-# these problems.
+# These problem codes mean that the ensemble has lost changes that Zooscope had already seen. The ``ensemble.accept``
+# command clears these problems.
 DATA_LOSS_CODES: frozenset[str] = frozenset({"restored", "moved-backwards"})
 
 ACCEPT_HINT = f"If this was intended, accept the current state in the dashboard or with '{CLI_COMMAND} accept'."
@@ -35,7 +35,10 @@ SEPARATE_INSTALLATIONS_HINT = (
 
 
 class Overhead(Message, frozen=True):
-    """The load that the bridge's session puts on the ensemble, and the results of the mirror's self-check."""
+    """The load that the bridge's session puts on the ensemble, and the results of the self-check.
+
+    The self-check compares znodes in the bridge's copy of the tree with those on the server.
+    """
 
     watches: int = 0
     """The number of watches: one for the whole tree, and a second one if there is a chroot."""
@@ -51,7 +54,7 @@ class Overhead(Message, frozen=True):
 
 
 class DataDirectory(Message, frozen=True):
-    """The files that ``zooscope datadir open`` serves in place of a cluster."""
+    """A ZooKeeper data directory that was opened with ``zooscope datadir open``."""
 
     path: str = ""
     zxid: Hex = ""
@@ -60,7 +63,7 @@ class DataDirectory(Message, frozen=True):
     """The time of the transaction ``zxid``, or 0 if it is unknown."""
     loading: Literal["", "tree", "history"] = ""
     percent: int = 0
-    """The progress of the step that ``loading`` names, from 0 to 100."""
+    """The progress of the current ``loading`` step, from 0 to 100."""
     problems: list[Problem] = []
     """Damaged files and missing transactions."""
 
@@ -68,8 +71,8 @@ class DataDirectory(Message, frozen=True):
 class Status(Message, frozen=True):
     """The connection state.
 
-    ``since`` is when that state began. In the states ``stale`` and ``catching-up``, it is also when the tree was last
-    current.
+    ``since`` is the time at which ``state`` began. If the state is ``stale`` or ``catching-up``, this is also the last
+    time that the tree was up to date.
     """
 
     state: MirrorStatus
@@ -80,7 +83,7 @@ class Status(Message, frozen=True):
     chroot: str = ""
     """The chroot of the connect string. All paths are relative to it."""
     zxid: Hex = ""
-    """The highest zxid in this epoch."""
+    """The highest zxid that the bridge has seen on its current connection."""
     server: str = ""
     """host:port of the server to which Zooscope is connected."""
     session: Hex = ""
@@ -92,16 +95,17 @@ class Status(Message, frozen=True):
     rates: list[int] = []
     """Changes in each of the last 60 seconds, oldest first. Empty if there were none."""
     read: int = 0
-    """The number of znodes read so far, while the tree is loading."""
+    """While the tree is loading, the number of znodes read so far."""
     transactions: bool = False
     """Whether changes come from the transaction stream instead of watches."""
     overhead: Overhead | None = None
     """The bridge's load on the ensemble, measured over the last second."""
     problem: Problem | None = None
     stale_since: Ms | None = None
-    """When the tree was last current. Set only while reads are answered from the last known state.
+    """When the tree was last up to date. It is set only during an outage, while the last known state is served.
 
-    If the bridge started during the outage, ``znodes`` is 0, and this field and ``zxid`` mark the end of the history.
+    If the bridge started during the outage, it has no tree and ``znodes`` is 0. This field and ``zxid`` then give the
+    point at which the recorded history ends.
     """
     critical_findings: int = 0
     """The number of critical findings that are not silenced."""

@@ -1,6 +1,7 @@
 """Parse and build topic keys, and validate znode paths.
 
-A topic key is ``name`` or ``name?key=value&key=value``, with percent-encoded values.
+A topic is a value that browsers subscribe to. Its key is ``name`` or ``name?key=value&key=value``, with
+percent-encoded values.
 """
 
 from __future__ import annotations
@@ -43,9 +44,9 @@ TOPIC_PARAMETERS: dict[str, frozenset[str]] = {
 # could not be deleted.
 MAX_PATH_BYTES = 16_000
 
-# The maximum depth of a new znode. Servers write snapshots recursively, and cannot start once that overflows their
-# stack (CVE-2026-115448).
-# Measured on 3.8.0: 3,950 levels overflow the default stack, and 500 fit into 256 kB.
+# The maximum depth of a new znode. Servers write snapshots recursively, so a very deep tree overflows the stack and
+# prevents them from starting (CVE-2026-115448).
+# On ZooKeeper 3.8.0, 3,950 levels overflow the default stack, and 500 levels fit into a 256 kB stack.
 MAX_PATH_DEPTH = 500
 
 MAX_TOPIC_KEY_LENGTH = MAX_PATH_BYTES + 4_000  # The longest path, plus the other parameters.
@@ -171,7 +172,7 @@ def get_int_parameter(topic: Topic, name: str, default: int, minimum: int, maxim
 
 
 def get_choice_parameter(topic: Topic, name: str, allowed: tuple[str, ...]) -> str:
-    """Return a parameter's value, by default ``allowed[0]``. Raise `InvalidTopicError` if it is not allowed."""
+    """Return a parameter's value, which defaults to ``allowed[0]``. Raise `InvalidTopicError` for an invalid value."""
     text = topic.parameters.get(name, allowed[0])
     if text not in allowed:
         raise InvalidTopicError(

@@ -15,7 +15,7 @@ class ClientStep(Message, frozen=True):
 
     at: Ms
     operation: str
-    """An operation such as "create", an event such as "event: NodeDeleted", "connected" or "connection lost"."""
+    """The name of the operation or event, such as "create", "event: NodeDeleted", "connected" or "connection lost"."""
     path: Path = ""
     watch: bool = False
     """Whether the request set a watch."""
@@ -25,7 +25,7 @@ class ClientStep(Message, frozen=True):
 
 class TracedClient(Message, frozen=True):
     session: Hex
-    """The client's session ID. Empty if its traffic cannot be parsed."""
+    """The client's session ID. Empty if the client's traffic cannot be parsed."""
     znodes: list[Path]
     """The client's ephemeral znodes, and any persistent znodes that it uses as election candidates."""
     watches: list[Path]
@@ -47,7 +47,7 @@ class TracedClient(Message, frozen=True):
     ended: bool = False
     """Whether the client's session has ended."""
     group: Path = ""
-    """The election that the verdict is about."""
+    """The path of the election that the verdict applies to."""
     position: int | None = None
     """The client's position in the election, where 1 is the leader."""
     judged_at: Ms = 0

@@ -7,7 +7,7 @@ from zkbridge.protocol.history import PastChange
 
 
 class ReadTree(Request, frozen=True):
-    """Read the world-readable part of the tree, and its changes, in a time range."""
+    """Read the world-readable znodes, and the changes that were made to them between ``since`` and ``until``."""
 
     since: Ms
     until: Ms
@@ -17,18 +17,19 @@ class ExportScope(Message, frozen=True):
     """The znodes that a recording file may reveal. Anyone can read the file, so only `world:anyone` ACLs count."""
 
     paths: frozenset[Path] = frozenset()
-    """Znodes that anyone could list, and that are not known to be protected."""
+    """Znodes whose names anyone could list. Znodes that are known to be protected by an ACL are excluded."""
     readable_paths: frozenset[Path] = frozenset()
-    """The znodes in ``paths`` that are known to have been world-readable from the start of the time range until now, or
-    until they were deleted.
+    """The znodes in ``paths`` that are known to have been world-readable ever since the start of the time range.
+
+    A deleted znode is included if it was world-readable until its deletion.
     """
     sessions: frozenset[Hex] = frozenset()
-    """The owners of the ephemerals in ``readable_paths``."""
+    """The sessions that own the ephemeral znodes in ``readable_paths``."""
     excluded_roots: frozenset[Path] = frozenset()
     """The roots of the subtrees that are left out."""
 
     def allows(self, sources: Sources | None) -> bool:
-        """Return whether a record with these sources may be exported.
+        """Return whether a record may be exported, given the znodes that it is derived from (``sources``).
 
         A record that declares no sources is never exported.
         """
@@ -49,8 +50,9 @@ class RecordedTree(Message, frozen=True):
 
     Attributes:
         body: Gzipped JSON with the ``frames`` of the ``children``, ``znode`` and ``changes`` topics, as in a
-            `zkbridge.protocol.recording.EncodedSegment`. ``children`` has all children of a znode, and no ``order``.
-        log: The last change of each znode before the time range, followed by the changes within it.
+            `zkbridge.protocol.recording.EncodedSegment`. Here, the ``children`` topic lists all children of a znode
+            and omits the ``order`` field.
+        log: The last change of each znode before the time range, followed by the changes within the range.
         scope: What the file is allowed to reveal.
     """
 

@@ -10,7 +10,7 @@ MAX_USAGE_HOURS = 10_000
 
 
 class ReadUsage(Request, frozen=True):
-    """``usage.read``. Changes are totaled over the last ``hours``, or over the whole history if that is 0."""
+    """``usage.read``: report usage, totaling the changes of the last ``hours`` hours. 0 selects the whole history."""
 
     hours: int = 0
 
@@ -45,7 +45,7 @@ class SubtreeUsage(Message, frozen=True):
     deleted: int | None = None
     """The number of znodes deleted in the requested time range."""
     growth_bytes: int | None = None
-    """The change of ``bytes`` in the requested time range. Negative if the subtree shrank."""
+    """How much ``bytes`` grew in the requested time range. Negative if the subtree shrank."""
     writers: list[Writer] = []
     """The five sessions with the most writes in the requested time range."""
 
@@ -53,7 +53,8 @@ class SubtreeUsage(Message, frozen=True):
 class Usage(Message, frozen=True):
     """The top subtrees by size, children, writes and growth.
 
-    A subtree is listed if it accounts for at least 1% of the total, not counting the listed subtrees inside it.
+    A subtree is listed if its share of the total is at least 1%. Its share excludes any nested subtrees that are
+    themselves listed.
     """
 
     at: Ms
@@ -68,8 +69,8 @@ class Usage(Message, frozen=True):
 class ListSessionActivity(Request, frozen=True):
     """``session.activity.list``: list the sessions that wrote to a subtree in a time range, most active first.
 
-    For the root, known sessions without writes are included. ``text`` matches a session ID exactly, or part of a name
-    or address, ignoring case.
+    If ``path`` is the root, the list also includes known sessions that made no writes. ``text`` is a case-insensitive
+    filter that must match a whole session ID, or part of a name or address.
     """
 
     since: Ms = 0.0
@@ -88,14 +89,14 @@ class SessionActivity(Message, frozen=True):
     id: Hex
     name: str = ""
     client: str = ""
-    """The address of its client."""
+    """The client's address."""
     writes: int = 0
     """The number of writes, not counting the deletion of the session's ephemeral znodes when it ended."""
     created: int = 0
     deleted: int = 0
     first_write_at: Ms | None = None
     last_write_at: Ms | None = None
-    """The times of the session's first and last write among those that match the query."""
+    """The time of the session's last write that matches the query. ``first_write_at`` is the time of the first."""
     started_at: Ms | None = None
     timeout: int = 0
     """The session timeout in ms."""
@@ -109,7 +110,7 @@ class SessionActivity(Message, frozen=True):
 
 class SessionActivityList(Message, frozen=True):
     since: Ms
-    """The start of the part of the time range that the history covers."""
+    """The start of the requested time range, or the start of the history if that is later."""
     writes: int
     """The number of writes by all sessions."""
     unknown: int
@@ -129,6 +130,6 @@ class SessionActivityDetail(Message, frozen=True):
     subtrees: list[SubtreeUsage]
     """The subtrees to which the session wrote most."""
     deleted_ephemerals: list[Path]
-    """The first ephemeral znodes that were deleted when the session ended."""
+    """The ephemeral znodes that were deleted when the session ended. A long list is truncated."""
     truncated: bool = False
     """Whether ``deleted_ephemerals`` is incomplete."""

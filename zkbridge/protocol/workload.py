@@ -8,10 +8,10 @@ from zkbridge.protocol.base import Message, Ms, Request
 
 
 class Worker(Message, frozen=True):
-    """A current or former worker, identified by its registry entry."""
+    """A current or former worker, identified by its znode in the worker registry."""
 
     node: str = ""
-    """The ID of its node in the diagram, if that is known."""
+    """The ID of the lab node (client process) that runs this worker. Empty if it is unknown."""
     queue: int = 0
     """The number of tasks in the worker's queue."""
     done: int = 0
@@ -19,13 +19,14 @@ class Worker(Message, frozen=True):
     rate: float = 0.0
     """Results per second over the last 5 s."""
     gone: bool = False
-    """Whether the worker's registry entry was deleted, so that the leader must reassign its tasks."""
+    """Whether the worker's znode was deleted from the registry. The leader must then reassign the worker's tasks."""
 
 
 class Violation(Message, frozen=True):
-    """A task that broke the rule that each task is in exactly one location and is completed only once.
+    """A task that was lost, duplicated or completed more than once.
 
-    Anomalies that are short enough to be explained by a read delay are not reported.
+    Each task must be in exactly one location: waiting, assigned to a worker, or done. Brief anomalies are not reported,
+    because a delayed read could explain them.
     """
 
     task: int
@@ -43,8 +44,8 @@ class Violation(Message, frozen=True):
 class Workload(Message, frozen=True):
     """The workload's progress, updated at most twice per second.
 
-    ``state`` is empty if there is no workload. It then goes through ``creating``, ``finishing`` (all tasks have been
-    created) and ``done``.
+    ``state`` is empty if there is no workload. Once a workload starts, the state goes from ``creating`` to
+    ``finishing`` (all tasks have been created) and then to ``done``.
     """
 
     state: Literal["", "creating", "finishing", "done"]
@@ -67,9 +68,9 @@ class Workload(Message, frozen=True):
     rate: float = 0.0
     """Results per second over the last 5 s."""
     rates: list[int] = []
-    """Results in each of the last 60 s, oldest first; empty if there were none."""
+    """The number of results in each of the last 60 seconds, oldest first. Empty if there were no results."""
     workers: dict[str, Worker] = {}
-    """The workers, by the name of their entry in the registry."""
+    """The workers, keyed by the name of their znode in the registry."""
     checked: int = 0
     """The number of tasks whose location is known."""
     violations: list[Violation] = []
@@ -78,7 +79,11 @@ class Workload(Message, frozen=True):
 
 
 class StartWorkload(Request, frozen=True):
-    """Create ``tasks`` tasks as fast as possible, or ``rate`` per second for ``seconds``. Each takes ``work`` ms."""
+    """Parameters of ``workload.start``.
+
+    Set ``tasks`` to create that many tasks as fast as possible. Alternatively, set ``rate`` to create that many tasks
+    per second for the duration given by ``seconds``. Each task takes ``work`` milliseconds to complete.
+    """
 
     tasks: int = 0
     rate: int = 0
@@ -91,14 +96,14 @@ class StopWorkload(Request, frozen=True):
 
 
 class WorkloadStarted(Message, frozen=True):
-    """The number of tasks that will be created, and the ID of the first."""
+    """The number of tasks that will be created, and the ID of the first task."""
 
     tasks: int
     first: int
 
 
 class WorkloadStopped(Message, frozen=True):
-    """The number of tasks that were created and, for ``workload.clear``, the number of deleted znodes."""
+    """The number of tasks that were created. ``workload.clear`` also reports the number of znodes that it deleted."""
 
     tasks: int = 0
     deleted: int = 0

@@ -21,7 +21,7 @@ MissingValue = Literal[
 """Why the history has no value for a write; '' if it has one. docs/reference/api.md describes each reason."""
 
 MissingDataReason = Literal[MissingValue, "acl-denied", "redacted", "not-live", "not-cached"]
-"""Why a past or last known value is not shown: it is missing, or the user is not allowed to see it now."""
+"""Why a past or last known value is not shown. Either the value is missing, or the user may not see it now."""
 
 
 class Row(Message, frozen=True):
@@ -75,7 +75,7 @@ class Children(Message, frozen=True):
     rows: dict[str, Row]
     deleted: dict[str, DeletedChild] = {}
     unlisted: int = 0
-    """The number of children that Zooscope cannot list. Such a child appears once a user opens its path."""
+    """The number of children that Zooscope cannot list. Such a child appears once a user navigates to its path."""
 
 
 class Stat(Message, frozen=True):
@@ -113,14 +113,14 @@ class Znode(Message, frozen=True):
     redacted: bool = False
     """Whether the configuration redacts the znode's data."""
     data: str = ""
-    """The first ``preview`` bytes of the znode's data, at most 65,536, in base64.
+    """The start of the znode's data, in base64. It contains at most 65,536 bytes.
 
-    The cached part (``--preview-bytes``) is sent immediately, and the rest once it has been read.
+    The cached part (see ``--preview-bytes``) is sent immediately. The rest follows once it has been read.
     """
     preview: int = 0
     """The number of bytes that ``data`` contains, before base64 encoding."""
     missing_reason: MissingDataReason = ""
-    """Why the data is missing. Set only for a past point in time."""
+    """Why the data is missing. Set only when a past or last known state is shown."""
     stat: Stat | None = None
     stat_fields: list[StatField] = []
     owner_name: str = ""
@@ -131,7 +131,7 @@ class Znode(Message, frozen=True):
 
 
 class Change(Message, frozen=True):
-    """One entry of the change log. IDs are consecutive from the start of the bridge."""
+    """One entry of the change log. IDs are consecutive within one run of the bridge."""
 
     id: int
     at: Ms
@@ -154,9 +154,12 @@ class Change(Message, frozen=True):
     delta: float | None = None
     """The time since the previous change, in ms."""
     inferred: bool = False
-    """Whether the change was detected by comparison, after a gap or because the server sends no event for it."""
+    """Whether the change was detected by comparing the old and new state, rather than reported by an event.
+
+    This happens after a gap, and for changes for which the server sends no event.
+    """
     gap_ms: float | None = None
-    """How long a gap lasted. For a deletion detected after a gap, how long before ``at`` it can have happened."""
+    """For a gap, its duration. For a deletion detected after a gap, the maximum time from the deletion to ``at``."""
     until: Hex = ""
     """The zxid at which a gap ends. Changes up to ``zxid`` precede the gap, and changes after ``until`` follow it."""
     overloaded: bool = False
@@ -172,7 +175,7 @@ class Changes(Message, frozen=True):
     changes: dict[str, Change]
     last: int
     writes: int = 0
-    """The number of writes since Zooscope started: the sum of all ``writes``."""
+    """The total number of writes since Zooscope started, including writes that were coalesced."""
     earlier: list[Change] = []
     """Changes from before Zooscope started, newest first. They pad the list while the log has fewer than 50 changes.
 
@@ -183,16 +186,18 @@ class Changes(Message, frozen=True):
     """Why the transaction stream is unavailable although it is enabled."""
 
 
-# Matches a negative or a ten-digit sequence number. The lookbehind of the second alternative excludes 13-digit
-# timestamps in ms, which HBase and others append to names.
+# The first alternative matches a negative sequence number, and the second matches a ten-digit one. The lookbehind in
+# the second excludes 13-digit millisecond timestamps, which HBase and other applications append to names.
 _SEQUENCE_SUFFIX = re.compile(r"(?<![^\W_])-(?:[12]\d{9}|\d{9})$|(?<!(?<!\d)1[5-9]\d)\d{10}$")
 
 
 def get_sequence_number(name: str) -> int | None:
     """Return the sequence number at the end of a znode name, or None if there is none.
 
-    It is a signed 32-bit number formatted with ``%010d``, so a negative one has a sign and nine or ten digits. A hyphen
-    after a letter or digit is part of the name: "lock-0000000003" is 3, but "c_-2147483648" is negative.
+    A sequence number is a signed 32-bit integer formatted with ``%010d``, so a negative one has a minus sign and nine
+    or ten digits. A hyphen after a letter or digit is not treated as a minus sign. For example, "lock-0000000003" has
+    the number 3, but "c_-2147483648" has a negative number.
     """
-    match = _SEQUENCE_SUFFIX.search(name, len(name) - 12)  # A name can be a megabyte long.
+    # Search only the end of the name, because a name can be a megabyte long.
+    match = _SEQUENCE_SUFFIX.search(name, len(name) - 12)
     return int(match.group()) if match else None

@@ -1,7 +1,9 @@
 """Publish topics through Redis, so that each frame is sent once for any number of web processes.
 
-Each topic has its own Redis channel, so only its subscribers receive it. Redis can lose messages. A heartbeat therefore
-lists the last frame of each topic, and web processes request what they have missed.
+Each topic has its own Redis channel, so a web process receives only the topics that it subscribes to.
+
+Redis can lose messages. Each heartbeat therefore identifies the last frame of every topic that was published since the
+previous heartbeat. A web process that has missed a frame requests the topic's full value again.
 """
 
 from __future__ import annotations
@@ -27,7 +29,9 @@ logger = logging.getLogger(__name__)
 
 
 class RedisPublisher:
-    """Publish a topic through Redis while at least one web process's hub subscribes to it.
+    """Publish a topic through Redis while at least one hub subscribes to it.
+
+    A hub is the part of a web process that subscribes to topics on behalf of browsers.
 
     Args:
         address: The Redis URL, which may contain a password.
@@ -51,7 +55,7 @@ class RedisPublisher:
         self._heartbeat_count = 0
 
     def subscribe(self, topic: str, priority: int, hub: FrameWriter) -> None:
-        """Subscribe a hub, and publish the topic's current value. Raise `InvalidTopicError` if it is invalid."""
+        """Subscribe a hub, and publish the topic's current value. Raise `InvalidTopicError` for an invalid topic."""
         self.writer.subscriptions.join(topic, priority)
         self._hubs_by_topic.setdefault(topic, set()).add(hub)
         self.writer.wake()

@@ -1,4 +1,4 @@
-"""Checks that the command handlers of several features share. Each raises `CommandError`."""
+"""Helpers for command handlers: parse parameters, validate paths, and record requests."""
 
 from __future__ import annotations
 
@@ -41,7 +41,10 @@ def validate_path(path: Path, *, sequential: bool = False, new: bool = False) ->
 
 
 def record_request(write_record: Callable[[ProcessRecord], None], record: ProcessRecord) -> None:
-    """Record a user's request before it runs. If that fails, raise `CommandError` so that it does not run."""
+    """Record a user's request in the process log before the request is carried out.
+
+    If the record cannot be written, raise `CommandError`, which aborts the request.
+    """
     try:
         write_record(record)
     except OSError as error:

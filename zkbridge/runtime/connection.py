@@ -53,7 +53,7 @@ class ConnectionConfig:
 
     Attributes:
         admin_port: The AdminServer port of every server, or 0.
-        learner: How to connect to the leader's quorum port, or '' to use watch mode.
+        learner: How to connect to the leader's quorum port to stream transactions, or '' to use only watches.
         preview_bytes: How much of each znode's data the mirror holds.
     """
 
@@ -71,11 +71,11 @@ class Connection:
     An extension that knows more about the servers, such as the lab, can subclass this class.
 
     Attributes:
-        client: Runs the requests of commands.
+        client: The ZooKeeper client through which commands send their requests.
         resumes_stream: Whether the leader is asked to replay the transactions since the previous run.
         before_streaming: Callbacks that are awaited before the learner connects.
-        user_wrote: Sent with the username and the zxid after a command has written to ZooKeeper.
-        hosts_changed: Sent when ``session.hosts`` has changed.
+        user_wrote: A signal that is sent with the username and the zxid after a command has written to ZooKeeper.
+        hosts_changed: A signal that is sent when ``session.hosts`` has changed.
     """
 
     resumes_stream = False
@@ -123,7 +123,8 @@ class Connection:
             config.credentials,
             on_probe_session=self.report_probe_session,
         )
-        # The addresses of a managed cluster cannot lead to another installation, so they need no verification.
+        # Zooscope starts the servers of a managed cluster itself, so there is no need to verify that they all belong to
+        # the same ZooKeeper installation.
         self._verifies_servers = not context.profile.is_managed
         if self._verifies_servers:
             self.session.admission_check = self._discovery.check_admission
@@ -166,7 +167,7 @@ class Connection:
         await self.session.close()
 
     async def poll_servers(self) -> None:
-        """Identify and probe the servers and read their metrics now, instead of waiting for the next round."""
+        """Run server discovery, the probes and the metrics poll now, instead of waiting for their next round."""
         await asyncio.gather(*self._discovery.step())
         self._on_discovery()
         self._on_probes(await self._probes.probe_all())
@@ -184,14 +185,14 @@ class Connection:
         return self._context.topics.read("ensemble", Ensemble, self.clock())
 
     def write_record(self, record: ProcessRecord) -> None:
-        """Report a user's request before it runs. A subclass that stores the record may raise `OSError`."""
+        """Report a user's request before it is executed. Subclasses that store the record may raise `OSError`."""
         self._inputs.record.send_robust(record, self.clock())
 
     def report_probe_session(self) -> None:
         self._inputs.probe_session.send_robust(self.clock())
 
     def set_hosts(self, hosts: ConnectString) -> None:
-        """Use these servers for all future connections, and keep the chroot."""
+        """Use the servers in ``hosts`` for all future connections. The chroot does not change."""
         self.session.hosts = msgspec.structs.replace(self.session.hosts, servers=hosts.servers)
         self.hosts_changed.send()
 
@@ -217,7 +218,7 @@ class Connection:
         return spec.host
 
     def _find_leader(self) -> LeaderAddress:
-        """Return the address of the leader's quorum port. Raise `LearnerError` if there is none."""
+        """Return the address of the leader's quorum port. Raise `LearnerError` if it cannot be determined."""
         if "standalone" in self._probes.responding_modes.values():
             raise LearnerError(
                 "learner-refused",
@@ -225,7 +226,7 @@ class Connection:
                 "Set standaloneEnabled=false on the server, or remove Zooscope's learner setting.",
             )
         leader = self._probes.leader
-        if leader is None:  # With leaderServes=no, or behind a firewall, the leader is known only by inference.
+        if leader is None:  # Probes cannot identify a leader that has leaderServes=no or is behind a firewall.
             inferred_id = self.read_ensemble().leader
             leader = next((member for member in self.get_members() if member.id == inferred_id), None)
         if leader is None:
@@ -281,7 +282,8 @@ class Connection:
 
     def _on_transactions(self, transactions: Sequence[Transaction | TransactionGap]) -> None:
         visible = [self._filter.filter_transaction(transaction) for transaction in transactions]
-        # Features receive the transactions first, so that they know the authors of the changes that follow.
+        # Send the signal before updating the mirror, so that receivers already know the author of each change when the
+        # mirror reports it.
         self._inputs.transactions.send_robust(visible, self._context.chroot, self.clock())
         self.mirror.on_transactions(visible)
 
@@ -297,7 +299,7 @@ class Connection:
         self._inputs.foreign_addresses.send_robust(self._discovery.foreign_addresses)
 
     def _log_session(self, status: SessionStatus) -> None:
-        """Log each problem and each recovery once, however many connection attempts there are."""
+        """Log each problem and each recovery once, regardless of the number of connection attempts."""
         problem = status.problem
         if problem is not None and (self._logged_problem is None or problem.code != self._logged_problem.code):
             logger.warning("%s %s", problem.message, problem.hint)

@@ -17,15 +17,20 @@ from zkbridge.runtime.topics import TopicRegistry
 
 @dataclass(frozen=True)
 class ClusterProfile:
-    """What is known about a cluster in advance. The defaults describe one that Zooscope only observes.
+    """Facts about a cluster that are known before connecting to it.
+
+    The defaults describe an external cluster, which Zooscope observes but does not run.
 
     Attributes:
         is_managed: Zooscope started the cluster's processes, and can restart them.
-        is_detailed: Events describe individual znodes instead of applications, and every frame is recorded.
-        is_data_directory: The tree and the history come from files, so nothing is recorded.
+        is_detailed: Events describe individual znodes instead of applications. In addition, every update of a recorded
+            topic is kept for time travel.
+        is_data_directory: The tree and the history are read from the files in a ZooKeeper data directory, so nothing
+            is recorded.
         tick_ms: The servers' tickTime, or 0 if it is not known.
-        election: The path of the election that is always the main group, or None to choose among the detected groups.
-        registry: The service registry that belongs to ``election``.
+        election: The path of the election that the diagram shows as its main group. If this is None, the main group is
+            chosen from the detected groups. A group is an election, a lock or a similar set of member znodes.
+        registry: The path of the service registry that belongs to ``election``.
         separate_group: The path of a group that has its own page, and is therefore left out of the summary.
     """
 
@@ -40,11 +45,12 @@ class ClusterProfile:
 
 @dataclass
 class Context:
-    """The cluster as features see it: its tree, the inputs that they receive, and the registry for their topics.
+    """The state of one cluster that features work with: the znode tree, the input signals and the topic registry.
 
     Attributes:
         name: The cluster's display name.
-        cpu_clock: Returns CPU seconds, to limit the work per update. Without it, there is no limit.
+        cpu_clock: Returns the elapsed CPU time in seconds. Features use this clock to limit the work that they do in
+            each update. If it is None, the work is not limited.
         session: The latest state of the bridge's own session.
     """
 

@@ -1,4 +1,4 @@
-"""Read the full data of znodes in the background, because the mirror holds only the first bytes."""
+"""Read the full data of znodes in the background, because the mirrored tree stores only a prefix of each value."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Route calls from web processes to the handlers that features have registered.
+"""Route calls from web processes to the bridge's command handlers.
 
-A call is never retried. If its outcome is not known, the problem code is 'unknown'.
+A call is never retried. If it is unclear whether a call took effect, the call fails with the problem code 'unknown'.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from zkbridge.protocol.frames import Call, Result
 from zkbridge.runtime.command_helpers import parse_params
 from zkbridge.zookeeper.command_client import CURRENT_USER
 
-# The bridge times out this much earlier than the web process, so that its response still arrives.
+# The bridge times out this much earlier than the web process, so that the bridge's response arrives in time.
 TIMEOUT_MARGIN_SECONDS = 1.0
 
 MAX_USERNAME_LENGTH = 150
@@ -28,7 +28,7 @@ logger = logging.getLogger(__name__)
 
 
 class Dispatcher:
-    """Validate calls against the command table, and run their handlers.
+    """Validate calls against the definitions in `COMMANDS`, and run their handlers.
 
     Args:
         allow_changes: Whether commands that mutate the cluster are allowed. The web process checks this too.
@@ -39,7 +39,7 @@ class Dispatcher:
         self.handlers: dict[str, Callable[[Any], Awaitable[Any]]] = {}
 
     def register(self, command: Command[ParamsT, ResultT], handler: Callable[[ParamsT], Awaitable[ResultT]]) -> None:
-        """Register the handler of a command. It receives validated parameters, and may raise `CommandError`."""
+        """Register a command's handler. The handler receives validated parameters and may raise `CommandError`."""
         if command.name in self.handlers:
             raise ValueError(f"The command {command.name} already has a handler.")
         self.handlers[command.name] = handler

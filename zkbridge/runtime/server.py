@@ -1,8 +1,8 @@
 """Serve topics and commands to web processes over WebSocket.
 
 Local web processes connect to a private Unix socket, and remote ones over TLS with a client certificate. Each connected
-web process is called a hub, and has its own `FrameWriter`. If Redis is configured, `RedisPublisher` sends each frame to
-all hubs at once.
+web process is called a *hub*, and has its own `FrameWriter`. Hubs subscribe to values called *topics* on behalf of
+browsers. If Redis is configured, `RedisPublisher` sends each frame to all hubs at once.
 """
 
 from __future__ import annotations
@@ -60,16 +60,16 @@ MAX_QUEUED_FRAMES = 256
 
 HANDSHAKE_TIMEOUT_SECONDS = 3.0  # Web processes use the same timeout.
 
-# Limits the connections that have not presented a certificate yet. Each needs a file descriptor, and many systems allow
-# only 1,024.
+# The maximum number of connections that have not presented a certificate yet. Each one uses a file descriptor, and many
+# systems allow only 1,024 descriptors per process.
 MAX_PENDING_HANDSHAKES = 100
 
 REJECTION_LOG_INTERVAL_SECONDS = 600.0
 
 logger = logging.getLogger(__name__)
 
-# The host whose connection is being accepted, for logging failed TLS handshakes. asyncio handles each connection in a
-# copy of the context that accepted it, so the value is still available there.
+# The host whose connection is being accepted. It is used to log failed TLS handshakes. asyncio handles each connection
+# in a copy of the context that accepted the connection, so the value is still available during the handshake.
 _peer_address = ContextVar("_peer_address", default="")
 
 _decoder = msgspec.json.Decoder(HubFrame)
@@ -84,8 +84,8 @@ class StreamServer:
 
     Args:
         hello: Returns the first frame of a connection.
-        epoch: Returns the tree's epoch. When it changes, every topic starts again with a snapshot.
-        answer: Runs a call. It must not raise.
+        epoch: Returns the tree's epoch. When it changes, the complete value of every topic is sent again.
+        answer: Executes a call and returns the result. It must not raise an exception.
         bridges: The settings for remote web processes, if there are any.
     """
 
@@ -161,7 +161,8 @@ class StreamServer:
     def tick(self) -> None:
         """Wake only the writers whose topics have changed.
 
-        Call this several times per second, because a long interval between calls is taken for a pause of the process.
+        Call this several times per second. After a long interval between calls, the server assumes that the process
+        was paused.
         """
         self._detect_pause()
         for writer in self._list_writers():
@@ -170,7 +171,8 @@ class StreamServer:
     def _detect_pause(self) -> None:
         now = self.clock()
         if now - self._last_tick_ms > HEARTBEAT_TIMEOUT_SECONDS * 1000:
-            # Reset the uptime. Web processes have failed over to another bridge, and prefer the oldest one.
+            # Web processes prefer the bridge with the longest uptime. They have failed over to another bridge during
+            # the pause, so reset the uptime to keep them from switching back.
             self._responsive_since = now
         self._last_tick_ms = now
 
@@ -179,7 +181,10 @@ class StreamServer:
         return writers if self.channel is None else [*writers, self.channel.writer]
 
     async def close(self) -> None:
-        """Stop listening and close all connections. Running calls are canceled, and their hubs report 'unknown'."""
+        """Stop listening and close all connections.
+
+        Running calls are canceled. The hubs report the outcome of those calls as 'unknown'.
+        """
         for server in self._servers:
             server.close(code=CloseCode.GOING_AWAY, reason="the bridge is stopping")
         with contextlib.suppress(TimeoutError):
@@ -194,12 +199,12 @@ class StreamServer:
                 self.path.unlink()
 
     def build_heartbeat(self, hub: _HubConnection) -> Heartbeat:
-        """Return a heartbeat that counts the viewers at all other hubs."""
+        """Return a heartbeat for ``hub``. It includes the number of viewers that are connected to the other hubs."""
         viewers = sum(other.viewers for other in self._hubs if other is not hub)
         return Heartbeat(self.clock(), since=self._responsive_since, viewers=viewers)
 
     def update_usage(self, hub: _HubConnection, usage_by_user: dict[str, QuotaUsage]) -> None:
-        """Record the current quota usage of some users at one hub."""
+        """Record the quota usage that one hub reports. The usage of users not in ``usage_by_user`` is unchanged."""
         for name, usage in usage_by_user.items():
             before = hub.usage_by_user.pop(name, NO_QUOTA_USAGE)
             if any(usage):
@@ -215,9 +220,9 @@ class StreamServer:
     def get_limits(self, hub: _HubConnection) -> dict[str, QuotaUsage]:
         """Return one hub's limits for the users who have reached their quota.
 
-        At each hub, a user can use the part of the quota that is not in use at other hubs, but always at least an equal
-        share. That minimum is needed because several viewers can count as one user, and one of them may have used the
-        whole quota at another hub.
+        At each hub, a user may use whatever part of the quota is not in use at other hubs. However, each hub always
+        gets at least an equal share of the quota. This minimum is needed because several viewers can count as one user,
+        and one of those viewers may have used up the whole quota at another hub.
         """
         hub_limits = {}
         for name in self._users_at_quota:
@@ -338,7 +343,8 @@ class _HubConnection:
     def _subscribe(self, frame: HubSubscribe) -> None:
         """Deliver a topic either on this connection or through Redis.
 
-        The new subscription starts before the old one ends, because a value is dropped with its last subscriber.
+        The new subscription starts before the old one ends, because a topic's cached value is dropped as soon as the
+        topic has no subscribers.
         """
         channel = self._server.channel
         if channel is not None and frame.published:
@@ -365,8 +371,8 @@ def _adjust_usage(before: QuotaUsage, added: QuotaUsage, removed: QuotaUsage) ->
 class _TlsListener(socket.socket):
     """A listening socket that limits the number of connections that have not presented a certificate.
 
-    Beyond the limit, it closes the oldest pending connection of the host that has the most. A legitimate web process
-    can therefore always connect, because it presents its certificate immediately.
+    When the limit is exceeded, the listener finds the host with the most pending connections and closes the oldest of
+    them. A legitimate web process can therefore always connect, because it presents its certificate immediately.
     """
 
     def __init__(self, address: tuple[str, int]) -> None:
@@ -416,7 +422,10 @@ class _LoggingSSLObject(ssl.SSLObject):
 
 @functools.lru_cache(100)
 def _log_rejection(client: str, reason: str, period: int) -> None:
-    """Log a rejected connection. ``period`` is unused, but as a cache key it limits repeats to one per period."""
+    """Log a rejected connection.
+
+    ``period`` serves only as part of the cache key, so that the same message is logged at most once per period.
+    """
     logger.warning("Rejected the web process at %s: %s", client, reason)
 
 
@@ -444,7 +453,7 @@ def create_tls_context(bridges: Bridges) -> ssl.SSLContext:
 def _load_tls_context(bridges: Bridges) -> ssl.SSLContext:
     try:
         for file in (bridges.ca, bridges.certificate, bridges.key):
-            Path(file).read_bytes()  # Unlike the errors of the ssl module, this one names the file.
+            Path(file).read_bytes()  # If this fails, the error names the file. Errors from the ssl module do not.
         context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=bridges.ca)
         context.load_cert_chain(bridges.certificate, bridges.key, "")
     except OSError as error:

@@ -1,4 +1,4 @@
-"""The I/O services that features use (connection, dispatcher, clock), and the lifecycle of their background tasks."""
+"""Provide the connection, dispatcher and clock to the bridge's features, and manage the features' background tasks."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ def log_exceptions(message: str) -> Iterator[None]:
 
 
 class Services:
-    """Give features the connection and the dispatcher, and run their tasks.
+    """The I/O services that features share, and the tasks and lifecycle hooks that features register.
 
     Attributes:
-        on_startup: Awaited in order before the bridge accepts connections.
-        tasks: Run concurrently until the bridge stops. If one raises an exception, the bridge exits.
-        on_shutdown: Awaited concurrently when the bridge stops, before the tasks are canceled.
-        on_cleanup: Sent after the tasks have ended.
+        on_startup: Callbacks that are awaited in order before the bridge accepts connections.
+        tasks: Coroutine functions that run concurrently until the bridge stops. If one raises, the bridge exits.
+        on_shutdown: Callbacks that are awaited concurrently when the bridge stops, before the tasks are canceled.
+        on_cleanup: A signal that is sent after the tasks have ended.
     """
 
     def __init__(self, connection: Connection, dispatcher: Dispatcher) -> None:
@@ -55,7 +55,7 @@ class Services:
         task.add_done_callback(self._spawned.discard)
 
     async def run_until(self, stopping: asyncio.Event) -> None:
-        """Run the tasks until ``stopping`` is set or one of them fails, then shut down."""
+        """Run the tasks until ``stopping`` is set or a task fails, then shut down."""
         try:
             async with asyncio.TaskGroup() as group:
                 running = [group.create_task(function()) for function in self.tasks]

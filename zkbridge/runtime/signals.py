@@ -39,7 +39,8 @@ class Signal(Generic[P]):
     """Call receivers in a fixed order, like a Django signal.
 
     Attributes:
-        count: How often the signal has been sent. A topic that depends on the signal is recomputed when this rises.
+        count: The number of times that the signal has been sent. Topics that depend on the signal are recomputed when
+            the count changes.
     """
 
     def __init__(self) -> None:
@@ -52,7 +53,7 @@ class Signal(Generic[P]):
         self._receivers.sort(key=itemgetter(0))
 
     def send(self, *args: P.args, **kwargs: P.kwargs) -> None:
-        """Call the receivers. An exception propagates, and skips the remaining receivers."""
+        """Call the receivers. If one raises an exception, it propagates and the remaining receivers are not called."""
         self.count += 1
         for _, receiver in self._receivers:
             receiver(*args, **kwargs)
@@ -73,19 +74,19 @@ class Signal(Generic[P]):
 
 
 class Inputs:
-    """Everything that the bridge observes about a cluster. Hidden znodes have already been removed.
+    """The signals that carry everything the bridge observes about a cluster. They never include hidden znodes.
 
-    An `Ms` argument is the current time. `zkbridge.runtime.connection` sends these signals in production.
+    Every argument of type `Ms` is the current time. In production, `zkbridge.runtime.connection` sends these signals.
     """
 
     def __init__(self) -> None:
-        # The tree and the change log already contain these changes.
+        # Changes to znodes. Sent after the changes have been applied to the tree and added to the change log.
         self.changes: Signal[[Sequence[Change], Ms]] = Signal()
         # Zooscope has lost read access to some znodes, so everything derived from them must be discarded.
         self.revocation: Signal[[Revocation, Ms]] = Signal()
         # The state of the bridge's own session.
         self.session: Signal[[SessionStatus, Ms]] = Signal()
-        # The responses of all servers in one round.
+        # The results of one round of probes, in which every server is asked for its status.
         self.probes: Signal[[tuple[Probe, ...], Ms]] = Signal()
         self.server_metrics: Signal[[ServerMetricsReport, Ms]] = Signal()
         # Sent with each round of probes if Zooscope has a TLS client certificate.
@@ -94,16 +95,16 @@ class Inputs:
         self.commit_test: Signal[[bool, Ms]] = Signal()
         # The bridge has opened a short-lived session to test a server.
         self.probe_session: Signal[[Ms]] = Signal()
-        # The addresses in the connect string that lead to other installations.
+        # The addresses in the connect string that belong to a different ZooKeeper ensemble.
         self.foreign_addresses: Signal[[Sequence[tuple[str, int]]]] = Signal()
-        # Transactions from the leader, and the chroot that their paths still include.
+        # Transactions from the leader, and the chroot. The paths in the transactions still start with the chroot.
         self.transactions: Signal[[Sequence[Transaction | TransactionGap], Path, Ms]] = Signal()
         # Why the transaction stream is unavailable, or None once it is available.
         self.stream_problem: Signal[[Problem | None]] = Signal()
         self.watches: Signal[[ListedWatches]] = Signal()
-        # The mirror's cumulative load on the ensemble.
+        # The cumulative load that Zooscope has put on the ensemble by mirroring the tree.
         self.overhead: Signal[[MirrorOverhead, Ms]] = Signal()
-        # A process's report about itself, or a user's request that is about to run.
+        # A process log record. It either describes a process or announces an action that a user has requested.
         self.record: Signal[[ProcessRecord, Ms]] = Signal()
         # Sent a few times per second.
         self.tick: Signal[[Ms]] = Signal()

@@ -1,7 +1,10 @@
 """Decide which snapshots and deltas each hub receives next. This module performs no I/O.
 
-A hub's writer requests frames only when it can send them, which provides backpressure: a slow hub gets fewer and newer
-frames, and delays no other hub. `TopicCache` computes each value once for all hubs.
+A hub is the part of a web process that subscribes to topics on behalf of browsers. Frames for a hub are computed only
+when its connection is ready to send them. This provides backpressure: a slow hub skips intermediate values and does not
+delay other hubs. `TopicCache` computes each value once for all hubs.
+
+A topic's "stamp" is a counter that increases whenever the topic's value may have changed.
 """
 
 from __future__ import annotations
@@ -30,8 +33,8 @@ STEP_BUDGET_SECONDS = 0.01
 # The scheduler assumes that computing a topic takes at least this long.
 MIN_COST_SECONDS = 0.0001
 
-# The scheduler raises lower priorities to this value. Otherwise topics with priority 0, which every page needs, would
-# starve all other topics.
+# A lower priority number means that a topic is computed sooner. The scheduler clamps the number to this minimum,
+# because topics with priority 0 would otherwise starve all other topics.
 MIN_PRIORITY = 0.25
 
 logger = logging.getLogger(__name__)
@@ -48,11 +51,11 @@ class ComputedValue(msgspec.Struct, frozen=True):
 
 
 class TopicCache:
-    """Cache the value of each subscribed topic until it may have changed, as indicated by `TopicSource.stamp`.
+    """Cache the value of each subscribed topic until the topic's stamp changes.
 
     Args:
         on_release: Called when a topic loses its last subscriber.
-        ready: Returns whether a topic may be sent yet.
+        ready: Returns whether a topic is ready to be sent.
     """
 
     def __init__(
@@ -71,7 +74,7 @@ class TopicCache:
         self._last_seq = 0
 
     def next_seq(self) -> int:
-        """Return the sequence number for a new snapshot, which is higher than any that has been sent."""
+        """Return a sequence number for a new snapshot. The number is higher than any that has been sent before."""
         self._last_seq += 1
         return self._last_seq
 
@@ -83,7 +86,10 @@ class TopicCache:
         return self._source.stamp(topic)
 
     def latest(self, topic: Topic, now: Ms) -> ComputedValue:
-        """Return the current value. A failure is returned as a problem, and is retried when the stamp rises."""
+        """Return the topic's current value.
+
+        If the computation fails, the result has a ``problem``. The computation is retried when the stamp changes.
+        """
         stamp = self._source.stamp(topic)
         entry = self._latest.get(topic.key)
         if entry is None or entry.stamp != stamp:
@@ -109,7 +115,7 @@ class TopicCache:
         self._subscriber_counts[topic.key] = self._subscriber_counts.get(topic.key, 0) + 1
 
     def release(self, topic: Topic) -> None:
-        """Remove one subscriber. The value is dropped with the last one."""
+        """Remove one subscriber. When the last subscriber is removed, drop the cached value."""
         self._subscriber_counts[topic.key] -= 1
         if not self._subscriber_counts[topic.key]:
             del self._subscriber_counts[topic.key]
@@ -124,8 +130,8 @@ class _Subscription:
     topic: Topic
     priority: int
     waiting_since: Ms | None = None
-    cost_seconds: float = 0.0  # The CPU time of the last frame.
-    sent: Json | None = None  # None if a snapshot is due.
+    cost_seconds: float = 0.0  # The CPU time that it took to build the last frame.
+    sent: Json | None = None  # The last value sent, or None if the next frame must be a snapshot.
     has_new_subscriber: bool = False
     stamp: int = -1
     epoch: int = -1
@@ -134,7 +140,7 @@ class _Subscription:
 
 
 class HubSubscriptions:
-    """The subscriptions of one hub. Call `close` when it disconnects. ``clock`` returns CPU seconds."""
+    """The subscriptions of one hub. Call `close` when the hub disconnects. ``clock`` returns CPU time in seconds."""
 
     def __init__(self, values: TopicCache, clock: Callable[[], float] = lambda: 0.0) -> None:
         self._values = values
@@ -145,10 +151,10 @@ class HubSubscriptions:
         return bool(self._subscriptions)
 
     def subscribe(self, key: str, priority: int = 0) -> None:
-        """Subscribe to a topic. Subscribing again changes the priority or, with the same priority, requests a snapshot.
+        """Subscribe to a topic. Raise `InvalidTopicError` if the key is invalid.
 
-        The number of topics is not limited here, because the hub does that. Raise `InvalidTopicError` for an invalid
-        key.
+        Subscribing again with a different priority only updates the priority. Subscribing again with the same priority
+        requests a new snapshot. The number of topics is not limited here, because the hub enforces that limit.
         """
         subscription = self._subscriptions.get(key)
         if subscription is not None and subscription.priority != priority:
@@ -166,8 +172,8 @@ class HubSubscriptions:
     def join(self, key: str, priority: int = 0) -> None:
         """Add a hub to a subscription that several hubs share. The lowest ``priority`` applies.
 
-        If the topic already has a subscriber, its value is sent again with the same sequence number, so that the other
-        hubs can ignore it. Raise `InvalidTopicError` if the key is invalid.
+        If the topic already has a subscriber, a snapshot is sent for the new hub. The snapshot reuses the current
+        sequence number, so that the other hubs can ignore it. Raise `InvalidTopicError` if the key is invalid.
         """
         subscription = self._subscriptions.get(key)
         if subscription is None:
@@ -196,13 +202,14 @@ class HubSubscriptions:
         return not all(self._is_current(subscription, epoch) for subscription in self._subscriptions.values())
 
     def step(self, now: Ms, epoch: int) -> tuple[list[Frame], Ms | None]:
-        """Compute the frames that are due, for about `STEP_BUDGET_SECONDS`.
+        """Compute the frames that are due. Stop after about `STEP_BUDGET_SECONDS` of CPU time.
 
         A topic waits longer if it is expensive or if its user has many topics open, so that one user cannot delay the
-        others. Waiting raises a topic's rank, so none starves.
+        others. A topic moves up the queue the longer it waits, so no topic starves.
 
         Returns:
-            The frames, and when the next postponed topic is due, or None if there is none.
+            The frames, and the time at which the next postponed topic is due. The time is None if no topic was
+            postponed.
         """
         frames: list[Frame] = []
         next_due_at: Ms | None = None

@@ -1,4 +1,4 @@
-"""The registry in which features declare their topics."""
+"""The registry of topics, which are the values that the bridge computes and browsers subscribe to."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from zkbridge.runtime.signals import Signal
 
 MessageT = TypeVar("MessageT", bound=Message)
 
-# Maps each topic of the lab to the value that it has without a lab, because clients can subscribe on any cluster.
+# The values of the lab's topics on a cluster that has no lab. Clients can subscribe to these topics on any cluster.
 PLACEHOLDERS: dict[str, Message] = {
     "lab": Lab({}, {}, {}),
     "workload": Workload(""),
@@ -26,13 +26,13 @@ PLACEHOLDERS: dict[str, Message] = {
 
 
 class TopicSource(Protocol):
-    """Provide topic values: the registry, or a wrapper around it."""
+    """A provider of topic values, such as `TopicRegistry` or a wrapper around it."""
 
     def value(self, topic: Topic, now: Ms) -> Message:
         """Compute the topic's value. Raise `InvalidTopicError` if its parameters are invalid."""
 
     def stamp(self, topic: Topic) -> int:
-        """Return a number that rises whenever the topic's value may have changed."""
+        """Return a counter that increases whenever the topic's value may have changed."""
 
 
 @dataclass(frozen=True)
@@ -47,7 +47,7 @@ class TopicRegistry:
     """Compute topics on demand, and track when each may have changed.
 
     Attributes:
-        changed: A signal that wakes the publisher. It is sent along with every signal that a topic depends on.
+        changed: A signal that wakes the publisher. The registry sends it whenever a dependency of any topic changes.
     """
 
     def __init__(self) -> None:
@@ -69,10 +69,12 @@ class TopicRegistry:
         Args:
             name: A key of `zkbridge.protocol.topics.TOPIC_PARAMETERS`.
             compute: Returns the value for the topic's parameters and the current time.
-            depends_on: The signals after which the value may differ.
-            version: Returns a number that rises when the value may have changed. Use this instead of ``depends_on`` if
-                the dependency varies with the topic's parameters. The feature must then send `changed` itself.
-            reveals: Returns the znodes whose data or children the value shows. Their ACLs are rechecked periodically.
+            depends_on: The signals that indicate that the value may have changed.
+            version: Returns a counter that increases when the value may have changed. Use this instead of
+                ``depends_on`` if the dependency varies with the topic's parameters. The caller is then responsible for
+                sending the `changed` signal.
+            reveals: Returns the paths of the znodes whose data or children appear in the value. The ACLs of these
+                znodes are rechecked periodically.
         """
         if name in self._declarations:
             raise ValueError(f"The topic {name} is already registered.")

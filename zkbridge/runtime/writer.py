@@ -26,9 +26,9 @@ _encoder = msgspec.json.Encoder()
 
 
 async def pause_after_work(cpu_seconds: float) -> None:
-    """Sleep as long as the caller has worked, which leaves half of the time for the bridge's other tasks.
+    """Sleep for as long as the caller has just worked, so that the bridge's other tasks get half of the time.
 
-    After very little work, only yield to the event loop, because setting a timer would cost more than the work did.
+    If the work was very short, just yield to the event loop, because setting a timer would cost more than the work did.
     """
     await asyncio.sleep(cpu_seconds if cpu_seconds > TIMER_RESOLUTION_SECONDS else 0)
 
@@ -36,8 +36,8 @@ async def pause_after_work(cpu_seconds: float) -> None:
 class FrameWriter:
     """Send frames to one receiver, with backpressure. Start `run`, and call `wake` after every change.
 
-    New frames are computed only after the previous ones have been sent. A receiver that stops reading therefore holds
-    only one batch of frames in memory, and delays no other receiver.
+    New frames are computed only after the previous ones have been sent. If a receiver stops reading, the bridge
+    therefore keeps only one batch of frames in memory for it, and other receivers are not delayed.
 
     Args:
         sink: Sends one frame. It is called with the frame as a struct and as encoded JSON.
@@ -65,7 +65,7 @@ class FrameWriter:
             self._changed.set()
 
     def wake_if_changed(self) -> None:
-        """Wake `run` only if a subscribed topic has changed, which is cheaper than `wake` if none has."""
+        """Wake `run` only if a subscribed topic has changed. This is cheaper than `wake` when nothing has changed."""
         if self.subscriptions.has_changes(self._epoch()):
             self._changed.set()
 
@@ -101,13 +101,13 @@ class FrameWriter:
 
     async def _send(self, frame: Message) -> None:
         text = _encoder.encode(frame)
-        if len(text) > MAX_BRIDGE_FRAME_BYTES:  # The hub would close the connection.
+        if len(text) > MAX_BRIDGE_FRAME_BYTES:  # The web process would close the connection on such a frame.
             size = f"has {len(text):,} bytes, but the limit is {MAX_BRIDGE_FRAME_BYTES:,}."
             if isinstance(frame, Result):
                 frame = Result(frame.id, problem=Problem("too-large", f"The response {size}", "Request less data."))
             elif isinstance(frame, Snapshot | Delta):
                 self.subscriptions.mark_unsent(frame.topic)
-                # The code "failed" keeps the hub subscribed, which is useful because the value may become smaller.
+                # Use the code "failed" so that the web process stays subscribed. The value may become smaller later.
                 frame = ErrorFrame(Problem("failed", f"The topic {frame.topic[:200]!r} {size}"), frame.topic)
             text = _encoder.encode(frame)
         await self._sink(frame, text)

@@ -1,5 +1,8 @@
 """List and expire client sessions.
 
-`registry` tracks sessions and computes their topics, and `churn` counts those that end. `commands` expires a session,
-`expiry_impact` previews the effect on elections and locks, and `watches_query` lists watches.
+- `registry` tracks sessions and computes the ``sessions`` and ``session`` topics.
+- `churn` counts the sessions that start and end.
+- `commands` expires a session.
+- `expiry_impact` previews how expiring a session would affect elections and locks.
+- `watches_query` lists watches.
 """

@@ -1,4 +1,4 @@
-"""Count the sessions that ended in the last minute.
+"""Measure session churn, which is the number of sessions that ended in the last minute.
 
 Session lists and the tree are sampled, so they miss short-lived sessions. Only two sources see every session: the
 leader's transactions and the servers' cumulative counters. Without either, the count is unknown.
@@ -17,10 +17,10 @@ from zkbridge.protocol.sessions import SessionChurn
 
 WINDOW_MS = 60_000
 
-# Counters are polled every 5 s, so this gap between samples tolerates two failed polls.
+# The maximum time between two consecutive samples. Counters are polled every 5 s, so this tolerates two failed polls.
 MAX_SAMPLE_GAP_MS = 20_000
 
-# The start time is derived from the uptime and the time of the reply, so it varies between samples.
+# A server's start time is calculated from its uptime and the time of its reply, so it varies slightly between samples.
 MAX_START_TIME_JITTER_MS = 2_500
 
 
@@ -30,7 +30,10 @@ class _Sample(NamedTuple):
     counters: SessionCounters
 
     def continues(self, previous: _Sample) -> bool:
-        """Return whether both samples come from one server in one role, without a gap or a counter reset."""
+        """Return whether this sample's counters can be compared with those of ``previous``.
+
+        They cannot if the samples are too far apart, or if the server restarted, changed roles or reset its counters.
+        """
         return (
             0 <= self.at_ms - previous.at_ms <= MAX_SAMPLE_GAP_MS
             and abs(self.started_at_ms - previous.started_at_ms) <= MAX_START_TIME_JITTER_MS
@@ -41,7 +44,10 @@ class _Sample(NamedTuple):
 
 
 class _Interval(NamedTuple):
-    """A server's counters at the start and end of the last minute, or of a shorter time if it has fewer samples."""
+    """A server's counters at the start and end of the last minute.
+
+    If the samples do not go back that far, the interval is shorter and ``covers_window`` is false.
+    """
 
     first: SessionCounters
     last: SessionCounters
@@ -80,7 +86,7 @@ class ChurnTracker:
                 self._closed_by_second[second] = self._closed_by_second.get(second, 0) + 1
 
     def add_probe_session(self, now_ms: Ms) -> None:
-        """Exclude a session that Zooscope itself has just closed after probing a server."""
+        """Record that Zooscope has just closed one of its own probe sessions. These are excluded from the count."""
         self._probe_times_ms.append(now_ms)
 
     def add_counters(self, report: ServerMetricsReport) -> None:
@@ -147,8 +153,8 @@ class ChurnTracker:
 def _estimate_ended_sessions(intervals: list[_Interval]) -> int:
     """Estimate the number of ended sessions as the number opened minus the growth in live sessions.
 
-    A local session (``localSessionsEnabled``) ends without a transaction, and no counter records that. The result is an
-    estimate because servers are sampled at different times and refused session requests count as opened.
+    A local session (``localSessionsEnabled``) ends without a transaction, and no counter records that. The result is
+    inexact because the servers are sampled at different times, and because they count a refused session as opened.
     """
     ended = 0
     for first, last, *_ in intervals:

@@ -1,6 +1,7 @@
 """Expire another client's session: the commands ``session.preview``, ``session.expire`` and ``session.outcome``.
 
-A session is closed at most once. A second server is tried only if the first server certainly did not close the session.
+A session is closed at most once. The request is retried on another server only if it is certain that the previous
+server did not close the session.
 """
 
 from __future__ import annotations
@@ -44,10 +45,10 @@ from zkbridge.zookeeper.command_client import READ_TIMEOUT_SECONDS, CommandClien
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
 
-CLOSE_SETTLE_MS = 10_000.0  # After this time, a closeSession request that was sent can no longer take effect.
+CLOSE_SETTLE_MS = 10_000.0  # A closeSession request can no longer take effect this long after it was sent.
 MAX_SERVERS_TRIED = 3
 
-# If a server does not acknowledge a close, the bridge polls this often to see whether the session has disappeared.
+# If a server does not acknowledge a close, the bridge polls to see whether the session has disappeared.
 MAX_EXPIRY_POLLS = 20
 EXPIRY_POLL_INTERVAL_SECONDS = 0.1
 
@@ -56,7 +57,7 @@ class SessionExpiryCommands:
     """Expire the sessions of other clients.
 
     Args:
-        record_action: Called just before a session is closed. An error aborts the command.
+        record_action: Called just before a session is closed. If it raises an exception, the session is not closed.
         hidden: If this filter hides any znodes, no session can be expired, because the session might own hidden znodes.
     """
 
@@ -108,7 +109,8 @@ class SessionExpiryCommands:
         ephemeral_count = len(self._tree.owners.get(session, ()))
         self._expiring.add(session)
         try:
-            # Closing a session requires attaching to it, which disconnects its client, so check the known size first.
+            # Closing a session requires attaching to it, which disconnects its client. To avoid a needless disconnect,
+            # first check that the estimated size of the closeSession transaction is within the limit.
             await self._check_close_size(preview.close_bytes, is_lower_bound=preview.close_bytes_is_lower_bound)
             details = preview.session or Session(request.id)
             closed = await self._close_session(session, details.server, details.timeout, request.actor)
@@ -148,7 +150,10 @@ class SessionExpiryCommands:
         return self._registry.expiry_preview(format_hex(session)).exists or session in self._tree.owners
 
     async def _wait_until_gone(self, session: int, had_ephemerals: bool) -> bool:
-        """Return whether the session disappears shortly. A server may disconnect before it acknowledges the close."""
+        """Wait briefly for the session to disappear, and return whether it did.
+
+        This is needed because a server may close the session but disconnect before acknowledging the request.
+        """
         if not had_ephemerals and self._registry.coverage != "all":
             return False
         for _ in range(MAX_EXPIRY_POLLS):
@@ -233,10 +238,10 @@ class SessionExpiryCommands:
         problems: list[str] = []
         had_ephemerals = session in self._tree.owners
         started_ms = self._client.clock()
-        is_unknown_somewhere = False
+        is_unknown_to_a_server = False
         unchecked_home_servers = self._home_servers(session, server_id)
         for host, port in dict.fromkeys([*self._servers_to_try(session, server_id), *unchecked_home_servers]):
-            if is_unknown_somewhere and (host, port) not in unchecked_home_servers:
+            if is_unknown_to_a_server and (host, port) not in unchecked_home_servers:
                 continue
             try:
                 return await close_other_session(
@@ -245,7 +250,7 @@ class SessionExpiryCommands:
             except NoSuchSessionError:
                 # If the session is global, it has ended. If it is local (localSessionsEnabled), it may still exist,
                 # because only its home server knows about it.
-                is_unknown_somewhere = True
+                is_unknown_to_a_server = True
                 unchecked_home_servers = [server for server in unchecked_home_servers if server != (host, port)]
             except SessionNotClosedError as error:
                 problems.append(f"{format_address(host, port)}: {error}")
@@ -257,14 +262,14 @@ class SessionExpiryCommands:
                     f"{format_address(host, port)}: {error}. The session may or may not have been expired.",
                     "Check whether it still exists.",
                 ) from None
-        if is_unknown_somewhere and unchecked_home_servers and self._exists(session):
+        if is_unknown_to_a_server and unchecked_home_servers and self._exists(session):
             raise CommandError(
                 "not-live",
                 "The session is still listed, but the servers that responded do not know it, so it was not expired. "
                 f"It may be a local session on an unreachable server. {'; '.join(problems)}.",
                 "Check that Zooscope can reach the client port of the session's server.",
             )
-        if is_unknown_somewhere:
+        if is_unknown_to_a_server:
             raise CommandError(
                 "no-such-session",
                 "This session has already ended.",
@@ -277,9 +282,9 @@ class SessionExpiryCommands:
         )
 
     def _home_servers(self, session: int, server_id: str) -> list[tuple[str, int]]:
-        """Return the session's home server, which is the only one that knows a local session.
+        """Return the address of the session's home server, which is the server that its client connected to.
 
-        If the home server cannot be determined, return all servers.
+        A local session is known only to its home server. If that server cannot be determined, return all addresses.
         """
         server_id = server_id or _creating_server_id(session)
         home = [(member.host, member.port) for member in self._members() if member.id == server_id]
@@ -304,7 +309,7 @@ class SessionExpiryCommands:
 
 
 def _creating_server_id(session: int) -> str:
-    """Return the ID of the server that created a session, which is the top byte of the session ID."""
+    """Return the ID of the server that created a session. The server ID is the top byte of the session ID."""
     return str(session >> 56 & 0xFF)
 
 

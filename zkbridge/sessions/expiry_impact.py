@@ -36,7 +36,7 @@ def roles_by_session(groups: Iterable[Group]) -> dict[int, list[GroupRole]]:
 def group_impacts(session: int, detector: ApplicationDetector, node_name_of: Callable[[int], str]) -> list[GroupImpact]:
     """Return the groups that change when ``session`` ends, starting with those that lose their leader.
 
-    ``node_name_of`` returns the name of the node that owns a session, or '' if it is unknown.
+    ``node_name_of`` returns the name of the client that owns a session, or '' if the client is unknown.
     """
     hex_id = format_hex(session)
     impacts = []
@@ -108,7 +108,10 @@ def _describe_role_impact(
 
 
 def _is_led_by_sequence_order(group: Group) -> bool:
-    """Return whether the next member in line takes over. This is false for shared locks and leader znodes."""
+    """Return whether the member with the next sequence number succeeds the leader.
+
+    This is false for shared locks, and for elections in which the candidates compete to create a single leader znode.
+    """
     return group.line and bool(group.leader) and is_succession_order(group.members, group.leader)
 
 

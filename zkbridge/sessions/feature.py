@@ -86,11 +86,11 @@ class SessionsFeature:
     def _on_probes(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
         self.topics.on_probes(probes, now_ms)
         if any(ended.at == now_ms for ended in self.registry.ended.values()):
-            self._events.events_changed.send()  # The cause of a session's end may have just become known.
-        if not self._context.profile.is_managed:  # Managed processes report their own names.
+            self._events.events_changed.send()  # A session just ended, so an event may now show why it ended.
+        if not self._context.profile.is_managed:  # Processes that Zooscope started report their own names.
             self._events.detector.name_members_by_host(self.registry.host)
 
     def _update_churn(self, ensemble: Ensemble | None, now_ms: Ms) -> None:
-        # The "sessions" topic picks up the new value with the next round of probes.
+        # The "sessions" topic picks up the new churn figures the next time the servers are polled.
         servers = ensemble.servers.values() if ensemble is not None else ()
         self.churn.update([server.id for server in servers if server.role not in ("down", "looking")], now_ms)

@@ -1,4 +1,8 @@
-"""The ``sessions`` and ``session`` topics: which sessions exist, when they expire, and what expiring one affects."""
+"""Track client sessions, and compute the ``sessions`` and ``session`` topics that browsers subscribe to.
+
+``sessions`` lists the sessions and their expiry times. ``session`` previews the effects of expiring one session. In
+this module, a group is an election, lock or similar structure in the tree, and a node is a client process of the lab.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +42,10 @@ from zkbridge.sessions.churn import ChurnTracker
 
 
 def preview_fingerprint(czxids: Iterable[int], impacts: Iterable[GroupImpact]) -> str:
-    """Summarize a session's newest ephemeral znode and the groups it leads, to detect changes after a preview."""
+    """Return a fingerprint of a session's newest ephemeral znode and of the groups that the session leads.
+
+    Comparing two fingerprints shows whether the session has changed since the user previewed its expiry.
+    """
     led_groups = "\n".join(sorted(impact.group for impact in impacts if impact.led))
     return f"{max(czxids, default=0):x}-{hashlib.sha256(led_groups.encode()).hexdigest()[:12]}"
 
@@ -64,7 +71,8 @@ RATE_WINDOW_MS = 5_000.0
 # Timestamps converted from a server's clock vary by up to this much between polls.
 CLOCK_JITTER_MS = 50.0
 
-# A session that disappears at most this long (1.5 polling rounds) before its expiry time is assumed to have expired.
+# If a session disappears shortly before its expiry time, it is assumed to have expired. The margin is 1.5 polling
+# rounds.
 EXPIRY_MARGIN_MS = 1_500.0
 
 
@@ -80,8 +88,8 @@ class RequestRate(msgspec.Struct):
     def update(self, count: int, at: Ms) -> None:
         """Add a sample.
 
-        ``cons`` is not polled in every round, so an unchanged count may be a repeat of the previous sample. An
-        unchanged count therefore completes the window only after twice the usual time.
+        The rate is normally recomputed every `RATE_WINDOW_MS`. If the count is unchanged, this method waits twice as
+        long. ``cons`` is not polled in every round, so such a sample may only be a repeat of the previous one.
         """
         elapsed_ms = at - self.since
         has_changed = count != self.last_count
@@ -96,12 +104,12 @@ class TrackedSession(msgspec.Struct):
     """The state of one live session."""
 
     session: int
-    since: Ms | None = None  # When it was first seen, or None if it predates the first polling round.
+    since: Ms | None = None  # When the session was first seen, or None if it predates the first polling round.
     client: str = ""
     server: str = ""
     timeout: int = 0
     last_seen_at: Ms | None = None
-    silence_ms: float = 0  # Time without contact when its server was polled, or 0 if it is not connected.
+    silence_ms: float = 0  # How long the client had been silent at the last poll, or 0 if it is not connected.
     connected: bool | None = None
     expires_at: Ms | None = None
     is_expiry_exact: bool = False
@@ -132,12 +140,13 @@ class _ReportedConnection(msgspec.Struct, frozen=True):
 
 
 class SessionRegistry:
-    """The sessions that servers report or that own ephemeral znodes, and those that ended recently.
+    """Track live sessions and sessions that ended recently.
 
-    `SessionTopics` adds their ephemeral znodes and group roles from the tree.
+    A session is discovered when a server reports it or when it owns an ephemeral znode. `SessionTopics` combines this
+    state with each session's ephemeral znodes and group roles.
 
     Attributes:
-        lists_connections: Whether every serving server lists its connections.
+        lists_connections: Whether every server that may have clients lists its connections.
         lists_expiries: Whether the leader reports when sessions expire.
         missing: Why the connections or the expiry times are unavailable, or '' if both are available.
         has_responded: Whether any server has responded yet.
@@ -180,7 +189,7 @@ class SessionRegistry:
             return host
 
     def expiry(self, tracked: TrackedSession) -> tuple[Ms | None, bool]:
-        """Return when a session expires without further heartbeats, and whether the leader reported that time.
+        """Return when a session will expire if its client stays silent, and whether the leader reported that time.
 
         If the leader did not report the time, it is estimated as the last contact plus the timeout. The estimate is
         rounded up to the next tick, because the leader expires sessions once per tick.
@@ -245,7 +254,7 @@ class SessionRegistry:
         return bool(new)
 
     def prune(self, now: Ms) -> bool:
-        """Drop ended sessions after their retention time. Return whether there were any."""
+        """Drop the sessions that ended more than `ENDED_RETENTION_MS` ago. Return whether any were dropped."""
         expired = [session for session, ended in self.ended.items() if now - ended.at > ENDED_RETENTION_MS]
         for session in expired:
             del self.ended[session]
@@ -289,7 +298,7 @@ class SessionRegistry:
     def _merge_connections(self) -> dict[int, _ReportedConnection]:
         """Map each connected session to its connection.
 
-        A session that is moving between servers appears on both. The connection with the most recent activity wins.
+        A session that is moving between servers appears on both. The most recently active connection is used.
         """
         reports: dict[int, _ReportedConnection] = {}
         for server_id, (reported_at, connections) in self._connections_by_server.items():
@@ -324,14 +333,14 @@ class SessionRegistry:
         tracked.expires_at = _suppress_jitter(tracked.expires_at, expires_at)
 
     def _handle_unlisted(self, tracked: TrackedSession, expiries: dict[int, Ms] | None, now: Ms) -> None:
-        """Handle a session that no source reports any longer."""
+        """Decide whether a session has ended, now that no server lists it and it owns no ephemeral znodes."""
         if expiries is None and self._may_be_alive(tracked, now):
             tracked.connected = False if self.lists_connections else None
             self._update_expiry(tracked)
             return
         del self.sessions[tracked.session]
         if tracked.connected is None and not tracked.has_ephemerals:
-            return  # Its server stopped listing sessions, so there is no evidence that it ended.
+            return  # The server stopped listing its connections, so there is no evidence that the session ended.
         inferred_cause = self._infer_end_cause(tracked, confirmed_by_leader=expiries is not None, now=now)
         cause, actor = self._correlator.on_session_removed(format_hex(tracked.session), inferred_cause, now)
         self.ended[tracked.session] = EndedRecord(tracked, now, cause, actor)
@@ -341,15 +350,15 @@ class SessionRegistry:
     def _may_be_alive(self, tracked: TrackedSession, now: Ms) -> bool:
         """Return whether an unlisted session may still exist, for example while it reconnects."""
         if tracked.connected and tracked.server in self._connections_by_server:
-            return False  # Its server still lists connections, but no longer this one.
+            return False  # The server still lists its connections, and this session is no longer among them.
         if not tracked.connected and tracked.has_ephemerals:
-            return False  # It owned ephemeral znodes in the previous round, and they have been deleted.
+            return False  # The session's ephemeral znodes have been deleted since the previous round.
         if not self.has_quorum:
             return True
         return tracked.expires_at is not None and now <= tracked.expires_at + MAX_REPORT_AGE_MS
 
     def _infer_end_cause(self, tracked: TrackedSession, confirmed_by_leader: bool, now: Ms) -> SessionEndCause:
-        """Infer why a session ended from the servers' session lists."""
+        """Use the last reported state of a session to infer why it ended."""
         if tracked.connected:
             if (
                 tracked.last_seen_at is not None
@@ -382,14 +391,14 @@ def _suppress_jitter(before: Ms | None, after: Ms | None) -> Ms | None:
 MAX_LISTED_EPHEMERALS = 3
 MAX_LISTED_ROLES = 3
 
-# For a session with more ephemeral znodes than this, the list shows arbitrary ones, because sorting is too expensive.
+# Sorting more ephemeral znodes than this is too expensive, so the session list shows an arbitrary selection instead.
 MAX_SORTED_EPHEMERALS = 1_000
 
 MAX_PREVIEW_EPHEMERALS = 200
 MAX_PREVIEW_IMPACTS = 50
 
-# If a session has more ephemeral znodes than this, its fingerprint omits their newest czxid. An expiry then compares
-# only their number with the preview.
+# If a session has more ephemeral znodes than this, its fingerprint omits the newest czxid. To detect new ephemeral
+# znodes, the expire command can then only compare their number with the number in the preview.
 MAX_FINGERPRINT_EPHEMERALS = 5_000
 
 GROUP_COUNT_WARNING_THRESHOLD = 3
@@ -417,7 +426,7 @@ def too_large_to_close(size_bytes: int, *, is_lower_bound: bool = False) -> Prob
 
 
 class SessionRow(msgspec.Struct, frozen=True):
-    """A session, with the values for sorting and searching."""
+    """A session, together with the derived values that are used to sort and filter the session list."""
 
     tracked: TrackedSession
     name: str
@@ -435,7 +444,7 @@ class WatchCounts(msgspec.Struct, frozen=True):
     sessions: Mapping[int, int] = {}
 
     def count_for(self, tracked: TrackedSession) -> int | None:
-        """Return the number of watches of a session, or None if this snapshot does not cover it."""
+        """Return the number of watches of a session, or None if these counts do not cover the session."""
         if self.at is None or tracked.server not in self.servers or (tracked.since or 0) > self.at:
             return None
         return self.sessions.get(tracked.session, 0)
@@ -470,7 +479,7 @@ class SessionTopics:
         self.churn = ChurnTracker()
 
     def on_session(self, status: SessionStatus) -> None:
-        """Apply the state of the bridge's own session."""
+        """Record the current state of the bridge's own session."""
         if status.session != self._own_status.session:
             self.changed.send()
         self._own_status = status
@@ -489,7 +498,8 @@ class SessionTopics:
         """Note a change that may affect the sessions.
 
         Args:
-            owner: The owner of the changed znode, or '' if it is not ephemeral. Omit it for other kinds of change.
+            owner: The session that owns the changed znode, or '' if the znode is not ephemeral. Omit this argument if
+                the change is not about a single znode.
         """
         self._is_dirty = self._is_dirty or bool(owner)
 
@@ -502,7 +512,7 @@ class SessionTopics:
             self.changed.send()
 
     def value(self, topic: Topic) -> Sessions | ExpiryPreview:
-        """Compute the value of either topic. Raise `InvalidTopicError` if its parameters are invalid."""
+        """Compute the ``sessions`` or ``session`` topic. Raise `InvalidTopicError` if a parameter is invalid."""
         if topic.name == "session":
             return self.expiry_preview(parse_session_parameter(topic))
         return self._build_list(topic)
@@ -588,7 +598,7 @@ class SessionTopics:
                 yield znode.czxid
 
     def known_sessions(self, sessions: set[int]) -> dict[int, Session]:
-        """Return the details of those ``sessions`` that are being tracked."""
+        """Return the details of the given sessions, omitting any that are not tracked."""
         rows = [row for row in self._all_rows() if row.tracked.session in sessions]
         return {row.tracked.session: self._build_session(row, format_hex(row.tracked.session)) for row in rows}
 

@@ -16,12 +16,12 @@ from zkbridge.sessions.registry import SessionTopics, WatchCounts
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.watches import WatchListing, WatchReader
 
-MAX_ENTRIES = 1_000  # The maximum number of znodes in the result, and of sessions.
-MAX_ITEMS_PER_ENTRY = 200  # Sessions per znode, and znodes per session.
+MAX_ENTRIES = 1_000  # The result lists at most this many znodes and this many sessions.
+MAX_ITEMS_PER_ENTRY = 200  # The limit on the sessions listed per znode, and on the znodes listed per session.
 MAX_TOTAL_PATH_CHARACTERS = 300_000  # Keeps the result within one WebSocket frame.
-YIELD_EVERY_PATHS = 100  # Long listings must not block the event loop.
+YIELD_EVERY_PATHS = 100  # Yield this often, so that a long listing does not block the event loop.
 
-# The approximate size of a session ID, and of a session's other fields, in the encoded result.
+# Approximate sizes in the encoded result: one session ID, and one session's entry excluding its paths.
 _SESSION_ID_CHARACTERS = 20
 _SESSION_ENTRY_CHARACTERS = 80
 
@@ -57,7 +57,7 @@ class WatchCommands:
     async def _merge_servers(
         self, listing: WatchListing, path_filter: Path, session_filter: int
     ) -> dict[Path, set[int]]:
-        """Merge the watches of all servers into the sessions per path. An empty filter matches everything."""
+        """Return the sessions that watch each path, across all servers. An empty filter matches everything."""
         sessions_by_path: dict[Path, set[int]] = {}
         for server in listing.servers:
             for index, (absolute_path, sessions) in enumerate((server.watchers or {}).items()):

@@ -1,8 +1,9 @@
-"""A cluster's directory, its retention policy, and its SQLite database.
+"""Manage each cluster's storage directory, including its retention policy and its SQLite database.
 
     <cluster>/  state.sqlite  state.lock             Written by the bridge, through `database`.
                 changes.duckdb  values.sqlite  lock  Written by the history process. See `zkbridge.history`.
 
-Features keep small collections, such as chart rows and leader terms, across restarts by registering them with
-`records`. Playback frames and the alert state have their own tables in the same database.
+To keep a small collection across restarts, such as chart rows or leader terms, a feature registers the collection with
+the `records` module. These collections are stored in state.sqlite. The frames of the playback recording and the alert
+state have their own tables in the same database.
 """

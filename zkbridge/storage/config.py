@@ -7,7 +7,7 @@ import msgspec
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.clusters import DEFAULT_RETENTION_DAYS
 
-# The share of the disk budget for znode changes. The SQLite database gets the rest.
+# The fraction of the disk budget that is used for recorded znode changes. The SQLite database gets the rest.
 CHANGES_BUDGET_RATIO = 0.7
 
 DAY_MS = 86_400_000
@@ -33,5 +33,5 @@ class HistoryConfig(msgspec.Struct, frozen=True):
         return int(self.max_bytes * (1 - CHANGES_BUDGET_RATIO))
 
     def get_cutoff_ms(self, now_ms: Ms) -> Ms:
-        """Return the time before which data has expired."""
+        """Return the start of the retention period. Older data has expired."""
         return now_ms - self.retention_days * DAY_MS

@@ -1,4 +1,4 @@
-"""A cluster's SQLite database: playback frames, chart series, events and alert state.
+"""The SQLite database that stores a cluster's playback recording, chart data, events and alert state.
 
 One thread owns the connection, so the event loop never waits for the disk.
 """
@@ -25,14 +25,14 @@ from zkbridge.storage.directory import StorageDirectory, StorageError, format_os
 DATABASE_FILE = "state.sqlite"
 CORRUPT_DATABASE_FILE = f"{DATABASE_FILE}.corrupt"
 
-# The version of the schema and of the frame format. If it changes, everything except the alert state is deleted.
+# The version of the schema and of the recording format. Changing it deletes all stored data except the alert state.
 FORMAT_VERSION = 6
 
 # If a call takes longer than this, the disk is considered stalled.
 STALL_TIMEOUT_SECONDS = 10.0
 
-# With exclusive locking, the write-ahead log needs no shared memory. secure_delete overwrites deleted rows, which can
-# name znodes that are no longer visible.
+# With exclusive locking, the write-ahead log needs no shared memory. secure_delete overwrites deleted rows, because
+# they can contain the names of znodes that users are no longer allowed to see.
 _PRAGMAS = """
 PRAGMA locking_mode = EXCLUSIVE;
 PRAGMA auto_vacuum = INCREMENTAL;
@@ -70,13 +70,14 @@ logger = logging.getLogger(__name__)
 
 
 class Database:
-    """Run functions on the database's thread, where they can use `transaction`.
+    """Run functions on a dedicated database thread. Only those functions may use `transaction`.
 
     The file is opened on first use, and again after a failure. If the hidden or redacted paths have changed since the
-    file was written, its history is deleted. A corrupt file is moved aside and replaced by an empty one.
+    file was written, the stored history is deleted. A corrupt file is moved aside and replaced by an empty one.
 
     Attributes:
-        reset_count: How often a corrupt file has been replaced. When it rises, everything must be written again.
+        reset_count: The number of times that a corrupt file has been replaced. When this number increases, callers
+            must write all of their data again.
     """
 
     def __init__(self, config: HistoryConfig, hidden: PathFilter) -> None:
@@ -86,17 +87,17 @@ class Database:
         settings = msgspec.json.encode([FORMAT_VERSION, sorted(hidden.hidden), sorted(hidden.redacted)])
         self._fingerprint = hashlib.sha256(settings).digest()
         self._connection: sqlite3.Connection | None = None
-        # Use a dedicated thread. The default executor also runs DNS lookups, each of which can block it for many
-        # seconds.
+        # Use a dedicated thread, because slow DNS lookups can block the default executor for many seconds.
         self._executor = ThreadPoolExecutor(1, "database")
-        # Completes once the thread has finished the call that timed out.
+        # A no-op that is queued after a call times out. Its completion shows that the thread is responsive again.
         self._stall_probe: Future[None] | None = None
 
     async def call(self, function: Callable[..., T], *arguments: object) -> T:
         """Run a function on the database's thread, and return its result.
 
         Raises:
-            StorageError: The function raised it, or the disk has stalled. After a stall, the function may still finish.
+            StorageError: The function raised this error, or the disk has stalled. After a stall, the function may still
+                run to completion.
         """
         if self._stall_probe is not None and not self._stall_probe.done():
             raise StorageError(_STALLED_REASON)
@@ -112,7 +113,7 @@ class Database:
         self._executor.submit(function, *arguments)
 
     def close(self) -> Future[None]:
-        """Close the file after the queued calls. Python waits for them before it exits."""
+        """Close the file once the queued calls have finished. The interpreter waits for those calls before exiting."""
         closed = self._executor.submit(self._release)
         self._executor.shutdown(wait=False)
         return closed
@@ -128,7 +129,8 @@ class Database:
         except OSError as error:
             raise StorageError(format_os_error(error)) from error
         except sqlite3.Error as error:
-            # Errors that Python raises itself have no code. The low byte is the primary result code.
+            # The low byte of sqlite_errorcode is the primary result code. The attribute is missing if the error comes
+            # from Python's sqlite3 module rather than from SQLite.
             if getattr(error, "sqlite_errorcode", 0) & 0xFF in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB):
                 self._move_corrupt_file()
             raise StorageError(str(error).lower()) from error
@@ -154,7 +156,8 @@ class Database:
     def _delete_history(self, connection: sqlite3.Connection) -> None:
         """Erase the history, because it may contain paths that are hidden now. The alert state is kept."""
         (self._directory.path / CORRUPT_DATABASE_FILE).unlink(missing_ok=True)
-        # Disable secure_delete, which would need as much free space as the whole file. VACUUM erases the pages anyway.
+        # Disable secure_delete, which would need enough free disk space for a second copy of the file. VACUUM erases
+        # the dropped pages anyway.
         connection.execute("PRAGMA secure_delete = OFF").fetchall()
         query = "SELECT name FROM sqlite_master WHERE type = 'table' AND name != 'state'"
         for (table,) in connection.execute(query).fetchall():

@@ -1,4 +1,4 @@
-"""Name, check and lock the directory that holds a cluster's files."""
+"""Locate, check and lock the directory in which Zooscope stores its files for a cluster, such as the history."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ class StorageError(Exception):
 
 
 class StorageDirectory:
-    """A directory that only one process can use at a time, enforced by the lock file ``lock_name``."""
+    """A directory that only one process can use at a time. The process holds a lock on the file ``lock_name``."""
 
     def __init__(self, path: Path, lock_name: str = "lock") -> None:
         self.path = path
@@ -46,14 +46,15 @@ class StorageDirectory:
 
 
 def get_history_directory(history_dir: str, cluster: str) -> Path:
-    """Return a cluster's subdirectory of its ``history_dir``, which several clusters can share."""
+    """Return the cluster's own subdirectory of ``history_dir``. Several clusters can share one ``history_dir``."""
     return Path(history_dir) / quote(cluster, safe="")
 
 
 def get_default_directory(data_dir: str, cluster: str, connect_string: str) -> Path:
-    """Return the directory of a cluster without a ``history_dir``.
+    """Return the directory to use for a cluster that has no ``history_dir`` setting.
 
-    The name includes a checksum of the connect string, because successive runs can use one name for different clusters.
+    The directory name includes a checksum of the connect string, because a later run of Zooscope may use the same
+    cluster name for a different ensemble.
     """
     servers, slash, chroot = connect_string.partition("/")
     normalized = ",".join(sorted(server.strip() for server in servers.split(","))) + slash + chroot
@@ -66,7 +67,7 @@ def check_writable(history_dir: str, cluster: str) -> None:
     A full disk is not an error here: space may become available later, and the dashboard reports the problem.
 
     Raises:
-        StorageError: The message includes the directory and the reason.
+        StorageError: The directory is not writable. Unlike other `StorageError` messages, this one includes the path.
     """
     directory = get_history_directory(history_dir, cluster)
     try:
@@ -79,5 +80,5 @@ def check_writable(history_dir: str, cluster: str) -> None:
 
 
 def format_os_error(error: OSError) -> str:
-    """Return the reason for an error without the path, which viewers must not see."""
+    """Describe an error without mentioning the file path, because dashboard users must not see that path."""
     return (error.strerror or str(error)).lower()

@@ -1,8 +1,8 @@
 """Keep small in-memory collections, such as chart rows and leader terms, across restarts.
 
-Each feature receives its stored records once, at startup. From then on, its in-memory records are authoritative, and
-each save updates the database to match them. Records that could not be written are therefore saved as soon as the disk
-works again.
+The owner of a collection receives the stored records once, at startup. From then on, the records in memory are
+authoritative, and each save updates the database to match them. If a save fails, the next successful save therefore
+writes the missing records.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from zkbridge.runtime.signals import Signal
 from zkbridge.storage.database import CORRUPT_DATABASE_FILE, Database, read_state, write_state
 from zkbridge.storage.directory import StorageError
 
-# How often records are saved. A crash loses at most the changes of this interval.
+# How often records are saved. A crash loses only the changes since the last save.
 SAVE_INTERVAL_SECONDS = 2.0
 
-# How long the status reports that a corrupt database was replaced.
+# After a corrupt database has been replaced, users see a notice for this long.
 RESET_NOTICE_MS = 600_000
 
 PROBLEM_CODE = "not-persisted"
@@ -43,7 +43,7 @@ logger = logging.getLogger(__name__)
 
 
 class Record(msgspec.Struct, Generic[T], frozen=True):
-    """An immutable value, and the time from which its age is counted.
+    """An immutable value with a timestamp. The record expires when ``at_ms`` is older than the retention period.
 
     ``at_ms`` is None while the value is still current, so that the record does not expire.
     """
@@ -58,8 +58,8 @@ class Collection(Generic[T]):
 
     Attributes:
         list_records: Returns all records by key, including the restored ones that should be kept.
-        restore: Receives the stored values by key, and the time until which the previous run observed the cluster. It
-            is not called if there was no previous run. If the disk was unusable at startup, it is called later.
+        restore: Called at startup with the stored values by key and the time of the previous run's last save. It is not
+            called if there was no previous run. If the database is unusable at startup, the call is delayed.
         get_version: Returns a value that changes whenever the records may have changed.
     """
 
@@ -75,10 +75,10 @@ _Records = dict[str, Mapping[str, Record[Any]]]
 
 
 class RecordStore:
-    """Restore and periodically save the registered collections. It does nothing if the history is disabled.
+    """Restore and periodically save the registered collections. The store does nothing if the history is disabled.
 
     Attributes:
-        problem_changed: Sent with the reason why records cannot be saved, or with None once they can.
+        problem_changed: A signal that is sent with a `Problem` when storage fails, and with None when it recovers.
     """
 
     def __init__(self, database: Database, clock: Callable[[], Ms]) -> None:
@@ -107,7 +107,10 @@ class RecordStore:
             await self.synchronize()
 
     async def synchronize(self) -> None:
-        """Restore the collections if that has not succeeded yet, or else save them. A failure is only reported."""
+        """Save the collections, or restore them if they have not been restored yet.
+
+        Storage errors are reported through ``problem_changed`` instead of being raised.
+        """
         if not self.is_enabled:
             return
         with log_exceptions("Cannot save or restore events and charts"):
@@ -138,7 +141,7 @@ class RecordStore:
                 collection.restore(values, observed_until_ms)
 
     def _collect(self) -> _Records:
-        """Return the current records. Only collections that have changed are listed again."""
+        """Return the current records. ``list_records`` is called only for collections that have changed."""
         for collection in self._collections:
             version = collection.get_version()
             if collection.name not in self._records or version != self._versions[collection.name]:
@@ -185,7 +188,7 @@ class RecordStore:
         return records, saved_at_ms
 
     def _write(self, records: _Records, now_ms: Ms) -> None:
-        """Write the differences from the stored records in one transaction, leaving out the expired ones."""
+        """Update the database to match ``records`` in one transaction. Expired records are not kept."""
         if self._stored_reset_count != self._database.reset_count:
             self._stored_reset_count = self._database.reset_count
             self._stored = {}

@@ -1,5 +1,6 @@
 """Trace the requests of ZooKeeper clients, and check whether they implement leader election correctly.
 
-`proxy` forwards client connections in a separate process. `parser` decodes their frames, and `client` tracks each
-session's watches and znodes. `feed` sends the results to the bridge, where `verdict` assesses them for `topic`.
+`proxy` runs in a separate process and forwards client connections to the servers. `parser` decodes the traffic, and
+`client` tracks each session's watches and znodes. `feed` sends this state to the bridge. In the bridge, `verdict`
+assesses each client, and `topic` publishes the results to browsers.
 """

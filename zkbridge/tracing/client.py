@@ -1,7 +1,10 @@
-"""Track what one client does, from the bytes of its connections.
+"""Trace what one ZooKeeper client does by parsing the traffic on its connections.
 
 A `SessionTracker` follows a session, which can span several connections, and a `ConnectionTracer` parses one
 connection. If the input cannot be parsed, the client is marked as untraceable, so that no incorrect state is shown.
+
+In this module, an "election" is any parent znode under which the client has tried to create a sequential child. This
+includes locks.
 """
 
 from __future__ import annotations
@@ -20,16 +23,16 @@ from zkbridge.tracing.parser import EncryptedConnectionError, Request, Untraceab
 MAX_PENDING_PATH_CHARS = 1_000_000
 # The maximum total length of one client's watched paths. The proxy and the bridge store them for up to 1,000 clients.
 MAX_WATCHED_PATH_CHARS = 100_000
-# Limits both the elections that are tracked per client, and its znodes in each of them.
+# The maximum number of elections tracked per client. The same limit applies to the client's znodes in each election.
 MAX_ELECTIONS = 50
 # How many requests may precede the connect response. A reconnecting client sends some to restore its watches.
 MAX_EARLY_REQUESTS = 100
 MAX_STEPS = 40
-# Path lengths are limited so that a client's state fits into one message of the feed. Even the paths of failed
-# requests are retained.
+# Path lengths are limited so that a client's state fits into one message to the bridge. The state includes the paths of
+# failed requests, so the server's own limits are not enough.
 MAX_PATH_CHARS = 1_000
 MAX_STEP_PATH_CHARS = 300
-# Each pending request adds this much to the total that `MAX_PENDING_PATH_CHARS` limits, in addition to its paths.
+# In addition to its paths, each pending request counts as this many characters toward `MAX_PENDING_PATH_CHARS`.
 _REQUEST_OVERHEAD_CHARS = 50
 
 NO_NODE = -101
@@ -87,7 +90,7 @@ class SessionTracker:
         return sum(len(path) for paths in self._watch_sets() for path in paths)
 
     def on_connected(self, address: str, timeout_ms: int, now: Ms) -> None:
-        """Reset the watches. They belong to a connection, so the client has to set them again."""
+        """Record a new connection. This clears the watches, because a client must set them again on each connection."""
         state = self.state
         state.address = address
         state.timeout_ms = timeout_ms
@@ -205,7 +208,7 @@ class SessionTracker:
         election.last_create_at = now
 
     def _elections_for(self, path: Path) -> list[tuple[Path, QueueActivity]]:
-        """Return the tracked elections that a request or event concerns: at the path itself, and at its parent."""
+        """Return the tracked elections at ``path`` and at its parent."""
         elections = self.state.queues
         if not elections or not path:
             return []
@@ -263,7 +266,7 @@ class SessionTracker:
 
 
 def _record_activity(election: QueueActivity, now: Ms, *, is_direct: bool) -> None:
-    """Record activity in an election. ``is_direct`` is false if it concerns only the election's parent znode."""
+    """Record activity in an election. ``is_direct`` is false for activity on the election's parent znode."""
     election.last_activity_at = now
     if is_direct:
         election.last_direct_activity_at = now
@@ -272,8 +275,8 @@ def _record_activity(election: QueueActivity, now: Ms, *, is_direct: bool) -> No
 def _record_check(parent: Path, election: QueueActivity, request: Request, error: int, body: bytes, now: Ms) -> None:
     """Record that the client checked the remaining candidates, if the request counts as such a check.
 
-    Listing the election counts, and so does reading a candidate other than the client's own or the one that was just
-    deleted.
+    A request counts as a check if it lists the candidates or reads one of them. Reads of the client's own candidates
+    and of the candidate that was just deleted do not count.
     """
     if request.path == parent:
         if request.opcode not in parser.GET_CHILDREN_OPCODES or error:
@@ -340,7 +343,7 @@ class ConnectionTracer:
         self._early_requests: list[Request] = []
         self._pending: dict[int, Request] = {}
         self._pending_chars = 0
-        # An upper bound of the total length of the watched paths. It is recomputed exactly when it exceeds the limit.
+        # An upper bound on the total length of the watched paths. If it exceeds the limit, the true total replaces it.
         self._watched_chars = 0
 
     def on_client_data(self, data: bytes) -> None:

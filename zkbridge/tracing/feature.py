@@ -20,7 +20,12 @@ from zkbridge.tracing.topic import TracingTopic
 
 @dataclass(frozen=True)
 class ProxyConfig:
-    """The address that traced clients connect to, and the Unix socket on which the proxy reports their requests."""
+    """The endpoints of the tracing proxy.
+
+    Attributes:
+        address: The address that traced clients connect to.
+        socket: The Unix socket on which the proxy reports the clients' requests.
+    """
 
     address: str
     socket: pathlib.Path
@@ -77,7 +82,7 @@ class TracingFeature:
         services.tasks.append(lambda: feed.follow_feed(proxy.socket, on_connect, on_client))
 
     def filter_trace(self, client: ClientTrace) -> ClientTrace:
-        """Make a trace's paths relative to the chroot, and drop those that are hidden or outside it."""
+        """Make a trace's paths relative to the chroot. Drop hidden paths and paths outside the chroot."""
 
         def to_visible_path(path: Path) -> Path | None:
             relative = self._services.connection.session.hosts.to_relative(path)

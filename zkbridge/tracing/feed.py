@@ -1,7 +1,7 @@
 """Stream the state of traced clients to the bridge over a Unix socket.
 
-Each message is a `ClientTrace`. A new connection receives all clients first, and then those that change. In the other
-direction, each message is a `ProxyCommand`.
+Each message to the bridge is a `ClientTrace`. When the bridge connects, it first receives the state of every client.
+After that, it receives a client's state whenever that state changes. Each message from the bridge is a `ProxyCommand`.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ FLUSH_INTERVAL_SECONDS = 0.05
 RECONNECT_DELAY_SECONDS = 0.5
 
 MAX_TRACE_BYTES = 1 << 25
-# A listener with a longer backlog is disconnected. It then reconnects and receives a new snapshot.
+# A listener is disconnected if more bytes than this are queued for it. When it reconnects, it receives the full state.
 MAX_BACKLOG_BYTES = 1 << 25
 
 COMMAND_TIMEOUT_SECONDS = 5.0
@@ -50,10 +50,11 @@ _trace_decoder = msgspec.msgpack.Decoder(ClientTrace)
 class ClientFeed:
     """Track the clients of one process and publish their changes.
 
-    Beyond `MAX_CLIENTS`, clients are still published but not retained.
+    At most `MAX_CLIENTS` clients are retained. The changes of any additional clients are still published.
 
     Args:
-        publishes_pings: Whether to publish a client if only its ``last_seen`` has changed. Verdicts depend on it.
+        publishes_pings: Whether to publish a client if only its ``last_seen`` has changed.
+            `zkbridge.tracing.verdict` needs these updates to tell how long a client has been idle.
     """
 
     def __init__(
@@ -93,7 +94,7 @@ class ClientFeed:
         listeners: set[asyncio.StreamWriter] = set()
 
         async def handle_connection(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            listeners.add(writer)  # Register first, so that no change is missed while the snapshot is sent.
+            listeners.add(writer)  # Register first, so that no change is missed while the initial state is sent.
             try:
                 for session in list(self._sessions.values()):
                     await ipc.send(writer, session.state)
@@ -124,7 +125,10 @@ class ClientFeed:
         return self._fingerprints[session] != previous
 
     def _evict(self) -> None:
-        """Remove clients that disconnected long ago. At the limit, also remove the oldest disconnected ones."""
+        """Remove the clients that disconnected long ago.
+
+        If `MAX_CLIENTS` has been reached, also remove the oldest disconnected clients to make room for a new one.
+        """
         if len(self._sessions) < MAX_CLIENTS // 2:
             return
         now = self.clock()
@@ -146,7 +150,8 @@ async def send_command(path: Path, command: ProxyCommand) -> None:
         async with asyncio.timeout(COMMAND_TIMEOUT_SECONDS), ipc.connect(path) as (reader, writer):
             await ipc.send(writer, command)
             writer.write_eof()
-            # The proxy sends its snapshot before it reads commands, so closing the socket early would lose the command.
+            # The proxy sends the state of all clients before it reads commands. Read until the proxy closes the
+            # connection, because closing it earlier would lose the command.
             while await reader.read(MAX_TRACE_BYTES):
                 pass
 
@@ -156,7 +161,7 @@ async def follow_feed(
 ) -> None:
     """Read a feed forever, reconnecting as needed.
 
-    ``on_connect`` is called for each connection before the snapshot arrives, and returns the first command to send.
+    ``on_connect`` is called for each new connection, before any client state is read. It returns the command to send.
     """
     while True:
         with contextlib.suppress(OSError, ValueError):

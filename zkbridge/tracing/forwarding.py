@@ -25,7 +25,7 @@ class StreamEnd(Enum):
 
 
 class Link:
-    """The network in one direction of a connection. This base class has no faults."""
+    """A model of the network in one direction of a connection. This base class injects no faults."""
 
     @property
     def is_healthy(self) -> bool:
@@ -45,15 +45,18 @@ class Link:
         return now
 
     def restart(self, now: float) -> float:
-        """Discard the backlog after the faults have changed. Return the latest arrival time for data in transit."""
+        """Reset the link's transmission schedule after its faults have changed.
+
+        Return the time by which all data that is already in transit must arrive.
+        """
         return now
 
 
 class Pipe:
     """One direction of a connection.
 
-    Data flows from ``source``, which the pipe pauses and resumes, to ``sink``, which is None until it is connected.
-    ``on_finished`` is called once the end of the stream has been forwarded.
+    Data flows from ``source`` to ``sink``. The pipe applies backpressure by pausing and resuming ``source``. ``sink``
+    is None until the receiver is connected. ``on_finished`` is called once the end of the stream has been forwarded.
     """
 
     def __init__(self, link: Link, on_finished: Callable[[], None]) -> None:
@@ -63,7 +66,7 @@ class Pipe:
         self.is_finished = False
         self._on_finished = on_finished
         self._loop = asyncio.get_running_loop()
-        # Each item has its arrival time. TCP preserves order, so a late item also delays everything after it.
+        # Pairs of (arrival time, item). TCP preserves order, so a late item also delays everything after it.
         self._queue: deque[tuple[float, bytes | StreamEnd]] = deque()
         self._buffered_bytes = 0
         self._is_sink_full = False
@@ -142,7 +145,8 @@ class Pipe:
     def _apply_backpressure(self) -> None:
         if self.source is None or self.source.is_closing():
             return
-        # Until the server is connected, keep reading even during a partition, to notice if the client disconnects.
+        # Until the server is connected, keep reading even during a partition. Otherwise, the proxy would not notice
+        # that the client has disconnected.
         should_read = (
             self._buffered_bytes < MAX_BUFFERED_BYTES
             and not self._is_sink_full
@@ -158,10 +162,10 @@ class ProxiedConnection(ABC):
     """A client's connection, paired with a connection to a server. Data is forwarded first, and traced afterward.
 
     Args:
-        feed: Publishes the client's trace. If it is None, the connection is not traced.
+        feed: Publishes the client's trace. Pass None to disable tracing.
     """
 
-    # Whether one direction stays open after the other has ended. If not, the end of either closes the connection.
+    # If true, one direction stays open after the other has ended. If false, the connection closes when either ends.
     allows_half_close = False
 
     def __init__(self, upstream_link: Link, downstream_link: Link, feed: ClientFeed | None) -> None:
@@ -177,11 +181,11 @@ class ProxiedConnection(ABC):
 
     @abstractmethod
     async def connect_to_server(self) -> None:
-        """Open a connection that uses a `ServerProtocol`, or call `close`."""
+        """Connect to the server with a `ServerProtocol`. If that is not possible, call `close`."""
 
     @abstractmethod
     def on_closed(self) -> None:
-        """Release the connection. This is called once."""
+        """Clean up after the connection has closed. This is called only once."""
 
     @property
     def session(self) -> int:
@@ -246,7 +250,7 @@ class ProxiedConnection(ABC):
         self._close_finished_sides()
 
     def on_server_lost(self, end: StreamEnd) -> None:
-        """Handle the loss of the server's connection. The client notices after any delay that the link adds."""
+        """Handle the loss of the connection to the server. The client sees the loss only after the link's delay."""
         self.on_server_eof(end)
         self.upstream.drop()
         self._server_transport = None
@@ -271,7 +275,7 @@ class ProxiedConnection(ABC):
         self._feed.mark_changed(self._tracer.client)
 
     def _close_finished_sides(self) -> None:
-        """Close each side that has received all data and has nothing left to deliver to the other side."""
+        """Close each socket once all data to it and from it has been forwarded."""
         if self._is_closed or self._is_connecting:
             return
         client = self._client_transport

@@ -15,10 +15,10 @@ from zkbridge.zookeeper.requests import MalformedReplyError, read_string
 # Only this many bytes at the start of a frame are retained. Clients split their setWatches requests at this size.
 MAX_RETAINED_BYTES = 1 << 17
 
-# The end of a frame is always retained, because a create request has its flags there, after the data.
+# This many bytes at the end of a frame are always retained, because the flags of a create request follow its data.
 _TAIL_BYTES = 12
 
-# A larger length means that the stream is not the ZooKeeper protocol.
+# If a frame exceeds these limits, the connection does not use the ZooKeeper protocol.
 _MAX_FRAME_BYTES = 1 << 27
 _MAX_CONNECT_REQUEST_BYTES = 4_096
 
@@ -40,7 +40,10 @@ T = TypeVar("T")
 
 
 class UntraceableError(Exception):
-    """The connection cannot be traced. The message completes the sentence 'It …'."""
+    """The connection cannot be traced.
+
+    The error message is a sentence without a subject, such as "does not use the ZooKeeper protocol".
+    """
 
 
 class EncryptedConnectionError(UntraceableError):
@@ -48,7 +51,13 @@ class EncryptedConnectionError(UntraceableError):
 
 
 class Frame(NamedTuple):
-    """A frame without its length prefix. ``body`` may be truncated, and ``tail`` always holds the last bytes."""
+    """A frame without its length prefix.
+
+    Attributes:
+        body: The content of the frame, truncated to `MAX_RETAINED_BYTES`.
+        tail: The last few bytes of the frame, even if ``body`` is truncated.
+        size: The size of the frame before truncation.
+    """
 
     body: bytes
     tail: bytes
@@ -60,7 +69,7 @@ class Frame(NamedTuple):
 
 
 class FrameSplitter:
-    """Split one direction of a connection into frames, retaining at most `MAX_RETAINED_BYTES` of each."""
+    """Split the bytes sent by one peer into frames, retaining at most `MAX_RETAINED_BYTES` of each frame."""
 
     def __init__(self) -> None:
         self._buffer = bytearray()
@@ -70,10 +79,10 @@ class FrameSplitter:
         self._remaining = 0
 
     def feed(self, data: bytes) -> Iterator[Frame]:
-        """Yield the frames that these bytes complete.
+        """Consume ``data`` and yield each frame that is now complete.
 
         Raises:
-            UntraceableError: If the stream is not the ZooKeeper protocol.
+            UntraceableError: If the connection does not use the ZooKeeper protocol.
         """
         offset = 0
         end = len(data)
@@ -132,10 +141,10 @@ ADD_WATCH = 106
 SET_WATCHES_OPCODES = {101: 3, 105: 5}
 PING = 11
 CLOSE_SESSION = -11
-# setData, ACL, sync, check, auth and count requests affect nothing that is traced.
+# Tracing ignores these requests, which include setData, getACL, setACL, sync, check and auth.
 _IGNORED_OPCODES = frozenset((5, 6, 7, 9, 13, 16, 17, 100, 102, 103, 104, 107))
 
-# All other create flags mean a persistent znode.
+# Maps the flags of a create request to the kind of znode. Any other value creates a persistent znode.
 _KINDS_BY_FLAGS: dict[int, ZnodeKind] = {1: "ephemeral", 3: "ephemeral", 4: "container", 5: "ttl", 6: "ttl"}
 _SEQUENTIAL_FLAGS = frozenset((2, 3, 6))
 
@@ -162,7 +171,10 @@ class Request(NamedTuple):
 
 
 class Handshake(NamedTuple):
-    """The fields of a connect request or response. ``session`` is 0 for a new or an expired session."""
+    """The fields of a connect request or response.
+
+    ``session`` is 0 in a request for a new session, and in a response that reports an expired session.
+    """
 
     session: int
     timeout_ms: int
@@ -214,7 +226,7 @@ def parse_watch_event(body: bytes) -> tuple[int, str]:
 
     def read() -> tuple[int, str]:
         (event_type,) = _INT.unpack_from(body)
-        path, _ = read_string(body, 8)  # After the event type and the connection state.
+        path, _ = read_string(body, 8)  # The path follows the event type and the connection state.
         return event_type, path
 
     return _translate_errors(read)
@@ -232,7 +244,10 @@ def parse_affected_paths(request: Request, body: bytes) -> list[tuple[Request, s
 
 
 def count_predecessors(sequence_number: int, body: bytes) -> int:
-    """Count the names with a lower sequence number in a getChildren reply. Return -1 if the reply is truncated."""
+    """Count the children in a getChildren reply whose sequence number is lower than ``sequence_number``.
+
+    Return -1 if the reply is truncated.
+    """
     try:
         (count,) = _INT.unpack_from(body)
         offset = 4

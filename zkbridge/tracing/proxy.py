@@ -30,9 +30,10 @@ MAX_CONNECTIONS = 2_000
 
 
 class TracedConnection(ProxiedConnection):
-    """A connection to a random reachable server.
+    """A client connection that is forwarded to a randomly chosen reachable server.
 
-    It is never left half-closed, because an unresponsive peer could then occupy one of the `MAX_CONNECTIONS` forever.
+    The connection is never left half-closed. Otherwise, an unresponsive peer could keep it open forever, and it would
+    keep counting toward `MAX_CONNECTIONS`.
     """
 
     def __init__(self, proxy: TracingProxy) -> None:
@@ -41,7 +42,7 @@ class TracedConnection(ProxiedConnection):
 
     def on_client_connected(self, transport: asyncio.Transport) -> None:
         super().on_client_connected(transport)
-        # A client that never reaches a server is neither buffered nor traced.
+        # Read nothing until a server is connected. This avoids buffering and tracing data that cannot be forwarded.
         transport.pause_reading()
 
     async def connect_to_server(self) -> None:

@@ -1,4 +1,8 @@
-"""The ``tracing`` topic: the clients of the tracing proxy, each with a verdict."""
+"""The ``tracing`` topic, which lists the clients that are connected through the tracing proxy.
+
+Each client gets a verdict on whether it implements leader election correctly. A "candidate" is a sequential znode that
+takes part in an election or a lock.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +50,7 @@ class _ClientResult(msgspec.Struct):
     assessment: Assessment
     group: Path = ""
     position: int | None = None
-    # The time of the client's last action in the election that the assessment is based on.
+    # When the client last acted in the election, as of the time of this assessment.
     last_activity_at: Ms = 0
     # The znode that the verdict is about.
     path: Path = ""
@@ -62,23 +66,24 @@ class TracingTopic:
         self._correlator = correlator
         self._detector = detector
         self._visibility = visibility
-        # Traced paths that Zooscope was not allowed to list. Deleting and recreating their parent must not reveal them.
+        # Traced paths that Zooscope was not allowed to list. They must stay hidden even if their parent is recreated.
         self._concealed: dict[Path, None] = {}
         self.address = ""
         # The key is (session ID, ''), or (0, address) if the session ID is unknown.
         self.clients: dict[tuple[int, str], ClientTrace] = {}
         self._results: dict[tuple[int, str], _ClientResult] = {}
-        # Lab nodes trace themselves. They appear in the diagram but are not assessed.
+        # The demo lab's client processes ("nodes") report their own traces. They appear in the diagram but are not
+        # assessed.
         self.lab_nodes: dict[int, ClientTrace] = {}
         # Parent znodes that are known to be elections, because a client has watched its predecessor there.
         self._elections: set[Path] = set()
         # Maps each disconnected session that still owns ephemeral znodes to the time when it disconnected.
         self._disconnected_at: dict[int, Ms] = {}
-        # Sessions on whose behalf another session has set a watch.
+        # Sessions whose predecessor is watched by a second session on the same host. See `_has_helper`.
         self._helped_sessions: dict[int, None] = {}
 
     def reset(self, address: str) -> None:
-        """Forget all clients before the feed sends a new snapshot. ``address`` is the proxy's address."""
+        """Forget all clients, because the proxy at ``address`` is about to resend the full list."""
         self.address = address
         self.clients = {}
 
@@ -113,9 +118,9 @@ class TracingTopic:
             del self.lab_nodes[next(iter(self.lab_nodes))]
 
     def watched_among(self, session: int, paths: Collection[Path]) -> Collection[Path] | None:
-        """Return the paths whose deletion would notify the session, or None if its watches are unknown.
+        """Return the paths whose deletion would notify the session, or None if the session's watches are unknown.
 
-        A child watch on the parent counts. A disconnected client has no watches.
+        This includes paths whose parent has a child watch. A disconnected client has no watches.
         """
         client = self.clients.get((session, "")) or self.lab_nodes.get(session)
         if client is None or client.untraceable_reason:
@@ -123,14 +128,14 @@ class TracingTopic:
         return [] if client.disconnected_at else verdict.select_watched(client, paths)
 
     def describe_mistake(self, session: int, group: Path) -> str:
-        """Return the client's mistake in the election ``group``, or '' if none is known."""
+        """Describe the client's mistake in the election at the path ``group``. Return '' if no mistake is known."""
         result = self._results.get((session, ""))
         if result is None or result.group != group or result.assessment.verdict != "wrong":
             return ""
         return result.assessment.message
 
     def assess_clients(self) -> bool:
-        """Assess all clients against the tree, which must be in sync. Return whether any result changed."""
+        """Assess all clients against the tree, and return whether any result changed. The tree must be up to date."""
         queues: dict[Path, verdict.CandidateQueue | None] = {}
         self._disconnected_at = {
             client.session: client.disconnected_at
@@ -185,11 +190,11 @@ class TracingTopic:
         )
 
     def _redact(self, client: ClientTrace) -> ClientTrace:
-        """Drop the paths that Zooscope's credentials cannot list.
+        """Return a copy of the trace without the paths that Zooscope's credentials cannot list.
 
-        This is done each time a trace is shown, because ACLs can change after it has arrived.
+        A trace is redacted each time it is shown, because ACLs can change after the trace was received.
         """
-        # A request often fails because a parent is missing. Its path can be shown, since it reveals no existing znode.
+        # Requests often fail because a parent is missing. Their paths are safe to show, since the znodes do not exist.
         absent = client.exists_watches | {step.path for step in client.steps if step.error == NO_NODE_NAME}
         visibility = self._visibility
 
@@ -240,7 +245,7 @@ class TracingTopic:
         return results[0] if results else _ClientResult(_NO_ELECTION)
 
     def _own_paths(self, client: ClientTrace) -> set[Path]:
-        """Return the session's ephemerals, and the persistent candidates that it created.
+        """Return the paths of the client's ephemeral znodes and of the persistent candidates that the client created.
 
         A persistent candidate is excluded if another session now has an ephemeral znode at its path.
         """
@@ -252,7 +257,7 @@ class TracingTopic:
         return own_paths
 
     def _build_queue(self, parent: Path) -> verdict.CandidateQueue | None:
-        """Return the candidates under ``parent``, or None unless it is known to be an election or lock."""
+        """Return the candidates under ``parent``, or None if ``parent`` is not a known election or lock."""
         names = self._tree.names(parent)
         if len(names) > MAX_CANDIDATES:
             return None
@@ -313,8 +318,9 @@ class TracingTopic:
     ) -> tuple[list[Path], list[Path]]:
         """Find the candidates ahead of ``path`` that the same client created earlier and then abandoned.
 
-        A candidate of an earlier session is attributed to this client only if its data identifies the client: it must
-        equal the data at ``path``, and differ from that of every other live candidate on its host.
+        A candidate from an earlier session is attributed to this client only if the candidate's data identifies the
+        client. That requires the data to equal the data at ``path``, and no other live candidate from the same host to
+        have that data.
 
         Returns:
             The candidates that the client certainly abandoned, and those that it may have abandoned.
@@ -352,12 +358,12 @@ class TracingTopic:
         return [znode for znode in owned if znode in queue.positions and queue.positions[znode] < own_position]
 
     def _is_still_in_use(self, client: ClientTrace, own_path: Path, queue: verdict.CandidateQueue) -> bool:
-        """Return whether the client still uses ``own_path``, as shown by a watch on its predecessor."""
+        """Return whether the client still uses ``own_path``. The evidence is a watch on that znode's predecessor."""
         position = queue.positions[own_path]
         return position > 0 and verdict.is_notified_of_deletion(client, queue.candidates[position - 1].path)
 
     def _looks_like_same_client(self, client: ClientTrace, path: Path, candidate: verdict.Candidate) -> bool:
-        """Return whether another session's candidate has the same data, name prefix and host as the client's."""
+        """Return whether another session's candidate has the same data, name prefix and host as the one at ``path``."""
         other = self.clients.get((candidate.session, "")) if candidate.session else None
         own_znode = self._tree.get(path)
         other_znode = self._tree.get(candidate.path)

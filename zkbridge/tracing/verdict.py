@@ -1,9 +1,10 @@
 """Assess whether a traced client implements leader election correctly.
 
-A wrong znode or watch is reported as soon as the client is idle. A missing step, such as a watch that was never set,
-takes longer to detect, because the client may be waiting on purpose or polling. It is reported once the client has sent
-only pings for much longer than its earlier pauses. Until then, the verdict is 'unknown', and its message names the
-missing step.
+An incorrect action, such as watching the wrong znode, is reported as soon as the client is idle.
+
+A missing step, such as a watch that was never set, takes longer to detect, because the client may be polling or waiting
+on purpose. It is reported once the client has been idle for much longer than any of its earlier pauses. Pings do not
+count as activity. Until then, the verdict is 'unknown', and the message names the missing step.
 """
 
 from __future__ import annotations
@@ -18,22 +19,22 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import ElectionVerdict
 from zkbridge.protocol.znodes import get_sequence_number
 
-# A client that sends pings but no election requests for this long has set all its watches.
+# A client is assumed to have set all its watches once it has sent pings but no election requests for this long.
 SETTLE_MS: Ms = 2_500
 
-# A client that is idle for this long after reconnecting is not going to delete its stale znode.
+# If a client is idle for this long after reconnecting, assume that it will not delete its stale znode.
 CLEANUP_TIMEOUT_MS: Ms = 1_000
 
-# A client that is idle for this long is not waiting on purpose, unless it has paused longer before. Deliberate delays
-# are usually 10 s or less.
+# If a client is idle for this long, assume that it is not waiting on purpose. Deliberate delays are usually 10 s or
+# less. `_may_check_again` allows more time for a client that has made long pauses before.
 IDLE_TIMEOUT_MS: Ms = 11_000
 
-# A longer interval between checks is too slow to count as polling.
+# The longest interval between checks that still counts as polling.
 MAX_POLL_INTERVAL_MS: Ms = 30_000
 
-# Matches the znode names of Curator's and kazoo's recipes, which are never reported as wrong. Some of these recipes,
-# such as semaphores, correctly wait for a znode other than the predecessor. They also find their own znode again after
-# a lost reply.
+# Matches the znode names that the recipes of Curator and kazoo generate. Clients that use these names are never
+# reported as wrong. Some of the recipes, such as semaphores, correctly wait for a znode other than the predecessor. The
+# recipes can also find their own znode again after the reply to a create request is lost.
 LIBRARY_ZNODE_NAME = re.compile(r"_c_[0-9a-f-]{32,36}-|[0-9a-f]{32}__r?lock__")
 
 # Words that suggest an election or lock. The lookarounds exclude "electric", "leaderboard", "block" and "clock".
@@ -42,7 +43,7 @@ _ELECTION_NAME = re.compile(
 )
 # Matches a name prefix whose last word is "read", "reader", "readlock", "share", "shared" or just "r".
 _READER_NAME = re.compile(r"(?:^|[^a-z])(?:read(?:er|lock)?|shared?|(?P<short>r))[^a-z]*$", re.IGNORECASE)
-# Words that suggest another use of sequential znodes.
+# Words that suggest that the sequential znodes are not an election or lock.
 _NON_ELECTION_NAME = re.compile(
     r"queue|barrier|semaphore|permit|ticket|token|slot|lease|registry|member|service|instance|task|job|entr(?:y|ies)",
     re.I,
@@ -53,7 +54,7 @@ _UNTRACED_MESSAGE = "Joined the election before tracing began."
 
 
 class Candidate(NamedTuple):
-    """A sequential znode in an election or lock. ``session`` is its owner, or 0 if it is persistent."""
+    """A sequential znode in an election or lock. ``session`` is the owner, or 0 for a persistent znode."""
 
     path: Path
     session: int
@@ -72,7 +73,7 @@ class CandidateQueue:
 class Assessment(NamedTuple):
     verdict: ElectionVerdict
     message: str
-    # True if the assessment holds until the client itself acts, because other clients cannot fix its mistake.
+    # If true, the assessment is kept until this client acts again. Nothing that other clients do can fix the mistake.
     is_sticky: bool = False
     # What to do instead, if the verdict is 'wrong'.
     advice: str = ""
@@ -112,7 +113,7 @@ def is_reader_name(path: Path) -> bool:
 
 
 def watches_one_predecessor(client: ClientTrace, path: Path) -> bool:
-    """Return whether the client watches exactly one other candidate, which is ahead of its own.
+    """Return whether the client watches exactly one other candidate, and that candidate is ahead of ``path``.
 
     That pattern identifies an election or lock regardless of names. A client that watches several candidates may only
     be tracking membership.
@@ -136,14 +137,17 @@ def is_notified_of_deletion(client: ClientTrace, path: Path) -> bool:
 
 def select_watched(client: ClientTrace, paths: Collection[Path]) -> list[Path]:
     """Return the paths whose deletion would notify the client."""
-    # The diagram checks every pair of members, and most of them have only data watches.
+    # Fast path: the diagram checks every pair of members, and most clients have only data watches.
     if not (client.child_watches or client.persistent_watches or client.recursive_watches):
         return [path for path in paths if path in client.data_watches]
     return [path for path in paths if is_notified_of_deletion(client, path)]
 
 
 def qualify_for_stale_znodes(assessment: Assessment | None, suspects: Collection[Path]) -> Assessment | None:
-    """Downgrade a 'right' verdict to 'unknown' if the client may have left ``suspects`` behind in a crash."""
+    """Downgrade a 'right' verdict to 'unknown' if there are ``suspects``.
+
+    ``suspects`` are znodes that the client may have left behind when it crashed.
+    """
     if assessment is None or assessment.verdict != "right" or not suspects:
         return assessment
     return Assessment(
@@ -173,7 +177,7 @@ def assess(
         has_helper: Returns whether another session may be watching the given znode on the client's behalf.
 
     Returns:
-        The assessment, or None if it is too early to tell and the previous one still applies.
+        The assessment, or None if it is too early to tell. In that case, the previous assessment still applies.
     """
     parent = parent_of(path)
     activity = client.queues.get(parent)
@@ -223,7 +227,8 @@ def _assess(
         (candidate for candidate in reversed(blockers) if _watches_znode(client, candidate.path)), None
     )
     watches_all_children = _watches_all_children(client, parent)
-    # A client that also follows the recipe may use its child watch for another purpose, such as tracking membership.
+    # A child watch is not a mistake if the client otherwise follows the election recipe. The watch may serve another
+    # purpose, such as tracking membership.
     follows_recipe = activity.listed_without_watch and (watched_predecessor is not None or not ahead)
     if watches_all_children and not follows_recipe:
         idle_ms = client.last_seen - max(activity.last_direct_activity_at, activity.last_create_at)
@@ -349,12 +354,15 @@ def _may_check_again(client: ClientTrace, activity: QueueActivity) -> bool:
 
 
 def _is_polling(activity: QueueActivity) -> bool:
-    """Return whether the client has checked the candidates again without a watch event."""
+    """Return whether the client has reread the candidates without being prompted by a watch event."""
     return activity.read_count > 1 and activity.last_read_at - activity.reads_since >= SETTLE_MS
 
 
 def _may_share_lock(path: Path, watched: Collection[Path], ahead: Sequence[Candidate]) -> bool:
-    """Return whether the client behaves like a reader: it watches the nearest candidate with a different prefix."""
+    """Return whether the client behaves like a reader in a read-write lock.
+
+    A reader watches the nearest preceding candidate whose name prefix differs from its own.
+    """
     other_kinds = [candidate for candidate in ahead if name_prefix(candidate.path) != name_prefix(path)]
     return bool(other_kinds) and other_kinds[-1].path in watched
 
@@ -365,9 +373,10 @@ def name_prefix(path: Path) -> str:
 
 
 def _predecessors_by_text(path: Path, queue: CandidateQueue) -> list[Path | None]:
-    """Return the predecessor under two incorrect text orders: by full name, and by unpadded sequence number.
+    """Return the predecessors that a client would pick if it mistakenly sorted the candidates as text.
 
-    An entry is None if the client would be first in that order.
+    The first entry results from sorting by full name, and the second from sorting by sequence number without leading
+    zeros. An entry is None if the client would be first in that order.
     """
     predecessors: list[Path | None] = []
     for sort_key in (name_of, lambda znode: str(get_sequence_number(name_of(znode)))):
@@ -377,7 +386,7 @@ def _predecessors_by_text(path: Path, queue: CandidateQueue) -> list[Path | None
 
 
 def _blocking_candidates(path: Path, queue: CandidateQueue) -> Sequence[Candidate]:
-    """Return the candidates that this one has to wait for."""
+    """Return the candidates that the candidate at ``path`` has to wait for."""
     position = queue.positions[path]
     ahead = queue.candidates[:position]
     if queue.candidates[position].is_reader:
@@ -386,7 +395,10 @@ def _blocking_candidates(path: Path, queue: CandidateQueue) -> Sequence[Candidat
 
 
 def _watches_znode(client: ClientTrace, path: Path) -> bool:
-    """Return whether the client watches this znode itself. A child watch also fires when the znode is deleted."""
+    """Return whether the client has a watch directly on ``path``.
+
+    A child watch counts, because it also fires when the watched znode is deleted.
+    """
     return any(
         path in paths
         for paths in (client.data_watches, client.child_watches, client.persistent_watches, client.recursive_watches)
@@ -397,11 +409,11 @@ def _watches_all_children(client: ClientTrace, parent: Path) -> bool:
     return (
         parent in client.child_watches
         or parent in client.persistent_watches
-        or _covers(client.recursive_watches, parent)
+        or _is_in_any_subtree(client.recursive_watches, parent)
     )
 
 
-def _covers(roots: Collection[Path], path: Path) -> bool:
+def _is_in_any_subtree(roots: Collection[Path], path: Path) -> bool:
     return any(root == "/" or path == root or path.startswith(root + "/") for root in roots)
 
 

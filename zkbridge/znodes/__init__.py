@@ -1,6 +1,8 @@
 """Browse, search and edit znodes.
 
-`children_topic`, `znode_topic`, `changes_topic` and `search` compute the topics of the Znodes page, and `acl_recheck`
-keeps them from showing data that has become unreadable. `commands` writes single znodes, and `write_outcome` resolves
-writes whose reply was lost. `subtree_reader` and `batch_writes` serve subtree jobs, such as copy and recursive delete.
+`children_topic`, `znode_topic`, `changes_topic` and `search` compute the topics of the Znodes page. `acl_recheck` keeps
+these topics from showing data that has become unreadable.
+
+`commands` writes individual znodes. If the reply to a write is lost, `write_outcome` determines whether the write was
+applied. `subtree_reader` and `batch_writes` do the reading and writing for subtree jobs, such as a recursive delete.
 """

@@ -1,7 +1,8 @@
 """Periodically recheck that displayed znodes are still readable, because ACL changes fire no watch.
 
-`AclRecheck` wraps the topic source. A new topic is held back until its znodes have been reread. After that, they are
-reread every few seconds while the topic has subscribers, in one check for all topics. This module performs no I/O.
+`AclRecheck` wraps the source of topics, which are the values that browsers subscribe to. A new topic is not published
+until its znodes have been reread. After that, a single check every few seconds rereads the znodes of all topics that
+have subscribers. This module performs no I/O.
 """
 
 from __future__ import annotations
@@ -15,15 +16,15 @@ from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Znode
 from zkbridge.runtime.topics import TopicSource
 
-# With up to 2 s for the read itself, this ensures that everything on screen was readable at most 5 s ago.
+# If the read itself takes at most 2 s, every displayed znode is known to have been readable within the last 5 s.
 RECHECK_INTERVAL_MS = 3_000.0
 
 
 class AclRecheck:
     """A topic source that withholds znode data until its readability has been verified.
 
-    The owner reads the paths returned by `due_paths` and then calls `finish_check`. It calls `release` when a topic
-    loses its last subscriber.
+    The caller must read the paths returned by `due_paths` and then call `finish_check`. It must also call `release`
+    when a topic loses its last subscriber.
 
     Args:
         source: The wrapped topic source.
@@ -43,8 +44,8 @@ class AclRecheck:
         self._topics: dict[str, Topic] = {}
         self._waiting: dict[str, Topic] = {}
         self._in_flight_keys: list[str] = []
-        # The paths that have passed a check. A failed check leaves this unchanged, so viewers keep what they already
-        # see.
+        # The paths that have been reread successfully. A failed read does not remove paths from this set, so data that
+        # is already displayed stays visible.
         self._checked_paths: set[Path] = set()
         self._last_full_check_ms: Ms = -RECHECK_INTERVAL_MS
         self._check_version = 0
@@ -63,7 +64,11 @@ class AclRecheck:
         self._waiting.pop(topic.key, None)
 
     def due_paths(self, now: Ms) -> set[Path]:
-        """Return the paths to reread: those of waiting topics, or those of all topics once per interval."""
+        """Return the paths to reread.
+
+        Once per interval, these are the paths of all topics. In between, they are only the unchecked paths of the
+        topics that are waiting.
+        """
         self._in_flight_keys = list(self._waiting)
         if 0 <= now - self._last_full_check_ms < RECHECK_INTERVAL_MS:
             paths = {path for topic in self._waiting.values() for path in self._displayed_paths(topic)}
@@ -73,11 +78,11 @@ class AclRecheck:
             paths = {path for topic in self._topics.values() for path in self._displayed_paths(topic)}
             self._checked_paths &= paths
         if not paths:
-            self._waiting.clear()  # Their paths were checked for another topic or have been deleted.
+            self._waiting.clear()  # The waiting topics' paths were checked for another topic or have been deleted.
         return paths
 
     def finish_check(self, paths: set[Path], *, succeeded: bool) -> None:
-        """Release the topics that waited for ``paths``. If the read failed, they are published without data."""
+        """Let the topics that waited for ``paths`` be published. If the read failed, their znode data is withheld."""
         if succeeded and not self._checked_paths.issuperset(paths):
             self._check_version += 1
             self._checked_paths |= paths

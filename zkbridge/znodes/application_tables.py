@@ -1,6 +1,7 @@
-"""Handle the ``application.table`` command.
+"""The ``application.table`` command, which returns a page of a table about an application, such as Kafka's topics.
 
-Rows are built on request, in short time slices that do not block the event loop, and are cached until they are idle.
+Rows are built on demand from the mirror, the in-memory copy of the znode tree. The work is split into short time slices
+so that it does not block the event loop. Rows stay cached until nobody has requested them for `IDLE_EXPIRY_MS`.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from zkbridge.znodes.last_known import LastKnownState
 from zkbridge.zookeeper.session import ZooKeeperError
 
 SLICE_SECONDS = 0.01
-# The event loop's other work gets at least this long between two slices.
+# The pause between two time slices, during which the event loop runs other tasks.
 PAUSE_SECONDS = 0.002
 
 IDLE_EXPIRY_MS = 300_000
@@ -45,7 +46,7 @@ logger = logging.getLogger(__name__)
 class _Entry:
     cache: RowCache
     used_at: Ms = 0.0
-    # Whether an update has finished, so that the cache has all rows.
+    # True once the first update has finished. Until then, the cache is missing rows.
     is_loaded: bool = False
     update: asyncio.Task[None] | None = None
     progress: float = 0.0
@@ -56,7 +57,7 @@ class ApplicationTableCommand:
 
     Args:
         read_znode: Reads a znode with its full data from the ensemble.
-        catch_up: Waits until the mirror is current and has reread the given paths, or raises `CommandError`.
+        catch_up: Waits until the mirror is up to date and has reread the given paths. Raises `CommandError` on failure.
     """
 
     def __init__(
@@ -93,17 +94,17 @@ class ApplicationTableCommand:
         while True:
             group, declaration = self._find_application(request.path)
             query = _parse_query(request, declaration)
-            entry = self._open(request.path, declaration)
+            entry = self._get_or_create_entry(request.path, declaration)
             is_current = await self._wait_for_update(entry, deadline)
             progress = None if is_current else entry.progress
             if not entry.is_loaded and entry.cache.is_valid:
                 summaries = [TableSummary(table.id, table.title, {}) for table in declaration.tables]
                 return ApplicationTable(query.table.id, summaries, [*query.table.columns], [], 0, entry.progress)
-            selection = await self._run(entry.cache.select(query, (member.name for member in group.missing)))
+            selection = await self._run_in_slices(entry.cache.select(query, (member.name for member in group.missing)))
             rows = selection.rows[request.offset : request.offset + request.limit]
             if stale_since is None:
-                # Reread the source znodes, because no watch reports an ACL change. If one has become unreadable, the
-                # cache is invalidated, and the next iteration builds the rows without it.
+                # Reread the znodes that the rows were built from, because ACL changes do not trigger watches. If a
+                # znode has become unreadable, the cache is invalidated and the next iteration omits that znode's data.
                 await self._catch_up(*entry.cache.list_sources(rows))
             if entry.cache.is_valid:
                 return ApplicationTable(
@@ -128,7 +129,7 @@ class ApplicationTableCommand:
             )
         return self._events.add_missing_members(group, self._clock()), declaration
 
-    def _open(self, path: Path, declaration: Declaration) -> _Entry:
+    def _get_or_create_entry(self, path: Path, declaration: Declaration) -> _Entry:
         if path in self._entries and self._entries[path].cache.declaration is not declaration:
             self._drop(path)
         entry = self._entries.pop(path, None)
@@ -149,7 +150,7 @@ class ApplicationTableCommand:
                 self._drop(path)
 
     def _evict(self, now_ms: Ms) -> None:
-        """Drop the rows that are idle, and the least recently used ones beyond the limits."""
+        """Evict idle cache entries. If the cache exceeds its limits, also evict the least recently used entries."""
         total_bytes = 0
         for rank, (path, entry) in enumerate([*reversed(self._entries.items())]):
             total_bytes += entry.cache.size_bytes
@@ -158,11 +159,15 @@ class ApplicationTableCommand:
                 self._drop(path)
 
     async def _wait_for_update(self, entry: _Entry, deadline: float) -> bool:
-        """Return whether the rows were brought up to date in time. Otherwise the update continues in the background."""
+        """Update the rows, and return whether the update finished before ``deadline``.
+
+        An unfinished update continues in the background.
+        """
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout_at(deadline):
                 if entry.update is not None and not entry.update.done():
-                    await asyncio.shield(entry.update)  # It may have started before the latest changes.
+                    # The running update may miss the latest changes, so let it finish and then start another.
+                    await asyncio.shield(entry.update)
                 if entry.update is None or entry.update.done():
                     entry.update = asyncio.create_task(self._update(entry))
                 await asyncio.shield(entry.update)
@@ -172,22 +177,22 @@ class ApplicationTableCommand:
     async def _update(self, entry: _Entry) -> None:
         cache = entry.cache
         entry.progress = 0.0
-        await self._run(cache.apply_changes())
+        await self._run_in_slices(cache.apply_changes())
         paths = [*cache.outdated]
         for position, path in enumerate(paths):
             if not cache.is_valid:
                 return
             entry.progress = position / len(paths)
-            if missing_paths := await self._run(cache.build_section(path, self._can_fetch)):
+            if missing_paths := await self._run_in_slices(cache.build_section(path, self._can_fetch)):
                 fetched = await self._fetch(missing_paths[:MAX_FETCHES_PER_SECTION])
-                await self._run(cache.build_section(path, self._can_fetch, fetched))
+                await self._run_in_slices(cache.build_section(path, self._can_fetch, fetched))
         entry.is_loaded = True
 
     def _can_fetch(self, path: Path) -> bool:
         return path not in self._context.tree.unreadable and not self._context.hidden.redacts(path)
 
     async def _fetch(self, paths: Sequence[Path]) -> dict[Path, tuple[int, bytes]]:
-        """Read the full data of znodes that the mirror truncates and the detector has not fetched yet."""
+        """Read the full data of znodes for which only a prefix is in memory. Return ``(mzxid, data)`` by path."""
         fetched: dict[Path, tuple[int, bytes]] = {}
         if self._last_known.is_in_use:
             return fetched
@@ -200,10 +205,10 @@ class ApplicationTableCommand:
             logger.info("Cannot read a znode's data: %s", error)
         return fetched
 
-    async def _run(self, steps: Steps[T]) -> T:
+    async def _run_in_slices(self, steps: Steps[T]) -> T:
         """Run a computation in time slices.
 
-        Concurrent requests take turns, so the event loop waits for one slice at most.
+        Concurrent requests take turns, so the event loop is never blocked for longer than one slice.
         """
         while True:
             if time.monotonic() > self._slice_ends_at:

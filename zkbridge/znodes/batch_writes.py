@@ -93,8 +93,8 @@ class BatchWriteCommands:
 
     async def _apply_individually(self, ops: Sequence[Operation], requests: Sequence[ZooKeeperRequest]) -> BatchResult:
         """Pipeline the requests. ZooKeeper processes the requests of a session in order."""
-        # Run all size checks first. A check may have to wait for the server, which would let later requests overtake
-        # the checked one. The results are cached, so the writes below do not wait again.
+        # Each write checks its request size, and that check may have to wait for the server. Later writes could then be
+        # sent out of order. Run all checks up front instead: their results are cached, so the writes below never wait.
         for request in requests:
             with suppress(CommandError):
                 await self._client.check_request_size(request)
@@ -120,9 +120,10 @@ class BatchWriteCommands:
         return BatchResult(done, lost, failed, format_hex(zxid) if done else "")
 
     async def _own_acl_entries(self) -> list[AclEntry]:
-        """Return the ACL entries that let the bridge's session continue the job.
+        """Return ACL entries that grant the bridge the CREATE and ADMIN permissions.
 
-        They match its authenticated identity or, if it has none, its IP address.
+        The bridge needs these permissions to create a new znode's children and then set its final ACL. The entries
+        match the bridge's authenticated identity, or its IP address if it is not authenticated.
         """
         (whoami,) = await self._client.read(WhoAmI())
         identities = whoami.value if isinstance(whoami, Reply) else []
@@ -158,7 +159,7 @@ def build_requests(batch: ApplyBatch, absolute: Callable[[str], str]) -> list[Zo
         raise CommandError(
             "bad-request", f"A batch must have 1 to {MAX_BATCH_OPS:,} operations, not {len(batch.ops):,}."
         )
-    # ZooKeeper allows no setACL in a multi, and a version check is useful only in a multi.
+    # ZooKeeper does not allow setACL in a multi. A version check, on the other hand, is useful only in a multi.
     unsupported_op = "acl" if batch.atomic else "check"
     requests: list[ZooKeeperRequest] = []
     size_bytes = 0

@@ -17,9 +17,10 @@ from zkbridge.protocol.base import Path, Problem
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change, Changes
 
-# A short change log is padded to this length with changes from before the bridge started, derived from mzxids.
+# If the change log has fewer entries than this, it is padded with changes from before the bridge started. Those changes
+# are reconstructed from the mzxids of the znodes.
 BACKFILL_TARGET_ENTRIES = 50
-MAX_BACKFILL_TREE_ZNODES = 10_000  # Backfilling scans the whole tree.
+MAX_BACKFILL_TREE_ZNODES = 10_000  # Larger trees are not backfilled, because backfilling scans the whole tree.
 
 GENERATION_SIZE_WRITES = 10_000
 
@@ -36,8 +37,8 @@ _WritesByPath = dict[Path, list[_Write]]
 class ChangeAuthors:
     """Attribute recent changes to sessions, using the transaction stream.
 
-    Memory is bounded by keeping the writes in two generations. When the current one is full, it replaces the previous
-    one.
+    To limit memory use, writes are kept in two generations. When the current generation is full, it replaces the
+    previous generation, and an empty one is started.
     """
 
     def __init__(self) -> None:
@@ -68,7 +69,7 @@ class ChangeAuthors:
             self._current_count = 0
 
     def attribute(self, change: Change) -> Change:
-        """Return ``change`` with the session that made it and, for a deletion, its exact zxid."""
+        """Return ``change`` with the session that made it. If its zxid was uncertain, also fill in the exact zxid."""
         zxid = parse_hex(change.zxid)
         if change.kind in ("children", "gap") or not zxid or zxid > self._last_zxid:
             return change
@@ -82,7 +83,7 @@ class ChangeAuthors:
         if not matches:
             return change
         exact_zxid, _, session = matches[-1]
-        # Servers delete empty containers and expired TTL znodes without a session.
+        # There is no session if the server itself deleted an empty container or an expired TTL znode.
         author = format_hex(session) if session else ""
         return msgspec.structs.replace(change, zxid=format_hex(exact_zxid), certain=True, session=author)
 
@@ -95,7 +96,7 @@ def parse_limit(topic: Topic) -> int:
 def build_changes(
     topic: Topic, log: LogReader, tree: TreeReader, authors: ChangeAuthors, node_name_of: Callable[[int], str]
 ) -> Changes:
-    """Compute the topic's value. ``node_name_of`` returns the name of a session's owner, or '' if it is unknown."""
+    """Compute the topic's value. ``node_name_of`` returns a session's display name, or '' if it has none."""
     max_entries = parse_limit(topic)
     prefix = topic.parameters.get("prefix", "/")
     latest = log.latest(max_entries, prefix)
@@ -112,7 +113,7 @@ def build_changes(
 
 
 def _backfill(tree: TreeReader, prefix: str, logged_paths: set[str], max_entries: int) -> list[Change]:
-    """Reconstruct the most recent writes to znodes that are not in ``logged_paths`` from their Stat."""
+    """Reconstruct the most recent writes from the Stat of each znode. Skip the znodes in ``logged_paths``."""
     if len(tree) > MAX_BACKFILL_TREE_ZNODES:
         return []
     candidates = (

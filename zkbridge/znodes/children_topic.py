@@ -24,7 +24,7 @@ MAX_TOMBSTONES_PER_PARENT = 50
 
 
 class RecentlyDeleted:
-    """Tombstones for recently deleted children, which the tree view shows struck through."""
+    """Tombstones for recently deleted children. The tree view shows these children in strikethrough text."""
 
     def __init__(self) -> None:
         self._by_parent: dict[str, dict[str, DeletedChild]] = {}
@@ -87,7 +87,7 @@ def _name_from_key(key: SortKey) -> str:
 class SortedChildren:
     """The children of one znode whose names contain ``name_filter``, in one sort order.
 
-    After the initial sort, each changed child costs one bisection, even with 100,000 children.
+    After the initial sort, a changed child is repositioned by binary search, which is fast even with 100,000 children.
     """
 
     def __init__(self, tree: TreeReader, path: str, order: str, name_filter: str) -> None:
@@ -97,7 +97,7 @@ class SortedChildren:
         self._name_filter = name_filter
         self._keys: list[Any] = []
         self._key_of: dict[str, SortKey] = {}
-        # The children that have changed since the last update, or None before the initial sort.
+        # The names of the children that have changed since the last update. This is None before the initial sort.
         self._pending: set[str] | None = None
 
     def invalidate(self, name: str) -> None:
@@ -115,7 +115,7 @@ class SortedChildren:
         return [_name_from_key(key) for key in self._keys[offset : offset + limit]]
 
     def _apply_pending(self) -> None:
-        # Beyond about 5% of the children, sorting again is faster than moving each changed one.
+        # If more than about 5% of the children have changed, a full sort is faster than moving each changed child.
         max_incremental_updates = 1000 + len(self._keys) // 20
         if self._pending is None or len(self._pending) > max_incremental_updates:
             self._rebuild()
@@ -125,7 +125,8 @@ class SortedChildren:
             packed = children.get(name) if self._name_filter in name else None
             key = None if packed is None else _sort_key(self._order, name, packed)
             if key == self._key_of.get(name):
-                continue  # Most writes keep the order, and each removal or insertion shifts the rest of the list.
+                # Most writes do not change the sort key. Skip them, because modifying a long list is expensive.
+                continue
             old_key = self._key_of.pop(name, None)
             if old_key is not None:
                 del self._keys[bisect_left(self._keys, old_key)]
@@ -201,7 +202,11 @@ def parse_children_query(topic: Topic) -> ChildrenQuery:
 
 
 class ChildrenTopic:
-    """Compute ``children`` values. ``node_name_of`` returns the name of a session's owner, or '' if it is unknown."""
+    """Compute the values of ``children`` topics.
+
+    Args:
+        node_name_of: Returns the name of the client that owns a session, or '' if the name is unknown.
+    """
 
     def __init__(
         self, tree: TreeReader, log: LogReader, detector: ApplicationDetector, node_name_of: Callable[[int], str]
@@ -244,7 +249,7 @@ class ChildrenTopic:
         return self.build_value(query, sorted_children.window(query.offset, query.limit), sorted_children.total)
 
     def build_value(self, query: ChildrenQuery, names: Sequence[str], total: int) -> Children:
-        """Build the value for the children in ``names``, out of ``total`` that match the filter."""
+        """Build the topic's value for the page of children in ``names``. ``total`` counts the matches on all pages."""
         path = query.path
         deleted = {
             name: tombstone for name, tombstone in self._deleted.children_of(path).items() if query.name_filter in name

@@ -75,7 +75,7 @@ _FIRST_SEQUENCE_SUFFIX = "0000000000"
 class ZnodeCommands:
     """Handle the ``znode.*`` commands. Each handler returns a result or raises `CommandError`.
 
-    Unless ``allow_changes`` is set, `read` never sends the test write that detects whether the servers skip ACL checks.
+    If ``allow_changes`` is set, `read` may send a harmless test write to detect whether the servers skip ACL checks.
     """
 
     def __init__(
@@ -111,7 +111,7 @@ class ZnodeCommands:
         _validate_create(request)
         if request.kind != "ephemeral":
             return await self._create(request)
-        # The lock prevents concurrent requests from all passing the capacity check before any of them is created.
+        # The lock prevents concurrent requests from all passing the capacity check before any znode is created.
         async with self._ephemeral_lock:
             await self._check_ephemeral_capacity(request)
             return await self._create(request)
@@ -119,7 +119,8 @@ class ZnodeCommands:
     async def _check_ephemeral_capacity(self, request: CreateZnode) -> None:
         """Reject an ephemeral znode that would make the bridge's session too large to close safely.
 
-        The size cannot be checked later, because the session also closes when the bridge exits or crashes.
+        Closing a session writes the paths of all its ephemeral znodes into one transaction. The check cannot wait until
+        then, because the session also closes when the bridge exits or crashes.
         """
         self._client.require_connection()
         (reply,) = await self._client.read(GetEphemerals())
@@ -287,7 +288,7 @@ class ZnodeCommands:
         )
 
     async def _skips_acls(self, probe: ZooKeeperRequest) -> bool:
-        """Return whether the servers ignore ACLs (``skipACL=yes``), which is tested with one write per connection.
+        """Return whether the servers ignore ACLs (``skipACL=yes``). The result is cached for each connection.
 
         Args:
             probe: A write that the znode's ACL denies and that also has a wrong version, so it can never succeed. The
@@ -297,7 +298,7 @@ class ZnodeCommands:
         epoch = self._client.session.epoch
         if self._allow_changes and epoch not in self._skips_acls_by_epoch:
             try:
-                # Any viewer can trigger the probe, so concurrent reads share one.
+                # Even read-only users can trigger the probe. The lock keeps concurrent reads from each sending one.
                 async with asyncio.timeout(READ_TIMEOUT_SECONDS), self._skip_acl_lock:
                     if epoch not in self._skips_acls_by_epoch:
                         await self._client.write(probe)
@@ -305,7 +306,7 @@ class ZnodeCommands:
                 if error.code in (errors.NO_AUTH, errors.BAD_VERSION):
                     self._skips_acls_by_epoch = {epoch: error.code == errors.BAD_VERSION}
             except (CommandError, TimeoutError):
-                pass  # The read is still answered, from the ACL alone.
+                pass  # Assume that the servers enforce ACLs, so that the read can still be answered.
         return self._skips_acls_by_epoch.get(epoch, False)
 
     async def capture_baseline(self, request: CaptureBaseline) -> WriteBaseline:
@@ -340,12 +341,12 @@ class ZnodeCommands:
 
 
 def _wrong_version(version: int) -> int:
-    """Return a version that cannot match: it is at least 2**30 writes away, and is never the wildcard -1."""
+    """Return a version that the znode cannot reach in fewer than 2**30 writes. The result is never the wildcard -1."""
     return -2 if version >= 0 else 1 << 30
 
 
 def may_change_acl(acl: Sequence[AclEntry], identities: Identities) -> bool:
-    """Return whether the session that read ``acl`` may be able to change it. False means that it certainly cannot.
+    """Return False if the session that read ``acl`` is certain to lack permission to change it, and True otherwise.
 
     Servers reveal digests only to sessions that have the admin permission.
     """
@@ -356,7 +357,7 @@ def may_change_acl(acl: Sequence[AclEntry], identities: Identities) -> bool:
 
 
 def may_have_permission(permission: str, acl: Sequence[AclEntry], identities: Identities) -> bool:
-    """Return whether ``acl`` may grant ``permission`` to these identities. False means that it certainly does not."""
+    """Return False if ``acl`` is certain to deny ``permission`` to these identities, and True otherwise."""
     return may_be_super(identities) or any(permission in ace.perms and _may_match(ace, identities or ()) for ace in acl)
 
 
@@ -383,16 +384,17 @@ def _znode_from_replies(data: Reply | ZooKeeperError, stat: Reply | ZooKeeperErr
     """Build a znode from the replies to getData and exists.
 
     Returns:
-        The znode, marked as unreadable if its ACL denies the read, or None if it does not exist.
+        The znode, or None if it does not exist. The znode is marked as unreadable if its ACL denies the read.
 
     Raises:
-        CommandError: The server returned any other error.
+        CommandError: The server returned an error other than NoAuth or NoNode.
     """
     if isinstance(data, Reply):
         return unpack(data.value)
     if data.code == errors.NO_AUTH and isinstance(stat, Reply):
         return unpack(stat.value, is_unreadable=True)
-    if isinstance(stat, ZooKeeperError) and stat.code == data.code == errors.NO_AUTH:  # since ZooKeeper 3.8.4
+    # Since ZooKeeper 3.8.4, exists also requires the read permission.
+    if isinstance(stat, ZooKeeperError) and stat.code == data.code == errors.NO_AUTH:
         return Znode(is_unreadable=True)
     if data.code in (errors.NO_AUTH, errors.NO_NODE):
         return None

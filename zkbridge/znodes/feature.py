@@ -47,7 +47,7 @@ class ZnodesFeature:
         self._uses_transaction_stream = False
 
         inputs = context.inputs
-        # Run early, because the tombstone of a deleted znode needs its owner's name from before the correlator
+        # The row of a deleted znode still shows its owner's name. Run early to look up that name before the correlator
         # processes the deletion.
         inputs.changes.connect(self._on_changes, Phase.EARLY)
         inputs.revocation.connect(self._on_revocation)
@@ -142,7 +142,7 @@ class ZnodesFeature:
         self._authors.problem = problem
 
     def _on_node_reported(self, record: ProcessRecord) -> None:
-        """Invalidate the node's ephemeral znodes, whose rows show its name."""
+        """Invalidate the ephemeral znodes of a lab node (a client process), because their rows show the node's name."""
         session = parse_hex(self._correlator.get_process(record.process_id).session)
         for path in self._context.tree.owners.get(session, ()):
             self._versions.invalidate(path, ancestor_count=1)

@@ -1,4 +1,4 @@
-"""Handle ``identity.use``, which shows a znode as another ZooKeeper identity sees it.
+"""Handle ``identity.use``, which impersonates another ZooKeeper identity to show a znode as that identity sees it.
 
 Each call opens and closes its own session. Data that only the other identity can read therefore never enters the
 mirror, and the password is never stored.
@@ -80,7 +80,8 @@ class ImpersonationCommand:
         if names is not None:
             children = [IdentityChild(name, is_unreadable(acl)) for name, acl in zip(listed_names, acls, strict=True)]
 
-        # Servers mask digests unless the session has the admin permission, so use the less masked copy of the ACL.
+        # Servers mask digests unless the session has the admin permission. Both sessions have read the ACL, so use the
+        # copy with fewer masked digests.
         readable_acls = [acl for acl in (bridge_view.acl, identity_view.acl) if acl is not None]
         acl = min(
             readable_acls,
@@ -170,7 +171,7 @@ def granted_permissions(acl: Sequence[AclEntry], digest: str, identities: Identi
 def check_password(
     acl: Sequence[AclEntry], digest: str, identities: Identities, can_read: bool
 ) -> Literal["right", "wrong", ""]:
-    """Infer from the ACL whether the password behind ``digest`` is correct. Return '' if the ACL does not show it."""
+    """Infer from the ACL whether the password behind ``digest`` is correct. Return '' if the ACL is inconclusive."""
     user = digest.partition(":")[0]
     user_digests = {ace.id for ace in acl if ace.scheme == "digest" and ace.id.partition(":")[0] == user}
     if digest in user_digests or ("super", "") in (identities or ()):

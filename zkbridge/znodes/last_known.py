@@ -1,8 +1,9 @@
 """Answer reads from the last known state while the ensemble is unavailable.
 
-Names and Stats come from the mirror. The mirror has no ACLs and only the first bytes of each value, so those come from
-the history if its record matches the Stat. Anything else is reported as missing, never as truncated data or an open
-ACL.
+Names and Stats come from the mirror, which is the bridge's in-memory copy of the tree. The mirror stores no ACLs and
+only the first bytes of each value. ACLs and complete values therefore come from the recorded history, provided that the
+record matches the znode's Stat. If there is no matching record, they are reported as missing. Truncated data or an open
+ACL is never returned in their place.
 """
 
 from __future__ import annotations
@@ -22,13 +23,13 @@ from zkbridge.protocol.base import CommandError, Ms, Path
 from zkbridge.protocol.editing import AclEntry, ZnodeContents
 from zkbridge.protocol.znodes import get_sequence_number
 
-# A function that returns the last recorded state of the paths in its first argument. It includes the data only for the
-# paths in its second argument.
+# A function that takes two collections of paths. It returns the last recorded state of each path in the first
+# collection, and includes the data only for the paths in the second.
 ReadRecorded = Callable[[Collection[Path], Collection[Path]], Awaitable[Mapping[Path, RecordedState]]]
 
 
 class KnownZnode(NamedTuple):
-    """A znode with as much of its data as is known. ``acl`` is None if it is unknown."""
+    """A znode with as much of its data as is known. ``acl`` is None if the ACL is unknown."""
 
     znode: Znode
     acl: list[AclEntry] | None = None
@@ -36,14 +37,15 @@ class KnownZnode(NamedTuple):
 
 
 class LastKnownState:
-    """The tree as it was last seen, with the readability that each znode had then.
+    """The tree as it was last seen. A znode that was unreadable at that time is still treated as unreadable.
 
     Args:
-        get_outage_start: Returns ``stale_since`` of the ``status`` topic.
+        get_outage_start: Returns when the outage began (``stale_since`` in the ``status`` topic), or None if there is
+            no outage.
 
     Attributes:
-        read_recorded: Reads from the history, whose feature sets this attribute. It raises `CommandError` if the
-            history is disabled or unavailable.
+        read_recorded: A function that reads from the history, and raises `CommandError` if the history is disabled or
+            unavailable. `zkbridge.history.feature` sets this attribute.
     """
 
     def __init__(
@@ -56,14 +58,14 @@ class LastKnownState:
 
     @property
     def is_in_use(self) -> bool:
-        """Whether the last known ACLs apply, because the current ones cannot be checked."""
+        """True during an outage. The current ACLs cannot be checked then, so the last known ACLs apply."""
         return self._get_outage_start() is not None
 
     def get_stale_since(self, allow_stale: bool) -> Ms | None:
         """Return when the tree was last current, or None if the request must go to the ensemble.
 
         Raises:
-            CommandError: The request would be answered from the tree, but it was never loaded.
+            CommandError: The request needs the last known state, but the tree was never loaded.
         """
         stale_since = self._get_outage_start() if allow_stale else None
         if stale_since is not None and not self._tree.generation:
@@ -89,7 +91,7 @@ class LastKnownState:
         return {path: _merge(znode, recorded.get(path), path in truncated) for path, znode in znodes.items()}
 
     async def read(self, path: Path, stale_since: Ms) -> ZnodeContents:
-        """Answer ``znode.read``. Raise `CommandError` if it is unknown whether the znode existed."""
+        """Answer ``znode.read``. Raise `CommandError` if the last known state cannot show whether the znode existed."""
         tree = self._tree
         zxid = format_hex(tree.zxid)
         mirrored = tree.get(path)

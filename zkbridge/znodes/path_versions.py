@@ -11,7 +11,10 @@ MAX_TRACKED_PATHS = 50_000
 
 
 class PathVersions:
-    """Keep a version per path, which increases when the path is invalidated and never decreases."""
+    """Keep a cache version for each path. These versions are unrelated to ZooKeeper's znode versions.
+
+    The version of a path increases when the path is invalidated. It never decreases.
+    """
 
     def __init__(self) -> None:
         self._latest = 0
@@ -29,7 +32,8 @@ class PathVersions:
             self._versions.move_to_end(path)
             path = parent_of(path)
         while len(self._versions) > MAX_TRACKED_PATHS:
-            # Evict the oldest path. All untracked paths take over its version, so that its version does not decrease.
+            # Evict the least recently invalidated path. Its version becomes the default for all untracked paths, so
+            # that `get` does not return a lower version for the evicted path.
             _, self._untracked_version = self._versions.popitem(last=False)
 
     def invalidate_all(self) -> None:

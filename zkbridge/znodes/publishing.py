@@ -1,4 +1,4 @@
-"""Prepare topics for subscribers: add redaction flags, full data and searches, and recheck ACLs in the background."""
+"""Prepare topics for subscribers: flag redacted znodes, load full znode data, run searches and recheck ACLs."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from zkbridge.znodes.znode_topic import PreviewLoader, RedactionMarker
 
 ACL_POLL_INTERVAL_SECONDS = 1.0
 
-# After this long, a topic that waits for its ACL check is published without data.
+# If an ACL check takes longer than this, the topics that are waiting for it are published without znode data.
 ACL_CHECK_TIMEOUT_SECONDS = 2.0
 
 SEARCH_PROGRESS_INTERVAL_SECONDS = 0.03
@@ -50,7 +50,10 @@ async def run_searches(
 
 
 class PublishedTopics:
-    """Add redaction marks, full znode data and the ``search`` topic, and hold topics back until their ACLs are checked.
+    """Wrap the bridge's topics to produce the values that subscribers receive.
+
+    The wrappers flag redacted znodes, load full znode data and add the ``search`` topic. They also delay each new topic
+    until Zooscope has checked that it can still read the znodes in that topic.
 
     Attributes:
         values: The topics as subscribers receive them.
@@ -118,7 +121,7 @@ class PublishedTopics:
                 continue
             paths = due_paths | {path for path in matches if path in self._context.tree}
             succeeded = False
-            with contextlib.suppress(TimeoutError):  # The check has to wait while the tree is being reloaded.
+            with contextlib.suppress(TimeoutError):  # The check can time out while the tree is being reloaded.
                 async with asyncio.timeout(ACL_CHECK_TIMEOUT_SECONDS):
                     succeeded = await self._services.connection.mirror.check_requested(paths)
             succeeded = succeeded or self._last_known.is_in_use

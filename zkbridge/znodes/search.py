@@ -1,7 +1,8 @@
-"""The ``search`` topic: incremental searches of the mirror whose results stay up to date.
+"""The ``search`` topic: search znode paths or data, and keep the results up to date as znodes change.
 
-`SearchTopics` wraps the topic source. The bridge repeatedly asks it for the next `SearchStep`, and does other work
-between steps. This module performs no I/O.
+Searches run on the mirror, the in-memory copy of the znode tree, so this module performs no I/O. Each search is split
+into short steps. The bridge process repeatedly asks `SearchTopics` for the next `SearchStep`, and does other work
+between steps.
 """
 
 from __future__ import annotations
@@ -36,8 +37,8 @@ _LINE_ANCHORS = {"\\A": "^", "\\z": "$"}
 class Query:
     """A compiled substring, glob or regular expression.
 
-    A query is matched against many lines joined into one buffer, so a match never spans lines, and ``^`` and ``$``
-    match at line boundaries. Regular expressions use RE2, which runs in linear time.
+    A query runs on a buffer of many lines, but treats each line separately: a match never spans lines, and ``^`` and
+    ``$`` match at line boundaries. Regular expressions use RE2, which runs in linear time.
 
     Raises:
         InvalidTopicError: The query is invalid (code ``bad-query``).
@@ -72,7 +73,7 @@ class Query:
 
 
 def _to_line_pattern(pattern: str) -> str:
-    """Rewrite a pattern to match each line separately. Raise `InvalidTopicError` if it could span lines."""
+    """Rewrite a pattern to match each line separately. Raise `InvalidTopicError` if a match could span lines."""
     parts = _REGEX_TOKEN.findall(pattern)
     for part in parts:
         if part == "\\C":
@@ -84,7 +85,8 @@ def _to_line_pattern(pattern: str) -> str:
     return "".join(_LINE_ANCHORS.get(part, part) for part in parts)
 
 
-# This much data counts as one znode toward the size of a step, so a step of 1,000 znodes ends after 256,000 bytes.
+# The size of a step is measured in znodes. When data is searched, this many bytes count as one znode. For example, a
+# step of size 1,000 ends after 1,000 znodes or 256,000 bytes, whichever comes first.
 DATA_BYTES_PER_ZNODE = 256
 
 # The extent of the excerpt around a match. Both values are measured from the start of the match.
@@ -93,7 +95,10 @@ EXCERPT_AFTER_BYTES = 120
 
 
 class Match(msgspec.Struct, frozen=True):
-    """The first match in a znode: characters ``start`` to ``end`` of ``text``, or of ``path`` if ``text`` is ''."""
+    """The first match in a znode.
+
+    ``start`` and ``end`` are character offsets into ``text``. If ``text`` is empty, they are offsets into ``path``.
+    """
 
     path: str
     start: int
@@ -107,8 +112,8 @@ class Scan:
     Every znode that exists throughout the scan is visited once. Znodes created or deleted during the scan may be
     missed.
 
-    A step joins hundreds of paths or data previews into one buffer, because one regex call per znode would take
-    seconds. Matching does not access the tree, so it can run in another thread.
+    A step joins the paths or data of hundreds of znodes into one buffer, because a scan with one regex call per znode
+    would take seconds. Matching does not access the tree, so it can run in another thread.
     """
 
     def __init__(self, tree: TreeReader, query: Query) -> None:
@@ -123,7 +128,10 @@ class Scan:
         self._pending_root = ["/"] if tree.get("/") is not None else []
 
     def step(self, budget: int) -> Iterator[Match]:
-        """Return a lazy iterator over the matches in the next ``budget`` znodes, or fewer if their data is large."""
+        """Return a lazy iterator over the matches in the next ``budget`` znodes.
+
+        The step covers fewer znodes if their data is large.
+        """
         root_matches = search_paths(self._query, self._tree, self._pending_root)
         self.searched += len(self._pending_root)
         self._pending_root = []
@@ -188,7 +196,7 @@ class Scan:
 
 
 def search_paths(query: Query, tree: TreeReader, paths: Sequence[str]) -> Iterator[Match]:
-    """Return the matches among ``paths``, which must all exist in the tree."""
+    """Search only the znodes at ``paths``. All of them must exist in the tree."""
     if query.target == "path":
         return _match_paths(query, "\n".join(paths).encode(errors="surrogatepass"))
     znodes = map(tree.get, paths)
@@ -207,7 +215,7 @@ def _match_paths(query: Query, lines: bytes) -> Iterator[Match]:
 
 def match_data(query: Query, data: Sequence[bytes]) -> Iterator[tuple[int, int, int, str]]:
     """Yield ``(index, start, end, excerpt)`` for each matching item of ``data``. Offsets refer to the excerpt."""
-    item_ends: list[int] = []  # Computed at the first match, because most steps have none.
+    item_ends: list[int] = []  # Computed at the first match, because most steps find no match.
     previous_index = -1
     for line, line_start, start, end in _matches(query, b"\n".join(data)):
         item_ends = item_ends or list(accumulate(len(item) + 1 for item in data))
@@ -245,13 +253,16 @@ def _excerpt(line: bytes, start: int, end: int) -> tuple[int, int, str]:
 
 TARGET_STEP_SECONDS = 0.002  # This is only a target. Matching a single znode can take 100 times as long.
 MAX_STEP_ZNODES = 2_048
-FAIRNESS_QUANTUM_SECONDS = 0.1  # After using this much time, a search yields to those that have used less.
+FAIRNESS_QUANTUM_SECONDS = 0.1  # After using this much time, a search yields to searches that have used less.
 MAX_LAG_CHANGES = 10_000  # A search restarts its scan if it has more unprocessed changes than this.
 MAX_OMITTED_COUNT = 1_000
 
 
 class _ChangedPathLog:
-    """The paths of changed znodes. Searches share one log, so a change costs the same however many are open."""
+    """The paths of changed znodes.
+
+    All searches share one log, so the cost of recording a change does not depend on the number of open searches.
+    """
 
     def __init__(self) -> None:
         self.end = 0  # The position after the last path.
@@ -264,13 +275,19 @@ class _ChangedPathLog:
             del self._paths[:-MAX_LAG_CHANGES]
 
     def since(self, position: int, limit: int) -> list[str]:
-        """Return up to ``limit`` paths, starting at ``position``, which must be within `MAX_LAG_CHANGES` of the end."""
+        """Return up to ``limit`` paths, starting at ``position``.
+
+        ``position`` must be no more than `MAX_LAG_CHANGES` entries before the end of the log.
+        """
         start = len(self._paths) - (self.end - position)
         return self._paths[start : start + limit]
 
 
 class _LiveSearch:
-    """One open search: its scan, its hits, and its position in the shared ``log``."""
+    """One open search: its scan, its hits, and its position in the shared ``log``.
+
+    ``stamp`` is a number that increases whenever the results may have changed.
+    """
 
     def __init__(
         self, topic: Topic, tree: TreeReader, preview_bytes: int, stamps: Iterator[int], log: _ChangedPathLog
@@ -298,7 +315,7 @@ class _LiveSearch:
         self._next_hit_id = 0
         self._searched = 0
         self._truncated = False
-        # Data matches in the mirror. They become hits only after a fresh read shows that they are still readable.
+        # Znodes whose mirrored data matches. They become hits only after a fresh read shows they are still readable.
         self.unverified: dict[str, None] = {}
         self._publish()
 
@@ -309,7 +326,7 @@ class _LiveSearch:
 
     @property
     def is_caught_up(self) -> bool:
-        """Whether all changes have been processed, and the scan has finished or reached the limit."""
+        """Whether all changes have been processed, and the scan has finished or reached the limit on hits."""
         return self._log_position == self._log.end and not self._changed and (self._scan.done or self._truncated)
 
     @property
@@ -318,7 +335,7 @@ class _LiveSearch:
         return list(self._hit_ids) if self.query.target == "data" else []
 
     def mark_verified(self, paths: Collection[str]) -> None:
-        """Queue the unverified matches among ``paths``, which have just been reread, to be matched again."""
+        """Record that ``paths`` have just been reread. Queue those that were unverified to be searched again."""
         verified = [path for path in self.unverified if path in paths]
         for path in verified:
             del self.unverified[path]
@@ -339,7 +356,7 @@ class _LiveSearch:
         return SearchStep(self, self._scan, search_paths(self.query, self._tree, existing), paths)
 
     def finish_step(self, step: SearchStep) -> None:
-        """Merge the matches of a step into the results, and adapt the step size to its duration."""
+        """Merge the matches of a step into the results, and adjust the step size based on how long the step took."""
         if step.scan is not self._scan:
             return  # The search restarted while the step was running.
         hits = {match.path: match for match in step.matches}
@@ -385,7 +402,10 @@ class _LiveSearch:
         )
 
     def _count_omitted(self) -> int:
-        """Count unreadable znodes, up to a limit. For a path search, count only those with unknown children."""
+        """Count the unreadable znodes that could hide matches, up to `MAX_OMITTED_COUNT`.
+
+        For a path search, an unreadable znode counts only if it has children that are missing from the mirror.
+        """
         unreadable = list(islice(self._tree.unreadable, MAX_OMITTED_COUNT))
         if self.query.target == "data":
             return len(unreadable)
@@ -418,7 +438,7 @@ class _LiveSearch:
 
 
 class SearchStep:
-    """A unit of search work. Call `run`, which may be slow and can run in another thread, and then `finish`."""
+    """A unit of search work. Call `run` and then `finish`. `run` may be slow, and can be called in another thread."""
 
     def __init__(self, search: _LiveSearch, scan: Scan, matches: Iterator[Match], paths: Sequence[str]) -> None:
         self.scan = scan
@@ -439,7 +459,7 @@ class SearchStep:
 
 
 class SearchTopics:
-    """A topic source that adds the ``search`` topic.
+    """Wrap another `TopicSource`, and add the ``search`` topic to it.
 
     Call `release` when a topic loses its last subscriber. Call `next_step` after ``on_work`` fires and after the tree
     is reloaded.
@@ -487,7 +507,7 @@ class SearchTopics:
 
     @property
     def unverified(self) -> set[str]:
-        """The znodes that must be reread, and passed to `mark_verified`, before they can be displayed."""
+        """The matching znodes that cannot be displayed until the caller rereads them and calls `mark_verified`."""
         return {path for search in self._searches.values() for path in search.unverified}
 
     def mark_verified(self, paths: Collection[str]) -> None:

@@ -20,13 +20,15 @@ from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.requests import MultiRead
 
 SCAN_STEP_ZNODES = 1_000
-READ_BATCH_BYTES = 400_000  # The size of the paths and data in one read. A larger znode is read on its own.
-READ_DEADLINE_SECONDS = 20.0  # After this time, only znodes whose cached preview matches are still read.
-FULL_DATA_BYTES = 1 << 30  # A preview size that exceeds any znode.
+READ_BATCH_BYTES = 400_000  # The limit on paths plus data in one read. A larger znode is read on its own.
+READ_DEADLINE_SECONDS = 20.0  # After this deadline, a znode is read only if its cached data matches the query.
+FULL_DATA_BYTES = 1 << 30  # A read limit that is larger than the data of any znode.
 
 
 class SearchCommand:
-    """Search the mirror, which holds the first ``preview_bytes`` of each znode's data.
+    """Search the mirror, which is the bridge's in-memory copy of the tree.
+
+    The mirror holds only a *preview* of each znode's data: the first ``preview_bytes`` bytes.
 
     Matching data is reread from the ensemble, because no watch event reports that a znode has become unreadable.
     During an outage, a request with ``allow_stale`` searches the last known values instead.
@@ -142,7 +144,7 @@ class SearchCommand:
             yield batch
 
     async def _read_data(self, paths: Sequence[str], preview_bytes: int) -> list[bytes]:
-        """Read ``paths`` from the ensemble. Those that are unreadable have no data."""
+        """Read the data of ``paths`` from the ensemble. The result for an unreadable znode is empty."""
         absolute = self._client.session.hosts.to_absolute
         (reply,) = await self._client.read(MultiRead([absolute(path) for path in paths], preview=preview_bytes))
         if isinstance(reply, Exception):

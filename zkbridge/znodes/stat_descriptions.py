@@ -18,7 +18,10 @@ OVERFLOWED = "This 32-bit counter has overflowed."
 
 
 def describe_stat(path: str, znode: Znode, owner_name: str, kind: ReportedZnodeKind) -> list[StatField]:
-    """Describe every Stat field. ``owner_name`` is the node that owns an ephemeral znode, or '' if it is unknown."""
+    """Describe every field of a znode's Stat.
+
+    For an ephemeral znode, ``owner_name`` is the name of the client that owns it, or '' if the client is unknown.
+    """
     fields = [
         StatField("czxid", format_hex(znode.czxid), _describe_transaction(znode.czxid, "created this znode")),
         StatField("ctime", _format_time(znode.ctime), "Creation time, by the leader's clock."),
@@ -37,7 +40,7 @@ def describe_stat(path: str, znode: Znode, owner_name: str, kind: ReportedZnodeK
 
 
 def _describe_builtin(path: str, znode: Znode) -> dict[str, str]:
-    """Explain the placeholder values of the znodes that ZooKeeper creates itself, without a transaction."""
+    """Return special descriptions, by field name, for the placeholder Stat values of ZooKeeper's built-in znodes."""
     overrides = {}
     if znode.ctime == 0:
         overrides["ctime"] = "ZooKeeper records no creation time for its built-in znodes."

@@ -15,7 +15,7 @@ from itertools import islice
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import join, parent_of
 
-SORT_RUN_SIZE = 20_000  # Names sorted between two yields to the event loop.
+SORT_RUN_SIZE = 20_000  # The number of names to sort before yielding to the event loop.
 
 # If a parent has more children than this, their sorted names are kept in an LRU cache for the next page.
 CACHE_THRESHOLD_CHILDREN = 2_000
@@ -26,10 +26,10 @@ SortedRuns = list[list[str]]
 
 
 class SubtreeOrder:
-    """Resumable traversals of the mirror.
+    """Resumable traversals of the in-memory copy of the tree.
 
     The generators yield None after expensive steps, so that the caller can yield to the event loop. The tree may change
-    between two items.
+    while a generator is paused.
     """
 
     def __init__(self, tree: Tree) -> None:

@@ -1,9 +1,10 @@
-"""Count subtrees and read them page by page.
+"""Count the znodes in a subtree, and read a subtree page by page.
 
-A count, or the first page of a listing, waits until the mirror has every write that was acknowledged before the
-request. Paths come from the mirror. Data and ACLs are always read from the ensemble, because no watch event reports
-that a znode has become unreadable. If that read shows that the mirror's list of children is outdated, the page is
-rebuilt.
+Paths come from the mirror, which is the bridge's in-memory copy of the tree. Before the bridge counts a subtree or
+returns a first page, it waits until the mirror has every write that was acknowledged before the request.
+
+Data and ACLs are read from the ensemble, because no watch event reports that a znode has become unreadable. If these
+reads show that a list of children in the mirror is outdated, the page is rebuilt.
 
 During an outage, a request with ``allow_stale`` is answered from `zkbridge.znodes.last_known` instead.
 """
@@ -51,11 +52,11 @@ MAX_PAGE_ZNODES = 5_000
 MAX_PAGE_NAMES = 10_000
 ZNODE_OVERHEAD_BYTES = 200  # Counted toward the page size, in addition to the path and the data.
 
-FULL_DATA_BYTES = 1 << 30  # A preview size that exceeds any znode.
+FULL_DATA_BYTES = 1 << 30  # A read limit that is high enough never to truncate a znode's data.
 TTL_MASK = (1 << 40) - 1  # A TTL znode stores its TTL in the low 40 bits of ephemeralOwner.
 
 CATCH_UP_TIMEOUT_SECONDS = 3.0
-COUNT_RECHECK_ZNODES = 1_000  # A count rereads this many znodes to detect those that have become unreadable.
+COUNT_RECHECK_ZNODES = 1_000  # Before counting, reread this many znodes to see if they are still readable.
 MAX_ACL_READ_ATTEMPTS = 5  # A znode is reread if its ACL changes between the data read and the ACL read.
 
 # The signature of Mirror.catch_up.
@@ -96,7 +97,10 @@ class SubtreeReadCommands:
         dispatcher.register(calls.SUBTREE_PAGE, self.page)
 
     async def count(self, request: CountSubtree) -> SubtreeCount:
-        """Count a subtree in the mirror, after rechecking that its first znodes are still readable."""
+        """Count the znodes of a subtree in the mirror.
+
+        The first `COUNT_RECHECK_ZNODES` znodes are reread beforehand, in case they have become unreadable.
+        """
         root = request.path
         validate_path(root)
         stale_since = self._last_known.get_stale_since(request.allow_stale)
@@ -236,7 +240,10 @@ class SubtreeReadCommands:
         return items, False
 
     async def _refresh(self, items: list[PageItem], request: ReadSubtreePage) -> None:
-        """Read the requested data and ACLs from the ensemble, retrying znodes whose ACL changes in between."""
+        """Read the requested data and ACLs from the ensemble.
+
+        If a znode's ACL changes between the data read and the ACL read, both reads are repeated.
+        """
         if request.data:
             await self._read_data(items, FULL_DATA_BYTES)
         pending = items if request.acl else []
@@ -254,7 +261,7 @@ class SubtreeReadCommands:
             raise CommandError("invalid-state", message, "Try again when the ACL is stable.")
 
     async def _read_data(self, items: Sequence[PageItem], preview_bytes: int) -> None:
-        """Read up to ``preview_bytes`` of each znode's data, which also reveals whether it is readable."""
+        """Read up to ``preview_bytes`` of each znode's data, and mark the znodes that are unreadable or deleted."""
         unreadable: list[PageItem] = []
         for batch in _split_by_path_length(items):
             (reply,) = await self._client.read(
@@ -272,7 +279,10 @@ class SubtreeReadCommands:
         await self._refresh_unreadable(unreadable)
 
     async def _refresh_unreadable(self, items: Sequence[PageItem]) -> None:
-        """Mark znodes as unreadable and refresh their Stat. Since 3.8.4, servers deny access to the Stat too."""
+        """Mark znodes as unreadable, and refresh their Stat if possible.
+
+        Since ZooKeeper 3.8.4, servers also deny access to the Stat of an unreadable znode. The old Stat is then kept.
+        """
         replies = await self._client.read(*(ExistsRequest(self._absolute(item.path)) for item in items))
         for item, reply in zip(items, replies, strict=True):
             if isinstance(reply, Reply):
@@ -327,11 +337,11 @@ class SubtreeReadCommands:
     def _build_entry(self, item: PageItem, request: ReadSubtreePage) -> SubtreeEntry:
         mirrored = self._tree.get(item.path)
         znode = item.znode
-        # Prefer the mirror's owner: servers report 0 for container and TTL znodes, whose kind the mirror may know.
+        # Servers report an ephemeralOwner of 0 for container and TTL znodes. The mirror may have the real value.
         owner = mirrored.owner if mirrored is not None and mirrored.czxid == znode.czxid else znode.owner
         unreadable = znode.is_unreadable or self._hidden.redacts(item.path)
         assert item.acl is not None or znode.is_unreadable or not request.acl, (
-            "an unread ACL would be mistaken for an open one"
+            "the ACL must have been read, because a missing ACL would be mistaken for the open ACL"
         )
         return SubtreeEntry(
             item.path,

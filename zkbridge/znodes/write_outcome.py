@@ -1,8 +1,9 @@
-"""Determine whether a write was applied after its reply was lost, from the current state of the ensemble.
+"""When the reply to a write is lost, inspect the ensemble to determine whether the write was applied.
 
-Every effect of the write has a higher zxid than the `WriteBaseline` taken before it. A znode keeps its czxid until it
-is deleted, and each write increments its version by one. If the state would be the same with and without the write, the
-outcome is undetermined.
+The current state is compared with a *baseline* (`WriteBaseline`) that was recorded just before the write. The
+comparison relies on three facts: the write has a higher zxid than the baseline, a znode keeps its czxid until it is
+deleted, and each write increments the znode's version by one. If the current state could have arisen either with or
+without the write, the outcome is undetermined.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ class CurrentState(msgspec.Struct, frozen=True):
         znode: The target of the write, with its full data.
         acl: The ACL of the target.
         parent: The parent of the target.
-        ancestor: The nearest ancestor that existed when the baseline was taken (``WriteBaseline.ancestor``).
+        ancestor: The target's nearest ancestor that existed when the baseline was taken (``WriteBaseline.ancestor``).
         sequential_znodes: For a sequential create, the znode at each of the `candidate_paths`.
     """
 
@@ -79,7 +80,10 @@ def determine_outcome(change: Change, baseline: WriteBaseline, current: CurrentS
 
 
 def candidate_paths(change: CreateZnode, baseline: WriteBaseline, parent: Znode | None) -> list[Path] | None:
-    """Return the paths that a sequential create may have been assigned, or None if they are unknown or too many."""
+    """Return every path that the server may have assigned to a sequential create.
+
+    Return None if the paths cannot be determined or there are too many.
+    """
     if parent is None:
         return None
     first = _first_sequence_number(change.path, baseline, parent)
@@ -101,7 +105,8 @@ def count_siblings_created(path: Path, baseline: WriteBaseline, current: Current
         or not _is_same_znode(current.ancestor, baseline.parent)
     ):
         return None
-    # The parent was missing before and is missing now. If the ancestor got no new child, it never existed in between.
+    # The parent did not exist before the write and does not exist now. If no child has been created under the ancestor,
+    # the parent cannot have existed in between either.
     before = next_sequence_number(baseline.parent.cversion, baseline.parent.children)
     return 0 if next_sequence_number(current.ancestor.cversion, current.ancestor.num_children) == before else None
 
@@ -263,7 +268,7 @@ def _is_same_znode(znode: Znode, stat: Stat) -> bool:
 
 
 def _first_sequence_number(path: Path, baseline: WriteBaseline, parent: Znode) -> int:
-    """Return the lowest sequence number that ``parent`` can have assigned since the baseline."""
+    """Return the lowest sequence number that could have been assigned under ``parent`` since the baseline."""
     if baseline.parent is None or baseline.ancestor != parent_of(path) or not _is_same_znode(parent, baseline.parent):
         return 0
     return next_sequence_number(baseline.parent.cversion, baseline.parent.children)
@@ -299,11 +304,11 @@ PARAMS_TYPE_BY_METHOD: dict[str, type[Change]] = {
     "znode.acl": SetAcl,
 }
 
-# The maximum time from taking a baseline until the bridge sends the write. The web process times out by then.
+# The maximum delay between recording a baseline and sending the write. After this long, the web process has timed out.
 MAX_WRITE_SEND_DELAY_MS = 10_000.0
 
-# The maximum number of sequential znodes whose data is read for comparison. If more have the expected length, they are
-# all treated as unreadable.
+# The maximum number of sequential znodes whose data is read for comparison. If more znodes than this have the expected
+# data length, none of them is read, and they are treated as unreadable.
 MAX_CANDIDATE_DATA_READS = 5
 
 
@@ -329,9 +334,9 @@ class WriteOutcomeCommand:
     def _require_settled(self, baseline: WriteBaseline) -> None:
         """Raise `CommandError` while the write may still take effect.
 
-        Requests of one session are ordered, so a write from the current session has already been processed. A write
-        from an earlier session may remain queued in a server until that session expires, which happens at most two
-        session timeouts after the write was sent.
+        ZooKeeper processes a session's requests in order, so a write from the current session has already been
+        processed. A write from an earlier session may remain queued in a server until that session expires, which
+        happens at most two session timeouts after the write was sent.
         """
         session = self._client.session
         if baseline.session == format_hex(session.id):
@@ -371,7 +376,7 @@ class WriteOutcomeCommand:
     async def _read_candidates(
         self, change: CreateZnode, baseline: WriteBaseline, parent: Znode | None
     ) -> dict[Path, Znode | None]:
-        """Read the znode at each candidate path, including its data if the length matches."""
+        """Read the Stat at each candidate path. Also read the data if it has the same length as ``change.data``."""
         paths = candidate_paths(change, baseline, parent) or []
         stats = await self._synced_read(*(ExistsRequest(self._absolute(path)) for path in paths))
         znodes = dict(zip(paths, map(_parse_stat, stats), strict=True))
@@ -407,7 +412,7 @@ def _exists(reply: Reply | ZooKeeperError) -> bool:
 
 
 def _require_success(reply: Reply | ZooKeeperError) -> Reply:
-    """Return a successful reply. Raise `CommandError` for an error, because it says nothing about the outcome."""
+    """Return ``reply``, or raise `CommandError` if it is an error. A failed read reveals nothing about the write."""
     if isinstance(reply, ZooKeeperError):
         raise CommandError(
             "invalid-state", f"The verification read failed: {format_error_code(reply.code)}.", "Try again."

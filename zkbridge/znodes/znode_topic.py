@@ -28,7 +28,7 @@ MAX_CACHED_PREVIEWS = 200
 def build_znode(
     path: str, tree: TreeReader, detector: ApplicationDetector, node_name_of: Callable[[int], str]
 ) -> Znode:
-    """Compute the topic's value from the truncated data that the mirror holds."""
+    """Compute the topic's value from the mirror, the bridge's in-memory copy of the tree. The data may be truncated."""
     znode = tree.get(path)
     if znode is None:
         return Znode(path, exists=False)
@@ -173,8 +173,8 @@ def mark_redacted(value: Message, hidden: PathFilter) -> Message:
 class PreviewLoader:
     """A topic source that adds a longer data preview to ``znode`` topics, because the mirror truncates data.
 
-    ``request_read(path)`` must start a read and pass the result to `store`. Until then the value has the truncated
-    data, so a slow read does not delay other topics.
+    ``request_read(path)`` must start a read in the background and pass the result to `store`. Until the result arrives,
+    the topic shows the truncated data. A slow read therefore does not delay other topics.
     """
 
     def __init__(self, source: TopicSource, request_read: Callable[[Path], None]) -> None:
@@ -202,7 +202,7 @@ class PreviewLoader:
         return value
 
     def store(self, path: Path, mzxid: int, data: bytes) -> None:
-        """Cache the data of a znode, as written by the transaction ``mzxid``."""
+        """Cache a znode's data. ``mzxid`` is the zxid of the transaction that wrote the data."""
         self._cache[path] = (mzxid, data[:MAX_PREVIEW_BYTES])
         self._cache.move_to_end(path)
         while len(self._cache) > MAX_CACHED_PREVIEWS:

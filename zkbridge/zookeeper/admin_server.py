@@ -13,9 +13,9 @@ from zkbridge.zookeeper.srvr import MODES, SrvrReply, parse_version
 
 T = TypeVar("T")
 
-MAX_RESPONSE_BYTES = 4 * 1024 * 1024  # About 20,000 connections or sessions.
+MAX_RESPONSE_BYTES = 4 * 1024 * 1024  # Enough for about 20,000 connections or sessions.
 
-MAX_MONITOR_RESPONSE_BYTES = 4 * 1024 * 1024  # Grows with the number of top-level znodes.
+MAX_MONITOR_RESPONSE_BYTES = 4 * 1024 * 1024  # This response grows with the number of top-level znodes.
 MAX_SNAPSHOT_RESPONSE_BYTES = 64 * 1024
 
 
@@ -26,8 +26,8 @@ class AdminServerError(Exception):
 class ConnectionInfo(msgspec.Struct, frozen=True):
     """One client connection.
 
-    ``last_response_time`` is in ms on the server's clock, whose origin is unknown. The address can be missing while the
-    connection is closing.
+    ``last_response_time`` is in ms on a server clock that has an arbitrary starting point. The address can be missing
+    while the connection is closing.
     """
 
     session_id: int | None = None
@@ -43,7 +43,10 @@ class ConnectionsResponse(msgspec.Struct, frozen=True):
 
 
 class DumpResponse(msgspec.Struct, frozen=True):
-    """Maps expiry times, in ms on the server's clock, to session IDs. Only the leader lists any sessions."""
+    """The response to ``dump``, which maps expiry times to session IDs.
+
+    The times are in ms on the server's clock. Only the leader lists any sessions.
+    """
 
     expiry_time_to_session_ids: dict[str, list[int]] = {}
 
@@ -68,7 +71,7 @@ class ServerStatsResponse(msgspec.Struct, frozen=True):
 class LastSnapshotResponse(msgspec.Struct, frozen=True):
     """The server's most recent snapshot.
 
-    ``timestamp`` is Unix time in seconds on the server's clock, or -1 or 0 if there is no snapshot.
+    ``timestamp`` is Unix time in seconds on the server's clock, or at most 0 if there is no snapshot.
     """
 
     zxid: str = ""
@@ -79,8 +82,8 @@ class LastSnapshotResponse(msgspec.Struct, frozen=True):
 class AdminServerClient:
     """Query any number of AdminServers over keep-alive connections. Call `close` when finished.
 
-    Because the peer is untrusted, the client does not follow redirects, store cookies or decompress responses, and it
-    limits their size and duration. Every query raises `AdminServerError` on failure.
+    Because the peer is untrusted, the client does not follow redirects, store cookies or decompress responses. It also
+    limits the size of each response and the duration of each query. Every query raises `AdminServerError` on failure.
     """
 
     def __init__(self, timeout_seconds: float = 1.0) -> None:

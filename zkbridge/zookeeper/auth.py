@@ -1,4 +1,4 @@
-"""Authenticate each new connection before any other request is sent on it."""
+"""Authenticate to ZooKeeper with SASL or digest credentials, before any other request is sent on a new connection."""
 
 from __future__ import annotations
 
@@ -16,7 +16,8 @@ from zkbridge.zookeeper.requests import Authenticate, ExistsRequest, SaslToken, 
 from zkbridge.zookeeper.sasl import SaslError, SaslExchange, start_exchange
 from zkbridge.zookeeper.secret_files import SettingError, read_secret_file, read_secret_variable
 
-# The timeout must allow for a request to the Kerberos KDC, but end before the session expires for lack of pings.
+# This must be long enough for a request to the Kerberos KDC. It must also be shorter than the session timeout, because
+# no pings are sent during the login.
 LOGIN_TIMEOUT_SECONDS = 4.0
 
 MAX_SASL_ROUNDS = 10
@@ -34,7 +35,8 @@ LOGIN_TIMEOUT_HINT = "The credentials were not rejected. Check that the server r
 class AuthenticationError(Exception):
     """The server rejected the credentials, or the login could not be completed.
 
-    The message is shown after 'host:port: '. ``hint`` replaces the general advice to add credentials.
+    The message is displayed with the prefix 'host:port: '. If ``hint`` is given, it is shown instead of the default
+    hint, which advises the user to add credentials.
     """
 
     def __init__(self, message: str, hint: str = "") -> None:
@@ -56,10 +58,10 @@ class ClusterCredentials:
             start_exchange(self._cluster.sasl, self._read_sasl_password(), "check.invalid")
 
     def make_read_check(self) -> Callable[[Iterable[AclEntry]], bool]:
-        """Return a predicate for whether an ACL is certain to grant these credentials read access.
+        """Return a function that checks whether an ACL grants read access to these credentials.
 
-        It can return a false negative, because some identities, such as IP addresses and certificate names, are known
-        only to the server.
+        The function may return False even though access is granted, because only the server knows some of the client's
+        identities, such as its IP address and its certificate name.
         """
         identities = {("world", "anyone")}
         user, _, password = self._read_digest().partition(":")
@@ -70,7 +72,7 @@ class ClusterCredentials:
         return lambda acl: any("r" in entry.perms and (entry.scheme, entry.id) in identities for entry in acl)
 
     async def authenticate(self, connection: WireConnection, host: str) -> None:
-        """Log in to the server that the connect string calls ``host``.
+        """Log in on ``connection``. ``host`` is the server's name as it appears in the connect string.
 
         Raises:
             AuthenticationError: If the login fails.
@@ -148,8 +150,8 @@ class DigestCredentials:
 async def check_admitted(connection: WireConnection) -> None:
     """Check that the server accepts requests on this connection.
 
-    A server that requires authentication rejects the first request and then closes the connection. That reply could be
-    lost if more requests had been sent, so this sends only one.
+    A server that requires authentication rejects the first request and then closes the connection. The rejection could
+    be lost if further requests were in flight, so this function sends a single request and waits for the reply.
 
     Raises:
         AuthenticationError: If the server requires authentication.
@@ -165,7 +167,10 @@ async def check_admitted(connection: WireConnection) -> None:
 async def _send_credentials(
     connection: WireConnection, request: ZooKeeperRequest, credentials: str, hint: str = ""
 ) -> bytes:
-    """Send an authentication request and return the server's token. ``credentials`` is the name used in errors."""
+    """Send an authentication request and return the server's token.
+
+    ``credentials`` is the phrase that error messages use to refer to the credentials.
+    """
     value, error = await _request(connection, request)
     if error == CONNECTION_LOSS:
         raise AuthenticationError(f"the server closed the connection after receiving {credentials}", hint)

@@ -1,4 +1,4 @@
-"""Fetch and parse the untrusted lists of connections (``cons``) and watches (``wchp``)."""
+"""Fetch and parse a server's lists of connections (``cons``) and watches (``wchp``). The responses are untrusted."""
 
 from __future__ import annotations
 
@@ -22,9 +22,10 @@ _CONS_LINE = re.compile(r"^ ?/?(\[?[\w.:%-]{2,80}\]?:\d{1,5})\[\d+\]\((.{0,600})
 
 
 class ListingError(Exception):
-    """The server did not return the list.
+    """Raised if a server does not return the requested list.
 
-    ``is_supported`` is false if the word is not whitelisted or the response is invalid, so a prompt retry is pointless.
+    ``is_supported`` is false if the four-letter word is not whitelisted or the response is invalid. In those cases,
+    there is no point in retrying soon.
     """
 
     def __init__(self, reason: str, *, is_supported: bool = True) -> None:

@@ -1,7 +1,7 @@
-"""Close another client's session by attaching to it with its id and password.
+"""Close another client's session by attaching to it with its ID and password.
 
-ZooKeeper derives a session's password from its id alone (`ZooKeeperServer.generatePasswd`), so any client that can
-reach a server can do this.
+ZooKeeper derives a session's password from its ID alone (`ZooKeeperServer.generatePasswd`), so any client that can
+reach a server can close any session whose ID it knows.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ _INCREMENT = 0xB
 
 
 class SessionNotClosedError(Exception):
-    """The session was definitely not closed. The message is shown after 'host:port: '."""
+    """The session was definitely not closed. The message is displayed with the server's address as a prefix."""
 
 
 class NoSuchSessionError(SessionNotClosedError):
@@ -75,18 +75,19 @@ async def close_other_session(
     tls: TlsContext | None = None,
     credentials: ClusterCredentials | None = None,
 ) -> CloseResult:
-    """Close ``session`` through one server.
+    """Connect to the server at ``host`` and ``port``, and close ``session``.
 
     Args:
         timeout_ms: The session's current timeout. Attaching with a different value would change it.
-        before_close: Receives the absolute paths of the session's ephemeral znodes. It can raise to cancel the close.
+        before_close: Called with the absolute paths of the session's ephemeral znodes. If it raises an exception, the
+            session is left open.
 
     Raises:
         SessionNotClosedError: If the session was not closed.
         CloseUnconfirmedError: If the outcome is unknown.
     """
     if session == 0:
-        raise NoSuchSessionError("0 is not a valid session ID")  # The server would open a new session.
+        raise NoSuchSessionError("0 is not a valid session ID")  # ID 0 asks the server for a new session.
     connection = WireConnection(clock, _ignore_event)
     started_at = time.monotonic()
     try:

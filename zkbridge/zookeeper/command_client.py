@@ -1,7 +1,7 @@
 """Send users' requests over the bridge's session. Reads may be retried, but a write is sent at most once.
 
-The timeouts of all steps add up to less than the web process's timeout. The web process therefore always learns
-whether a write was sent.
+The timeouts in this module add up to less than the time that the web process waits for a command. The web process
+therefore always learns whether a write was sent.
 """
 
 from __future__ import annotations
@@ -35,10 +35,11 @@ from zkbridge.zookeeper.tls import TlsContext
 
 READ_TIMEOUT_SECONDS = 2.5
 WRITE_TIMEOUT_SECONDS = 4.5
-FOLLOW_UP_TIMEOUT_SECONDS = 1.0  # The timeout of the reads that find out why a write failed.
+FOLLOW_UP_TIMEOUT_SECONDS = 1.0  # The timeout for reads that determine why a write failed.
 SIZE_PROBE_TIMEOUT_SECONDS = 1.5
 
-# Requests up to this size are sent without checking jute.maxbuffer. The mirror already depends on this size.
+# Requests up to this size are sent without checking jute.maxbuffer. The bridge already relies on the servers accepting
+# this size when it mirrors the tree.
 ALWAYS_ACCEPTED_BYTES = 65_536
 
 # The size assumed for an expanded "auth" ACL entry on ZooKeeper 3.6, which does not report identities.
@@ -57,7 +58,7 @@ UNKNOWN_OUTCOME_ERRORS = frozenset({CONNECTION_LOSS, OPERATION_TIMEOUT, REQUEST_
 
 
 class Reply:
-    """The value of a reply and the zxid in its header. For a write, that is the zxid of its transaction."""
+    """The value of a reply and the zxid in its header. For a write, the zxid identifies the write's transaction."""
 
     __slots__ = ("value", "zxid")
 
@@ -71,7 +72,7 @@ class CommandClient:
 
     Args:
         get_status: Returns the connection status that the UI shows.
-        servers: Returns the addresses of servers beyond those in the connect string.
+        servers: Returns the addresses of additional servers that the connect string may not list.
         tls: The TLS settings for connecting to any of the servers.
         on_write: Called with the user and the zxid after each write on behalf of a user.
     """
@@ -91,19 +92,20 @@ class CommandClient:
         self._get_status = get_status
         self._servers = servers
         self._tls = tls
-        # The largest request size that all servers are known to accept. It must be probed again if the session's epoch
-        # or the set of servers differs from `_size_probe_key`.
+        # The largest request size that all servers are known to accept. The size must be probed again after a
+        # reconnection or a change in the set of servers. `_size_probe_key` detects both: it includes `Session.epoch`,
+        # which counts the session's connections.
         self._accepted_bytes = ALWAYS_ACCEPTED_BYTES
         self._size_probe_key: tuple[int, frozenset[Address]] = (0, frozenset())
         self._auth_entry_bytes = 0
         self._auth_entry_epoch: int | None = None
 
     def with_session(self, session: Session) -> CommandClient:
-        """Return a client for reading through another session with the same ensemble."""
+        """Return a client that reads through ``session``, which must be connected to the same ensemble."""
         return CommandClient(session, self._get_status, self.clock)
 
     def require_connection(self, *, reading: bool = False) -> None:
-        """Raise `CommandError` unless the ensemble accepts writes. If ``reading`` is true, reads are enough."""
+        """Raise `CommandError` unless the ensemble accepts writes. If ``reading`` is true, require only reads."""
         status = self._get_status()
         if self.session.connected and status.state in (SERVED_STATES if reading else WRITABLE_STATES):
             return
@@ -135,7 +137,7 @@ class CommandClient:
         """Send the requests together, and return a reply or an error for each, in order.
 
         Raises:
-            CommandError: If there is no connection, or it is lost or times out.
+            CommandError: If there is no connection, the connection is lost, or the requests time out.
         """
         self.require_connection(reading=True)
         try:
@@ -159,8 +161,8 @@ class CommandClient:
         """Send a write exactly once.
 
         Raises:
-            ZooKeeperError: If the ensemble rejected it.
-            CommandError: If it was not sent, or its outcome is unknown.
+            ZooKeeperError: If the ensemble rejected the write.
+            CommandError: If the write was not sent, or its outcome is unknown.
         """
         _reject_quota_write(request)
         await self.check_request_size(request)
@@ -195,7 +197,7 @@ class CommandClient:
         )
 
     async def _auth_expansion_bytes(self, request: ZooKeeperRequest) -> int:
-        """Return how much the request grows when the server replaces each "auth" ACL entry with our identities."""
+        """Return how many bytes the server adds when it replaces "auth" ACL entries with the session's identities."""
         acls = (
             operation.acl for operation in _operations(request) if isinstance(operation, CreateRequest | SetAclRequest)
         )
@@ -281,7 +283,7 @@ def _reject_quota_write(request: ZooKeeperRequest) -> None:
     """Raise `CommandError` if the request writes under `QUOTA_ROOT`.
 
     Servers parse quota znodes while they apply transactions, and malformed data stops the servers (CVE-2026-100300).
-    The web process protects /zookeeper too, but it sees paths without the chroot.
+    The web process also protects /zookeeper, but that check is not enough, because it sees paths without the chroot.
     """
     for operation in _operations(request):
         if isinstance(operation, CreateRequest | SetDataRequest) and prefixes.covers(QUOTA_ROOT, operation.path):

@@ -21,7 +21,7 @@ from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.errors import CONNECTION_LOSS
 from zkbridge.zookeeper.requests import Authenticate, MalformedReplyError, ZooKeeperRequest, read_string
 
-# Longer frames are treated as invalid. For comparison, the names of a million children take 40 MB.
+# Frames larger than this are treated as invalid. For comparison, a reply that lists a million children takes 40 MB.
 MAX_FRAME_BYTES = 256 * 1024 * 1024
 
 # Receives the reply to one request: (value, 0) on success, or (None, negative error code) on failure.
@@ -97,7 +97,7 @@ class WireConnection(asyncio.Protocol):
     def latency_seconds(self) -> float:
         """The latency of the last reply, or the age of the oldest pending request if that is greater.
 
-        This is an upper bound on how outdated the server's messages, including watch events, can be.
+        This is an upper bound on the delay of all messages from the server, including watch events.
         """
         if not self._pending:
             return self._last_latency_seconds
@@ -178,12 +178,12 @@ class WireConnection(asyncio.Protocol):
     def check_liveness(self, elapsed_seconds: float, session_timeout_seconds: float) -> None:
         """Send a ping or abort the connection if necessary. Call this several times a second.
 
-        While a reply is pending, the connection is aborted after a third of the session timeout without any data, or
-        after two thirds if only events arrive.
+        While a reply is pending, the connection is aborted if the server sends nothing for a third of the session
+        timeout. It is also aborted if the server sends watch events but no reply for two thirds of the timeout.
 
         Args:
-            elapsed_seconds: The time since the last call. The caller caps it, so that a pause of this process does not
-                count against the server.
+            elapsed_seconds: The time since the last call. The caller caps this value, so that a pause of this process
+                is not mistaken for an unresponsive server.
         """
         if self.close_reason.done():
             return
@@ -258,7 +258,7 @@ class WireConnection(asyncio.Protocol):
         self._transport.write(frames)
 
     def _restart_silence_timer_if_idle(self) -> None:
-        """Restart the timer that detects a silent server if nothing is pending, because no data was expected."""
+        """Reset the silence timer if no reply is pending, because the server had no reason to send anything."""
         if not self._pending and not self._pending_pings:
             self._seconds_since_receive = 0.0
 

@@ -18,7 +18,7 @@ UNSUPPORTED_RETRY_SECONDS = 60.0
 
 
 class ConsCache:
-    """Cache each server's response to ``cons``, and back off if it does not support the word."""
+    """Cache each server's response to ``cons``, and back off if a server does not support the command."""
 
     def __init__(
         self, timeout_seconds: float, tls: TlsContext | None = None, monotonic: Callable[[], float] = time.monotonic
@@ -26,11 +26,11 @@ class ConsCache:
         self._timeout_seconds = timeout_seconds
         self._tls = tls
         self._monotonic = monotonic
-        # Maps (host, port) to the expiry time of the entry and the connections, which are None after a failure.
+        # Maps (host, port) to (expiry time, connections). After a failed query, None is cached instead of a list.
         self._cache: dict[tuple[str, int], tuple[float, list[ConnectionInfo] | None]] = {}
 
     async def get_connections(self, member: Member) -> list[ConnectionInfo] | None:
-        """Return the server's client connections that have a session, or None if it does not list them."""
+        """Return the client connections that have a session, or None if the server did not answer the query."""
         server = (member.host, member.port)
         expires_at, cached = self._cache.get(server, (0.0, None))
         if self._monotonic() < expires_at:

@@ -38,7 +38,7 @@ DiagnosisCode = Literal[
     "does-not-resolve",
 ]
 
-# Maps each code to its advice. If servers fail in different ways, the code that comes first here is reported.
+# Maps each code to its advice. If servers fail in different ways, the code that is listed first is reported.
 HINTS: dict[DiagnosisCode | tls.TlsErrorCode, str] = {
     "auth-refused": "Configure credentials that the ensemble accepts: digest_file, sasl, or a client certificate.",
     "certificate-expired": "Renew the server's certificate, or correct the clock of this machine.",
@@ -68,7 +68,7 @@ HINTS: dict[DiagnosisCode | tls.TlsErrorCode, str] = {
     "plain-port": "Use the TLS port (secureClientPort), or remove the TLS settings from the cluster.",
     "not-zookeeper": "Check the port. It must be the clientPort in zoo.cfg, usually 2181.",
     "session-refused": "Check the server's log for the reason. Zooscope keeps retrying.",
-    # A relay without a backend and a server at maxClientCnxns look the same to a client.
+    # A client cannot distinguish a proxy whose backend is down from a server that has reached maxClientCnxns.
     "connection-closed": (
         "If this is a proxy or a port mapping, check that the server behind it is running. Otherwise look for 'Too "
         "many connections' in the server's log. Zooscope keeps retrying."
@@ -93,7 +93,7 @@ STANDALONE_STALLED_HINT = (
 # These codes describe a symptom that has many possible causes.
 GENERIC_CODES = frozenset({"tls-failed", "session-refused", "connection-closed", "no-answer", "connection-lost"})
 
-# These codes identify a cause that usually lasts until an operator acts. Temporary states are excluded.
+# These codes identify a specific cause that usually persists until an operator fixes it.
 PRECISE_CODES = frozenset(HINTS) - GENERIC_CODES - {"no-quorum", "nothing-listening", "does-not-resolve"}
 
 REJECTED_CREDENTIALS_CODES = frozenset({"auth-refused", "client-certificate"})
@@ -175,7 +175,7 @@ class DataLossFilter:
 
 
 def summarize_attempts(attempts: Sequence[Attempt]) -> Problem | None:
-    """Combine a round of attempts into one problem, with the highest-priority code and each server's message."""
+    """Combine failed attempts into one problem that has the highest-priority code and every server's message."""
     if not attempts:
         return None
     primary = min(attempts, key=lambda attempt: _CODES_BY_PRIORITY.index(attempt.code))
@@ -199,7 +199,7 @@ def diagnose_connect_error(host: str, port: int, error: BaseException) -> Attemp
 
 
 def moved_backwards_problem(server: str, zxid: int, min_zxid: int) -> Problem:
-    """Return the problem for a server whose ``zxid`` is lower than one that has already been shown."""
+    """Build the problem for a server whose ``zxid`` is below ``min_zxid``, the highest zxid shown to users."""
     text = f"{server} is at zxid {format_hex(zxid)}, but Zooscope has already shown {format_hex(min_zxid)}."
     return Problem("moved-backwards", text, HINTS["moved-backwards"])
 
@@ -214,7 +214,7 @@ async def diagnose_no_session(
     """Find out why a server accepts connections but does not open a session.
 
     Args:
-        min_zxid: The highest zxid shown so far. Servers reject a client that has seen a higher zxid than their own.
+        min_zxid: The highest zxid that Zooscope has shown to users. A server with a lower zxid refuses the session.
     """
     if tls_context is not None and (tls_attempt := await _diagnose_tls(failure, tls_context)) is not None:
         return tls_attempt
@@ -233,7 +233,7 @@ async def diagnose_no_session(
         return attempt("no-quorum", message)
     if srvr.is_too_old:
         return attempt("too-old", f"this is ZooKeeper {srvr.version}, which is older than 3.6")
-    # A server that is merely behind closes the connection at once; only a stalled one lets the request time out.
+    # A timeout suggests that the server is stalled. A server that is merely behind closes the connection immediately.
     if failure.timed_out and (queued := await _count_stalled_requests(failure, srvr, tls_context)):
         message = f"the server has {format_count(queued, 'outstanding request')} and its zxid is not advancing"
         return attempt("stalled", message, STANDALONE_STALLED_HINT if srvr.mode == "standalone" else "")
@@ -251,8 +251,8 @@ async def diagnose_no_session(
 async def detect_keeper(host: str, address: str, port: int, tls_context: TlsContext | None) -> Problem | None:
     """Return the problem to report if the server is ClickHouse Keeper.
 
-    Keeper grants a session and fails only on requests that it does not implement, so `diagnose_no_session` never sees
-    it.
+    This check is separate from `diagnose_no_session` because Keeper does grant a session. It fails only later, on the
+    requests that it does not implement.
     """
     try:
         await query_srvr(address, port, PROBE_TIMEOUT_SECONDS, tls=tls_context, server_hostname=host)
@@ -285,7 +285,7 @@ async def _diagnose_missing_reply(
 
 
 async def _count_stalled_requests(failure: NoSessionGranted, first: SrvrReply, tls_context: TlsContext | None) -> int:
-    """Return the number of outstanding requests if the server commits nothing between two samples, else 0."""
+    """Query the server again and return its number of outstanding requests. Return 0 if its zxid has changed."""
     if not first.outstanding or first.zxid is None:
         return 0
     await asyncio.sleep(STALL_SAMPLE_INTERVAL_SECONDS)
@@ -327,7 +327,7 @@ async def _diagnose_tls(failure: NoSessionGranted, tls_context: TlsContext) -> A
 async def _read_tls_alert(failure: NoSessionGranted, tls_context: TlsContext) -> Exception | None:
     """Connect without sending anything, and return the resulting error.
 
-    With TLS 1.3, the server's alert arrives after the handshake, and is lost if the client has already sent data.
+    With TLS 1.3, the server's alert arrives after the handshake. The alert is lost if the client has already sent data.
     """
     writer: asyncio.StreamWriter | None = None
     try:

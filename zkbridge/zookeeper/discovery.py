@@ -1,7 +1,8 @@
 """Discover which server answers at which address, and keep that mapping up to date.
 
 A server is identified by opening a short probe session, because the session ID contains the server's ID. The result of
-one probe session is a *sample*. Sessions cost the ensemble transactions, so servers are identified only when necessary.
+one probe session is a *sample*. Opening and closing a session are both transactions, so servers are identified only
+when necessary.
 
 An *installation* is one ensemble or one standalone server. A server is *foreign* if it does not belong to the
 installation that Zooscope shows.
@@ -39,15 +40,15 @@ IDENTIFY_TIMEOUT_SECONDS = 2.0
 MIN_RETRY_DELAY_SECONDS = 2.0
 MAX_RETRY_DELAY_SECONDS = 30.0
 
-# Servers are identified again periodically, because a proxy can switch servers without any sign in srvr.
+# Servers are identified again periodically, because a proxy can switch to another server without srvr revealing it.
 REIDENTIFY_INTERVAL_SECONDS = 60.0
 
-# How long a round of probes waits for an identification.
+# How long `Discovery.confirm` waits for a server to be identified.
 CONFIRM_TIMEOUT_SECONDS = 1.0
 
 # An address is sampled several times to detect a load balancer. Older samples are kept as well, because a load balancer
 # that picks servers at random may return the same one several times in a row.
-SAMPLES_PER_CHANGE = 3
+SAMPLES_PER_IDENTIFICATION = 3
 MAX_SAMPLES = 12
 
 LEADER_CHECK_TIMEOUT_SECONDS = 1.5
@@ -60,12 +61,12 @@ logger = logging.getLogger(__name__)
 
 @dataclass
 class _AddressState:
-    # The results of recent probe sessions: the low byte of a server's id, or FOREIGN_SERVER.
+    # The results of recent probe sessions: the low byte of a server's ID, or FOREIGN_SERVER.
     samples: deque[int] = field(default_factory=lambda: deque(maxlen=MAX_SAMPLES))
-    # The IP addresses at which a server of the installation was found.
+    # The IP addresses at which a server of the shown installation was found.
     verified_ips: set[str] = field(default_factory=set)
     last_reply: SrvrReply | None = None
-    # Whether something suggests that `samples` are out of date.
+    # Whether the server must be identified again, because `samples` may be out of date.
     is_suspect: bool = False
     identified_at: float = 0.0
     retry_at: float = 0.0
@@ -74,7 +75,7 @@ class _AddressState:
 
     @property
     def server(self) -> int:
-        """The value of the samples if they all agree, and otherwise `MULTIPLE_SERVERS`."""
+        """The common value of all samples, or `MULTIPLE_SERVERS` if they differ."""
         return self.samples[0] if len(set(self.samples)) == 1 else MULTIPLE_SERVERS
 
 
@@ -112,11 +113,12 @@ class Discovery:
         self._states: dict[Address, _AddressState] = {}
         self._last_config: str | None = None
         self._last_epoch = 0
-        # The address of the connect string that the session uses, and the IP address that it resolved to.
+        # The connect string entry that the session is connected to, and the IP address that this entry resolved to.
         self._session_address: tuple[Address, str] | None = None
         self._standalone_id = ""
-        # Samples are taken one at a time. Each one advances the zxid, and a wider range of zxids makes it more likely
-        # that another installation falls within the range by chance.
+        # A server counts as part of the shown installation if its zxid lies between the zxids that the bridge's session
+        # sees before and after the sample. Samples are taken one at a time, because concurrent samples would widen
+        # that range, and a foreign server's zxid would be more likely to fall within it by chance.
         self._sampling = asyncio.Lock()
 
     @property
@@ -125,7 +127,7 @@ class Discovery:
         config = self._config()
         if config is not None and self._session_address is not None and not parse_config(config).specs:
             # The server is standalone, so every other address is an alias or another installation. The server keeps its
-            # id when the session moves to an alias.
+            # ID when the session moves to an alias.
             address = self._session_address[0]
             self._standalone_id = self._standalone_id or format_address(*address)
             return (
@@ -141,12 +143,12 @@ class Discovery:
 
     @property
     def foreign_addresses(self) -> tuple[Address, ...]:
-        """The addresses of the connect string that lead, always or sometimes, to another installation."""
+        """The addresses in the connect string that have led to another installation, even if only sometimes."""
         return tuple(filter(self._reaches_foreign, dict.fromkeys(self._hosts().servers)))
 
     @property
     def usable_addresses(self) -> tuple[Address, ...]:
-        """The connect string without the addresses that lead only to other installations."""
+        """The addresses in the connect string, except those that lead only to other installations."""
         return tuple(address for address in self._hosts().servers if self._state(address).server != FOREIGN_SERVER)
 
     async def run(self, on_step: Callable[[], None]) -> None:
@@ -165,7 +167,7 @@ class Discovery:
         """Start the identifications that are due, and return those in progress."""
         config = self._config()
         if config != self._last_config or self._session.epoch != self._last_epoch:
-            # A reconfiguration can reassign ids, and a broken connection can mean that a proxy switched servers.
+            # A reconfiguration can reassign IDs, and a broken connection can mean that a proxy switched servers.
             self._last_config = config
             self._last_epoch = self._session.epoch
             for state in self._states.values():
@@ -176,7 +178,7 @@ class Discovery:
         return [task for task in tasks if task is not None]
 
     async def confirm(self, member: Member, reply: SrvrReply | None) -> Member | None:
-        """Check that a reply to ``srvr`` came from ``member``. ``reply`` is None if there was none.
+        """Check that a reply to ``srvr`` came from ``member``. ``reply`` is None if the server did not respond.
 
         Returns:
             The member with its confirmed address, or None if the reply is not known to be from that server.
@@ -203,12 +205,13 @@ class Discovery:
         return msgspec.structs.replace(member, address_certainty="known")
 
     async def check_admission(self, connection: WireConnection, address: Address, ip: str, resumed: bool) -> bool:
-        """Return whether the session may continue on a new connection without changing the installation.
+        """Return whether the session may use a new connection, which must lead to the shown installation.
 
         Raises:
             ConnectionLostError: If the connection breaks during the check.
         """
-        # If min_zxid is 0, nothing has been shown yet, or a user has accepted a different state.
+        # Any installation is accepted if min_zxid is 0. In that case, either no tree has been shown yet, or a user has
+        # agreed to replace the shown tree.
         if resumed or not self._session.min_zxid or await self._is_same_installation(connection, address, ip):
             self._session_address = (address, ip)
             return True
@@ -235,7 +238,7 @@ class Discovery:
         return FOREIGN_SERVER in self._state(address).samples
 
     def _is_direct(self) -> bool:
-        """Return whether the connect string has the configured address of every server, so that none needs probing."""
+        """Return whether the connect string lists every server's configured address, which makes probes unnecessary."""
         return self._tls is None and lists_every_server(self._config() or "", self._hosts().servers)
 
     def _suggests_other_installation(self, address: Address, reply: SrvrReply) -> bool:
@@ -288,7 +291,8 @@ class Discovery:
             state.samples.clear()
         state.samples.extend(samples)
         if state.server == FOREIGN_SERVER and self._session_address is not None and self._session_address[0] == address:
-            # The bridge's session reached the shown installation through this address, so it leads to both.
+            # The bridge's session reached the shown installation through this address. The address therefore leads to
+            # both the shown installation and a foreign one.
             state.samples.append(MULTIPLE_SERVERS)
 
     async def _collect_samples(self, address: Address, state: _AddressState) -> list[int]:
@@ -302,7 +306,7 @@ class Discovery:
         samples: list[int] = []
         failed_ips: set[str] = set()
         for ip in cycle(ips):
-            if len(failed_ips) == len(ips) or len(samples) >= max(SAMPLES_PER_CHANGE, len(ips)):
+            if len(failed_ips) == len(ips) or len(samples) >= max(SAMPLES_PER_IDENTIFICATION, len(ips)):
                 break
             if ip in failed_ips:
                 continue
@@ -320,7 +324,7 @@ class Discovery:
         return samples
 
     async def _sample(self, address: Address, ip: str) -> int:
-        # An advertised name may resolve to a foreign server, so credentials go only to addresses of the connect string.
+        # An advertised name may resolve to a foreign server, so send credentials only to connect string addresses.
         credentials = self._credentials if address in self._hosts().servers else None
         async with connect(*address, IDENTIFY_TIMEOUT_SECONDS, tls=self._tls, ip=ip) as connection, self._sampling:
             epoch = self._session.epoch
@@ -342,8 +346,8 @@ class LeaderCheck:
     The test opens a session on each follower and syncs it, which succeeds only if the leader responds.
 
     Args:
-        followers: Returns the servers to test, or an empty list while the leader answers Zooscope.
-        on_result: Receives whether there is a leader.
+        followers: Returns the servers to test, or an empty list as long as Zooscope can reach the leader.
+        on_result: Called with True if the followers can reach a leader, and with False if they cannot.
         on_probe_session: Called after each session that was opened and closed.
     """
 
@@ -378,7 +382,12 @@ class LeaderCheck:
             await asyncio.sleep(LEADER_CHECK_INTERVAL_SECONDS if has_leader else aligned_delay(POLL_INTERVAL_SECONDS))
 
     async def step(self, followers: Sequence[Member]) -> bool | None:
-        """Return True if a follower opens a session, False if one times out instead, and None if all refuse."""
+        """Try to open a session on each follower.
+
+        Returns:
+            True if any attempt succeeds. Otherwise, False if any attempt times out, or None if all fail for other
+            reasons.
+        """
         results = await asyncio.gather(*(self._opens_session(member) for member in followers))
         if True in results:
             return True

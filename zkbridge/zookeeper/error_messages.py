@@ -52,7 +52,8 @@ class StateAfterError(msgspec.Struct, frozen=True):
 def explain_error(error: int, change: Change, path: str, state: StateAfterError) -> CommandError:
     """Explain why ZooKeeper rejected ``change``.
 
-    ``path`` is the znode that the error is about. It is an ancestor of ``change.path`` if creating that failed.
+    ``path`` is the znode that the error is about. This is normally ``change.path``. If creating a missing ancestor
+    failed, ``path`` is that ancestor.
     """
     parent = parent_of(path)
     display_path = shorten_path(path)
@@ -123,7 +124,7 @@ def _version_conflict_error(change: Change, display_path: str, current: Znode | 
 
 
 def _describe_version_mismatch(expected: int, current: int | None) -> str:
-    """Describe a version conflict. The znode may never have been at the expected version."""
+    """Describe a version conflict. Say "no longer" only if the znode has advanced past the expected version."""
     if current is None:
         return f"is not at version {expected}"
     if version_distance(current, expected) < 0:
@@ -138,7 +139,7 @@ def _change_denied_error(change: Change, path: str, identities: Identities) -> C
 
 
 def acl_denied_error(permission: str, path: str, identities: Identities) -> CommandError:
-    """Return the error for an ACL that does not grant the bridge ``permission``."""
+    """Return the error for an ACL that does not grant ``permission`` to the bridge."""
     text = (
         f"The ACL of {shorten_path(path)} does not grant Zooscope the '{permission}' permission. "
         f"{describe_identities(identities)}"

@@ -1,6 +1,7 @@
 """ZooKeeper's error codes, taken from kazoo's exceptions.
 
-The bridge passes codes instead of raising those exceptions, because one MultiRead reply can contain a thousand errors.
+The bridge represents errors as integer codes instead of raising kazoo's exceptions, because a single MultiRead reply
+can contain a thousand errors.
 """
 
 from __future__ import annotations
@@ -36,7 +37,8 @@ THROTTLED_OP: int = exceptions.ThrottledOpError.code
 # Not a ZooKeeper error: `zkbridge.zookeeper.filter` returns it for an attempt to create a hidden znode.
 HIDDEN_PATH = -10_000
 
-# Messages use the names from ZooKeeper's ``KeeperException``, which operators search for. kazoo's class names differ.
+# Error messages use the names from ZooKeeper's ``KeeperException`` rather than kazoo's class names, because operators
+# search for ZooKeeper's names.
 ERROR_NAMES: dict[int, str] = {
     exceptions.SystemZookeeperError.code: "SystemError",
     RUNTIME_INCONSISTENCY: "RuntimeInconsistency",

@@ -4,8 +4,8 @@ A request for a hidden znode is redirected to a path that cannot exist, so it ha
 request for a missing znode. In replies for other znodes, hidden children are neither listed nor counted, and redacted
 data is removed.
 
-Some traces remain: changes to hidden znodes increase their parent's ``cversion`` and ``pzxid``, and the ensemble's
-zxid.
+Hidden znodes still have some visible effects. Creating or deleting one increases its parent's ``cversion`` and
+``pzxid``, and any write increases the ensemble's zxid.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ class SessionFilter:
         self._hidden_by_parent: dict[Path, list[Path]] = {}
         for path in self._hidden.paths:
             self._hidden_by_parent.setdefault(parent_of(path), []).append(path)
-        # The hidden roots that existed when they were last checked.
+        # The roots of the hidden subtrees that existed when they were last checked.
         self._existing_hidden: set[Path] = set()
 
     def hides(self, path: Path) -> bool:
@@ -89,7 +89,8 @@ class SessionFilter:
             if isinstance(request, AddWatch | Sync):
                 yield request, callback
                 continue
-            # The number of hidden children must be known before the parent's Stat arrives.
+            # Check which hidden children exist before reading their parent, so that they can be subtracted from the
+            # number of children in the parent's Stat.
             for parent in self._hidden_by_parent.keys() & set(_stat_paths(request)):
                 for path in self._hidden_by_parent[parent]:
                     yield ExistsRequest(path), partial(self._on_exists_reply, path)

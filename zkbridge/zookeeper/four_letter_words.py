@@ -16,8 +16,8 @@ KEEPER_BANNER = b"ClickHouse Keeper version"
 _WEB_PAGE = re.compile(rb"\s*(<|HTTP/\d)", re.IGNORECASE)
 _RESET_ERRORS = (ConnectionResetError, BrokenPipeError)
 
-# Maps (host, port) to the number of this process's probes that the server closed without a response. The server counts
-# them as rejected connections, so the health checks subtract them.
+# Maps (host, port) to the number of times that the server closed one of this process's probe connections without
+# responding. The server counts these as rejected connections, so the health checks subtract them from its total.
 rejected_probes: Counter[tuple[str, int]] = Counter()
 
 
@@ -25,10 +25,10 @@ class FourLetterWordError(Exception):
     """A server did not return a valid response.
 
     Attributes:
-        response: The bytes that the server sent instead.
+        response: The bytes that the server sent, if any.
         was_closed: The server accepted the connection and closed it without a response. ZooKeeper does this when a
             client exceeds ``maxClientCnxns``.
-        timed_out: The server was too slow or unreachable, so it may still be serving other clients.
+        timed_out: The server was too slow or could not be reached. It may still be serving other clients.
     """
 
     def __init__(self, reason: str, response: bytes = b"", was_closed: bool = False, timed_out: bool = False) -> None:

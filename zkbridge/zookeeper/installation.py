@@ -1,4 +1,4 @@
-"""Decide whether a server belongs to the installation whose tree is shown.
+"""Decide whether a server belongs to the same installation as the tree that Zooscope displays.
 
 An *installation* is one ensemble or one standalone server. ZooKeeper has no cluster id, and nothing stops a connect
 string or a load balancer from combining unrelated installations. Membership is therefore inferred from zxids, the
@@ -22,7 +22,8 @@ from zkbridge.zookeeper.requests import ExistsRequest, GetConfigRequest, Sync
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 SYNC_TIMEOUT_SECONDS = 2.0
-# An anchor is one of the oldest znodes of the tree. A server that has an anchor belongs to the same installation.
+# An anchor is one of the oldest znodes at the top of the displayed tree. A server belongs to the same installation if
+# it has a znode with the same path, czxid and ctime as an anchor.
 MAX_ANCHORS = 8
 MAX_ANCHOR_CANDIDATES = 1_000
 
@@ -50,15 +51,17 @@ async def synced_zxid(session: Session) -> int:
 async def shares_zxids(session: Session, zxid_before: int, sample: SessionSample) -> bool:
     """Return whether the probe session that produced ``sample`` ran on the same installation as ``session``.
 
-    If it did, its zxids lie between ``zxid_before``, which ``session`` saw before the probe, and the zxid that
-    ``session`` sees now. Closing the probe session advances the zxid, so another installation fails the test even if
-    it started at the same zxid.
+    On the same installation, the sample's zxids lie between ``zxid_before`` and the current zxid of ``session``.
+    ``zxid_before`` is the zxid that ``session`` saw before the probe.
+
+    Closing the probe session is a transaction, which advances the zxid of only the probed installation. Two idle
+    installations can therefore be told apart even if they had the same zxid before the probe.
 
     Raises:
         ProbeSessionError: If the session cannot sync with a leader.
     """
-    # Zxids with counter 0 cannot be compared: a new leader reports one, but its followers never do. A server that
-    # rejected the sync also reports 0.
+    # A zxid whose counter (the low 32 bits) is 0 cannot be compared across servers. A new leader reports such a zxid,
+    # but its followers never do. The counter is also 0 if the server rejected the sync.
     if _counter_of(sample.first_zxid) == 0:
         return True
     if _counter_of(zxid_before) != 0 and sample.first_zxid < zxid_before:
@@ -70,7 +73,7 @@ async def shares_zxids(session: Session, zxid_before: int, sample: SessionSample
 
 
 async def has_same_members(connection: WireConnection, config: str) -> bool:
-    """Return whether the server's configuration shares a member with ``config``, or both are standalone."""
+    """Return whether the server's configuration has a member in common with ``config``, or neither lists any."""
     packed = await request(connection, GetConfigRequest())
     if packed is None:
         return True
@@ -80,7 +83,7 @@ async def has_same_members(connection: WireConnection, config: str) -> bool:
 
 
 async def has_same_znodes(connection: WireConnection, hosts: ConnectString, tree: ShownTree) -> bool:
-    """Return whether the server has one of the oldest znodes of ``tree``, created by the same transaction."""
+    """Return whether one of the oldest znodes of ``tree`` exists on the server with the same czxid and ctime."""
     paths = ["/", *(join("/", name) for name in islice(tree.names("/"), MAX_ANCHOR_CANDIDATES))]
     znodes: dict[str, Znode] = {}
     for path in paths:

@@ -1,10 +1,11 @@
-"""Stream every transaction from the leader by connecting as a learner, like an observer that serves no clients.
+"""Stream every transaction from the leader by connecting to its quorum port as a learner.
 
-The leader sends each commit to its learners. After a reconnect, it sends either a DIFF with the missed transactions or
-a SNAP with the whole tree. A SNAP is reported as a `TransactionGap`.
+The learner behaves like an observer that serves no clients, so the leader sends it each commit. After a reconnect, the
+leader sends either a DIFF with the missed transactions or a SNAP with the whole tree. A SNAP is reported as a
+`TransactionGap`.
 
-The quorum port is trusted: any peer that reaches it can read everything, regardless of ACLs. The learner therefore
-removes the data that Zooscope is not allowed to read.
+ZooKeeper does not enforce ACLs on the quorum port, so any peer that connects to it can read everything. The learner
+therefore removes the data that Zooscope is not allowed to read.
 """
 
 from __future__ import annotations
@@ -44,29 +45,31 @@ from zkbridge.zookeeper.transactions import TXN_HEADER_BYTES, ZnodeTracker, pars
 # Requests are limited to about 1 MB, but a closeSession transaction can list many ephemeral znodes.
 MAX_RECORD_BYTES = 64 * 1024 * 1024
 
-# If more than this is waiting to be processed, the learner reconnects and requests a snapshot.
+# If the backlog of unprocessed transactions exceeds this size, the learner reconnects and requests a snapshot.
 MAX_PENDING_BYTES = 256 * 1024 * 1024
 
 # Processing yields to the event loop after this long.
 TIME_SLICE_SECONDS = 0.005
 
-# An interruption of the stream is reported only after this long, to allow for a leader election.
+# An interruption of the stream is reported only if it lasts this long. This leaves time for a normal leader election.
 PROBLEM_GRACE_SECONDS = 5.0
 
-# The leader sends a ping every tickTime / 2.
+# The connection is dropped if the leader is silent for this long. A healthy leader sends a ping every tickTime / 2.
 READ_TIMEOUT_SECONDS = 30.0
 
-# If a snapshot has more znodes with a custom ACL than this, no ACLs are reported.
+# If more than this many znodes in a snapshot have a custom ACL, none of the snapshot's ACLs are reported.
 MAX_CUSTOM_ACLS = 200_000
 
 LEADER_POLL_SECONDS = 0.2
 
-# The delay doubles with each attempt to connect to the same leader, because each attempt can cost it a snapshot.
+# The delay doubles with each attempt to connect to the same leader, because each attempt can force the leader to send a
+# snapshot.
 MIN_BACKOFF_SECONDS = 0.1
 MAX_BACKOFF_SECONDS = 30.0
 
-# A leader sends a commit before it has applied it, and applying can take seconds under load. The leader may therefore
-# answer a reconnect with TRUNC although nothing is lost. After more TRUNCs than this, transactions count as lost.
+# The leader sends a commit before applying the transaction to its own tree, which can take seconds under load.
+# A learner that reconnects in the meantime may receive a TRUNC even though nothing was lost. The learner therefore
+# assumes data loss only after it has received more than this many TRUNCs in a row.
 MAX_TRUNCATIONS = 5
 
 StreamItem = Transaction | TransactionGap
@@ -96,7 +99,8 @@ _AUTH_IN_PROGRESS = 0
 _AUTH_SUCCESS = 1
 _SIGNATURE = _INT.pack(10) + b"BenWasHere"
 _PROTOCOL_VERSION = 0x10000
-_CHECKPOINT = struct.Struct("!qq")  # The last two zxids. The header of the last transaction follows.
+# A checkpoint consists of the last two zxids in this format, followed by the header of the last transaction.
+_CHECKPOINT = struct.Struct("!qq")
 
 logger = logging.getLogger(__name__)
 
@@ -124,19 +128,20 @@ class Learner:
 
     Args:
         get_leader: Returns the leader's address, or raises `LearnerError`.
-        on_items: Receives the stream. It runs on the event loop and must not block.
+        on_items: Receives each batch of transactions and gaps. It runs on the event loop and must not block.
         may_read: Returns whether an ACL lets Zooscope read the data.
         on_problem: Receives the reason when the stream is interrupted, and None when it resumes.
         max_replay_seconds: If the learner was disconnected for longer than this, it requests a snapshot instead of a
-            replay of the missed transactions. A snapshot does not delay other clients, but a replay can: to replay more
-            than 500 transactions, the leader reads its log files and blocks all commits meanwhile. Replaying 60,000
-            transactions delayed clients by up to 1.2 s (`make bench`).
+            replay of the missed transactions. A snapshot does not delay other clients, but a replay can. To replay more
+            than 500 transactions, the leader must read its log files, and it blocks all commits while doing so. In
+            ``make bench``, replaying 60,000 transactions delayed clients by up to 1.2 s.
 
     Attributes:
-        last_zxid: The last transaction delivered, or 0.
-        complete_zxid: The zxid up to which the stream is complete. After an election, it is the first zxid of the new
-            epoch, which does not belong to a transaction.
-        is_streaming: Whether a leader is sending commits. The leader counts the learner as an observer.
+        last_zxid: The zxid of the last transaction that was delivered, or 0.
+        complete_zxid: The zxid up to which the stream is complete. After an election, this is the first zxid of the new
+            epoch, even though no transaction has that zxid.
+        is_streaming: Whether a leader is sending commits. While this is true, the leader includes the learner in its
+            count of observers.
     """
 
     def __init__(
@@ -160,8 +165,8 @@ class Learner:
         self.complete_zxid = 0
         self.is_streaming = False
         self.tracker = ZnodeTracker(may_read)
-        # A reconnect resumes after the zxid before last_zxid. The leader then repeats the last transaction, and its
-        # header shows whether the history is still the same.
+        # The zxid of the transaction before the last one. A new connection resumes from here, so that the leader sends
+        # the last transaction again. If the header of that transaction has changed, the ensemble has lost transactions.
         self._previous_zxid = 0
         self._last_header = b""  # Empty if the last transaction was part of a snapshot.
         self._expects_repeat = False
@@ -169,13 +174,14 @@ class Learner:
         self._last_received_at = time.monotonic()
         self._has_lost_transactions = False
         self._needs_snapshot = False
-        # An empty gap that carries the state passed to `resume`. It is delivered when the learner has synchronized.
+        # A gap of zero transactions, whose only purpose is to deliver the ``owners`` that were passed to `resume`.
+        # It is delivered once the learner has synchronized with the leader.
         self._resume_gap: TransactionGap | None = None
         self._problem: Problem | None = None
 
     @property
     def checkpoint(self) -> bytes:
-        """The position in the stream, for `resume`. It is empty if nothing has been delivered."""
+        """The position in the stream, which can be passed to `resume` later. Empty if nothing has been delivered."""
         if not self.last_zxid:
             return b""
         return _CHECKPOINT.pack(self._previous_zxid, self.last_zxid) + self._last_header
@@ -183,11 +189,11 @@ class Learner:
     def resume(self, checkpoint: bytes, owners: dict[Path, int]) -> None:
         """Continue from the checkpoint of an earlier run.
 
-        Without a snapshot, the learner does not know which data is unreadable, so use this only if Zooscope is allowed
-        to read everything.
+        Call this method only if Zooscope is allowed to read every znode. Resuming skips the snapshot, which is how the
+        learner would otherwise find out which znodes are unreadable.
 
         Args:
-            owners: `TransactionGap.owners` at the checkpoint.
+            owners: The ephemeralOwner of every container and TTL znode at the checkpoint. See `TransactionGap.owners`.
         """
         self._previous_zxid, self.last_zxid = _CHECKPOINT.unpack_from(checkpoint)
         self._last_header = checkpoint[_CHECKPOINT.size :]
@@ -309,7 +315,7 @@ class Learner:
     # The following methods are called by _Connection.
 
     def on_truncate(self) -> None:
-        """Handle a TRUNC: the leader does not have the last transaction."""
+        """Handle a TRUNC packet, which means that the leader lacks a transaction that the learner has received."""
         self._truncation_count += 1
         if self._truncation_count > MAX_TRUNCATIONS:
             self.on_lost_transactions()
@@ -320,7 +326,7 @@ class Learner:
         self._needs_snapshot = True
 
     def on_caught_up(self, complete_zxid: int) -> None:
-        """Record that all transactions from before the connection have been delivered."""
+        """Record that every transaction committed before this connection was opened has been delivered."""
         if complete_zxid > self.complete_zxid:
             self.complete_zxid = complete_zxid
             self._on_items([])
@@ -330,7 +336,7 @@ class Learner:
         self._needs_snapshot = True
 
     def on_synced(self, snapshot: _SnapshotParseState | None) -> None:
-        """Start streaming. ``snapshot``, if any, replaces the missed transactions."""
+        """Start streaming. ``snapshot`` is set if the leader sent a snapshot instead of the missed transactions."""
         self.is_streaming = True
         self._truncation_count = 0
         self._expects_repeat = bool(self._last_header)
@@ -354,7 +360,10 @@ class Learner:
         self._report_problem(None)
 
     def process_commits(self, records: deque[bytes]) -> int:
-        """Remove and deliver records for one time slice, and return their total size.
+        """Deliver transactions from ``records`` for up to `TIME_SLICE_SECONDS`.
+
+        Returns:
+            The total size in bytes of the records that were removed from the queue.
 
         Raises:
             LearnerError: If the records do not continue the history that was already delivered.
@@ -388,7 +397,7 @@ class Learner:
 
 
 class _SnapshotParseState:
-    """What has been parsed so far of the snapshot that the leader sends in a SNAP sync."""
+    """The state that is built up while parsing the snapshot that follows a SNAP packet."""
 
     def __init__(self, zxid: int, may_read: Callable[[tuple[AclEntry, ...]], bool]) -> None:
         self.zxid = zxid
@@ -399,15 +408,15 @@ class _SnapshotParseState:
         self._is_readable_by_acl_id: dict[int, bool] = {}
 
     def add_concurrent_commit(self, record: bytes) -> None:
-        """Mark the znodes that this commit deletes or gives a new ACL as unreadable.
+        """Mark a znode as unreadable if this commit deletes the znode or changes its ACL.
 
-        The commit arrived before UPTODATE, so the fuzzy snapshot may already reflect it. The snapshot then lacks the
-        ACL that protected earlier writes to those znodes, so their data must be withheld. The tracker learns the
-        correct ACL when it processes the commit.
+        The commit arrived before UPTODATE, so the fuzzy snapshot may already reflect it. In that case, the snapshot no
+        longer contains the ACL that protected earlier writes to the znode, so the data of those writes must be
+        withheld. The tracker learns the correct ACL when it processes the commit.
         """
         if self.tracker.may_read(UNKNOWN_ACL):
             return
-        with contextlib.suppress(MalformedReplyError):  # `Learner.process_commits` reports it.
+        with contextlib.suppress(MalformedReplyError):  # `Learner.process_commits` logs the error.
             transaction = parse_transaction(record)
             if transaction.zxid > self.zxid:
                 paths = (write.path for write in transaction.writes if write.kind in ("deleted", "acl"))
@@ -553,7 +562,8 @@ class _Connection(asyncio.Protocol):
             self._pending_bytes += len(data)
             self._proposed[zxid] = data
         elif kind == _COMMIT:
-            # Old leaders send uncommitted proposals to an observer. Those are sent again after UPTODATE.
+            # During synchronization, older ZooKeeper versions also send an observer proposals that are not committed
+            # yet. Those proposals can be discarded, because the leader sends the transactions again after UPTODATE.
             if zxid in self._proposed:
                 self._add_commit(self._proposed.pop(zxid))
         elif kind == _INFORMANDACTIVATE:
@@ -565,7 +575,7 @@ class _Connection(asyncio.Protocol):
             if self._epoch < self._learner.last_zxid >> 32:
                 self._learner.on_lost_transactions()
                 self._after_zxid = 0
-            # The data is the learner's epoch. If it is -1, the leader does not count the learner toward its quorum.
+            # The payload is the learner's epoch. Send -1 so that the leader does not count the learner toward a quorum.
             self._send(_ACKEPOCH, self._after_zxid, _INT.pack(-1))
         elif kind == _SNAP:
             self._snapshot = _SnapshotParseState(zxid, self._learner.tracker.may_read)

@@ -1,8 +1,9 @@
 """Probe whether a server's ``jute.maxbuffer`` allows a request of a given size.
 
 No four-letter word reports the value, and AdminServer reports it only among all Java system properties, which can
-include passwords. The probe therefore sends a harmless request of that size: it tries to resume a nonexistent session
-with a padded password. The server either replies that the session has expired or closes the connection.
+include passwords. The probe therefore sends a harmless request of the given size: it tries to resume a nonexistent
+session with a padded password. If the size is allowed, the server replies that the session has expired. Otherwise, the
+server closes the connection.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ async def accepts_request_size(
         async with asyncio.timeout(timeout_seconds):
             if await _responds_to_size(host, port, length, tls):
                 return True
-            # A server without a quorum drops every connection, regardless of the request size.
+            # A server without a quorum drops every connection. Send a small request to confirm that size was the cause.
             return False if await _responds_to_size(host, port, MIN_CONNECT_BYTES, tls) else None
     except (OSError, UnicodeError):  # OSError includes TimeoutError.
         return None

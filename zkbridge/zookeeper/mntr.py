@@ -49,8 +49,9 @@ _SUMMARIES = (
     "jvm_pause_time_ms",
 )
 
-# Maps every reported metric name to the name that DefaultMetricsProvider uses. PrometheusMetricsProvider uses suffixes
-# for summaries, and some versions of its client library append "_total" to counters.
+# Maps every reported metric name to the name that DefaultMetricsProvider uses. The names differ because
+# PrometheusMetricsProvider uses "_count" and "_sum" suffixes for summaries. In addition, some versions of the
+# Prometheus client library append "_total" to counters.
 _CANONICAL_NAMES = {
     **{name: name for name in _GAUGES},
     **{alias: name for name in _COUNTERS for alias in (name, f"{name}_total")},
@@ -61,7 +62,7 @@ _MAX_VALUE = 2**63
 
 
 class InvalidMetricsError(ValueError):
-    """The response cannot have come from a ZooKeeper server."""
+    """The response is not valid ZooKeeper metrics output."""
 
 
 def parse_mntr(response: bytes) -> dict[str, Any]:

@@ -24,8 +24,8 @@ Requests = Sequence[tuple[ZooKeeperRequest, ReplyCallback]]
 class MultiReadSplitter:
     """Send the requests of one connection, splitting each MultiRead as needed.
 
-    The callback of a MultiRead is still called once, with all results in order. After a retry, it can be called later
-    than the callbacks of subsequent requests, and watch events can arrive between the parts.
+    Even if a MultiRead is split, its callback is called once, with all results in order. If the request had to be
+    retried, its callback can run after the callbacks of later requests. Watch events can arrive between the parts.
     """
 
     def __init__(self, send_all: Callable[[Requests], None]) -> None:
@@ -34,7 +34,7 @@ class MultiReadSplitter:
         self._largest_accepted = 1
 
     def send_all(self, requests: Requests) -> None:
-        """Send ``requests`` in order. Anything but a MultiRead is passed through."""
+        """Send ``requests`` in order. Requests other than MultiRead are sent unchanged."""
         outgoing: list[tuple[ZooKeeperRequest, ReplyCallback]] = []
         for request, callback in requests:
             if isinstance(request, MultiRead):
@@ -67,15 +67,15 @@ class MultiReadSplitter:
             self._send_all([(read, partial(_on_plain_reply, callback))])
         else:
             half = (size + 1) // 2
-            # Lower the limit for future requests, unless the server has accepted this many operations before. In that
-            # case, it rejected the request for the size of its reply.
+            # Lower the limit for future requests. The exception is when the server has accepted this many operations
+            # before, because it must then have rejected this request for having too large a reply.
             if size > self._largest_accepted:
                 self._max_operations = min(self._max_operations, max(half, self._largest_accepted))
             self._send_all(self._split(request, callback, min(half, self._max_operations)))
 
 
 class _CombinedReply:
-    """Invoke ``callback`` once all parts have replied: with their results in order, or with the first error."""
+    """Collect the replies to all parts of a request, then pass the ordered results or first error to ``callback``."""
 
     def __init__(self, part_count: int, callback: ReplyCallback) -> None:
         self._part_count = part_count
@@ -96,7 +96,7 @@ class _CombinedReply:
 
 def _on_plain_reply(callback: ReplyCallback, result: Any, error: int) -> None:
     if error in (NO_NODE, NO_AUTH):
-        # A MultiRead succeeds and reports these errors as the result of the operation.
+        # Imitate a MultiRead, which reports these errors as the result of one operation instead of failing.
         callback([error], 0)
     else:
         callback(None if error else [result], error)

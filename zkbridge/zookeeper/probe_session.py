@@ -1,4 +1,4 @@
-"""Short-lived sessions that reveal what ``srvr`` does not: which server answers, and whether it has a leader."""
+"""Probe a server with a short-lived session to learn its id and whether it can reach a leader."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class ProbeSessionError(Exception):
 
 
 class ProbeSessionTimeoutError(ProbeSessionError):
-    """The server neither refused nor answered in time."""
+    """The probe timed out."""
 
 
 class SessionSample(msgspec.Struct, frozen=True):
@@ -39,7 +39,8 @@ class SessionSample(msgspec.Struct, frozen=True):
 
     # The low byte of the server's id, which is the high byte of the session id (SessionTrackerImpl).
     server_byte: int
-    # The server's zxid after the sync and after closing the session, or 0 if it reported none.
+    # `first_zxid` is the server's zxid after the sync, and `last_zxid` is its zxid after the session was closed. Each
+    # is 0 if the server had not reported a zxid by then.
     first_zxid: int
     last_zxid: int
 
@@ -51,7 +52,7 @@ async def connect(
     """Connect to a server for `sample_session`. ``ip`` selects one of several addresses of ``host``.
 
     Raises:
-        ProbeSessionError: For any failure or timeout of the connection, including those inside the block.
+        ProbeSessionError: If the connection fails or times out, even inside the ``async with`` block.
     """
     connection = WireConnection(lambda: time.time() * 1000, lambda event: None)
     transport: asyncio.BaseTransport | None = None
@@ -81,8 +82,8 @@ async def sample_session(
 ) -> SessionSample:
     """Open a session, sync with the leader, and close the session. This costs the ensemble two transactions.
 
-    The sync is needed because a local session (``localSessionsEnabled``) is granted without the leader. A server that
-    is behind ``min_zxid`` gets a short time to catch up.
+    The sync is needed because a server with ``localSessionsEnabled`` opens sessions without contacting the leader. If
+    the server's zxid is then below ``min_zxid``, the sync is repeated once after a short delay.
     """
     connect_request = Connect(
         protocol_version=0,
@@ -127,7 +128,7 @@ async def request(connection: WireConnection, message: ZooKeeperRequest) -> Any:
 
 
 async def close_session(connection: WireConnection) -> None:
-    """Try to close the session. If that fails, it expires automatically."""
+    """Try to close the session. If that fails, the session expires after its timeout."""
     with contextlib.suppress(TimeoutError, ConnectionLostError):
         async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
             await request(connection, CloseSession())

@@ -21,14 +21,14 @@ from zkbridge.zookeeper.tls import TlsContext
 
 PROBE_INTERVAL_SECONDS = 1.0
 
-# The interval while a server or a client is unresponsive, or the bridge has no live connection.
+# The probe interval to use while a server or client is unresponsive, or while the bridge has no live connection.
 FAST_PROBE_INTERVAL_SECONDS = 0.5
 
 PROBE_TIMEOUT_SECONDS = 1.0
 PARTIAL_RESULTS_DELAY_SECONDS = 0.25
 RESET_WAIT_SECONDS = 0.05
 
-# A client pings after a third of its session timeout. It counts as overdue this much later.
+# An idle client sends a ping after a third of its session timeout. It counts as overdue if the ping is this late.
 PING_GRACE_MS = 1_500.0
 
 _SRVR_NOT_ALLOWED = "srvr is not allowed: add it to 4lw.commands.whitelist"
@@ -71,7 +71,7 @@ class ServerProbes:
     Args:
         members: Returns the servers to probe.
         needs_fast_probes: Returns whether to use `FAST_PROBE_INTERVAL_SECONDS`.
-        session: The bridge's session. Its server counts as up while it answers on that session.
+        session: The bridge's session. A server counts as up as long as it answers requests on this session.
         confirm: Checks which server a reply came from.
     """
 
@@ -94,7 +94,8 @@ class ServerProbes:
         self._admin = AdminServerClient(PROBE_TIMEOUT_SECONDS)
         self._cons = ConsCache(PROBE_TIMEOUT_SECONDS, tls)
         self._clock_offsets: dict[str, float] = {}
-        # Maps each server ID to (the session's epoch when the server last answered ``srvr``, that reply).
+        # Maps each server ID to (epoch, reply). The reply is the server's last reply to ``srvr``, and the epoch
+        # identifies the connection that the bridge's session had at that time.
         self._last_replies: dict[str, tuple[int, SrvrReply]] = {}
         self._has_unresponsive_peer = False
         self._last_probes: tuple[Probe, ...] = ()
@@ -106,7 +107,7 @@ class ServerProbes:
 
     @property
     def leader(self) -> Member | None:
-        """The leader in the last round. If two servers claim to lead, it is the one with the higher zxid."""
+        """The leader in the last round. If two servers claim to lead, the one with the higher zxid is chosen."""
         leaders = [probe for probe in self._last_probes if probe.mode == "leader"]
         return max(leaders, key=lambda probe: probe.zxid or 0).member if leaders else None
 
@@ -126,10 +127,10 @@ class ServerProbes:
             await self.close()
 
     async def probe_all(self, on_partial: Callable[[tuple[Probe, ...]], None] | None = None) -> tuple[Probe, ...]:
-        """Probe every member once, which takes at most about two timeouts.
+        """Probe every member once. This takes up to about twice `PROBE_TIMEOUT_SECONDS`.
 
-        If only some servers are slow, ``on_partial`` first receives the results so far, with the previous results of
-        the rest.
+        If some servers answer quickly and others are slow, ``on_partial`` is called early with the results so far. The
+        slow servers are represented by their results from the previous round.
         """
         members = self._members()
         previous = {probe.member: probe for probe in self._last_probes}
@@ -181,7 +182,7 @@ class ServerProbes:
         return await self._build_probe(member, reply, _SRVR_NOT_ALLOWED if reply.mode == "mute" else "")
 
     async def _probe_indirectly(self, member: Member, error: FourLetterWordError) -> Probe:
-        """Probe a server that did not answer ``srvr``, through AdminServer or the bridge's own session."""
+        """Use AdminServer or the bridge's own session to probe a server that did not answer ``srvr``."""
         reason = _AT_CONNECTION_LIMIT if error.was_closed else f"srvr failed: {error}"
         stats, session = await asyncio.gather(self._query_admin_server(member), self._get_session_on(member))
         if stats is not None:
@@ -201,8 +202,9 @@ class ServerProbes:
     async def _probe_closing_peer(self, member: Member) -> Probe:
         """Find out whether a peer that closes connections is a server at its limit or a proxy without a backend.
 
-        The probe connects and sends nothing. ZooKeeper resets such a connection (NIOServerCnxnFactory.fastCloseSock),
-        while most proxies close it normally. Both would reset the connection if a request had been sent.
+        A server at its connection limit resets a new connection (NIOServerCnxnFactory.fastCloseSock), whereas most
+        proxies close it normally. The probe sends no data, because unread data would make a proxy reset the connection
+        too.
         """
         rejected_probes[member.host, member.port] += 1
         writer: asyncio.StreamWriter | None = None
@@ -214,7 +216,7 @@ class ServerProbes:
             await asyncio.sleep(RESET_WAIT_SECONDS)
             if writer.get_extra_info("socket").getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
                 raise ConnectionResetError
-        except (ConnectionResetError, BrokenPipeError):  # Linux reports EPIPE if both arrive during `connect`.
+        except (ConnectionResetError, BrokenPipeError):  # Linux reports EPIPE if FIN and RST arrive during `connect`.
             return Probe(member, self._clock(), reason=_RESETS_CONNECTIONS, at_connection_limit=True)
         except ConnectionRefusedError:
             # A process that is exiting closes one connection and refuses the next.
@@ -245,8 +247,8 @@ class ServerProbes:
     async def _build_probe(self, member: Member, reply: SrvrReply, reason: str) -> Probe:
         """Build a probe from a reply to ``srvr`` and the server's client sessions.
 
-        The sessions are listed after ``srvr`` has answered, because ``srvr`` would count a concurrent query as a
-        client.
+        The sessions are listed only after the reply has arrived. If both queries ran concurrently, ``srvr`` would count
+        the other query as a client connection.
         """
         connections, missing_hint = await self._list_connections(member) if reply.mode != "looking" else (None, "")
         sessions = None
@@ -294,8 +296,9 @@ class ServerProbes:
     def _estimate_clock_offset(self, member: Member, connections: list[ConnectionInfo]) -> float:
         """Return the offset that converts a time on the server's clock to ours.
 
-        A server on this machine shares our monotonic clock. A remote server does not report its current time, but none
-        of its timestamps is in the future, so the smallest offset seen in any round is the best estimate.
+        A server on this machine shares our monotonic clock. A remote server does not report its current time, so the
+        offset is estimated as our current time minus the server's newest timestamp. That timestamp is in the past, so
+        the estimate can only be too large. The smallest estimate from any round is therefore the best.
         """
         if _is_loopback(member.host):
             return self._clock() - time.monotonic() * 1000
@@ -314,8 +317,8 @@ class ServerProbes:
 def _count_clients(reply: SrvrReply, sessions: tuple[ClientConnection, ...] | None) -> int | None:
     """Return the number of client connections.
 
-    Without a session list, fall back on the count in ``srvr``. That includes monitoring connections, of which only the
-    probe's own can be subtracted.
+    Without a session list, fall back on the count in ``srvr``, minus the probe's own connection. The result may still
+    include connections from other monitoring tools.
     """
     if sessions is not None:
         return len(sessions)

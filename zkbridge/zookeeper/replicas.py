@@ -23,11 +23,11 @@ _ZXID_COUNTER_MASK = 0xFFFFFFFF
 class Replicas:
     """Send the same read to every reachable server.
 
-    Paths are relative to the chroot, and each result maps a server ID to that server's reply.
+    Paths are relative to the chroot. Methods that query all servers return a mapping from server IDs to replies.
     All methods raise `ScanError` if a connection is lost.
 
     Attributes:
-        unavailable: Maps the ID of each server that cannot be read to the reason.
+        unavailable: The reason why each unavailable server cannot be queried, by server ID.
     """
 
     def __init__(self, sessions: Mapping[str, Session], unavailable: Mapping[str, str]) -> None:
@@ -36,24 +36,28 @@ class Replicas:
         self.unavailable = unavailable
 
     async def read(self, paths: Sequence[Path]) -> dict[str, list[MultiReadResult]]:
-        """Return the packed znodes with their complete data, or error codes."""
+        """Read the znodes on every server. Each result is either the complete data and Stat, or an error code."""
         return await self._request(MultiRead(self._to_absolute(paths), preview=MAX_FRAME_BYTES))
 
     async def list_children(self, paths: Sequence[Path]) -> dict[str, list[MultiReadResult]]:
-        """Return the lists of child names, or error codes."""
+        """List the znodes' children on every server. Each result is either a list of names or an error code."""
         return await self._request(MultiRead(children=self._to_absolute(paths)))
 
     async def stat(self, server: str, paths: Sequence[Path]) -> list[MultiReadResult]:
-        """Return the packed Stats on one server, or error codes. Before 3.8.4, ACLs do not restrict this."""
+        """Call ``exists`` for each path on one server. Each result is either a serialized Stat or an error code.
+
+        Before ZooKeeper 3.8.4, ``exists`` does not check ACLs.
+        """
         return await request_all(self._sessions[server], [ExistsRequest(path) for path in self._to_absolute(paths)])
 
     async def synchronize(self) -> None:
-        """Wait until every server has applied all transactions that any earlier reply reflects.
+        """Wait until every server has applied the latest transaction seen in any earlier reply.
 
-        One sync is not enough: the leader answers it at once, possibly before it has applied a commit that a follower
-        has already shown. The sync is therefore repeated until the zxid in every reply header has caught up.
+        A single sync is not enough. The leader answers a sync immediately, even if it has yet to apply a transaction
+        that is already visible on a follower. The sync is therefore repeated until every server's reply header
+        includes that transaction's zxid or a later one.
         """
-        # A zxid with counter 0 is not a transaction. A new leader reports one, but its followers never do.
+        # Skip zxids whose counter is 0. They are not transactions: a new leader reports one, but followers never do.
         zxids = (session.zxid for session in self._sessions.values())
         target_zxid = max((zxid for zxid in zxids if zxid & _ZXID_COUNTER_MASK), default=0)
         deadline = time.monotonic() + CATCH_UP_TIMEOUT_SECONDS
@@ -83,7 +87,7 @@ async def connect_replicas(
     The sessions never reconnect, because a server that has restarted may have a different tree.
 
     Args:
-        create_session: Returns a session whose connect string has only that server.
+        create_session: Returns a session that connects only to the given server.
     """
     sessions = {member: create_session(member) for member in members if member.address_certainty == "known"}
     attempts = {member: _ConnectionAttempt(session) for member, session in sessions.items()}
@@ -123,7 +127,7 @@ def _explain_unavailable(member: Member, session: Session | None) -> str:
 
 
 class _ConnectionAttempt:
-    """Run a session's only connection. ``finished`` is set once it is open or has failed."""
+    """Connect a session once, without reconnecting. ``finished`` is set when the attempt succeeds or fails."""
 
     def __init__(self, session: Session) -> None:
         self.finished = asyncio.Event()

@@ -1,11 +1,12 @@
-"""ZooKeeper requests and the parsers of their replies.
+"""Serialize ZooKeeper requests and parse their replies.
 
-As in kazoo, a request has a ``type``, ``serialize()`` and ``deserialize(body, offset)``. Requests are encoded with
-kazoo, unless kazoo lacks them or they contain an ACL (see `encode_acl`). kazoo encodes an empty string as null, so a
-path must not be empty.
+As in kazoo, a request has a ``type``, ``serialize()`` and ``deserialize(body, offset)``. Most requests use kazoo's
+serializers. The exceptions are requests that kazoo does not support and requests that contain an ACL (see
+`encode_acl`). kazoo encodes an empty string as null, so a path must not be empty.
 
-Replies are parsed here, because kazoo accepts truncated data, fails on names that are not UTF-8, and unpacks every
-Stat. A truncated reply raises `MalformedReplyError` or `struct.error`.
+kazoo's parsers are not used, because they accept truncated data, fail on names that are not UTF-8, and unpack every
+Stat. The parsers in this module return Stats and znodes *packed*, that is, as raw bytes (see `PackedZnode`). They raise
+`MalformedReplyError` or `struct.error` if a reply is truncated.
 """
 
 from __future__ import annotations
@@ -112,7 +113,7 @@ class ExistsRequest(msgspec.Struct, frozen=True):
 
 
 class GetDataRequest(msgspec.Struct, frozen=True):
-    """Return the packed znode, with its data truncated to ``preview`` bytes unless that is None."""
+    """Return the packed znode. If ``preview`` is set, the data is truncated to that many bytes."""
 
     path: str
     preview: int | None = None
@@ -130,7 +131,11 @@ class GetDataRequest(msgspec.Struct, frozen=True):
 
 
 class GetChildrenRequest(msgspec.Struct, frozen=True):
-    """Return the child names. `SessionFilter` does not handle this request, so other modules must use `MultiRead`."""
+    """Return the names of a znode's children.
+
+    `SessionFilter` does not remove hidden znodes from the reply. Outside `zkbridge.zookeeper.multi_read`, use
+    `MultiRead` instead.
+    """
 
     path: str
     type: ClassVar[int] = serialization.GetChildren.type
@@ -144,7 +149,7 @@ class GetChildrenRequest(msgspec.Struct, frozen=True):
 
 
 class GetConfigRequest(msgspec.Struct, frozen=True):
-    """Return the packed `CONFIG_PATH` znode, which the bridge needs even if it is hidden."""
+    """Return the packed znode at `CONFIG_PATH`, even if that path is hidden from users."""
 
     type: ClassVar[int] = GetDataRequest.type
 
@@ -449,7 +454,7 @@ def read_acl(body: bytes, offset: int) -> tuple[list[AclEntry], int]:
 
 @lru_cache(256)
 def _decode_acl(body: bytes) -> tuple[AclEntry, ...]:
-    """Decode a complete ACL. The result is cached because most znodes share a few ACLs."""
+    """Decode a complete ACL. The result is cached because a tree usually has only a few distinct ACLs."""
     acl, offset = read_acl(body, 0)
     if offset != len(body):
         raise MalformedReplyError("an ACL reply that is too long")
@@ -472,7 +477,10 @@ def decode_permissions(perms: int) -> str:
 
 
 def _read_count(body: bytes, offset: int) -> tuple[int, int]:
-    """Return the length of a list and the offset after it. Each element must take at least 8 bytes."""
+    """Read a list's element count, and return it with the offset of the first element.
+
+    The check for truncation assumes that each element takes at least 8 bytes.
+    """
     (count,) = _INT.unpack_from(body, offset)
     if count * 8 > len(body) - offset:
         raise MalformedReplyError("a truncated list in a reply")
@@ -484,7 +492,7 @@ _ERROR = -1
 
 
 class CheckVersion(msgspec.Struct, frozen=True):
-    """Fail the enclosing `Multi` unless the znode's data has ``version``."""
+    """Fail the enclosing `Multi` unless the znode's data version equals ``version``."""
 
     path: str
     version: int
@@ -542,9 +550,10 @@ def find_failed_operation(codes: Sequence[int]) -> int | None:
 
 
 class Reconfig(msgspec.Struct, frozen=True):
-    """Add, change or remove servers if the configuration's ``version`` matches or is -1, and return the new text.
+    """Add, change or remove servers, and return the text of the new configuration.
 
-    ``joining`` has lines such as ``server.4=host:…;…``, and ``leaving`` has server ids.
+    ``joining`` contains lines such as ``server.4=host:…;…``, and ``leaving`` contains server IDs. ``version`` must be
+    either the version of the current configuration or -1.
     """
 
     joining: tuple[str, ...] = ()

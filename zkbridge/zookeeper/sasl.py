@@ -52,7 +52,10 @@ def start_exchange(settings: Sasl, password: str, host: str) -> SaslExchange:
 
 
 class DigestMd5Exchange:
-    """DIGEST-MD5 through pure-sasl, as in kazoo. ``service`` and ``host`` are the same for all servers."""
+    """A DIGEST-MD5 login that uses the pure-sasl package, as kazoo does.
+
+    ``service`` and ``host`` are fixed names that do not depend on which server the client connects to.
+    """
 
     mechanism = "DIGEST-MD5"
 
@@ -83,7 +86,7 @@ class DigestMd5Exchange:
 
 
 class KerberosExchange:
-    """GSSAPI through the gssapi package. After the login, messages are neither signed nor encrypted (RFC 4752)."""
+    """A Kerberos login (RFC 4752) that uses the gssapi package. Later messages are neither signed nor encrypted."""
 
     mechanism = "GSSAPI"
 

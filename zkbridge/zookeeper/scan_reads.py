@@ -13,7 +13,7 @@ from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_AUTH, NO_NODE, format_
 from zkbridge.zookeeper.requests import ZooKeeperRequest
 from zkbridge.zookeeper.session import Session
 
-# Both limits apply per server. For comparison, the mirror's initial load reads more than ten times as fast.
+# Both limits apply per server. For comparison, the bridge's initial load of the tree is over ten times as fast.
 MAX_READS_PER_SECOND = 10_000
 MAX_BYTES_PER_SECOND = 10_000_000
 
@@ -45,12 +45,13 @@ class Throttle:
 
 
 async def request_all(session: Session, requests: Sequence[ZooKeeperRequest]) -> list[Any]:
-    """Send the requests together. Return the value of each reply, or the code `NO_NODE` or `NO_AUTH`.
+    """Send the requests together, and return one result per request.
 
-    This needs no timeout, because the session drops a connection on which a reply is overdue.
+    Each result is either the value of the reply or one of the error codes `NO_NODE` and `NO_AUTH`. No timeout is
+    needed, because the session drops its connection when a reply is overdue.
 
     Raises:
-        ScanError: A request failed in another way.
+        ScanError: A request failed with any other error.
     """
     replies: dict[int, tuple[Any, int]] = {}
     finished = asyncio.Event()

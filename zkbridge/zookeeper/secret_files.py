@@ -13,7 +13,7 @@ class SettingError(ValueError):
 
     Attributes:
         key: The name of the setting, such as 'tls.ca'.
-        reason: What is wrong. It never contains a secret.
+        reason: A description of the error. It never contains a secret.
     """
 
     def __init__(self, key: str, reason: str) -> None:
@@ -39,7 +39,7 @@ def read_text_file(key: str, path: str) -> str:
 
 
 def read_secret_file(key: str, path: str) -> str:
-    """Return the single line of a file, or raise `SettingError`."""
+    """Return the secret in a file. Raise `SettingError` if the file is unreadable or does not have exactly one line."""
     return _require_single_line(key, read_text_file(key, path), path)
 
 

@@ -1,7 +1,7 @@
 """Poll each server for its detailed metrics, its last snapshot and its settings.
 
 The metrics come from ``mntr`` or, if that fails, from AdminServer's ``monitor`` command.
-Each server is polled independently, so that a slow one does not delay the others.
+Each server is polled independently, so that a slow server does not delay the others.
 """
 
 from __future__ import annotations
@@ -29,15 +29,16 @@ from zkbridge.zookeeper.server_settings import SettingsCache
 from zkbridge.zookeeper.tls import TlsContext
 
 POLL_INTERVAL_SECONDS = 5.0
-MIN_POLL_INTERVAL_SECONDS = 2.0  # Limits the early polls that follow a change of a server's role.
+# A change in a server's role triggers an early poll, but polls are always at least this far apart.
+MIN_POLL_INTERVAL_SECONDS = 2.0
 
-# The timeout of each query. A poll takes up to two consecutive queries, or more if it also reads the settings.
+# The timeout for a single query. A poll runs up to two queries in sequence, plus any that read the server's settings.
 QUERY_TIMEOUT_SECONDS = 2.0
 
-# The delay before retrying ``mntr`` if it is not whitelisted. It is long, because the server logs every rejection.
+# How long to wait before retrying ``mntr`` if it is not whitelisted. Retries are rare because each rejection is logged.
 REJECTED_RETRY_SECONDS = 60.0
 
-# Servers report metrics for every top-level znode that was ever written, about 320 bytes each (measured on 3.8).
+# The response grows by about 320 bytes for every top-level znode that was ever written (measured on ZooKeeper 3.8).
 MAX_RESPONSE_BYTES = 4 * 1024 * 1024
 
 _SERVING_MODES = frozenset({"leader", "follower", "observer", "standalone", "read-only", "mute"})
@@ -50,7 +51,7 @@ GetModes = Callable[[], dict[Member, str]]
 
 
 class _NotServingError(Exception):
-    """The server has lost its leader since the last probe."""
+    """The server has stopped serving requests since its mode was last checked."""
 
 
 class _MntrUnavailableError(Exception):
@@ -65,7 +66,11 @@ class _MntrNotWhitelistedError(_MntrUnavailableError):
 
 
 class MetricsReader:
-    """Poll the servers for metrics. ``get_modes`` maps each server that answers ``srvr`` to its mode."""
+    """Poll the servers for metrics.
+
+    Args:
+        get_modes: Returns the mode of each server that answered its latest probe (a periodic ``srvr`` query).
+    """
 
     def __init__(
         self,
@@ -83,7 +88,7 @@ class MetricsReader:
         self._timeout_seconds = timeout_seconds
         self._admin = AdminServerClient(timeout_seconds)
         self._settings = SettingsCache(self._admin, clock, timeout_seconds, tls)
-        # Maps server IDs to the time when they last rejected ``mntr``.
+        # Maps each server's ID to the time when the server last rejected ``mntr``.
         self._mntr_rejections: dict[str, float] = {}
         self._has_probed = asyncio.Event()
 
@@ -108,7 +113,7 @@ class MetricsReader:
             await self.close()
 
     async def poll(self, on_report: Callable[[ServerMetricsReport], None]) -> None:
-        """Poll every serving server once, and deliver each report as soon as it arrives."""
+        """Poll each server that is serving requests. Pass each report to ``on_report`` as soon as it arrives."""
         members = [member for member, mode in self._get_modes().items() if mode in _SERVING_MODES]
         for server_id in self._mntr_rejections.keys() - {member.id for member in members}:
             # The server may restart with a different whitelist.
@@ -138,7 +143,7 @@ class MetricsReader:
         return {member.id: mode for member, mode in self._get_modes().items()}
 
     async def fetch_report(self, member: Member) -> ServerMetricsReport | None:
-        """Return the report of one server, or None if it is no longer serving."""
+        """Return the metrics report for one server, or None if the server is no longer serving requests."""
         try:
             report, (snapshot, missing) = await asyncio.gather(
                 self._fetch_metrics(member), self._fetch_last_snapshot(member)

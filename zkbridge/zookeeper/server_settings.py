@@ -19,19 +19,20 @@ from zkbridge.zookeeper.four_letter_words import (
 )
 from zkbridge.zookeeper.tls import TlsContext
 
-# Polls are rare, because settings change only on restart, and each query makes the server scan its data directories.
+# Poll infrequently. Settings change only on restart, and each query makes the server scan its data directories.
 POLL_INTERVAL_MS = 300_000
 RETRY_INTERVAL_MS = 30_000
 
-# The start time is derived from the uptime and the time of the reply, so it varies between polls.
+# A server's start time is computed from its uptime and the time of the reply, so it varies slightly between polls.
 MAX_START_TIME_JITTER_MS = 2_500
 
 MAX_RESPONSE_BYTES = 65_536
 
 MAX_VALUE_LENGTH = 500
 
-# The settings to show. Maps each name in ``conf`` to the name in AdminServer's response, or to '' if there is no other
-# name. The membership is left out, because it is the content of /zookeeper/config, which can be hidden or unreadable.
+# The settings to show. Maps each name in ``conf`` to the name in AdminServer's response, or to '' if AdminServer has no
+# different name for it. The ensemble's membership is left out, because showing it would reveal the content of
+# /zookeeper/config, which may be hidden or unreadable.
 _SETTING_NAMES = {
     "tickTime": "tick_time",
     "initLimit": "",
@@ -75,9 +76,9 @@ def build_settings(fields: Mapping[str, Any], at: Ms, missing: tuple[MissingMetr
         if (value := texts.get(name) or (admin_name and texts.get(admin_name)))
     }
     numbers = {name: int(value) for name, value in (texts | configuration).items() if _NUMBER.fullmatch(value)}
-    # Only the larger of the two directory sizes is reported. They cannot be added, because dataDir and dataLogDir are
-    # often the same directory. Nor can they be labeled, because servers before 3.8.4 and 3.9.2 swap them
-    # (ZOOKEEPER-4730).
+    # Report only the larger of the two directory sizes. Their sum would be wrong, because dataDir and dataLogDir are
+    # often the same directory. Reporting them separately would be unreliable, because servers before 3.8.4 and 3.9.2
+    # swap the two values (ZOOKEEPER-4730).
     return ServerSettings(
         at,
         {name: numbers[name] for name in _SHARED_SETTINGS if name in numbers},
@@ -109,7 +110,7 @@ class SettingsCache:
         self._entries = {server_id: entry for server_id, entry in self._entries.items() if server_id in server_ids}
 
     async def get(self, member: Member, serving_since: Ms | None) -> ServerSettings:
-        """Return the server's settings. ``serving_since`` is when it took its current role, if that is known."""
+        """Return the server's settings. ``serving_since`` is when the server took its current role, if known."""
         entry = self._entries.get(member.id)
         if entry is not None and self._clock() < entry.expires_at:
             has_restarted = (serving_since or 0) - entry.serving_since > MAX_START_TIME_JITTER_MS

@@ -1,9 +1,13 @@
 """Maintain one session with the ensemble: connect, reconnect, fail over, and report why there is no connection.
 
-Each TCP connection is an *epoch*. The listener is called on the event loop in arrival order, and must not block.
+Each new TCP connection starts an *epoch*, which is unrelated to ZooKeeper's leader epoch. A *round* is one attempt to
+connect to each server in turn.
+
+The `SessionListener` receives events on the event loop, in the order in which they arrived. It must not block.
 
 This module uses kazoo's serialization but not its client, for two reasons. kazoo runs callbacks on two threads, which
-loses the relative order of events and replies. It also fails to detect a dead server while requests are sent steadily.
+loses the relative order of events and replies. kazoo also fails to detect a dead server if the application keeps
+sending requests.
 """
 
 from __future__ import annotations
@@ -39,10 +43,10 @@ log = logging.getLogger(__name__)
 
 LIVENESS_INTERVAL_SECONDS = 0.2
 
-# The timeout of each step, such as connecting or opening the session.
+# The timeout for each step of a connection attempt, such as the TCP handshake or opening the session.
 CONNECT_TIMEOUT_SECONDS = 2.0
 
-# The delay between rounds over all servers. It doubles after each failed round.
+# The delay between rounds of connection attempts. It doubles after each failed round.
 MIN_BACKOFF_SECONDS = 0.1
 MAX_BACKOFF_SECONDS = 1.0
 
@@ -74,7 +78,7 @@ class SessionListener(Protocol):
         """Handle a new connection, which starts a new epoch."""
 
     def event(self, event: WatchEvent) -> None:
-        """Handle a watch event. Its path is relative to the chroot, or '' if it is outside the chroot."""
+        """Handle a watch event. Its path is relative to the chroot, or '' if the znode is outside the chroot."""
 
     def on_disconnected(self, reason: str) -> None:
         """Handle the loss of the connection. All pending requests have already failed with `CONNECTION_LOSS`."""
@@ -91,14 +95,17 @@ class Session:
         hidden: The paths to filter out of all replies and events.
 
     Attributes:
-        admission_check: Can reject a server before its connection is used (see `zkbridge.zookeeper.discovery`).
-        min_zxid: The highest zxid shown so far. Servers that are behind it are rejected, so the mirror never goes back.
+        admission_check: An optional callback that can reject a server before the connection is used (see
+            `zkbridge.zookeeper.discovery`).
+        min_zxid: The highest zxid shown to users so far. Servers with a lower zxid are not used, so that the mirrored
+            tree never reverts to an older state.
         server: The host:port of the current or most recent server.
         timeout_ms: The negotiated session timeout.
-        round_trip_seconds: How long connecting took, which is at least one network round trip.
-        pings_enabled: Clear this to imitate a suspended client. The session then expires after its timeout.
-        problem: Why there is no connection, or what is wrong with it. The listener clears it with `set_problem`.
-        failed_round_started_at: The start time of the last round of connection attempts if they all failed, or else 0.
+        round_trip_seconds: The time that it took to connect. This is an upper bound on the network round-trip time.
+        pings_enabled: Clear this event to imitate a suspended client. The session then expires after its timeout.
+        problem: The current connection problem, if any. The listener is responsible for clearing it with `set_problem`.
+        failed_round_started_at: The start time of the last round in which every connection attempt failed. It is reset
+            to 0 when a connection succeeds.
     """
 
     def __init__(
@@ -163,21 +170,23 @@ class Session:
 
     @property
     def latency_seconds(self) -> float:
-        """How outdated the server's messages can be (see `WireConnection.latency_seconds`)."""
+        """An upper bound on the delay of the server's messages (see `WireConnection.latency_seconds`)."""
         return self._connection.latency_seconds if self._connection is not None else 0.0
 
     def send(self, request: ZooKeeperRequest, callback: ReplyCallback) -> None:
         """Send a request whose paths are absolute.
 
-        ``callback`` is called once, in reply order, and with `CONNECTION_LOSS` if there is no connection. A MultiRead
-        that is retried in parts completes after later requests.
+        ``callback`` is called exactly once. If there is no connection, it receives `CONNECTION_LOSS`.
+
+        Callbacks run in the order of the requests. The exception is a MultiRead that has to be split and retried, which
+        can complete after requests that were sent later.
         """
         if self._connection is not None and isinstance(request, AddWatch):
             self.traffic.watches += 1
         self.send_all([(request, callback)])
 
     def send_all(self, requests: Sequence[tuple[ZooKeeperRequest, ReplyCallback]]) -> None:
-        """Send several requests together. Use `send` for watches, so that they are counted."""
+        """Send several requests together. Use `send` for `AddWatch`, because this method does not count watches."""
         if self._splitter is not None:
             self._splitter.send_all(requests if self._filter is None else list(self._filter.filter_requests(requests)))
             return
@@ -185,7 +194,9 @@ class Session:
             callback(None, CONNECTION_LOSS)
 
     async def request(self, request: ZooKeeperRequest, timeout_seconds: float = 5.0) -> Any:
-        """Send a request and return the reply's value. Awaiting loses the order relative to watch events.
+        """Send a request and return the reply's value.
+
+        Watch events that arrive after the reply may be handled before the caller resumes. Use `send` if order matters.
 
         Raises:
             ZooKeeperError: If the request fails.
@@ -258,7 +269,7 @@ class Session:
                 self._connection.abort("the bridge is shutting down")
 
     async def connect_once(self) -> bool:
-        """Try each server once, and use the first that opens a session until the connection is lost.
+        """Try each server in turn. If one opens a session, use that connection until it is lost.
 
         Returns:
             False if no server opened a session.
@@ -297,7 +308,7 @@ class Session:
             connection.abort("the session was closed")
 
     async def _resolve_addresses(self, attempts: list[Attempt]) -> list[tuple[str, str, int]]:
-        """Resolve all servers to (host, IP address, port) in random order, with the previous server last."""
+        """Return (host, IP address, port) tuples in the order to try them. The most recently used server comes last."""
         loop = asyncio.get_running_loop()
 
         async def resolve(host: str, port: int) -> list[tuple[str, str, int]]:
@@ -311,8 +322,9 @@ class Session:
 
         addresses_by_server = await asyncio.gather(*(resolve(host, port) for host, port in self.hosts.servers))
         addresses = [address for resolved in addresses_by_server for address in sorted(resolved)]
-        # The first connection determines which installation is shown, so it follows the order of the connect string.
-        # A random order could select another installation after each restart, and mix their histories.
+        # Keep the order of the connect string for the first connection. The string may list unrelated ensembles, and
+        # the first connection decides which one is shown. A random order could select a different ensemble after each
+        # restart, which would mix their histories.
         if self.epoch or self.admission_check is None:
             random.shuffle(addresses)
         addresses.sort(key=lambda address: address[1:] == self._last_address)
@@ -322,8 +334,8 @@ class Session:
         """Connect to one server and use the connection until it is lost.
 
         Returns:
-            None after a connection was used, an `Attempt` for a failure with a known cause, or `NoSessionGranted` for
-            one that still has to be diagnosed.
+            None if the connection succeeded. On failure, an `Attempt` if the cause is known, or `NoSessionGranted` if
+            the cause still has to be diagnosed.
         """
         connection = WireConnection(self._clock, self._dispatch_event, self.traffic)
         loop = asyncio.get_running_loop()
@@ -382,7 +394,8 @@ class Session:
         async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
             granted = await connection.handshake(connect)
         if granted.timeout_ms <= 0:
-            # `SessionExpiredError` causes an immediate retry, which would never end if new sessions are refused too.
+            # Raise `SessionExpiredError` only when resuming a session. The caller retries immediately after that error,
+            # so it would loop forever on a server that also refuses new sessions.
             error = SessionExpiredError() if self.id else ConnectionLostError("the server did not open a session")
             self._discard_session()
             raise error
@@ -407,7 +420,8 @@ class Session:
                 )
         finally:
             if not is_admitted:
-                # Forget the session, because the admission check trusts any server on which a session is resumed.
+                # The admission check trusts any server that resumes the session. Discard the session so that the
+                # rejected server cannot pass the check on the next attempt.
                 self._discard_session()
         return is_admitted
 
@@ -470,7 +484,7 @@ class Session:
 
 
 async def _sleep_with_jitter(max_seconds: float) -> None:
-    """Sleep for a random time, so that bridges that lost the same server do not all hit the next one together."""
+    """Sleep for a random time, so that bridges do not all reconnect at once after a server fails."""
     await asyncio.sleep(max_seconds * random.uniform(0.5, 1.0))  # noqa: S311 - Not used for security.
 
 

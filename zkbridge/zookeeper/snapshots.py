@@ -1,6 +1,6 @@
-"""Parse the body of a snapshot, as servers write it to a file and send it in a SNAP sync.
+"""Parse the body of a ZooKeeper snapshot. Snapshot files and SNAP syncs use the same encoding.
 
-The body has the sessions, the ACLs and the znodes, in that order (``SerializeUtils.serializeSnapshot``).
+The body contains the sessions, the ACLs and the znodes, in that order (``SerializeUtils.serializeSnapshot``).
 """
 
 from __future__ import annotations
@@ -18,15 +18,16 @@ Acl = tuple[AclEntry, ...]
 # A znode in the snapshot's encoding: the length of its data (-1 for null), the data, and STORED_FIELDS.
 StoredZnode = bytes
 
-# ACL id, czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, pzxid. This cversion is the sequence counter.
+# ACL ID, czxid, mzxid, ctime, mtime, version, cversion, aversion, ephemeralOwner and pzxid. Unlike the cversion that
+# clients see, the stored cversion is the counter from which sequential children get their numbers.
 STORED_FIELDS = struct.Struct("!qqqqqiiiqq")
-SESSION = struct.Struct("!qi")  # Id and timeout in ms.
+SESSION = struct.Struct("!qi")  # The session ID and the timeout in ms.
 
 # This ID stands for the open ACL, which a snapshot never lists explicitly.
 OPEN_ACL_ID = -1
 
 _INT = struct.Struct("!i")
-_ACL_HEADER = struct.Struct("!qi")  # Id and number of entries.
+_ACL_HEADER = struct.Struct("!qi")  # The ACL ID and the number of entries.
 _ACL_ID_AVERSION_AND_OWNER = struct.Struct("!q40xiq")
 
 Buffer = bytes | bytearray
@@ -37,7 +38,7 @@ class IncompleteData(Exception):
 
 
 class FieldLengthError(MalformedReplyError):
-    """A string or buffer has an impossible length, or one above the limit."""
+    """The length of a string or buffer is invalid or exceeds the limit."""
 
     def __init__(self, length: int) -> None:
         super().__init__(f"a field of {length:,} bytes")
@@ -49,13 +50,13 @@ class NullFieldError(MalformedReplyError):
 
 
 class SnapshotParser:
-    """An incremental parser, which retains the sessions and the ACLs, and passes each znode to ``on_znode``.
+    """Parse a snapshot incrementally. Store the sessions and the ACLs, and pass each znode to ``on_znode``.
 
     Attributes:
         sessions: Maps each session ID to its timeout in ms.
-        acls: Maps IDs to ACLs. The ACL of a znode can be missing if the znode was written during the snapshot.
-        record_count: The number of sessions, ACLs and znodes so far.
-        offset: How far the last buffer has been parsed. This is valid even after an error.
+        acls: Maps IDs to ACLs. A znode's ACL can be missing if the znode changed while the snapshot was being taken.
+        record_count: The number of sessions, ACLs and znodes parsed so far.
+        offset: The position that parsing has reached in the most recent buffer. It is valid even after an error.
     """
 
     def __init__(self, on_znode: Callable[[Path, StoredZnode], None], max_field_bytes: int) -> None:
@@ -70,7 +71,7 @@ class SnapshotParser:
         self._read_next: Callable[[Buffer], None] = self._read_session_count
 
     def parse(self, buffer: Buffer, offset: int) -> int:
-        """Parse the complete records from ``offset`` on, and return the offset after them.
+        """Parse all complete records, starting at ``offset``. Return the offset of the first unparsed byte.
 
         Raises:
             MalformedReplyError: If the data is not a snapshot.
@@ -110,7 +111,7 @@ class SnapshotParser:
             for _ in range(entry_count):
                 end = skip_field(buffer, end + _INT.size, self._max_field_bytes)  # The permissions and the scheme.
                 end = skip_field(buffer, end, self._max_field_bytes)  # The id.
-                if end - self.offset > self._max_field_bytes:  # A real ACL fits into a single request.
+                if end - self.offset > self._max_field_bytes:  # A valid ACL cannot be larger than one request.
                     raise FieldLengthError(end - self.offset)
             self.acls[acl_id] = tuple(read_acl(bytes(buffer[self.offset + 8 : end]), 0)[0])
             self.offset = end
@@ -119,7 +120,7 @@ class SnapshotParser:
         self._read_next = self._read_znodes
 
     def _read_znodes(self, buffer: Buffer) -> None:
-        """Parse all complete znodes. The loop is inlined because there can be a million of them."""
+        """Parse all complete znodes. For speed, this avoids the helper functions: there can be a million znodes."""
         unpack_length = _INT.unpack_from
         max_field_bytes = self._max_field_bytes
         size = len(buffer)
@@ -129,7 +130,7 @@ class SnapshotParser:
             if not -1 <= path_length <= max_field_bytes:
                 raise FieldLengthError(path_length)
             path_end = start + path_length if path_length > 0 else start
-            if path_length == 1 and buffer[start:path_end] == b"/":  # This ends the list. The root's path is "".
+            if path_length == 1 and buffer[start:path_end] == b"/":  # "/" marks the end. The root is stored as "".
                 self.offset = path_end
                 self.is_done = True
                 return

@@ -33,9 +33,12 @@ _FIELD = re.compile(r"^([A-Za-z/ ]{3,40}): ?(.*)$", re.MULTILINE)
 
 
 class SrvrReply(msgspec.Struct, frozen=True):
-    """A parsed response to ``srvr``. Counters and latencies (in ms) restart when the server takes a new role.
+    """A parsed response to ``srvr``.
 
-    The mode is 'looking' if the server has no leader and is not serving, and 'mute' if it rejects the word.
+    Latencies are in milliseconds. The server resets its counters and latencies when its role changes.
+
+    ``mode`` is 'looking' if the server is not serving because it has no leader. It is 'mute' if the server rejects the
+    ``srvr`` command.
     """
 
     mode: Mode
@@ -50,10 +53,10 @@ class SrvrReply(msgspec.Struct, frozen=True):
     received: int | None = None  # The number of packets received.
 
     def continues(self, previous: SrvrReply) -> bool:
-        """Return whether this reply can come from the same server as ``previous``, without a restart or an election."""
+        """Return False if this reply shows a restart, an election or a different server since ``previous``."""
         counters = ((self.received, previous.received), (self.zxid, previous.zxid))
-        went_back = any(now is not None and before is not None and now < before for now, before in counters)
-        return (self.mode, self.version) == (previous.mode, previous.version) and not went_back
+        has_decreased = any(now is not None and before is not None and now < before for now, before in counters)
+        return (self.mode, self.version) == (previous.mode, previous.version) and not has_decreased
 
     @property
     def is_too_old(self) -> bool:

@@ -1,7 +1,7 @@
-"""Align periodic timers, so that they expire together.
+"""Align periodic timers, so that they fire together.
 
-An idle bridge spends more CPU time on waking up than on most of its periodic checks. Prefer intervals that are
-multiples of the bridge's tick, which is 0.2 s.
+For an idle bridge, waking up costs more CPU time than most periodic checks do, and aligned timers share one wakeup.
+Prefer intervals that are multiples of the bridge's tick interval, which is 0.2 s.
 """
 
 import time

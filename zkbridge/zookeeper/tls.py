@@ -39,8 +39,8 @@ class TlsContext:
     """An SSL context that is reloaded when its files change. If the new files are unusable, the old context is kept.
 
     Attributes:
-        client_certificate: The validity of the loaded client certificate, or None if there is none.
-        server_certificates: Maps (host, port) to the validity of the certificate that the server last presented.
+        client_certificate: The validity period of the client certificate, or None if no certificate is loaded.
+        server_certificates: Maps (host, port) to the validity period of the certificate that the server last presented.
 
     Raises:
         SettingError: If the files are unusable at startup.
@@ -68,7 +68,7 @@ class TlsContext:
         return self._context
 
     def record_server_certificate(self, host: str, port: int, certificate: dict[str, Any]) -> None:
-        """Remember the validity of a verified certificate, given as the result of `ssl.SSLSocket.getpeercert`."""
+        """Record the validity period of a verified certificate, as returned by `ssl.SSLSocket.getpeercert`."""
         self.server_certificates[host, port] = CertificateValidity(
             ssl.cert_time_to_seconds(certificate["notBefore"]) * 1000,
             ssl.cert_time_to_seconds(certificate["notAfter"]) * 1000,
@@ -114,7 +114,10 @@ def _explain_certificate_error(error: ssl.SSLCertVerificationError) -> tuple[Tls
 
 
 def _read_validity(path: str) -> CertificateValidity | None:
-    """Return the validity of the earliest-expiring certificate in a chain file, or None if there is none."""
+    """Return the validity period of the certificate that expires first in a chain file.
+
+    Return None if ``path`` is empty or the file cannot be parsed.
+    """
     if not path:
         return None
     from cryptography import x509  # Imported here to save memory in bridges that have no client certificate.

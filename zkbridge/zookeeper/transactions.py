@@ -1,4 +1,4 @@
-"""Parse transaction records, as servers write them to their logs and send them to each other.
+"""Parse the transaction records that ZooKeeper servers write to their logs and send to each other.
 
 A record has a header, a type-specific body and, since ZooKeeper 3.6, a digest of the tree.
 """
@@ -17,11 +17,11 @@ from zkbridge.protocol.znodes import ZnodeKind
 from zkbridge.zookeeper.requests import MalformedReplyError, encode_acl, read_acl
 from zkbridge.zookeeper.snapshots import FieldLengthError
 
-_TXN_HEADER = struct.Struct("!qiqqi")  # Session, cxid, zxid, time, type. It is unique for each transaction.
+_TXN_HEADER = struct.Struct("!qiqqi")  # Session, cxid, zxid, time, type. No two transactions have the same header.
 TXN_HEADER_BYTES = _TXN_HEADER.size
 _INT = struct.Struct("!i")
 _LONG = struct.Struct("!q")
-_OPERATION_HEADER = struct.Struct("!ii")  # Type and length, within a multi.
+_OPERATION_HEADER = struct.Struct("!ii")  # The type and length of one operation in a multi.
 _DIGEST = struct.Struct("!iq")  # Version and value.
 _DIGEST_VERSION = 2
 _ENCODED_OPEN_ACL = encode_acl(OPEN_ACL)
@@ -54,7 +54,8 @@ def zxid_of(record: bytes) -> int:
 def parse_transaction(record: bytes) -> Transaction:
     """Parse one record. A failed request yields a transaction without writes.
 
-    A closeSession transaction has only the deletions that the record lists. Before ZooKeeper 3.6, records list none.
+    For a closeSession record, the result includes a deletion for each ephemeral znode that the record lists. Before
+    ZooKeeper 3.6, these records do not list any.
 
     Raises:
         MalformedReplyError: If the record is truncated or has an unknown type.
@@ -87,7 +88,7 @@ def parse_transaction_and_digest(record: bytes) -> tuple[Transaction, int | None
 
 
 def _parse_writes(kind: int, record: bytes, offset: int) -> tuple[tuple[Write, ...], int]:
-    """Return the writes in the body of a transaction, and the offset after it."""
+    """Return the writes in the body of a transaction, and the offset at which the body ends."""
     if kind in _SET_DATA_TYPES:
         path, offset = _parse_path(record, offset)
         data, offset = _parse_data(record, offset)
@@ -169,7 +170,7 @@ def _parse_acl(record: bytes, offset: int) -> tuple[tuple[AclEntry, ...], int]:
 def _parse_closed_ephemerals(record: bytes, start: int) -> tuple[list[Path], int]:
     """Return the paths that a closeSession record lists, and the offset after them.
 
-    In older formats, only a digest or nothing follows the header.
+    Older formats have no list of paths: the header is followed by a digest, or by nothing. The list is then empty.
     """
     try:
         (count,) = _INT.unpack_from(record, start)
@@ -186,7 +187,7 @@ def _parse_closed_ephemerals(record: bytes, start: int) -> tuple[list[Path], int
 
 
 class ZnodeTracker:
-    """Track the state that is needed to interpret transactions: the owners of ephemeral znodes, and unreadable znodes.
+    """Track who owns each ephemeral znode and which znodes are unreadable, in order to interpret transactions.
 
     Paths are absolute. ``may_read`` returns whether an ACL lets Zooscope read the data.
     """
@@ -204,8 +205,8 @@ class ZnodeTracker:
     def process(self, transaction: Transaction) -> Transaction:
         """Update the state, and return the transaction as Zooscope should see it.
 
-        Unreadable data is removed. If the transaction closes a session, the deletions of any ephemeral znodes that it
-        does not list are added.
+        Data that Zooscope is not allowed to read is removed. If the transaction closes a session, a deletion is added
+        for each of the session's ephemeral znodes that the transaction does not already list.
         """
         writes = transaction.writes
         if transaction.closes_session:
@@ -243,7 +244,7 @@ class ZnodeTracker:
 
 
 def strip_data(write: Write) -> Write:
-    """Return a copy of the write that has only the length of its data."""
+    """Return a copy of the write without its data. The length of the data is preserved."""
     if write.is_data_unknown:
         return write
     length = -1 if write.data is None else len(write.data)

@@ -1,7 +1,7 @@
 """List the watches on all servers, through AdminServer or the four-letter word ``wchp``.
 
-A server has to scan all its watches to answer, so only lab servers are polled. Concurrent requests share one query, and
-its result is cached briefly.
+A server has to scan all its watches to answer, which is expensive. Only the lab's servers are therefore polled
+periodically; other servers are queried on demand. Concurrent requests share one query, whose result is cached briefly.
 """
 
 from __future__ import annotations
@@ -19,7 +19,8 @@ from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError
 from zkbridge.zookeeper.client_lists import ListingError
 from zkbridge.zookeeper.tls import TlsContext
 
-QUERY_TIMEOUT_SECONDS = 3.0  # Per query. Each server gets two: one to count the watches, and one to list them.
+# The timeout for a single query. Each server receives two queries: one to count the watches, and one to list them.
+QUERY_TIMEOUT_SECONDS = 3.0
 DEFAULT_MAX_AGE_MS = 3_000.0
 
 # Listing more watches than this would slow down the server's clients.
@@ -32,7 +33,8 @@ _WHITELIST_HINT = "wchs and wchp in 4lw.commands.whitelist"
 class ServerWatches(msgspec.Struct, frozen=True):
     """The watches on one server.
 
-    ``watchers`` maps absolute paths to the sessions that watch them. If it is None, ``problem`` has the reason.
+    ``watchers`` maps absolute paths to the sessions that watch them. If the query failed, ``watchers`` is None and
+    ``problem`` explains why.
     """
 
     member: Member
@@ -42,7 +44,7 @@ class ServerWatches(msgspec.Struct, frozen=True):
 
 
 class WatchListing(msgspec.Struct, frozen=True):
-    """The watches on all servers. ``zxid`` is the highest one that was known before the query."""
+    """The watches on all servers. ``zxid`` is the highest zxid that Zooscope knew of when the query started."""
 
     at: Ms
     duration_ms: float

@@ -2,15 +2,21 @@
 
     python -m zkbridge.lab.classroom.participants --lab RUN_DIRECTORY
 
-A participant's phone only displays a page. This process holds the sessions for the whole class. Each participant is a
-candidate in the election ``/class``: it owns an ephemeral sequential znode and watches its predecessor. The lab's nodes
-use a different election, so participants never affect them.
+A participant is a student who joins from a phone. The phone only displays a page, and this process holds the sessions
+for the whole class. Each participant is a candidate in the leader election under ``/class``: it owns an ephemeral
+sequential znode and watches its predecessor. The lab's nodes use a different election, so participants never affect
+them.
 
-A participant is awake while its browser sends heartbeats. Otherwise this process stops pinging for its session and
-ignores its events, so ZooKeeper expires the session as it would for a paused process. A participant that wakes up in
-time keeps its session. One that wakes up later gets a new session and rejoins at the end of the line.
+A participant is *awake* while its browser sends heartbeats. When the heartbeats stop, the participant is *asleep*: this
+process stops sending pings on the session and ignores the session's events. ZooKeeper then expires the session, as it
+would for a paused process. A participant that wakes up before the expiry keeps its session. One that wakes up later
+gets a new session and rejoins as the last candidate.
 
-The bridge sends one request per connection to a Unix socket. The ``follow`` request streams the ``classroom`` topic.
+The bridge connects to this process over a Unix socket and sends one request per connection. The response to a
+``follow`` request is a stream of values of the ``classroom`` topic.
+
+Two names in this module are unrelated to ZooKeeper's server roles. A *follower* is a connection that has sent a
+``follow`` request, and the *observer* is an extra session that watches all candidate znodes.
 """
 
 from __future__ import annotations
@@ -66,7 +72,7 @@ from zkbridge.zookeeper.session import Session, ZooKeeperError
 # Participants use the same session timeout as the lab's nodes.
 SESSION_TIMEOUT_SECONDS = 4.0
 
-# How often a session checks whether to ping. It is coarse because there are hundreds of sessions.
+# How often a session checks whether a ping is due. The interval is long because there are hundreds of sessions.
 SESSION_TICK_SECONDS = 1.0
 
 # A participant counts as asleep when its browser has sent no heartbeat for this long.
@@ -87,7 +93,8 @@ WAVE_MIN_DEPARTURES = 4
 # A URL on this site: a single '/', followed by printable ASCII characters other than spaces and backslashes.
 LOCAL_URL = re.compile(r"/(?!/)[!-\[\]-~]{0,2000}")
 
-# The ensemble is reported as unreachable after this long without a connection. A failover between servers is faster.
+# The ensemble is reported as unreachable after this long without a connection. Reconnecting to another server takes
+# less time than this, so it is not reported.
 UNREACHABLE_AFTER_MS = 1_000.0
 
 RETRY_DELAY_SECONDS = 0.25
@@ -99,7 +106,7 @@ JOIN_BATCH_SECONDS = 0.5
 MIN_PUBLISH_INTERVAL_SECONDS = 0.02
 
 # Each update costs one WebSocket frame per participant. While a large class is joining, updates are throttled to this
-# rate, so that they do not slow down the sign-ins. With 300 participants, that allows one update every 150 ms.
+# frame rate so that they do not slow down the sign-ins. With 300 participants, the limit is one update every 150 ms.
 MAX_JOIN_FRAMES_PER_SECOND = 2_000
 
 STATE_FILE = "class.json"
@@ -112,7 +119,10 @@ def clock() -> Ms:
 
 
 class SavedState(msgspec.Struct):
-    """The state on disk, which lets the class continue if this process is killed. It may be a second out of date."""
+    """The state that is saved to disk so that the class can continue after this process is killed.
+
+    The saved state can be up to a second out of date.
+    """
 
     is_open: bool = True
     shown_url: str = ""
@@ -122,7 +132,7 @@ class SavedState(msgspec.Struct):
 
 
 class SessionFactory:
-    """Create sessions with the lab's servers, which may be added or removed at any time."""
+    """Create ZooKeeper sessions for the lab's ensemble, whose list of servers can change at any time."""
 
     def __init__(self, run_dir: Path) -> None:
         self.run_dir = run_dir
@@ -152,9 +162,9 @@ class Candidate:
     """One participant in the election. It also receives the callbacks of the participant's ZooKeeper session.
 
     Attributes:
-        phone: The published state. Its ``since`` is 0 until the first znode is created.
+        phone: The participant's entry in the ``classroom`` topic. ``phone.since`` is 0 until the first znode exists.
         path: The candidate znode, or '' if there is none.
-        session: None while the participant is not taking part.
+        session: The ZooKeeper session, or None if the participant has not joined or has left.
     """
 
     def __init__(self, election: ClassroomElection, login: str, name: str) -> None:
@@ -170,7 +180,7 @@ class Candidate:
         self.join_requested_at: Ms = 0
         self.session: Session | None = None
         self._session_id = 0
-        # True while a create request is unanswered, because the znode then may or may not exist.
+        # True while a create request is unanswered. In that state, the znode may or may not exist.
         self._is_create_unconfirmed = False
         self._recheck = asyncio.Event()
         self._tasks: list[asyncio.Task[None]] = []
@@ -209,7 +219,7 @@ class Candidate:
             return
         self.silent_since = None
         self.session.pings_enabled.set()
-        # Rechecking sends a request immediately, which keeps a surviving session alive as a ping would.
+        # The recheck sends a request immediately. If the session has not expired yet, that request keeps it alive.
         self._recheck.set()
 
     async def leave(self, reason: DepartureReason) -> None:
@@ -264,8 +274,8 @@ class Candidate:
     async def _keep_connected(self, session: Session) -> None:
         """Reconnect whenever the participant is awake.
 
-        During an outage only the observer session retries, because hundreds of clients would delay the servers' leader
-        election.
+        During an outage, only the observer session tries to reconnect. Connection attempts from hundreds of clients
+        would delay the servers' leader election.
         """
         while True:
             await self._election.connected.wait()
@@ -293,7 +303,7 @@ class Candidate:
                     self._recheck.set()
 
     async def _run_election(self, session: Session) -> None:
-        """Create the candidate znode if needed, and then lead or watch the predecessor."""
+        """Create the candidate znode if needed, and then either become the leader or watch the predecessor."""
         if not self.path:
             await self._create_znode(session)
         while True:
@@ -374,7 +384,7 @@ async def list_candidates(session: Session) -> list[str]:
 class ClassroomElection:
     """The state of the class: its participants, their election and the poll.
 
-    It has an additional ZooKeeper session, the observer, which is notified of every deletion of a candidate znode.
+    The election has a ZooKeeper session of its own, the observer, which is notified when a candidate znode is deleted.
     """
 
     def __init__(self, session_factory: SessionFactory) -> None:
@@ -385,7 +395,7 @@ class ClassroomElection:
         self.shown_url = ""
         self._saved_json = b""
         self._notify_timer: asyncio.TimerHandle | None = None
-        # One event for each ``follow`` request. All of them are set after each change.
+        # One event for each ``follow`` request. All these events are set whenever the state changes.
         self.followers: set[asyncio.Event] = set()
         self._by_login: dict[str, Candidate] = {}
         self._by_path: dict[str, Candidate] = {}
@@ -456,7 +466,7 @@ class ClassroomElection:
         """Return whether ``login`` is allowed to join and vote.
 
         An open class accepts everyone. A closed class accepts only the logins that joined while it was open, because
-        anyone with the invite link can create new logins. After `end`, those logins are not accepted either.
+        anyone with the invite link can create new logins. After `end` is called, earlier participants are rejected too.
         """
         if self.is_open:
             return True
@@ -464,7 +474,7 @@ class ClassroomElection:
         return candidate is not None and (candidate.session is not None or candidate.phone.reason != "dismissed")
 
     def vote(self, answer: AnswerQuestion) -> None:
-        """Record or change a vote. Raise `CommandError` if it is not accepted."""
+        """Record or change a vote. Raise `CommandError` if the vote is not accepted."""
         if not self.can_participate(answer.actor):
             message = "The class is closed, so only participants who have already joined can vote."
             raise CommandError("invalid-state", message, "Ask the lecturer to open the class.")
@@ -472,7 +482,7 @@ class ClassroomElection:
         self.notify_followers()
 
     def join(self, login: str) -> str:
-        """Add ``login`` to the election and return its nickname. Raise `CommandError` if it is not admitted."""
+        """Add ``login`` to the election and return its nickname. Raise `CommandError` if the user cannot join."""
         now = clock()
         candidate = self._by_login.get(login)
         if not self.can_participate(login):
@@ -494,25 +504,27 @@ class ClassroomElection:
     def _ensure_capacity(self, now: Ms) -> None:
         """If the class is full, evict the participant that has been idle longest.
 
-        Raise `CommandError` if none is idle.
+        Raise `CommandError` if the class is full and no participant is idle.
         """
         active = [participant for participant in self._by_login.values() if participant.session is not None]
         if len(active) < MAX_PARTICIPANTS:
             return
-        idlest = min(active, key=lambda participant: max(participant.last_heartbeat_at, participant.join_requested_at))
-        if now - max(idlest.last_heartbeat_at, idlest.join_requested_at) < HEARTBEAT_TIMEOUT_MS:
+        longest_idle = min(
+            active, key=lambda participant: max(participant.last_heartbeat_at, participant.join_requested_at)
+        )
+        if now - max(longest_idle.last_heartbeat_at, longest_idle.join_requested_at) < HEARTBEAT_TIMEOUT_MS:
             raise CommandError("too-many", f"The class is full ({MAX_PARTICIPANTS} phones).")
-        self._spawn(idlest.withdraw("asleep"))
+        self._spawn(longest_idle.withdraw("asleep"))
 
     def get_participant(self, login: str) -> Candidate:
-        """Return the candidate of ``login``. Raise `CommandError` if it has not joined."""
+        """Return the candidate of ``login``. Raise `CommandError` if that user has not joined."""
         candidate = self._by_login.get(login)
         if candidate is None or candidate.session is None:
             raise CommandError("invalid-state", "You have not joined the class.")
         return candidate
 
     async def end(self) -> None:
-        """Close the class and all sessions, and revoke every admission, including those of former participants."""
+        """Close the class and every participant's session. Nobody can rejoin until the class is reopened."""
         self.is_open = False
         candidates = list(self._by_login.values())
         await asyncio.gather(*(participant.leave("dismissed") for participant in candidates))
@@ -520,7 +532,7 @@ class ClassroomElection:
             candidate.update(reason="dismissed")
 
     def record_heartbeats(self, logins: Collection[str]) -> None:
-        """Record a heartbeat for each of ``logins``, and put participants without a recent one to sleep."""
+        """Record a heartbeat for each of ``logins``, and mark participants without a recent heartbeat as asleep."""
         now = clock()
         for login in logins:
             candidate = self._by_login.get(login)
@@ -540,7 +552,7 @@ class ClassroomElection:
                 candidate.fall_silent("asleep")
 
     def tick(self) -> None:
-        """Refresh the server list, publish and save. Call this about once a second."""
+        """Refresh the server list, and then publish and save the state. Call this about once a second."""
         hosts = self.session_factory.reload_hosts()
         for session in (self._observer, *(participant.session for participant in self._by_login.values())):
             if session is not None:
@@ -580,7 +592,10 @@ class ClassroomElection:
             await self._observer.close()
 
     def _prune_departed(self, now: Ms) -> None:
-        """Release the nicknames of participants who left long ago. If all are taken, also release the oldest one."""
+        """Release the nicknames of participants who left long ago.
+
+        If every nickname is taken, release the nickname of the participant who left first, however recently that was.
+        """
         departed = sorted(
             (participant for participant in self._by_login.values() if participant.session is None),
             key=lambda participant: participant.phone.since,
@@ -598,7 +613,8 @@ class ClassroomElection:
             state="in", since=clock(), number=number, watches="", fired_at=None, fired_by="", immediate=False
         )
         for participant in self._by_path.values():
-            if participant.watched_path == candidate.path:  # The successor saw the znode before the create returned.
+            # The successor may have started watching the znode before the create request returned.
+            if participant.watched_path == candidate.path:
                 participant.update(watches=candidate.name, immediate=False)
 
     def get_nickname(self, path: str) -> str:
@@ -663,8 +679,8 @@ class ClassroomElection:
         """Ignore connection problems, which the ``status`` topic already reports."""
 
     async def _reconcile(self, observer: Session) -> None:
-        """Watch the election again, and detect the deletions that happened while disconnected."""
-        with contextlib.suppress(ZooKeeperError, TimeoutError):  # This runs again after the reconnection.
+        """Restore the watch on the election, and detect the deletions that the observer missed while disconnected."""
+        with contextlib.suppress(ZooKeeperError, TimeoutError):  # This method runs again after reconnecting.
             await observer.request(AddWatch(CLASSROOM_PATH))
             known_paths = list(self._by_path)
             try:

@@ -12,24 +12,28 @@ import msgspec
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, CloseVoting, Question
 
-# The limit for a question's text and for its explanation.
+# The maximum length of a question's text. The same limit applies separately to the explanation of the answer.
 MAX_TEXT_LENGTH = 400
 
 MAX_OPTION_LENGTH = 160
 
-# Voting does not require joining the election, so the participant limit does not bound the number of answers.
+# Answers need their own limit. The limit on participants applies only to the classroom's leader election, and users can
+# answer a question without joining that election.
 MAX_ANSWERS = 2_000
 
 
 class Poll(msgspec.Struct):
-    """The current question and its votes. The correct option is supplied only when voting closes, so it cannot leak."""
+    """The current question and its votes.
+
+    The poll learns the correct option only when voting closes, so the correct option cannot leak to voters.
+    """
 
     question: Question | None = None
-    # Maps each login to the letter of the option that it chose.
+    # Maps each voter's login to the letter of the chosen option.
     answers: dict[str, str] = {}
 
     def value(self, logins: Collection[str]) -> Question | None:
-        """Return the public view of the question. ``logins`` are the participants who have joined the election."""
+        """Return the public view of the question. ``logins`` lists the users in the classroom's leader election."""
         if self.question is None:
             return None
         answers = dict(sorted(Counter(self.answers.values()).items()))
@@ -63,7 +67,7 @@ class Poll(msgspec.Struct):
         self.answers[request.actor] = request.option
 
     def get_answer(self, login: str) -> tuple[str, str]:
-        """Return the question ID and the letter that ``login`` chose, or two empty strings if it has not answered."""
+        """Return the question ID and the letter that the user chose. Both are empty if the user has not answered."""
         if self.question is None or login not in self.answers:
             return "", ""
         return self.question.id, self.answers[login]

@@ -1,6 +1,9 @@
-"""Scripted demonstrations for a class. They use only the commands and topics that are available to a user.
+"""Scenarios: scripted demonstrations for teaching. They use only the commands and topics that are available to users.
 
-`engine` runs them, `restore` resets the lab afterward, and `audience` puts their questions to the classroom. They are
-written against `script`, `driver` and `results`, with helpers from `elections` and `watcher`. Every other module
-defines one scenario.
+- `engine` runs a scenario, and `restore` resets the lab afterward.
+- `audience` asks the students a scenario's questions.
+- `script`, `driver` and `results` provide the API for writing scenarios.
+- `elections` and `watcher` contain shared helpers.
+
+Each of the other modules defines one scenario.
 """

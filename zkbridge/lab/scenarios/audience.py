@@ -1,4 +1,4 @@
-"""Put a scenario's questions to the classroom."""
+"""Show a scenario's quiz questions as classroom polls, in which students vote from their phones."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from zkbridge.protocol.topics import Topic, parse_topic
 
 POLL_INTERVAL_SECONDS = 0.05
 
-# How long a new question may take to appear in the topic.
+# How long to wait for a new question to appear in the ``classroom`` topic.
 PUBLISH_TIMEOUT_SECONDS = 5.0
 
-# After this time, a scenario continues without waiting for the lecturer, who may have forgotten about it.
+# If the lecturer does not close a vote or dismiss an answer within this time, the scenario continues anyway.
 LECTURER_TIMEOUT_SECONDS = 600.0
 
 
@@ -34,8 +34,8 @@ class Audience:
         self._tasks: set[asyncio.Task[Any]] = set()
 
     async def wait_for_votes(self, scenario_question: ScenarioQuestion) -> None:
-        """Ask the class and wait until the lecturer closes the vote. Return immediately if no participant is awake."""
-        if not _has_awake_participant(self._read_classroom()):
+        """Ask the class and wait until the lecturer closes the vote. Return immediately if no participant is active."""
+        if not _has_active_participant(self._read_classroom()):
             return
         response = await self._call(
             "classroom.question",
@@ -57,7 +57,7 @@ class Audience:
             await self._call("classroom.question.close")
 
     async def wait_for_discussion(self) -> bool:
-        """Keep the scenario paused until the lecturer dismisses a revealed answer, and return whether there was one."""
+        """Wait until the lecturer dismisses the revealed answer. Return False immediately if no answer is shown."""
         if not self._is_answer_revealed or self._get_own_question() is None:
             return False
         await self._wait_until(lambda: self._get_own_question() is None, LECTURER_TIMEOUT_SECONDS)
@@ -65,7 +65,7 @@ class Audience:
         return True
 
     def on_run_changed(self, run: ScenarioRun | None) -> None:
-        """Reveal the answer as soon as the scenario has observed it, and remove the question when the run ends."""
+        """Reveal the correct answer once the scenario has determined it, and remove the question when the run ends."""
         if run is None or self._get_own_question() is None:
             return
         if run.state != "running":
@@ -92,10 +92,10 @@ class Audience:
         return value
 
     async def _wait_until(self, condition: Callable[[], bool], timeout_seconds: float) -> None:
-        """Wait until ``condition`` holds, the timeout expires, or no participant is awake."""
+        """Wait until ``condition`` holds, the timeout expires, or no participant is active."""
         deadline = time.monotonic() + timeout_seconds
         while time.monotonic() < deadline:
-            if condition() or not _has_awake_participant(self._read_classroom()):
+            if condition() or not _has_active_participant(self._read_classroom()):
                 return
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
@@ -105,9 +105,9 @@ class Audience:
         task.add_done_callback(self._tasks.discard)
 
     async def _call(self, method: str, **params: Any) -> dict[str, Any]:
-        """Execute a call and return its value. A refusal returns {}, so the scenario continues without the poll."""
+        """Execute a call and return its value. If it fails, return {} so that the scenario can continue."""
         return (await self._dispatch(Call(0, method, params, "scenario"))).value or {}
 
 
-def _has_awake_participant(classroom: Classroom) -> bool:
+def _has_active_participant(classroom: Classroom) -> bool:
     return any(phone.state == "in" for phone in classroom.phones.values())

@@ -1,4 +1,8 @@
-"""The interface through which a scenario observes and controls the lab."""
+"""The interface through which a scenario observes and controls the lab.
+
+A scenario reads topics, which are the values that browsers subscribe to. It acts by making calls, which are the
+commands that users send to the bridge. A node is a client process of the lab.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +33,7 @@ from zkbridge.protocol.workload import Workload
 from zkbridge.protocol.znodes import Children
 from zkbridge.zookeeper.session import Session
 
-# Measured durations do not depend on this interval, because they come from timestamps in records and topics.
+# Measured durations do not depend on this interval, because they are computed from recorded timestamps.
 POLL_INTERVAL_SECONDS = 0.02
 
 TIMEOUT_SCALE_VARIABLE = "ZOOSCOPE_TIMEOUT_SCALE"
@@ -55,20 +59,20 @@ async def do_nothing(argument: object) -> None:
 
 
 async def skip_discussion() -> bool:
-    """Report that there is no answer to discuss."""
+    """Return False immediately. This is the default for `ScenarioContext.wait_for_discussion`."""
     return False
 
 
 class ScenarioContext(msgspec.Struct, frozen=True):
-    """The services that the bridge provides to each run.
+    """The services that the bridge provides to a running scenario.
 
     Attributes:
         value: Returns the value of a topic.
         dispatch: Executes a call.
-        session: Creates a ZooKeeper session that is not started yet.
+        session: Creates a ZooKeeper session without starting it.
         tick_ms: The tickTime of the lab's servers.
         write_record: Appends to the process log, or raises `OSError`.
-        wait_for_votes: Puts a question to the class and returns when voting has closed.
+        wait_for_votes: Asks the students a question and returns when voting has closed.
         wait_for_discussion: If an answer was just revealed, waits until the lecturer continues and returns True.
         lock: Acquires the scenario lock (see `zkbridge.lab.client.BridgeLab.lock_scenarios`), and then reads the
             pending records of the process log.
@@ -92,8 +96,8 @@ class LabDriver:
     """Observe and control the lab through the same topics and calls as the dashboard.
 
     Attributes:
-        actor: The name under which the run's actions are recorded.
-        started_at: When the run started. Defaults to now.
+        actor: The name under which the scenario's actions are recorded.
+        started_at: When the scenario started. Defaults to now.
         records: The process log records that were written since ``started_at``.
     """
 
@@ -159,7 +163,7 @@ class LabDriver:
     def find_records(
         self, kind: RecordKind, process_id: str = "", path: Path = "", since: Ms = 0.0
     ) -> list[ProcessRecord]:
-        """Return this run's records of a kind, oldest first, optionally filtered by process, path and time."""
+        """Return the entries of ``records`` that match ``kind`` and the optional filters, oldest first."""
         return [
             record
             for record in self.records
@@ -192,8 +196,8 @@ class LabDriver:
 
         Faults get the maximum duration by default, so that they do not expire during a class discussion.
 
-        If the caller is canceled, this first waits for the call to finish, because the reset could not undo a
-        half-finished action.
+        If the caller is canceled, the call finishes before the cancellation propagates. The lab is reset after a
+        scenario, and that reset cannot undo a half-finished action.
 
         Raises:
             CallRefusedError: The bridge refused the call.

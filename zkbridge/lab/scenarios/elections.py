@@ -1,4 +1,4 @@
-"""Helpers for scenarios that observe a leader election."""
+"""Helpers for scenarios that observe a leader election among the lab's client processes, which are called nodes."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _LATE_EXPIRY_TOLERANCE_MS = 400
 
 
 class Candidates(msgspec.Struct, frozen=True):
-    """The nodes of a group in election order, the leader first."""
+    """The nodes that take part in an election, in order of succession. The first one is the leader."""
 
     nodes: tuple[Node, ...]
 
@@ -61,7 +61,11 @@ class Failover(msgspec.Struct, frozen=True):
 
 
 def get_candidates(driver: LabDriver, group: Path = CHAIN.election, minimum: int = 2) -> Candidates:
-    """Return the live candidates. Raise `ScenarioError` if there are fewer than ``minimum`` or none is the leader."""
+    """Return the live candidates.
+
+    Raises:
+        ScenarioError: There are fewer than ``minimum`` candidates, or the election has no leader.
+    """
     nodes = tuple(node for node in driver.nodes("alive", group=group) if node.position is not None)
     if len(nodes) < minimum:
         raise ScenarioError(f"The scenario needs {minimum} candidates, but the election has {len(nodes)}.")
@@ -75,8 +79,9 @@ async def wait_for_failover(
 ) -> Failover:
     """Wait until all other nodes acknowledge a successor to ``candidates.leader``, which failed at ``ended_at``.
 
-    In a herd, a node can learn of the new leader before its own watch fires, so this also waits for
-    ``expected_notifications`` watch events. If they do not arrive in time, the result contains fewer.
+    When all nodes watch the leader (the herd effect), a node can learn of the new leader before its own watch fires.
+    This function therefore also waits for ``expected_notifications`` watch events. If that wait times out, the result
+    contains only the events that have arrived.
     """
     old_leader = candidates.leader
     survivors = {node.id for node in candidates.without(old_leader)}
@@ -140,8 +145,8 @@ def get_expiry_window(driver: LabDriver, node: Node) -> tuple[float, float]:
     """Return the minimum and maximum time in milliseconds that a node's znodes outlive its process.
 
     The minimum is two thirds of the session timeout, because the last heartbeat is at most a third of the timeout old.
-    The maximum is the timeout plus 1.5 ticks: the ensemble's leader learns about heartbeats to other servers every half
-    tick, and expires sessions once per tick.
+    The maximum is the timeout plus 1.5 ticks: the other servers report their clients' heartbeats to the ensemble's
+    leader every half tick, and that leader expires sessions once per tick.
     """
     return node.timeout * 2 / 3, node.timeout + 1.5 * driver.context.tick_ms
 

@@ -1,8 +1,8 @@
-"""Run one scenario at a time, publish its progress, and always reset the lab afterward.
+"""Run one teaching scenario at a time, publish its progress, and always reset the demo lab afterward.
 
-A run writes two records to the process log: one with the lab's initial state when it starts, and one after the reset.
-If the second record is missing and the scenario lock is free, the bridge that started the run has died. The next bridge
-that notices this resets the lab.
+Each run writes two records to the process log. The first is written at the start, and contains the lab's initial state.
+The second is written after the reset. If the second record is missing and the scenario lock is free, the bridge that
+started the run has died. The first bridge to detect this condition resets the lab.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ from zkbridge.protocol.topics import Topic
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper.session import Session
 
-# A hold blocks all other scenarios, so it ends automatically in case the lecturer forgets it.
+# No other scenario can run during a `Hold`, so the hold times out in case the lecturer forgets to end it.
 MAX_HOLD_SECONDS = 600.0
 
 
@@ -78,7 +78,7 @@ class Hold:
             await asyncio.wait_for(self._released.wait(), MAX_HOLD_SECONDS)
 
 
-# How often the engine rechecks which scenarios can run. The longer interval applies while the lab is ready and quiet.
+# How often the engine rechecks which scenarios can run. The longer interval applies while the lab is healthy and idle.
 AVAILABILITY_INTERVAL_MS = 1_000.0
 QUIET_AVAILABILITY_INTERVAL_MS = 10_000.0
 
@@ -93,8 +93,12 @@ logger = logging.getLogger(__name__)
 class ScenarioEngine:
     """Handle the scenario commands and produce the ``scenario`` topic.
 
-    Call `on_record` for each process log record, `on_log_replayed` once the existing ones have been read,
-    `on_activity` after any other change in the lab, and `tick` periodically.
+    The caller must:
+
+    - call `on_record` for each record in the process log;
+    - call `on_log_replayed` after passing in the records that existed at startup;
+    - call `on_activity` after any other change in the lab;
+    - call `tick` periodically.
 
     Args:
         publish: Receives the topic's value after each change.
@@ -119,7 +123,7 @@ class ScenarioEngine:
         self._task: asyncio.Task[None] | None = None
         self._is_canceled = False
         self._hold = Hold()
-        # The start record of a run that another bridge began and has not reset.
+        # The "scenario-started" record of another bridge's run, until the lab has been reset after that run.
         self._unfinished_record: ProcessRecord | None = None
         # The scenario lock, held during a run.
         self._lock: IO[bytes] | None = None
@@ -185,7 +189,7 @@ class ScenarioEngine:
             self._publish(value)
 
     async def close(self) -> None:
-        """Abort the current run. There is no time for a reset, so the next bridge performs it."""
+        """Abort the current run. Shutdown leaves no time to reset the lab, so the next bridge to start does that."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
@@ -250,7 +254,7 @@ class ScenarioEngine:
         script = Script(driver, run, self._set_current_run, scenario.questions, slow=request.slow)
         self._task = asyncio.create_task(self._run_and_reset(scenario, script, initial_state, request.hold))
         self._publish_if_changed()
-        # Let the task start. A task that is canceled before its first step never runs its reset.
+        # Let the task start. If it were canceled before it began to run, it would never reset the lab.
         await asyncio.sleep(0)
         return RunReference(run.run)
 
@@ -279,7 +283,7 @@ class ScenarioEngine:
         return RunReference(run.run)
 
     def _require_current_run(self, name: str) -> ScenarioRun:
-        """Return the current run. Raise `CommandError` if there is none, or if ``name`` is another scenario."""
+        """Return the current run. Raise `CommandError` if there is none, or if ``name`` names a different scenario."""
         if not self.is_running or self._current_run is None:
             raise CommandError("invalid-state", "No scenario is running.")
         if name not in ("", self._current_run.name):
@@ -318,7 +322,7 @@ class ScenarioEngine:
 
     async def _finish(self, script: Script, initial_state: LabState, state: RunState, message: str) -> None:
         """Reset the lab and publish the run's final state."""
-        # The reset runs in its own task, which is canceled explicitly if this one is.
+        # The reset runs in its own task, which must be canceled explicitly if the current task is canceled.
         reset_task = asyncio.create_task(self._reset_lab(script, initial_state))
         try:
             errors = await asyncio.shield(reset_task)
@@ -438,7 +442,7 @@ class _LabConditions(msgspec.Struct, frozen=True):
 
     Attributes:
         servers: The number of servers.
-        nodes: The number of nodes that are alive.
+        nodes: The number of the lab's client processes that are alive.
         live: Whether the bridge is connected to the ensemble.
         problem: Why no scenario can run, or ''.
     """
@@ -483,7 +487,10 @@ def build_engine(
     tick_ms: int,
     hidden: bool,
 ) -> ScenarioEngine:
-    """Create the engine and connect it to the classroom. ``tick_ms`` is the servers' tickTime."""
+    """Create the engine, and connect it to the `Audience` that votes on the scenarios' questions.
+
+    ``tick_ms`` is the servers' tickTime.
+    """
     audience = Audience(value, dispatch)
 
     def on_change(scenarios: Scenarios) -> None:

@@ -1,4 +1,8 @@
-"""Scenario: killing the leader wakes up one node in a chain, but all nodes in a herd."""
+"""Scenario: demonstrate the herd effect by killing the leader in two kinds of election.
+
+In the "chain" election, each node watches its predecessor, so only one node is notified. In the "herd" election, every
+node watches the leader, so all of them are notified.
+"""
 
 from __future__ import annotations
 

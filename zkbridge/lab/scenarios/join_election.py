@@ -1,4 +1,7 @@
-"""Scenario: each new node watches its predecessor, as the servers' own watch lists confirm."""
+"""Scenario: nodes (the lab's client processes) join an election, and each one watches its predecessor.
+
+The scenario verifies the watches against the lists that the servers report.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,7 @@ async def play(script: Script) -> None:
             new_id = str((await driver.call("node.add"))["id"])
             node = await driver.wait_until(
                 f"{new_id} joins the election",
-                partial(_find_placed_node, driver, new_id),
+                partial(_find_joined_node, driver, new_id),
                 EXPIRY_TIMEOUT_SECONDS,
             )
             watch_records = await driver.wait_until(
@@ -46,7 +49,7 @@ async def play(script: Script) -> None:
                 f"predecessor, {' and '.join(map('<{}>'.format, node.watches))} [watch_set {new_id}]."
             )
         watched = " and ".join(node.watches)
-        answer = watched if number == 0 else None  # The question was about the first new node.
+        answer = watched if number == 0 else None  # The quiz question covers only the first new node.
         script.check(f"Node that {new_id} watches, in the diagram", last.name, watched, answer=answer)
         script.check(f"Znode that {new_id} reports watching", last.znode, watch_records[-1].path)
     candidates = get_candidates(driver, minimum=JOINING_NODES + 1)
@@ -89,7 +92,7 @@ async def play(script: Script) -> None:
     )
 
 
-def _find_placed_node(driver: LabDriver, node_id: str) -> Node | None:
+def _find_joined_node(driver: LabDriver, node_id: str) -> Node | None:
     node = driver.diagram().nodes.get(node_id)
     return node if node is not None and node.state == "alive" and node.position is not None and node.watches else None
 

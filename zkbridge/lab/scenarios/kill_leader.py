@@ -1,4 +1,8 @@
-"""Scenario: a closed session ends immediately, but the session of a killed leader lasts until its timeout."""
+"""Scenario: compare the failover after a graceful stop with the failover after a crash.
+
+The leader here is the client that has won the lab's election. A leader that stops gracefully closes its session
+immediately, but the session of a killed leader lasts until it times out.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +58,7 @@ async def _stop_leader(script: Script) -> float:
 
 
 async def _kill_leader(script: Script, graceful_failover_ms: float) -> None:
-    """Kill the leader and compare the failover with the graceful one."""
+    """Kill the leader, and compare the failover time with that of the graceful stop."""
     driver = script.driver
     before = get_candidates(driver)
     leader = before.leader

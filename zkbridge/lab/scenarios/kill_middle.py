@@ -1,4 +1,8 @@
-"""Scenario: killing a node in the middle of the line moves one watch and causes no election."""
+"""Scenario: kill an election candidate that is not the leader.
+
+Each candidate (a lab node) watches its predecessor. When a candidate in the middle is killed, only its successor sets a
+new watch, and the leader does not change.
+"""
 
 from __future__ import annotations
 

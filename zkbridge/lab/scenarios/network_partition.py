@@ -1,4 +1,4 @@
-"""Scenario: a session survives latency and a short partition, but not a partition longer than its timeout."""
+"""Scenario: a session survives latency and a short network partition, but expires during a long partition."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ LATENCY_MS = 300
 
 SLOW_LINK_SECONDS = 2.0
 
-# The duration of the short partition, as a fraction of the session timeout. The last heartbeat is at most a third of
-# the timeout old, so a partition shorter than two thirds never expires a session.
+# The duration of the short partition, as a fraction of the session timeout. A client sends a heartbeat at least three
+# times per timeout, so its session survives a partition that lasts less than two thirds of the timeout.
 SHORT_PARTITION_FRACTION = 0.5
 
 
@@ -63,7 +63,7 @@ async def play(script: Script) -> None:
             lambda: driver.node(leader.id).connection == "connected" and driver.get_node_in_state(leader.id, "alive"),
             EXPIRY_TIMEOUT_SECONDS,
         )
-        # Wait until the session could have expired, so that every effect of the partition is visible.
+        # Wait until the latest time at which the partition could have expired the session, so that no effect is missed.
         _, max_expiry_ms = get_expiry_window(driver, leader)
         remaining_ms = max_expiry_ms - (driver.now - partitioned_at)
         await asyncio.sleep(max(0.0, remaining_ms / 1000))

@@ -1,6 +1,9 @@
 """Test a user's own election client against the failures that an election must handle.
 
-The bridge opens extra ZooKeeper sessions that act as the other candidates. The lab's nodes are not involved.
+The user's client connects through the tracing proxy. Zooscope judges the traced requests and gives a verdict on whether
+the client implements the election correctly.
+
+The bridge opens extra ZooKeeper sessions that act as the other candidates. The lab's own clients are not involved.
 """
 
 from __future__ import annotations
@@ -23,7 +26,7 @@ OTHER_CANDIDATES = 4
 # How long to wait for the user to restart a client that did not rejoin on its own.
 RESTART_TIMEOUT_SECONDS = 60.0
 
-# A notification takes only milliseconds, so a client that has received none after this time was not notified.
+# How long to wait before concluding that the client was not notified. A notification normally takes milliseconds.
 NOTIFICATION_WAIT_SECONDS = 1.0
 
 
@@ -87,7 +90,7 @@ async def play(script: Script) -> None:
 
 
 def _find_latest_client(driver: LabDriver) -> TracedClient:
-    """Return the most recently connected traced client that is in an election."""
+    """Among the traced clients that are in an election, return the one that connected most recently."""
     tracing = driver.topic(Tracing, "tracing")
     client = next((traced for traced in tracing.clients if traced.group and traced.disconnected_at is None), None)
     if client is None:
@@ -120,7 +123,7 @@ async def _leave(driver: LabDriver, others: list[tuple[Path, AsyncExitStack]], i
 
 
 async def _wait_for_rejoin(script: Script, group: Path, expired_at: Ms) -> TracedClient:
-    """Wait until the client has rejoined the group with a new session, and return it."""
+    """Wait until the client has rejoined the election with a new session, and return the client's new state."""
     driver = script.driver
 
     def find_rejoined() -> TracedClient | None:
@@ -171,7 +174,7 @@ def _format_watches(client: TracedClient, removed_path: Path) -> str:
 
 
 def _format_verdict(client: TracedClient) -> str:
-    """Turn the client's verdict, which starts with a verb, into a sentence about the client."""
+    """Prefix the explanation of the verdict with the client's name. The explanation starts with a verb."""
     return f"{_format_name(client)} {client.message[:1].lower()}{client.message[1:]}"
 
 

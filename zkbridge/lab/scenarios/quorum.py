@@ -12,13 +12,14 @@ from zkbridge.lab.scenarios.script import Question, Scenario, Script
 
 SIZES = (3, 4, 5)
 
-# The class is asked once about a failure that keeps the quorum, and once about one that loses it.
+# The ensemble sizes at which the audience is asked a question. The first question is about a failure that the quorum
+# survives, and the second is about a failure that causes a loss of quorum.
 ASK_WITH_QUORUM_AT_SIZE = 3
 ASK_WITHOUT_QUORUM_AT_SIZE = 4
 
 WRITE_UNAVAILABLE_CODES = ("not-live", "no-quorum", "read-only")
 
-# The time for a server to start, including its sync and a leader election.
+# How long to wait for a server to start. This includes a leader election and syncing with the leader.
 SERVER_START_TIMEOUT_SECONDS = 40.0
 
 
@@ -40,7 +41,7 @@ async def play(script: Script) -> None:
 
 
 async def _measure_tolerance(script: Script, size: int) -> list[str]:
-    """Kill the followers of an ensemble of ``size`` servers until writes fail, and return a row of the table."""
+    """Kill the followers of an ensemble of ``size`` servers until writes fail, and return a results table row."""
     driver = script.driver
     if len(driver.ensemble().servers) < size:
         async with script.step("Add a server to the ensemble") as result:
@@ -115,7 +116,8 @@ def _format_kill_events(victims: list[str]) -> str:
 def _list_followers(driver: LabDriver) -> list[str]:
     """Return the followers' IDs, or [] if no leader is known.
 
-    The newest servers come first, because the nodes' connect strings list only the original three.
+    The newest servers come first, so that they are killed first. This keeps the original three servers up where
+    possible, because the lab's clients have only those three in their connect strings.
     """
     ensemble = driver.ensemble()
     follower_ids = [server.id for server in ensemble.servers.values() if server.voter and server.id != ensemble.leader]
@@ -135,7 +137,10 @@ async def _wait_until_all_serving(driver: LabDriver, size: int) -> None:
 
 
 async def _wait_until_writable(driver: LabDriver) -> bool:
-    """Return whether a write succeeds in time. The clients of a killed server first have to reconnect."""
+    """Retry a write until it succeeds or the timeout expires, and return whether it succeeded.
+
+    Retries are needed because the clients of a killed server must first reconnect.
+    """
     deadline = driver.now + EXPIRY_TIMEOUT_SECONDS * 1000 * driver.timeout_scale
     while driver.now < deadline:
         if not await driver.try_call("znode.set", path=SCENARIO_ROOT, data="", version=-1):

@@ -1,6 +1,9 @@
-"""Capture the lab's state before a run, and restore it afterward.
+"""Capture the lab's state before a scenario runs, and reset the lab to that state afterward.
 
-The reset depends only on the current state and the captured one, so a different bridge can perform it.
+The reset needs only the current state and the captured state, so it also works after the bridge has restarted.
+
+The lab has two leader elections. In the "chain", each node watches its predecessor. In the "herd", every node watches
+the leader.
 """
 
 from __future__ import annotations
@@ -15,10 +18,10 @@ from zkbridge.protocol.base import Path
 from zkbridge.protocol.ensemble import SERVING_ROLES, Server
 from zkbridge.protocol.groups import Node
 
-# Scenarios create their znodes under this path. It exists only during a run.
+# Scenarios create their znodes under this znode, which exists only while a scenario is running.
 SCENARIO_ROOT: Path = "/scenario"
 
-# The reset deletes these unless they existed before the run.
+# The reset deletes these znodes unless they existed before the scenario started.
 CREATED_PATHS: tuple[Path, ...] = (SCENARIO_ROOT, HERD.election, HERD.registry)
 
 LIVE_STATES = ("alive", "starting", "unresponsive", "paused")
@@ -26,10 +29,10 @@ LIVE_STATES = ("alive", "starting", "unresponsive", "paused")
 # A recursive delete is retried, because it fails if the znode gains children in the meantime.
 MAX_DELETE_ATTEMPTS = 100
 
-# The time until an action is visible in the diagram.
+# How long it takes for the result of an action to appear in the state that the driver reads.
 PROPAGATION_DELAY_SECONDS = 0.2
 
-# The timeout for each wait for servers or nodes.
+# How long the reset waits each time that servers or nodes must reach an expected state.
 RESET_TIMEOUT_SECONDS = 20.0
 
 
@@ -75,9 +78,9 @@ async def reset_lab(driver: LabDriver, initial_state: LabState) -> list[str]:
 
 
 async def _call_ignoring_refusal(driver: LabDriver, method: str, /, **params: Any) -> None:
-    """Call ``method`` and ignore a refusal, since another user may already have done the same.
+    """Call ``method`` and ignore a refusal, because another user may already have performed the same action.
 
-    The caller then waits for the desired state, which detects any refusal that matters.
+    Callers wait for the desired state afterward. If the action was needed but refused, that wait times out.
     """
     await driver.try_call(method, **params)
 
@@ -128,7 +131,7 @@ def _server_ids(driver: LabDriver) -> set[str]:
 
 
 async def _restart_stuck_servers(driver: LabDriver) -> None:
-    """Restart the servers that are not serving. A server can get stuck in LOOKING, ignored by its peers."""
+    """Restart the servers that are not serving. A server can get stuck in LOOKING if its peers ignore it."""
     for server in driver.ensemble().servers.values():
         if not _is_serving(server) and "kill" in server.actions:
             await driver.call("server.kill", id=server.id, force=True)
@@ -174,7 +177,7 @@ async def _restore_nodes(driver: LabDriver, initial_state: LabState) -> None:
 async def _scale_nodes(
     driver: LabDriver, target_count: int, stopped: set[str], group: Path = CHAIN.election, **add_params: str
 ) -> None:
-    """Add or stop nodes until ``target_count`` are alive, stopping those at the end of the line.
+    """Add or stop nodes so that ``target_count`` are alive. The last candidates in the election are the ones stopped.
 
     ``stopped`` accumulates the nodes that have already been asked to stop.
     """
@@ -215,7 +218,10 @@ async def _delete_created_znodes(driver: LabDriver, initial_state: LabState) -> 
 
 
 async def _dismiss_dead_nodes(driver: LabDriver, initial_state: LabState) -> None:
-    """Remove this run's dead nodes from the diagram, since a later herd could reuse their candidate paths."""
+    """Remove the nodes that died during the scenario from the dashboard's diagram.
+
+    This is necessary because new herd nodes could later reuse the paths of their candidate znodes.
+    """
     if not initial_state.herd:
         description = "all herd nodes have exited"
         await driver.wait_until(
@@ -227,7 +233,7 @@ async def _dismiss_dead_nodes(driver: LabDriver, initial_state: LabState) -> Non
 
 
 async def _delete_recursively(driver: LabDriver, path: Path) -> None:
-    """Delete a znode recursively, including children that appear or reach the mirror in the meantime."""
+    """Delete a znode recursively, including any children that are created or discovered during the deletion."""
     for _ in range(MAX_DELETE_ATTEMPTS):
         children = driver.children(path)
         if not children.exists:

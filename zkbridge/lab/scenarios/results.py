@@ -1,4 +1,4 @@
-"""The result of a scenario's step, and its markup."""
+"""Hold the text that describes the result of a scenario step, and parse the markup in that text."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ _MARKUP = re.compile(
 
 
 class StepResult:
-    """The outcome of a step, which the scenario assigns to ``text``.
+    """The outcome of a scenario step. The scenario describes the outcome by setting ``text``.
 
-    The text is the headline for the class until the next result, so it must be self-contained. The last one remains
-    after the lab is reset, so it should be in the past tense.
+    Students see the text as a headline until the next result replaces it, so the text must make sense on its own.
+    Write the last result of a scenario in the past tense, because it stays on screen after the lab is reset.
 
     The text can contain markup:
 
-    - '<node-3>', '<server 2>' and '</election>' link to a node, a server and a znode.
-    - '[process_killed node-3]' is shown as a numbered mark that links to an event. It consists of the event's tag and
-      its process or path. '[watch_fired /election/c_1]' matches all watches on that znode, and '[client_suspended *]'
-      matches all clients.
+    - '<node-3>', '<server 2>' and '</election>' link to a lab node (a client process), a server and a znode.
+    - '[process_killed node-3]' is shown as a numbered marker that links to an event. The brackets contain the event's
+      tag, followed by a process or a path. '[watch_fired /election/c_1]' matches all watches on that znode, and
+      '[client_suspended *]' matches all clients.
     """
 
     def __init__(self, at: Ms) -> None:
@@ -50,7 +50,7 @@ def compile_result(markup: str) -> tuple[str, list[ResultSpan]]:
             if match["event"] not in EVENT_TAGS:
                 raise ScenarioError(f"A step's result has the unknown event tag {match['event']!r}.")
             spans.append(ResultSpan(kind="event", ref=match["subject"], event=match["event"]))
-        elif match["other"]:  # A client that is not a lab node can be the leader, too.
+        elif match["other"]:  # Other names, such as that of a leader that is not a lab node, get no link.
             spans.append(ResultSpan(match["other"]))
         for kind in ("node", "server", "znode"):
             if match[kind]:

@@ -1,4 +1,7 @@
-"""The definition of a scenario, and the `Script` with which it publishes its steps, checks, tables and questions."""
+"""The building blocks of the lab's scenarios.
+
+`Scenario` defines a scenario. While it runs, a scenario uses `Script` to publish steps, checks, tables and questions.
+"""
 
 from __future__ import annotations
 
@@ -23,9 +26,11 @@ STEP_PAUSE_SECONDS = 2.0
 class Question(msgspec.Struct, frozen=True):
     """A multiple-choice question, asked before the step that reveals its answer.
 
-    Wrong ``options`` should be common misconceptions. The introduction, the text and the options can contain
-    placeholders in braces, which `Script.ask` fills in. Once the step starts, the introduction is hidden, so ``text``
-    must make sense on its own and remain true.
+    The incorrect ``options`` should reflect common misconceptions. The introduction, the text and the options can
+    contain placeholders in braces, which `Script.ask` fills in.
+
+    Once the step starts, the introduction is hidden but ``text`` stays visible. ``text`` must therefore make sense on
+    its own, both before and after the step.
     """
 
     text: str
@@ -40,7 +45,10 @@ def shuffle_options(question: str, options: Collection[str]) -> list[str]:
 
 
 class Script:
-    """Build the published state of a run. ``on_change`` receives it after each change, and ``slow`` adds pauses."""
+    """Track and publish the state of a running scenario.
+
+    ``on_change`` is called with the new state after each change. If ``slow`` is true, the script pauses between steps.
+    """
 
     def __init__(
         self,
@@ -95,7 +103,10 @@ class Script:
             await asyncio.sleep(STEP_PAUSE_SECONDS)
 
     async def ask(self, **names: object) -> None:
-        """Ask the next question and wait for the class, if there is one. ``names`` fill its placeholders."""
+        """Ask the next question, using ``names`` to fill in its placeholders.
+
+        If the classroom has active participants, wait for them to vote.
+        """
         await self.pause()
         question = self._questions[len(self.run.questions)]
         text = question.text.format(**names)
@@ -115,9 +126,8 @@ class Script:
             description: What is checked.
             expected: The expected value.
             actual: The observed value.
-            passed: Overrides the default test, which is equality.
-            answer: The option of the last question that was observed to be correct. It is revealed only if the check
-                passes.
+            passed: Whether the check passed. By default, it passes if ``expected`` equals ``actual``.
+            answer: The correct option for the most recent question. The answer is revealed only if the check passes.
         """
         has_passed = expected == actual if passed is None else passed
         check = Check(description, str(expected), str(actual), has_passed, self.driver.now, self._step_index)
@@ -136,7 +146,7 @@ class Script:
         self.update(group=group)
 
     def show_write(self, actor: str, token: Hex, verdict: Literal["", "accepted", "refused"] = "") -> None:
-        """Show the external storage in the diagram, and record a write as the latest one of the node ``actor``."""
+        """Show in the diagram that the node ``actor`` wrote to external storage. This replaces its previous write."""
         others = [write for write in self.run.writes if write.node != actor]
         self.update(writes=[*others, Write(actor, token, verdict)])
 
@@ -147,7 +157,7 @@ class Script:
     def table(
         self, title: str, columns: Sequence[str], rows: Sequence[Sequence[object]], *, shown: bool = False
     ) -> None:
-        """Add a table, or replace the one with this title. With ``shown``, it is displayed in place of the diagram."""
+        """Add a table, or replace the one with this title. If ``shown`` is true, display it instead of the diagram."""
         cells = [[str(cell) for cell in row] for row in rows]
         others = [table for table in self.run.tables if table.title != title]
         self.update(tables=[*others, Table(title, list(columns), cells, self._step_index, shown)])
@@ -168,7 +178,7 @@ class Scenario(msgspec.Struct, frozen=True):
         play: The coroutine function that runs the scenario.
         questions: The questions, in the order in which ``play`` asks them.
         sizes: The supported ensemble sizes, or empty for any.
-        min_nodes: How many nodes must be alive.
+        min_nodes: The minimum number of running nodes (the lab's client processes).
     """
 
     name: str
@@ -190,7 +200,7 @@ class Scenario(msgspec.Struct, frozen=True):
         return f"{servers} and at least {pluralize(self.min_nodes, 'node')}" if self.min_nodes else servers
 
     def supports_size(self, servers: int) -> bool:
-        """Return whether the scenario can run with this many servers. Zero means unknown and is accepted."""
+        """Return whether the scenario can run with this many servers. Return True for 0, which means unknown."""
         return not servers or not self.sizes or servers in self.sizes
 
     @property

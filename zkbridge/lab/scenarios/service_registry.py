@@ -1,4 +1,4 @@
-"""Scenario: until a dead worker's session expires, the registry lists both that worker and its replacement."""
+"""Service discovery scenario: the registry lists a dead worker and its replacement until the old session expires."""
 
 from __future__ import annotations
 
@@ -73,7 +73,8 @@ async def play(script: Script) -> None:
         format_duration(deleted_at - exited_at),
         is_in_expiry_window(driver, worker, deleted_at - exited_at),
     )
-    # This reveals the answer and may start a long discussion, so it comes after the timed part.
+    # This check reveals the answer to the question, which may start a long discussion in class. It therefore comes
+    # after the steps whose timing matters.
     script.check("Entries during the overlap", len(workers) + 1, entry_count, answer=entry_count)
     script.check("Entries at the end", len(workers), len(_list_entries(driver)))
     overlap_ms = deleted_at - registered.at
@@ -89,7 +90,7 @@ def _entries_owned_by(driver: LabDriver, node: Node) -> list[str]:
 
 
 def _find_worker_entries(driver: LabDriver, workers: list[Node]) -> dict[str, str] | None:
-    """Return each worker's entry name, or None until all workers have one."""
+    """Map each worker's ID to the name of its registry entry. Return None if any worker has no entry yet."""
     entries = {node.id: names[0] for node in workers if (names := _entries_owned_by(driver, node))}
     return entries if len(entries) == len(workers) else None
 

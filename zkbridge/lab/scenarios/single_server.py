@@ -1,4 +1,7 @@
-"""Scenario: a single server is a single point of failure."""
+"""A scenario that shows that a single server is a single point of failure.
+
+In this module, a "node" is a client process of the demo lab.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,7 @@ async def play(script: Script) -> None:
         exited = exit_records[-1]
         await driver.wait_until(
             "all nodes report that they are suspended",
-            lambda: _list_reporters(driver, "suspended") >= node_ids,
+            lambda: _find_processes_that_logged(driver, "suspended") >= node_ids,
             EXPIRY_TIMEOUT_SECONDS,
         )
         result.text = (
@@ -49,7 +52,7 @@ async def play(script: Script) -> None:
         result.text = (
             f"With the only server down [process_killed server-{server}], a write was {_format_outcome(error_code)}."
         )
-    script.check("Suspended nodes", len(before.nodes), len(_list_reporters(driver, "suspended")))
+    script.check("Suspended nodes", len(before.nodes), len(_find_processes_that_logged(driver, "suspended")))
     script.check(
         "Write during the outage",
         "rejected",
@@ -65,7 +68,7 @@ async def play(script: Script) -> None:
         )
         await driver.wait_until(
             "all nodes reconnect",
-            lambda: _list_reporters(driver, "connected", since=exited.at) >= node_ids,
+            lambda: _find_processes_that_logged(driver, "connected", since=exited.at) >= node_ids,
             EXPIRY_TIMEOUT_SECONDS,
         )
         downtime = format_duration(driver.now - restarted_at)
@@ -80,12 +83,12 @@ async def play(script: Script) -> None:
     script.check(
         "Write after the restart", "accepted", f"rejected: {restart_error_code}" if restart_error_code else "accepted"
     )
-    # A restarted server gives every session that it recovers a full new timeout.
+    # The sessions survive because a restarted server resets the timeout of every session that it recovers from disk.
     script.check("Sessions that survived the outage", len(before.nodes), len(survivors), answer=len(survivors))
     script.check("Leader", before.leader.name, driver.diagram().leader)
 
 
-def _list_reporters(driver: LabDriver, kind: RecordKind, since: Ms = 0.0) -> set[str]:
+def _find_processes_that_logged(driver: LabDriver, kind: RecordKind, since: Ms = 0.0) -> set[str]:
     """Return the IDs of the processes that have written a record of this kind."""
     return {record.process_id for record in driver.find_records(kind, since=since)}
 

@@ -1,4 +1,8 @@
-"""Scenario: a paused leader resumes after its session has expired, and the storage rejects its write."""
+"""The split brain scenario, which demonstrates fencing tokens.
+
+A paused leader resumes after its session has expired. The external storage rejects its write, because its fencing token
+is outdated.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +31,7 @@ async def play(script: Script) -> None:
         )
     await script.ask(leader=leader.name, successor=before.successor.name)
     async with script.step(f"Pause {leader.name} with SIGSTOP, in the middle of its work") as result:
-        # Take the time first, so that the latency of the call does not shorten the measurement.
+        # Read the clock before the call. Otherwise, the call's latency would make the failover look faster than it was.
         paused_at = driver.now
         await driver.call("node.pause", id=leader.id)
         result.text = (
@@ -104,7 +108,7 @@ async def play(script: Script) -> None:
 
 
 async def _read_token(script: Script, znode: str) -> str:
-    """Return the czxid of a candidate znode."""
+    """Return a candidate's fencing token, which is the czxid of its znode."""
     stat = (await script.driver.read(znode)).stat
     return stat.czxid if stat is not None else "none"
 

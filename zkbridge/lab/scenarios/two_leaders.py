@@ -1,4 +1,4 @@
-"""Scenario: the ensemble's leader is not the application's leader."""
+"""A scenario that kills the ensemble's ZAB leader to show that the application's leader is unaffected."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Node
 
-# How long the probes may take to show that the followers have caught up.
+# How long to wait for the followers to report that they have caught up with the leader.
 CATCH_UP_TIMEOUT_SECONDS = 3.0
 
 

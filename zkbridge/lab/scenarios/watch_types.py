@@ -78,7 +78,7 @@ async def _measure_matrix(script: Script, client: Watcher) -> dict[WatchKind, li
 
 
 async def _measure_cell(driver: LabDriver, client: Watcher, kind: WatchKind, change: str) -> str:
-    """Return the events that one watch receives for one operation, using a fresh znode."""
+    """Set a watch on a fresh path, perform one operation, and return a label for the events that the watch received."""
     path = f"{SCENARIO_ROOT}/{kind}-{change.replace(' ', '-')}"
     if change != "create":
         await driver.create(path)
@@ -88,12 +88,12 @@ async def _measure_cell(driver: LabDriver, client: Watcher, kind: WatchKind, cha
     client.events.clear()
     if not await client.watch(kind, path):
         return IMPOSSIBLE
-    await _changes(driver, path)[change]()
+    await _build_operations(driver, path)[change]()
     await client.catch_up(path)
     return " and ".join(EVENT_LABELS[event.kind] for event in client.events) or NO_EVENT
 
 
-def _changes(driver: LabDriver, path: Path) -> dict[str, Callable[[], Awaitable[object]]]:
+def _build_operations(driver: LabDriver, path: Path) -> dict[str, Callable[[], Awaitable[object]]]:
     return {
         "create": lambda: driver.create(path),
         "set": lambda: driver.set(path, b"x"),
@@ -122,7 +122,10 @@ async def _show_one_time_trigger(script: Script, client: Watcher) -> None:
 
 
 async def _show_rewatching(script: Script, client: Watcher) -> None:
-    """Show that a client that renews its watch reads the latest value, even if two writes cause only one event."""
+    """Show that a client always reads the latest value if it sets its watch again after each event.
+
+    This holds even when two writes cause only one event.
+    """
     driver = script.driver
     path = f"{SCENARIO_ROOT}/again"
     event_counts: list[int] = []

@@ -24,7 +24,7 @@ CONNECT_TIMEOUT_SECONDS = 10.0
 
 
 class WatchRequest(msgspec.Struct, frozen=True):
-    """A read request that sets a watch. Its reply is the raw body (see `parse_version`)."""
+    """A read request that sets a watch. The reply is returned as unparsed bytes; see `parse_version`."""
 
     kind: WatchKind
     path: Path
@@ -42,7 +42,7 @@ class WatchRequest(msgspec.Struct, frozen=True):
 
 
 def parse_version(reply: bytes) -> int:
-    """Return the version from a getData reply, whose fields are data, czxid, mzxid, ctime, mtime, version and so on."""
+    """Return the znode's version from a getData reply, in which it follows data, czxid, mzxid, ctime and mtime."""
     data_length = max(int.from_bytes(reply[:4], "big", signed=True), 0)  # The length is -1 for null data.
     offset = 4 + data_length + 4 * 8  # Skip the length, the data and four 8-byte fields.
     return int.from_bytes(reply[offset : offset + 4], "big", signed=True)
@@ -51,7 +51,7 @@ def parse_version(reply: bytes) -> int:
 class Watcher:
     """A client that sets one-time watches, as applications do. Create it with `open_watcher`.
 
-    ``events`` collects the watch events, oldest first, and ``on_event`` is called for each.
+    ``events`` collects the watch events, oldest first, and ``on_event`` is called with each event.
     """
 
     ignore_event: ClassVar[Callable[[WatchEvent], None]] = lambda event: None
@@ -85,10 +85,10 @@ class Watcher:
         return True
 
     async def catch_up(self, path: Path) -> None:
-        """Wait until this client has received the events of all earlier writes.
+        """Wait until this client has received the watch events for all earlier writes.
 
-        ZooKeeper delivers an event before any reply that reflects the change, so an event that is missing by then will
-        never arrive.
+        ZooKeeper delivers a watch event before any reply that reflects the change. If an event for an earlier write has
+        not arrived when this method returns, it will never arrive.
         """
         await self.session.request(Sync(self.session.hosts.to_absolute(path)))
         with contextlib.suppress(ZooKeeperError):

@@ -1,4 +1,7 @@
-"""Scenario: who owns each type of znode, which can have children, and how to predict the next sequence number."""
+"""A scenario that compares persistent, ephemeral and sequential znodes.
+
+It shows who owns each type of znode, which types can have children, and how to predict the next sequence number.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +57,7 @@ async def play(script: Script) -> None:
         ("after creating a non-sequential child", _create_plain_child),
         ("after changing a child's data", _set_child_data),
     ):
-        predictions.append(await _predict(script, when, prepare))
+        predictions.append(await _predict_sequence_number(script, when, prepare))
         script.table(
             f"Next sequence number under {SCENARIO_ROOT}: (cversion + children) / 2",
             ["When", "cversion", "Children", "Predicted", "Actual"],
@@ -67,7 +70,11 @@ async def play(script: Script) -> None:
 
 
 def _show_types(script: Script, persistent: Stat, ephemeral: Stat, persistent_child: str, ephemeral_child: str) -> None:
-    """Show both znodes and the outcome of creating a child under each, which is '' until known."""
+    """Show a table that compares the two znodes.
+
+    ``persistent_child`` and ``ephemeral_child`` are the outcomes of creating a child under each znode. They are empty
+    until the scenario has tried to create the children.
+    """
     rows = [
         [SCENARIO_ROOT, "persistent", f"{persistent.owner} (none)", persistent_child],
         [f"{SCENARIO_ROOT}/e", "ephemeral", ephemeral.owner, ephemeral_child],
@@ -75,7 +82,9 @@ def _show_types(script: Script, persistent: Stat, ephemeral: Stat, persistent_ch
     script.table("Znode types", ["Znode", "Type", "Owner", "Child"], rows, shown=True)
 
 
-async def _predict(script: Script, when: str, prepare: Callable[[LabDriver], Awaitable[None]] | None) -> list[str]:
+async def _predict_sequence_number(
+    script: Script, when: str, prepare: Callable[[LabDriver], Awaitable[None]] | None
+) -> list[str]:
     driver = script.driver
     async with script.step(f"Predict the next sequence number {when}") as result:
         if prepare is not None:

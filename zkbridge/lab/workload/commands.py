@@ -1,7 +1,8 @@
 """Commands that start, stop and clear a workload, and the loop that creates its tasks.
 
-The lab's nodes process the tasks (`zkbridge.lab.workload.worker`). The task count is read from /tasks at every step, so
-a restarted bridge resumes where the previous one stopped.
+A workload is a series of task znodes that the lab's client processes work on (see `zkbridge.lab.workload.worker`). Its
+parameters, called the spec, are stored in the data of /tasks. The loop rereads the spec and the task count from /tasks
+at every step, so a restarted bridge resumes where the previous one stopped.
 """
 
 from __future__ import annotations
@@ -55,11 +56,12 @@ from zkbridge.zookeeper.session import ZooKeeperError
 
 # Task creation pauses at this many unassigned tasks.
 MAX_PENDING_TASKS = 500
-# Tasks created, or znodes deleted, per transaction.
+# The maximum number of znodes that one transaction creates or deletes.
 BATCH_SIZE = 100
 STEP_INTERVAL_SECONDS = 0.05
 RETRY_DELAY_SECONDS = 1.0
-# Clearing a workload gives up after this long. That is before the call times out, so the error can report the progress.
+# The time limit for clearing a workload. This is shorter than the call's timeout, so the caller learns how many znodes
+# were deleted.
 CLEAR_TIMEOUT_SECONDS = 6.0
 
 logger = logging.getLogger(__name__)
@@ -78,10 +80,10 @@ class Roots(msgspec.Struct, frozen=True):
 
 
 class WorkloadCommands:
-    """Handle the workload commands, and create tasks in `run`.
+    """Handle the workload commands. The `run` method creates the tasks in the background.
 
     Args:
-        guarded: Whether other clients get read-only access to the workload's znodes.
+        guarded: If True, the workload's znodes are created with a read-only ACL instead of the open ACL.
     """
 
     def __init__(self, client: CommandClient, guarded: bool = False, hidden: PathFilter = NO_FILTER) -> None:
@@ -155,14 +157,14 @@ class WorkloadCommands:
             self._require_spec(roots)
             if roots.spec.state == "creating":
                 await self._write_spec(roots, msgspec.structs.replace(roots.spec, state="stopped"))
-            # Count again: tasks may have been created until the spec was written.
+            # Reread the count, because more tasks may have been created before the stop took effect.
             return WorkloadStopped(self._count_created(await self._read_roots()))
 
     async def clear(self, request: StopWorkload) -> WorkloadStopped:
         """Stop creating tasks and delete the existing ones.
 
-        The three roots are kept because they hold the sequence counter. Task numbers are therefore never reused, and a
-        worker that still holds an old task is harmless.
+        The three root znodes are kept, which preserves the sequence counter of /tasks. Task numbers are therefore never
+        reused, so a worker that still holds an old task cannot interfere with the next workload.
         """
         self._require_visible()
         async with self._lock:
@@ -190,7 +192,10 @@ class WorkloadCommands:
             await self._spec_written.wait()
 
     async def step(self) -> float | None:
-        """Create the tasks that are due, and return the seconds until the next step, or None if no tasks remain."""
+        """Create the tasks that are due.
+
+        Return the number of seconds until the next step, or None if there are no more tasks to create.
+        """
         # Sync first: a lagging server would report too few tasks, especially right after the bridge reconnects.
         roots = await self._read_roots(Sync(self._absolute(TASKS_PATH)))
         spec = roots.spec
@@ -248,7 +253,10 @@ class WorkloadCommands:
         return waiting + (len(await self._list_children(workers)) if workers else 0)
 
     async def _delete_descendants(self) -> int:
-        """Delete all descendants of the roots, even while tasks are being moved, and return how many were deleted."""
+        """Delete all descendants of the root znodes, and return how many were deleted.
+
+        Other clients may move tasks in the meantime, so this method repeats until no descendants are left.
+        """
         deleted = 0
         deadline = time.monotonic() + CLEAR_TIMEOUT_SECONDS
         while time.monotonic() < deadline:
@@ -277,7 +285,7 @@ class WorkloadCommands:
         )
 
     async def _try_commit(self, operations: Sequence[ZooKeeperRequest]) -> bool:
-        """Return whether the transaction committed. It fails if one of its znodes is already deleted."""
+        """Run the operations in one transaction, and return whether it was committed."""
         response: Reply = await self._client.write(Multi(operations))
         return find_failed_operation(response.value) is None
 
@@ -299,7 +307,7 @@ class WorkloadCommands:
         return SetDataRequest(self._absolute(path), data, existing.version)
 
     def _count_created(self, roots: Roots, first: int | None = None) -> int:
-        """Count the tasks created since sequence number ``first``, which defaults to that of the current spec."""
+        """Count the tasks created since sequence number ``first``. By default, count those of the current workload."""
         if roots.tasks is None:
             return 0
         first = roots.spec.first if first is None else first

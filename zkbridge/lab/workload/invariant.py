@@ -9,8 +9,8 @@ A task passes through four locations:
    and adds their task numbers to the ledger.
 
 Moving a task deletes one znode and creates another. The mirror may see these two changes at different times, so a task
-can briefly appear to be in no location or in two. Such a task is a suspect. It becomes a violation only if it is still
-a suspect after a grace period.
+can briefly appear to be in no location or in two. Such a task is called a *suspect*. It is reported as a violation only
+if it is still a suspect after a grace period.
 """
 
 from __future__ import annotations
@@ -56,8 +56,8 @@ class TaskLocations(msgspec.Struct):
         first: The number of the workload's first task.
         next_number: The number that the next task will get. All tasks in ``range(first, next_number)`` were created.
         assigned: Maps each worker to its tasks.
-        ledger_complete_below: The ledger is reliable only for task numbers below this, because its data may be
-            truncated.
+        ledger_complete_below: The ledger is reliable only for task numbers below this value, because the ledger's data
+            may be truncated.
     """
 
     first: int
@@ -74,10 +74,11 @@ def parse_task_numbers(names: Iterable[str]) -> set[int]:
 
 
 def read_ledger(data: bytes, is_complete: bool, next_number: int) -> tuple[CompletedTasks, int]:
-    """Parse the ledger, which the mirror truncates if it is long.
+    """Parse the ledger. ``data`` may be incomplete, because the mirror truncates long values.
 
     Returns:
-        The ledger, and the task number below which it is reliable (``next_number`` if the data is complete).
+        The ledger, and the task number below which it is reliable. That number is ``next_number`` if the data is
+        complete.
     """
     if is_complete:
         return decode_json(data, CompletedTasks), next_number
@@ -109,7 +110,7 @@ def find_suspects(locations: TaskLocations) -> list[Anomaly]:
 
 
 def _iter_ledger_gaps(locations: TaskLocations) -> Iterable[range]:
-    """Yield the ranges of task numbers that were created but are known to be absent from the ledger."""
+    """Yield the number ranges of the tasks that were created but are known to be absent from the ledger."""
     position = locations.first
     end = min(locations.next_number, locations.ledger_complete_below)
     for low, high in locations.ledger.spans:
@@ -154,7 +155,7 @@ class InvariantChecker:
         self.verified_count = max(0, verifiable_count - len(suspects))
 
     def record_duplicate_result(self, number: int, now: Ms) -> None:
-        """Record that a task's result was written more than once. This is a violation without a grace period."""
+        """Record that a task's result was written more than once. This counts as a violation immediately."""
         self._violations.setdefault(Anomaly(number, "twice"), now)
 
     @property

@@ -1,4 +1,7 @@
-"""The ``workload`` topic, computed from the mirrored tree at most twice a second."""
+"""The ``workload`` topic, which shows browsers the progress of the lab's task queue.
+
+The value is computed from the mirrored tree at most twice a second. `zkbridge.model.workload` describes the znodes.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ from zkbridge.protocol.znodes import Change
 
 REFRESH_INTERVAL_MS = 500
 CHECK_INTERVAL_MS = 1_000
-# After this time, a workload is reported as done even if some of its tasks have not been checked.
+# This long after the last result, a finished workload is reported as done even if some tasks are still unchecked.
 COMPLETION_TIMEOUT_MS = 7_000
 RATE_WINDOW_SECONDS = 5
 RATE_HISTORY_SECONDS = 60
@@ -74,7 +77,11 @@ class RateCounter(msgspec.Struct):
 
 
 class WorkloadView:
-    """Track the workload's progress. ``registry`` is the path of the workers' registry, or '' outside a lab."""
+    """Track the workload's progress, and create a `WorkloadReport` when it starts, stops, finishes or is cleared.
+
+    Args:
+        registry: The path under which each worker creates a znode (its registry entry), or '' outside a lab.
+    """
 
     def __init__(self, tree: TreeReader, correlator: EventCorrelator, registry: str) -> None:
         self._tree = tree
@@ -84,7 +91,7 @@ class WorkloadView:
         self._results = RateCounter()
         self._results_by_entry: dict[str, RateCounter] = {}
         self._spec = WorkloadSpec()
-        # The node name of each registry entry that has produced a result.
+        # Maps a worker's registry entry to the name of its lab node. A worker is added when it produces a result.
         self._node_names: dict[str, str] = {}
         self._value = Workload("")
         self._reports: list[WorkloadReport] = []
@@ -92,7 +99,7 @@ class WorkloadView:
         self._finished_run = ""
         self._started_at: Ms | None = None
         self._last_result_at: Ms | None = None
-        # The zxids of the changes to /tasks that a report already covers.
+        # The zxids of the changes to /tasks for which a report has been created.
         self._reported_zxids: deque[str] = deque(maxlen=20)
         self._next_refresh_at = 0.0
         self._next_check_at = 0.0
@@ -117,7 +124,7 @@ class WorkloadView:
     def owns(self, change: Change) -> bool:
         """Return whether ``change`` belongs to the workload.
 
-        The summary omits such changes, because there are too many. It shows workload reports instead.
+        Such changes are too numerous for the ``summary`` topic, which shows the workload reports instead.
         """
         if not self._registry or not is_workload_path(change.path):
             return False
@@ -142,7 +149,7 @@ class WorkloadView:
         self._dirty = True
 
     def refresh(self, live: bool, now: Ms) -> bool:
-        """Recompute the value if it is due and the mirror is ``live``, and return whether it changed."""
+        """Recompute the topic's value if a refresh is due and the mirror is live. Return whether the value changed."""
         if not self._registry or not live or now < self._next_refresh_at:
             return False
         self._next_refresh_at = now + REFRESH_INTERVAL_MS
@@ -173,7 +180,7 @@ class WorkloadView:
             self._results_by_entry.setdefault(result.entry, RateCounter()).add(1, change.at)
 
     def _report_spec_change(self, change: Change, previous: WorkloadSpec, current: WorkloadSpec) -> None:
-        """Report that a workload was started, stopped or cleared, as shown by a change of /tasks."""
+        """Create a report if a change to /tasks started, stopped or cleared a workload."""
         if change.inferred or change.kind not in ("created", "data") or previous == current:
             return
         if current.run and current.run != previous.run:
@@ -191,7 +198,7 @@ class WorkloadView:
         self._reports.append(self._build_report(phase, change.at, current if current.run else previous))
 
     def _report_progress(self, now: Ms) -> None:
-        """Report a workload that was already running when first seen, or one that has just finished."""
+        """Create a report if the workload has just finished, or if it is running but its start was not observed."""
         spec = self._spec
         state = self._value.state
         if not spec.run:
@@ -205,7 +212,7 @@ class WorkloadView:
                 self._finished_run = spec.run
         elif state == "done" and self._finished_run != spec.run:
             at = now if self._last_result_at is None else self._last_result_at
-            # The report makes a claim about all tasks, so wait until all of them have been checked.
+            # The report includes the number of violations, so wait until every task has been checked.
             if self._value.checked >= self._value.created or now - at > COMPLETION_TIMEOUT_MS:
                 self._finished_run = spec.run
                 self._reports.append(self._build_report("done", at, spec))

@@ -1,6 +1,8 @@
-"""A node's role in the workload: master, worker or none.
+"""The master and worker roles that lab nodes perform in the master-worker workload.
 
-The role runs on its own thread, so that a task never delays the election or the registry.
+The node that leads the election is the master. It assigns tasks to the workers, each of which has an *entry* (a znode)
+in the service registry. A node runs its role on a separate thread, so that a task never delays the node's handling of
+the election or the registry.
 """
 
 from __future__ import annotations
@@ -90,8 +92,9 @@ def commit(client: KazooClient, *operations: Operation) -> None:
     PendingTransaction(client, list(operations)).wait()
 
 
-# The delay between the master's steps while it has tasks to assign, and while it waits for the workers.
+# The delay between the master's steps while it has tasks to assign.
 BUSY_INTERVAL_SECONDS = 0.02
+# The delay between the master's steps while it waits for the workers.
 POLL_INTERVAL_SECONDS = 0.2
 
 RecordCallback = Callable[..., None]
@@ -109,7 +112,7 @@ class Master:
     Args:
         candidate: The path of the node's candidate znode.
         wake: Called when a watch fires.
-        record: Writes a record with a kind, a path and a count.
+        record: Writes a record to the process log. Its arguments are the kind of record, a path and a task count.
     """
 
     def __init__(self, client: KazooClient, candidate: str, wake: Callable[..., None], record: RecordCallback) -> None:
@@ -122,7 +125,7 @@ class Master:
         self._has_started = False
 
     def step(self) -> float | None:
-        """Do the pending work, and return the seconds until the next step, or None to wait for a watch.
+        """Do the pending work. Return the delay in seconds before the next step, or None to wait until a watch fires.
 
         Raises:
             LeadershipLostError: The node is no longer the leader.
@@ -251,7 +254,7 @@ ROLE_CHECK_INTERVAL_SECONDS = 0.1
 
 
 class Journal(Protocol):
-    """A log of a worker's commits. Each is recorded as 'sent', and later as 'done', 'refused' or 'unknown'."""
+    """A log of a worker's task results. Each is recorded as 'sent', and later as 'done', 'refused' or 'unknown'."""
 
     def record(self, outcome: str, entry: str, tasks: list[str]) -> None: ...
 
@@ -264,7 +267,7 @@ class Worker:
     Args:
         entry: The path of the node's registry entry.
         wake: Called when a watch fires.
-        is_current: Returns whether this is still the node's role.
+        is_current: Returns whether this worker is still the node's current role.
     """
 
     def __init__(
@@ -320,7 +323,7 @@ class Worker:
             if not self._is_current():
                 return
             self._finished.append(name)
-            # Results that finish while a transaction is in flight are batched into the next one.
+            # If a transaction is in flight, the result waits and is sent in a batch with the next transaction.
             if self._transaction is None or self._transaction.is_done or len(self._finished) >= MAX_BATCH_SIZE:
                 self._finish_transaction()
                 self._send()
@@ -399,9 +402,12 @@ class FileJournal:
 
 
 class NodeTasks:
-    """Run the node's current role on a background thread. `work`, `lead` and `clear_role` switch it without blocking.
+    """Run the node's current role on a background thread.
 
-    The workload uses only the default election and registry, so nodes of other variants are ``idle``.
+    `work`, `lead` and `clear_role` change the role without blocking.
+
+    If ``idle`` is true, the node never takes a role. This is for nodes that use a nondefault election recipe (see
+    `zkbridge.lab.variants`), because the workload uses only the default election and registry.
     """
 
     def __init__(
@@ -460,7 +466,7 @@ class NodeTasks:
             self._wakeup.wait(self.step())
 
     def step(self) -> float | None:
-        """Run one step of the current role. Return the seconds until the next step, or None to wait."""
+        """Run one step of the current role. Return the delay in seconds before the next step, or None to wait."""
         role = self._role
         if role is None:
             return None
@@ -472,7 +478,7 @@ class NodeTasks:
                 self._role = None
             return None
         except Exception as error:
-            # Usually a connection loss. The next attempt rereads everything.
+            # The error is usually a connection loss. Retrying is safe, because the next step rereads all state.
             if repr(error) != self._last_error:
                 is_expected = isinstance(error, (KazooException, self._client.handler.timeout_exception))
                 logger.warning("%s: %r", type(role).__name__, error, exc_info=not is_expected)
