@@ -41,7 +41,7 @@ Run 'zooscope COMMAND --help' for the options of a command."""
 
 
 def main() -> None:
-    # Handle help and --version before Django does. It would print its own version and commands, and needs settings.
+    # Handle --help and --version here. Django would need the settings, and would print its own version and commands.
     match sys.argv[1:]:
         case []:
             sys.exit(USAGE)

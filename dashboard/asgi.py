@@ -33,10 +33,10 @@ django_application = DeferredBodyHandler()
 
 
 class ClusterMiddleware(BaseMiddleware):
-    """Select the cluster from the path, and add it and the per-process services to the scope.
+    """Add the cluster that the URL selects, and the services of this process, to the ASGI scope.
 
-    Each cluster is mounted at ``/c/NAME``, and the first one also at the root. The mount point becomes the scope's
-    ``root_path``. This overwrites daphne's value, which any client can set with the Daphne-Root-Path header.
+    Each cluster is mounted at ``/c/NAME``. The first cluster is also mounted at the root. The mount point replaces the
+    ``root_path`` that daphne put in the scope, because any client can set that value with the Daphne-Root-Path header.
     """
 
     def __init__(self, inner: Any, hubs: Sequence[tuple[Cluster, Hub]], decoders: DecodingService) -> None:

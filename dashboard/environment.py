@@ -1,7 +1,7 @@
 """The ``ZOOSCOPE_*`` environment variables that apply to a whole installation.
 
-Cluster settings are declared in `zkbridge.protocol.clusters`. The docstrings of the fields in both modules are the
-source of docs/reference/configuration.md.
+Cluster settings are declared in `zkbridge.protocol.clusters`. docs/reference/configuration.md is generated from the
+field docstrings in that module and this one.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class Origin(str):
 
 
 class PublicUrl:
-    """An origin and a path prefix. The prefix is empty, or starts with a slash and does not end with one."""
+    """An origin and a path prefix. A nonempty prefix has a leading slash and no trailing slash."""
 
     def __init__(self, text: str) -> None:
         # The origin, followed by path segments that do not consist only of dots.
@@ -69,14 +69,14 @@ GroupRoles = Annotated[
 
 class General(msgspec.Struct, frozen=True):
     home: Annotated[str, Meta(title="a directory path")] = ""
-    """Data directory of `demo`, `serve` and `trace`. Defaults to `.run` in a checkout, and otherwise to `zooscope` in
-    `$XDG_DATA_HOME` (`~/.local/share`), or in `~/Library/Application Support` on macOS."""
+    """Data directory of `demo`, `serve` and `trace`. In a checkout, it defaults to `.run`. Otherwise, it defaults to
+    `zooscope` in `$XDG_DATA_HOME` (`~/.local/share`), or in `~/Library/Application Support` on macOS."""
     state_dir: AbsolutePath = ""
     """Directory for the SQLite database, the secret key and the bridge sockets if you run `web` and `bridge` yourself.
     Defaults to `ZOOSCOPE_HOME`. It also selects the instance that commands such as `users` and `links` act on."""
     secret_key_file: AbsolutePath = ""
-    """File with the key that signs sessions and invite links. Defaults to `secret-key` in `ZOOSCOPE_STATE_DIR`, and is
-    created if it does not exist."""
+    """File with the key that signs sessions and invite links. Defaults to `secret-key` in `ZOOSCOPE_STATE_DIR`. The
+    file is created if it does not exist."""
     database_password_file: FilePath = ""
     """File with the PostgreSQL password. It overrides a password in `DATABASE_URL`."""
     bridge_socket: AbsolutePath = ""
@@ -119,7 +119,7 @@ class SingleSignOn(msgspec.Struct, frozen=True):
     auth_proxy_groups_header: HeaderName = "X-Forwarded-Groups"
     """Header in which the proxy sends the user's groups."""
     auth_proxy_password_file: FilePath = ""
-    """File with the password that the proxy must send, using HTTP Basic authentication, along with these headers."""
+    """File with the HTTP Basic authentication password that the proxy must send with the user and groups headers."""
     sign_out_url: Annotated[
         str, Meta(pattern=r"^(https?://[^/\s]+)?/[!-~]*\Z", title="a URL or a path such as /oauth2/sign_out")
     ] = ""
@@ -161,7 +161,7 @@ def load(environ: Mapping[str, str]) -> tuple[General, SingleSignOn]:
     """Parse and validate the settings. An empty variable counts as unset.
 
     Raises:
-        ImproperlyConfigured: A value is invalid, or a setting lacks another one that it depends on.
+        ImproperlyConfigured: A value is invalid, or a setting requires another setting that is missing.
     """
     general = General(**_read_fields(environ, General))
     sso = SingleSignOn(**_read_fields(environ, SingleSignOn))
@@ -205,7 +205,7 @@ def _require(dependent: str, **required: object) -> None:
 def check_variable_names(environ: Mapping[str, str], clusters: Iterable[Cluster]) -> list[str]:
     """Reject misspelled variables, which would silently disable a setting such as ``ZOOSCOPE_HIDDEN``.
 
-    Variables that ``clusters`` refer to with an ``*_env`` key are known too.
+    A variable also counts as known if one of the ``clusters`` names it in an ``*_env`` key.
 
     Returns:
         A warning for each unknown ``ZOOSCOPE_*`` variable that resembles no setting. Such a variable may belong to the
@@ -231,13 +231,16 @@ def check_variable_names(environ: Mapping[str, str], clusters: Iterable[Cluster]
 def _suggest_variable(key: str) -> str | None:
     keys = sorted(name.removeprefix("ZOOSCOPE_") for name in KNOWN_VARIABLES)
     matches = difflib.get_close_matches(key, keys, cutoff=0.75)
-    # Also match a name with a word too many or too few, such as HIDDEN_PATHS or LOG.
+    # Also match names with extra or missing words at the end, such as HIDDEN_PATHS for HIDDEN, or LOG for LOG_LEVEL.
     matches += [name for name in keys if key.startswith(f"{name}_") or name.startswith(f"{key}_")]
     return f"ZOOSCOPE_{matches[0]}" if matches else None
 
 
 def read_secret_file(variable: str, path: str) -> str:
-    """Return the single line in the file that ``variable`` names, or an empty string if ``path`` is empty."""
+    """Return the one-line secret in the file at ``path``, or an empty string if ``path`` is empty.
+
+    ``variable`` is the name of the environment variable to mention in error messages.
+    """
     if not path:
         return ""
     try:
@@ -254,7 +257,7 @@ def configure_database(url: str, password_file: str, state_dir: Path) -> dict[st
     """Return the entry for Django's ``DATABASES``. Without a URL, the database is a SQLite file in ``state_dir``.
 
     Raises:
-        ImproperlyConfigured: The URL is invalid. The message does not repeat it, because it may contain a password.
+        ImproperlyConfigured: The URL is invalid. The message omits the URL, which may contain a password.
     """
     if not url:
         return _configure_sqlite(state_dir / "zooscope.sqlite3")
@@ -294,7 +297,7 @@ def _configure_postgres(config: dict[str, Any], password_file: str) -> dict[str,
     if not config["NAME"] or "/" in config["NAME"]:
         raise ImproperlyConfigured("DATABASE_URL must name one database, as in postgres://user@host:5432/name.")
     options = config.get("OPTIONS", {})
-    host = options.pop("host", config["HOST"])  # The directory of a Unix socket.
+    host = options.pop("host", config["HOST"])  # The "host" option names the directory of a Unix socket.
     if unknown := sorted(options.keys() - set(POSTGRES_OPTIONS)):
         raise ImproperlyConfigured(
             f"DATABASE_URL has the unknown option {unknown[0][:40]!r}. Supported: host, {', '.join(POSTGRES_OPTIONS)}."

@@ -1,10 +1,12 @@
 """The format of a saved recording: a self-contained HTML file that plays back without a server.
 
-The front-end build produces the page (``static/recording.html``), in which these lines replace `DATA_PLACEHOLDER`:
+The front-end build produces the page from ``static/recording.html``. To save a recording, `DATA_PLACEHOLDER` in that
+page is replaced with the following lines:
 
 1. The `Header`.
 2. The ``body`` of a `zkbridge.protocol.tree_playback.RecordedTree`.
-3. One line per segment, as ``GET /api/recording`` returns it, prefixed with its start and end time.
+3. One line per segment. Each line has the start time, the end time, and the segment in the format of
+   ``GET /api/recording``.
 4. `END_MARKER`.
 
 The payloads are gzipped JSON in base64.
@@ -25,7 +27,8 @@ from zkbridge.protocol.recording import Overview
 from zkbridge.protocol.recording_export import TopicExporter, export_frames
 from zkbridge.protocol.tree_playback import ExportScope
 
-# The format of topic values differs between versions, so the page and its data must come from the same version.
+# The format of the recorded values changes between Zooscope releases, so the page and its data must come from the same
+# release.
 VERSION = metadata.version("zooscope")
 
 DATA_PLACEHOLDER = "@recording@"
@@ -39,7 +42,8 @@ class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"
     Attributes:
         cluster: The cluster's title.
         at: The point in time at which playback starts, if the user chose one.
-        changes: Rows as in ``GET /api/history``, including the last change to each znode before the recording.
+        changes: Znode changes, in the format of ``GET /api/history``. They include each znode's last change before the
+            start of the recording.
     """
 
     version: str
@@ -53,7 +57,7 @@ class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"
 
 
 def read_viewer_html(dist: Path) -> tuple[str, str]:
-    """Return the HTML before and after the data, or raise `NotBuiltError`."""
+    """Return the viewer's HTML before and after `DATA_PLACEHOLDER`. Raise `NotBuiltError` if the file is missing."""
     try:
         before, _, after = (dist / "recording.html").read_text("utf-8").partition(DATA_PLACEHOLDER)
     except FileNotFoundError:
@@ -77,7 +81,7 @@ def export_overview(overview: Overview, scope: ExportScope) -> Overview:
 
 
 def export_segment(body: bytes, since: float, until: float, scope: ExportScope) -> str:
-    """Return the file's line for a gzipped segment, or an empty string if it is outside the time range."""
+    """Convert a gzipped segment to a line of the file. Return '' if the segment is outside the time range."""
     segment = msgspec.json.decode(gzip.decompress(body))
     begin = max(segment["begin"], since)
     end = min(segment["end"], until)

@@ -1,7 +1,8 @@
-"""Serve a recording file from an untrusted source (``zooscope replay``).
+"""``zooscope replay``: safely serve a recording file that may come from an untrusted source.
 
-A recording file is an HTML page with embedded data; `dashboard.recording_file` defines the format. Only the data is
-used. Every record is decoded, validated and encoded again, so no text from the file reaches the served page.
+A recording file is an HTML page with embedded data; `dashboard.recording_file` defines the format. This module discards
+the HTML and keeps only the data. Every record is decoded, validated and encoded again, so no text is copied verbatim
+from the file to the served page.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ MAX_DECOMPRESSED_TOTAL_BYTES = 2_000_000_000
 DATA_START_TAG = b'<script type="text/plain" id="recording">'
 DATA_END_TAG = b"</script>"
 
-# A segment's line: its start time, its end time, and its encoded record.
+# A segment covers one time range of the recording. Its line contains the start time, end time and encoded record.
 SEGMENT_PATTERN = re.compile(rb"([0-9]{1,15}),([0-9]{1,15}),(.*)")
 
 # Only loopback host names are allowed, to prevent DNS rebinding. Any port is allowed, because an SSH tunnel can change
@@ -39,8 +40,8 @@ class InvalidRecordingError(Exception):
     """The file cannot be replayed. The message is meant for the user."""
 
 
-# These types declare only the fields that are needed. msgspec checks the syntax of everything else without allocating
-# it. Fully decoding a malicious record could take 25 times its size in memory.
+# Fully decoding a malicious record could take 25 times its size in memory, so these types declare only the fields that
+# are needed. msgspec checks the syntax of the rest of the record without building Python objects.
 class _Header(msgspec.Struct):
     version: str
 
@@ -50,10 +51,10 @@ class _Frames(msgspec.Struct):
 
 
 def read_data(path: Path) -> str:
-    """Return the validated data of a recording file, to be embedded in the installed page.
+    """Return the validated data of a recording file, for embedding in this installation's own playback page.
 
     Raises:
-        InvalidRecordingError: The file is not a complete recording of this version, or exceeds a size limit.
+        InvalidRecordingError: The file is invalid, incomplete or too large, or another Zooscope version created it.
         OSError: The file cannot be read.
     """
     with path.open("rb") as file:
@@ -89,13 +90,13 @@ def read_data(path: Path) -> str:
 
 
 class _RecordDecoder:
-    """Decode the records of one file, which share a decompression budget."""
+    """Decode the records of one file, and limit their total decompressed size."""
 
     def __init__(self) -> None:
         self._remaining_bytes = MAX_DECOMPRESSED_TOTAL_BYTES
 
     def decode(self, line: bytes, record_type: type) -> tuple[Any, str]:
-        """Return the record in ``line`` (base64 of gzipped JSON), and a newly encoded line for it."""
+        """Decode a line of base64-encoded, gzipped JSON. Return the record and a re-encoded copy of the line."""
         try:
             compressed = base64.b64decode(line, validate=True)
             record: Any = msgspec.json.decode(self._decompress(compressed), type=record_type)
@@ -105,7 +106,7 @@ class _RecordDecoder:
 
     def _decompress(self, compressed: bytes) -> bytes:
         limit_bytes = min(MAX_DECOMPRESSED_RECORD_BYTES, self._remaining_bytes)
-        decompressor = zlib.decompressobj(wbits=16 + zlib.MAX_WBITS)  # The offset selects the gzip format.
+        decompressor = zlib.decompressobj(wbits=16 + zlib.MAX_WBITS)  # Adding 16 selects the gzip format.
         content = decompressor.decompress(compressed, limit_bytes + 1)
         if len(content) > limit_bytes:
             raise InvalidRecordingError("The recording is too large when decompressed. Save a shorter time range.")
@@ -131,7 +132,7 @@ def create_server(page: bytes, port: int) -> ThreadingHTTPServer:
             self.send_header("Content-Type", "text/html; charset=utf-8")
             self.send_header("Content-Length", str(len(page)))
             self.send_header("Cache-Control", "no-store")
-            # Browsers ignore frame-ancestors in a <meta> element, which is where the page sets the rest of its policy.
+            # The page sets the rest of its policy in a <meta> element, but browsers ignore frame-ancestors there.
             self.send_header("Content-Security-Policy", "frame-ancestors 'none'")
             self.end_headers()
             self.wfile.write(page)

@@ -1,16 +1,16 @@
 """Run daphne with limits for untrusted clients: ``python -m dashboard.server --port 8000``.
 
-This is the only module that depends on the internals of daphne and Twisted. They have no settings or hooks for these
-problems, so the classes below override their methods:
+This is the only module that depends on the internals of daphne and Twisted. It overrides their methods to solve the
+following problems, for which neither library has a setting or a hook:
 
-- daphne stores a request body of any size before it calls the application, and so before authentication.
+- daphne stores the whole request body, however large, before the application can authenticate the client.
 - Twisted keeps a connection open as long as one byte arrives per minute, and accepts any number of connections.
 - daphne buffers responses without limit, however slowly the client reads (django/daphne#170).
 - daphne leaves the connection open if the application fails after the response has started.
 - daphne cannot send the WebSocket close codes 1011 and 1012.
 
-``pyproject.toml`` has upper bounds for daphne, Twisted and autobahn. Run ``tests/core/test_server.py`` before you raise
-them: it checks the overridden methods, and each limit against a real server.
+``pyproject.toml`` sets maximum versions for daphne, Twisted and autobahn. Before allowing a newer version, run
+``tests/core/test_server.py``. Those tests check the overridden methods and verify each limit against a real server.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from typing import Any
 import uvloop
 
 # Importing daphne.server creates the event loop and installs Twisted's asyncio reactor, so it must precede the import
-# of twisted.internet.reactor. With uvloop, sending a WebSocket frame takes a quarter less CPU time.
+# of twisted.internet.reactor. With uvloop, sending a WebSocket frame takes 25% less CPU time.
 # ruff: noqa: E402
 asyncio.set_event_loop_policy(uvloop.EventLoopPolicy())
 import daphne.server
@@ -53,20 +53,21 @@ from twisted.web.http import HTTPChannel
 from dashboard.core import addresses, errors
 from zkbridge.protocol.base import Problem
 
-# A request must arrive at 0.4 Mbit/s or faster, and can fall behind that rate by the grace period. Headers therefore
-# have about 30 seconds, and a 1 GB upload has five and a half hours.
+# A client must send its request at 0.4 Mbit/s or faster, but may fall behind by up to the grace period. This allows
+# about 30 seconds for the headers, and five and a half hours for a 1 GB upload.
 MIN_BYTES_PER_SECOND = 50_000
 REQUEST_GRACE_SECONDS = 30.0
 
 # A connection is aborted if its send buffer does not drain within this time.
 WRITE_TIMEOUT_SECONDS = 60.0
 
-# Each pending connection can use about 80 KB for its request.
+# A connection is pending while the server waits for the client. Each one can use about 80 KB of memory for its request.
 MAX_PENDING_CONNECTIONS = 10_000
 # Enough for 300 users behind one NAT, with six connections per browser.
 MAX_PENDING_CONNECTIONS_PER_ADDRESS = 2_000
 
-# daphne applies this limit in both directions, and snapshots can be large. The consumer accepts much less.
+# daphne applies this limit in both directions, so it must allow for the large messages that the server sends. The
+# WebSocket consumer enforces a much lower limit on incoming messages.
 MAX_WEBSOCKET_MESSAGE_BYTES = 16 * 1024 * 1024
 WEBSOCKET_HANDSHAKE_TIMEOUT_SECONDS = 5
 
@@ -77,10 +78,10 @@ SHUTDOWN_TIMEOUT_SECONDS = 1.0
 
 
 class PendingConnections:
-    """Limit the HTTP connections on which the server is waiting for the client to send or to read.
+    """Limit the number of HTTP connections that are waiting for the client to send a request or read a response.
 
-    Over a limit, the oldest connection of the address with the most connections is aborted. New connections are never
-    rejected. A browser sends its request immediately, so it gets through even if it shares an attacker's address.
+    When a limit is exceeded, the address with the most connections loses its oldest connection. New connections are
+    never rejected. A browser sends its request immediately, so it is served even if it shares an attacker's address.
     """
 
     def __init__(self, max_size: int) -> None:
@@ -90,7 +91,10 @@ class PendingConnections:
         self._by_address: dict[str, dict[LimitedChannel, None]] = {}
 
     def add(self, channel: LimitedChannel, request: WebRequest | None = None) -> None:
-        """Add a connection, or make it the newest. Behind a proxy, the headers of ``request`` identify the client."""
+        """Track a connection. If it is already tracked, mark it as the newest.
+
+        Behind a proxy, the headers of ``request`` identify the client.
+        """
         self.discard(channel)
         peer = getattr(channel.getPeer(), "host", "")
         forwarded = request.requestHeaders.getRawHeaders(b"X-Forwarded-For", []) if request is not None else []
@@ -128,16 +132,19 @@ class ChannelState(Enum):
 
 # ruff: noqa: N802 - Overrides keep Twisted's camel-case names.
 class LimitedChannel(HTTPChannel):
-    """An HTTP connection with deadlines, which calls the application before it reads a large body."""
+    """An HTTP connection that enforces deadlines. If a request body is large, the application is called first.
 
-    transport: Any  # A TCP or Unix socket transport, which offers more than ITransport.
+    The application can then authenticate the client before the body is read.
+    """
+
+    transport: Any  # A TCP or Unix socket transport, which has methods that ITransport does not declare.
 
     def __init__(self, pending: PendingConnections) -> None:
         super().__init__()
         self._pending = pending
         self._state = ChannelState.IDLE
         self._request_line = b""
-        # How long the client could stay silent, as of _budget_updated_at.
+        # The time left for the client to send more data, measured from _budget_updated_at.
         self._budget_seconds = REQUEST_GRACE_SECONDS
         self._budget_updated_at = 0.0
         self._discard_deadline = math.inf
@@ -184,7 +191,8 @@ class LimitedChannel(HTTPChannel):
             return
 
         request.body = BodyStream(self, expects_continue=request.requestHeaders.hasHeader(b"Expect"))
-        # Twisted would send "100 Continue" now, and daphne would hand the unread body to the WebSocket protocol.
+        # Remove Expect so that Twisted does not send "100 Continue" yet. Remove Upgrade so that daphne does not pass
+        # the unread body to the WebSocket protocol.
         request.requestHeaders.removeHeader(b"Expect")
         request.requestHeaders.removeHeader(b"Upgrade")
         super().allHeadersReceived()
@@ -213,7 +221,7 @@ class LimitedChannel(HTTPChannel):
     def timeoutConnection(self) -> None:
         self.setTimeout(None)
         if self.transport.disconnecting:
-            # An orderly close waits until the client has read the response.
+            # A graceful close is still waiting for the client to read the response, so abort the connection.
             self.transport.abortConnection()
             return
         if self._state is ChannelState.RECEIVING and not any(request.startedWriting for request in self.requests):
@@ -244,12 +252,12 @@ class LimitedChannel(HTTPChannel):
             self._pending.discard(self)
 
     def pause_body(self) -> None:
-        """Stop reading. The pause does not count against the client."""
+        """Stop reading the request body. The client's deadline is suspended until reading resumes."""
         if self._state is ChannelState.RECEIVING:
             self._budget_seconds = self._get_remaining_seconds()
             self._state = ChannelState.PAUSED
             self.setTimeout(None)
-        # Unconditional, because Twisted resumes reading whenever the send buffer drains.
+        # Pause the transport in every state, because Twisted resumes reading whenever the send buffer drains.
         self.transport.pauseProducing()
 
     def resume_body(self) -> None:
@@ -258,9 +266,10 @@ class LimitedChannel(HTTPChannel):
             self.transport.resumeProducing()
 
     def discard_body(self, request: WebRequest) -> None:
-        """Keep reading for a limited time after an early response.
+        """Read and discard the rest of the request body for a limited time after the response has been sent.
 
-        Many clients read the response only after they have sent the whole body, and would otherwise see a reset.
+        Many clients read the response only after sending the whole body. If the server closed the connection
+        immediately, those clients would get a connection reset instead of the response.
         """
         self._discard_deadline = self._now() + REQUEST_GRACE_SECONDS
         self._pending.add(self, request)
@@ -294,7 +303,7 @@ class LimitedChannel(HTTPChannel):
 class BodyStream:
     """A large request body, which is read from the socket only as the application iterates over it.
 
-    Views find it in ``scope["body"]``, and read it after authentication. Django itself sees an empty body.
+    Views read the stream from ``scope["body"]`` after authentication. Django itself sees an empty body.
     """
 
     def __init__(self, channel: LimitedChannel, expects_continue: bool) -> None:
@@ -332,7 +341,7 @@ class StreamingRequest(WebRequest):
     _is_discarding_body = False
 
     def gotLength(self, length: int | None) -> None:
-        """Buffer in memory. Twisted would open a temporary file for each large body."""
+        """Buffer the body in memory. By default, Twisted opens a temporary file for each large body."""
         self.content = BytesIO()
 
     def handleContentChunk(self, data: bytes) -> None:
@@ -342,7 +351,7 @@ class StreamingRequest(WebRequest):
             self.body.feed_data(data)
 
     def requestReceived(self, command: bytes, path: bytes, version: bytes) -> None:
-        """Start the application. For a large body, a second call marks the end of the body."""
+        """Start the application. If the body is streamed, this method is called again when the body ends."""
         if self.path is None:
             super().requestReceived(command, path, version)
         elif self.body is not None:
@@ -363,7 +372,7 @@ class StreamingRequest(WebRequest):
         self._has_response = True
 
     def handle_exception(self, exception: Exception) -> None:
-        """Send a 500 response, or abort the connection if it is too late for that."""
+        """Send a 500 response, or abort the connection if a response has already started."""
         if not self._has_response:
             super().handle_exception(exception)
         elif not self.finished and self.channel is not None:
@@ -379,7 +388,7 @@ class AnyCloseCodeProtocol(WebSocketProtocol):
 
 
 class Server(daphne.server.Server):
-    """daphne with the protocol classes of this module."""
+    """A daphne server that uses the protocol classes in this module."""
 
     def __init__(self, application: Any, endpoints: list[str], max_pending_connections: int) -> None:
         super().__init__(
@@ -407,7 +416,7 @@ class Server(daphne.server.Server):
     async def handle_reply(self, protocol: Any, message: dict[str, Any]) -> None:
         """Apply backpressure to HTTP responses, including those to pipelined requests.
 
-        WebSockets need none here, because `dashboard.live.browser_connection` limits unacknowledged frames.
+        WebSockets need no backpressure here, because `dashboard.live.browser_connection` limits unacknowledged frames.
         """
         if isinstance(protocol, StreamingRequest) and not protocol.finished and protocol.channel is not None:
             await protocol.channel.wait_until_writable(protocol)
@@ -432,9 +441,9 @@ class Server(daphne.server.Server):
 
 
 def raise_open_file_limit() -> int:
-    """Raise the soft limit, which is often 1,024, to the hard limit. Return the new limit."""
+    """Raise the soft limit on open files (often 1,024) to the hard limit, and return the new soft limit."""
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
-    with suppress(OSError, ValueError):  # macOS reports an unlimited hard limit, but rejects that value.
+    with suppress(OSError, ValueError):  # macOS reports an unlimited hard limit, but rejects it as a soft limit.
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
     return resource.getrlimit(resource.RLIMIT_NOFILE)[0]
 
@@ -452,7 +461,7 @@ def main(application_path: str = "dashboard.asgi.application") -> None:
 
     os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.web_settings"
     application = import_string(application_path)
-    # Exclude the loaded modules from garbage collection, which shortens its pauses.
+    # Shorten garbage collection pauses by excluding the modules that have been loaded so far.
     gc.collect()
     gc.freeze()
 

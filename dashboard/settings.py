@@ -1,6 +1,6 @@
 """Django settings, derived from the environment variables that `dashboard.environment` declares.
 
-Importing this module writes nothing. Commands create the state directory and the secret key.
+Importing this module does not write any files. Management commands create the state directory and the secret key.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from zkbridge.protocol.clusters import ConfigError
 PACKAGE_DIR = Path(__file__).resolve().parent
 # The root of the checkout, or site-packages.
 BASE_DIR = PACKAGE_DIR.parent
-# setup.py copies the templates and the front end into the installed package.
+# Only an installed package contains the templates directory, because setup.py copies it there during the build.
 IS_CHECKOUT = not (PACKAGE_DIR / "templates").is_dir()
 
 _general, _sso = environment.load(os.environ)
@@ -44,8 +44,8 @@ def _read_secret_key(path: Path) -> str:
     try:
         key = path.read_text().strip()
     except FileNotFoundError:
-        # Use a temporary key if no state directory or key file is configured, because nothing signed with it is then
-        # stored. Otherwise return an empty key, which makes Django refuse to serve.
+        # If neither a state directory nor a key file is configured, no signed data is stored, so a temporary key is
+        # sufficient. Otherwise, return an empty key, which makes Django refuse to serve requests.
         has_persistent_state = _general.state_dir or _general.secret_key_file
         return "" if has_persistent_state else secrets.token_urlsafe(48)
     except (OSError, UnicodeDecodeError) as error:
@@ -94,7 +94,7 @@ SSO_SIGN_OUT_URL = _sso.sign_out_url
 OIDC = {}
 if _sso.oidc_issuer:
     OIDC = {
-        # Stored with each user, because subject IDs are only unique within one issuer.
+        # The provider ID is stored with each user, because subject IDs are only unique within one issuer.
         "provider_id": hashlib.sha256(_sso.oidc_issuer.encode()).hexdigest()[:16],
         "name": _sso.oidc_name,
         "client_id": _sso.oidc_client_id,
@@ -166,13 +166,13 @@ DATABASES = {
 
 # Browsers share cookies between the ports of a host, so each instance needs its own cookie names.
 _COOKIE_SUFFIX = hashlib.sha256((URL or str(STATE_DIR)).encode()).hexdigest()[:8]
-# The origins that other hosts can reach.
+# The origins that are reachable from other machines.
 REMOTE_ORIGINS = [origin for origin in ORIGINS if not _is_loopback(urlsplit(origin).hostname or "")]
 # Loopback names are always allowed, because many proxies set the Host header to this process's own address.
 ALLOWED_HOSTS = sorted({"127.0.0.1", "localhost", *(urlsplit(origin).hostname or "" for origin in ORIGINS)})
 ALLOWED_HOSTS = [f"[{host}]" if ":" in host else host for host in ALLOWED_HOSTS]
 CSRF_TRUSTED_ORIGINS = ORIGINS
-# Cookies are marked Secure if at least one origin uses HTTPS, and only loopback origins use plain HTTP.
+# Cookies are marked Secure if at least one origin uses HTTPS and no remote origin uses plain HTTP.
 _HTTPS_ORIGINS = {origin for origin in ORIGINS if origin.startswith("https:")}
 SECURE_COOKIES = bool(_HTTPS_ORIGINS) and _HTTPS_ORIGINS.issuperset(REMOTE_ORIGINS)
 SESSION_COOKIE_NAME = f"zooscope_{_COOKIE_SUFFIX}"
@@ -228,7 +228,7 @@ SECURE_CROSS_ORIGIN_OPENER_POLICY = "same-origin"
 # itself enforces only the largest.
 MAX_BODY = 65_536
 MAX_BODY_BYTES_BY_PATH = {
-    # 1 MB of data takes 2.1 MB in hex.
+    # A znode can hold 1 MiB of data, which takes 2.1 MB when it is hex-encoded.
     "/api/znodes": 2_500_000,
     "/api/decode": 2_500_000,
 }
@@ -266,7 +266,8 @@ LOGGING = {
     },
     "loggers": {
         "django": {"handlers": [], "propagate": True},
-        # This logger's message refers to ALLOWED_HOSTS. `dashboard.core.errors` logs Zooscope's setting instead.
+        # Silence Django's advice to edit ALLOWED_HOSTS. `dashboard.core.errors` logs a message that names the
+        # corresponding Zooscope setting instead.
         "django.security.DisallowedHost": {"level": "CRITICAL"},
     },
 }

@@ -1,12 +1,13 @@
-"""Settings of the web process, which adds a PostgreSQL connection pool to `dashboard.settings`.
+"""Settings for the web process: `dashboard.settings` plus a PostgreSQL connection pool.
 
-Commands use no pool. They need only one connection, and a pool would report a wrong password as a timeout.
+Management commands do not use the pool. They need only one connection, and the pool would report a wrong database
+password as a timeout.
 """
 
 from dashboard.settings import *  # noqa: F403
 from dashboard.settings import DATABASES
 
-# A small pool is enough, because `dashboard.core.database_threads` returns the connection after each operation.
+# A small pool is enough, because `dashboard.core.database_threads` releases its connection after each operation.
 POSTGRES_POOL = {"min_size": 0, "max_size": 8, "timeout": 10.0}
 
 if DATABASES["default"]["ENGINE"] == "django.db.backends.postgresql":

@@ -2,6 +2,8 @@
 
 - Signing in: `login` (password), `access_links` and `viewers` (links), `sso` and `oidc` (single sign-on),
   `api_tokens` and `token_auth` (API tokens), `rate_limit` and `password_attempts`.
-- Authorization: `permissions`, with `revision` and `open_sockets` to apply changes immediately.
-- User management: `users`, and `administration` for the checks that apply in the web interface.
+- Authorization: `permissions` decides what a user may do. `revision` and `open_sockets` make permission changes take
+  effect immediately.
+- User management: `users` manages accounts. `administration` adds the checks that apply when accounts are managed
+  through the web interface.
 """

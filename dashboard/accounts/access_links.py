@@ -1,7 +1,7 @@
 """Sign in with a login link (for operators) or an invite link (for viewers).
 
-Link URLs contain a secret, so their responses redirect immediately to a URL without it, suppress the Referer header,
-and are not cached.
+The URL of a link contains a secret token. To keep the token from leaking, the response immediately redirects to another
+URL, suppresses the Referer header, and is not cached.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ def create_link(role: Role) -> str:
 
 
 def get_invite_token() -> str:
-    """Return the token of the current invite link, creating a new link if it expires within a week."""
+    """Return the token of an invite link that is valid for at least another week, creating the link if necessary."""
     min_expiry = timezone.now() + timedelta(days=7)
     for link in AccessLink.objects.filter(role=Role.VIEWER, revoked_at=None, expires_at__gt=min_expiry).order_by("-id"):
         token = _derive_invite_token(link.seed)
@@ -106,7 +106,7 @@ def redeem(token: str, role: Role | None = None) -> AccessLink:
     if link.expires_at <= now:
         raise InvalidLinkError("expired")
     if link.role == Role.OPERATOR:
-        # Of several concurrent requests, only one can update the row.
+        # The update is conditional, so it succeeds for only one of several concurrent requests.
         unused = AccessLink.objects.filter(pk=link.pk, last_used_at=None, revoked_at=None)
         if not unused.update(last_used_at=now):
             raise InvalidLinkError("used")
@@ -131,12 +131,12 @@ def revoke_all() -> None:
     ApiToken.objects.filter(user__username=OPERATOR_USERNAME, revoked_at=None).update(revoked_at=timezone.now())
     Session.objects.all().delete()
     for user in get_user_model().objects.filter(username=OPERATOR_USERNAME):
-        user.set_unusable_password()  # The new random value invalidates sessions that are already loaded.
+        user.set_unusable_password()  # Changing the password hash invalidates sessions that are already in memory.
         user.save(update_fields=["password"])
 
 
 def list_active_links() -> list[tuple[AccessLink, bool]]:
-    """List the links that are still usable or that an operator is signed in with.
+    """List the links that can still be redeemed, and the login links whose session is still active.
 
     Returns:
         A list of (link, is_signed_in) pairs. ``is_signed_in`` is always false for invite links, whose sessions are
@@ -233,7 +233,8 @@ async def handle_link(
     if request.method == "HEAD":
         response = HttpResponse()
     elif _is_prefetch(request):
-        response = HttpResponse(status=503)  # The browser discards this and retries when the user opens the link.
+        # The browser discards a failed prefetch, and sends a new request when the user opens the link.
+        response = HttpResponse(status=503)
     else:
         response = await _redeem_and_respond(request, token, role, on_success, redirect_route)
     response["Referrer-Policy"] = "no-referrer"

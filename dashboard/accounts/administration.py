@@ -1,8 +1,8 @@
 """User administration through the /users page and the API, for users with the ``users.manage`` permission.
 
 Unlike the command line, this module prevents privilege escalation: an administrator can grant or revoke only
-permissions that they have. Revoking is restricted too, because an administrator could otherwise remove a user's role,
-set their password, and wait for the role to be restored.
+permissions that they have. Revoking must be restricted because an administrator could otherwise take over a more
+privileged account by removing its role, setting its password, and waiting for someone to restore the role.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from dashboard.core.errors import RequestError, make_problem
 
 MANAGE_USERS = "users.manage"
 
-# Each action is a method of `UserAdministration`, named like the `zooscope users` subcommand.
+# Each action corresponds to a method of `UserAdministration`. The names follow the subcommands of `zooscope users`.
 ACTIONS = ("add", "role", "grant", "revoke", "password", "activate", "deactivate", "revoke-link", "revoke-token")
 
 
@@ -204,8 +204,8 @@ class UserAdministration:
     def _check_can_access_account(self, name: str) -> None:
         """Raise `UserChangeError` unless the administrator has every permission that the account ``name`` has.
 
-        This check is needed because an administrator who sets an account's password can sign in to that account. It
-        includes the permissions that the account could later get through single sign-on.
+        An administrator who sets an account's password can sign in to that account and use its permissions. The check
+        also covers the permissions that the account could later get through single sign-on.
         """
         user = get_user_model().objects.filter(username=name).first()
         account_grants = permissions.load_user_grants(user).grants if user is not None else ()

@@ -25,8 +25,8 @@ from zkbridge.protocol.calls import PERMISSIONS, VIEW
 TOKEN_PREFIX = "zs_"  # noqa: S105 - not a secret
 DEFAULT_LIFETIME_DAYS = 30
 MAX_LIFETIME_DAYS = 365
-# Tokens of operators who sign in with a link are short-lived. Those operators share one account, so their tokens have
-# no identifiable owner and are never revoked by a password change.
+# Operators who sign in with a link can create only short-lived tokens. Those operators share one account, so their
+# tokens have no identifiable owner and are never revoked by a password change.
 MAX_LINK_USER_LIFETIME_DAYS = 1
 MAX_ACTIVE_TOKENS = 50  # Per user.
 MAX_NAME_LENGTH = 60
@@ -55,7 +55,7 @@ def create(
         link_id: The login link that the user signed in with, if any.
 
     Returns:
-        The token and its secret, which is not stored.
+        The token and its secret. The secret is not stored, so it cannot be retrieved later.
     """
     name = name.strip()
     unique_scopes = list(dict.fromkeys(scopes))
@@ -109,9 +109,9 @@ def revoke_all(user: SignedInUser, actor: Actor | str) -> int:
 
 
 def authenticate(secret: str) -> ApiToken | None:
-    """Return the active token with this secret, or None, and record its use.
+    """Return the active token that has this secret, or None. Update the time at which the token was last used.
 
-    The lookup is by digest, so its timing reveals nothing about the secret.
+    The token is looked up by the secret's digest, so the duration of the lookup reveals nothing about the secret.
     """
     if not _TOKEN_PATTERN.fullmatch(secret):
         return None
@@ -159,7 +159,7 @@ def get_max_lifetime_days(user: SignedInUser) -> int:
 
 
 def can_have_tokens(user: SignedInUser) -> TypeGuard[User]:
-    """Return whether the user can own tokens. Invited viewers cannot, because they exist only in their session."""
+    """Return whether the user can own tokens. Invited viewers cannot, because they have no account in the database."""
     return user.has_usable_password() or user.get_username() == OPERATOR_USERNAME
 
 

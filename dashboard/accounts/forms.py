@@ -10,7 +10,7 @@ MAX_PASSWORD_LENGTH = 4_096
 
 
 class PasswordField(forms.CharField):
-    """A password. ``autocomplete`` tells password managers whether it is the current one or a new one."""
+    """A password field. ``autocomplete`` tells password managers whether to offer the current password or a new one."""
 
     def __init__(self, autocomplete: str, **kwargs: Any) -> None:
         widget = forms.PasswordInput({"autocomplete": autocomplete})
@@ -28,7 +28,7 @@ class LoginForm(auth_forms.AuthenticationForm):
         return username
 
     def get_username(self) -> str:
-        """Return the normalized username, or "" if it is invalid, without checking the password.
+        """Return the normalized username, or "" if the username is invalid. The password is not checked.
 
         Rate limits must use the normalized name. Otherwise, each Unicode variant of a name would be limited separately.
         """
@@ -39,7 +39,7 @@ class LoginForm(auth_forms.AuthenticationForm):
 
 
 class PasteLinkForm(forms.Form):
-    """A login or invite link, or just its token."""
+    """A form that accepts a login link, an invite link, or just the token from either link."""
 
     link = forms.CharField()
 

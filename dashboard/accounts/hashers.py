@@ -7,8 +7,8 @@ from django.db import connection
 class PBKDF2PasswordHasher(hashers.PBKDF2PasswordHasher):
     """Django's default hasher, extended to return the thread's PostgreSQL connection to the pool before hashing.
 
-    A sign-in loads the user and then hashes for a fraction of a second. Concurrent sign-ins would otherwise hold
-    connections that other requests need.
+    A sign-in loads the user from the database and then spends a fraction of a second hashing the password. If it kept
+    its connection during that time, concurrent sign-ins could exhaust the pool.
     """
 
     def encode(self, password: str, salt: str, iterations: int | None = None) -> str:

@@ -1,7 +1,8 @@
 """Rate-limit attempts to guess the passwords of ZooKeeper users. ZooKeeper itself has no such limit.
 
-Two requests can reveal whether a password is correct: viewing a znode as another identity, and writing an ACL whose
-passwords are compared with the existing ones. For the rate limit on failed logins, see `password_attempts`.
+Two kinds of requests can reveal whether a password is correct. One is viewing a znode as another identity. The other is
+writing an ACL, because its passwords are compared with those in the existing ACL. For the rate limit on failed logins,
+see `password_attempts`.
 """
 
 from collections.abc import Iterable

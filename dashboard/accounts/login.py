@@ -55,7 +55,7 @@ class LoginView(auth_views.LoginView):
         return render_form(self.request, self.get_redirect_url(), 401, error=message, is_invalid=True)
 
     def form_valid(self, form: AuthenticationForm) -> HttpResponse:
-        """Sign the user in, and replace Django's redirect with the page that delivers the session's CSRF token."""
+        """Sign the user in. Instead of Django's redirect, return a page that gives the browser its CSRF token."""
         username = form.get_user().get_username()
         password_attempts.refund(self.request, username)
         redirect = super().form_valid(form)
@@ -93,7 +93,7 @@ class LogoutView(auth_views.LogoutView):
 def render_form(
     request: HttpRequest, next_url: str, status: int = 200, *, error: str = "", is_invalid: bool = False
 ) -> HttpResponse:
-    """Render an empty login form. ``is_invalid`` marks both fields as the cause of ``error``."""
+    """Render an empty login form. If ``is_invalid`` is true, mark the username and password as invalid."""
     context = {
         "next": safe_next_url(next_url),
         "error": error,

@@ -33,7 +33,8 @@ class AccessLink(models.Model):
     seed = models.CharField(max_length=32, blank=True)
     created_at = models.DateTimeField(default=timezone.now)
     expires_at = models.DateTimeField()
-    # A login link cannot be used again once this is set. For an invite link, it is updated at most once a minute.
+    # Once this field is set, a login link cannot be used again. For an invite link, the field is updated at most once a
+    # minute.
     last_used_at = models.DateTimeField(null=True)
     revoked_at = models.DateTimeField(null=True)
 
@@ -108,7 +109,7 @@ class ApiToken(models.Model):
     # Updated at most once a minute.
     last_used_at = models.DateTimeField(null=True)
     revoked_at = models.DateTimeField(null=True)
-    # The ID of the login link that the creator signed in with. Revoking the link also revokes the token.
+    # The ID of the login link that the token's creator used to sign in, if any. Revoking the link revokes the token.
     link = models.BigIntegerField(null=True)
 
 
@@ -116,6 +117,6 @@ class RateLimitBucket(models.Model):
     """Recent failed authentication attempts of one IP address or account. See `dashboard.accounts.rate_limit`."""
 
     subject = models.CharField(max_length=120, unique=True)
-    # The number of failed attempts in the bucket as of `at`.
+    # The level of the leaky bucket, in failed attempts, at the time stored in the `at` field.
     level = models.FloatField(default=0.0)
     at = models.DateTimeField(db_index=True)

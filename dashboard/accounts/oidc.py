@@ -1,7 +1,7 @@
 """Sign in with OpenID Connect.
 
-django-allauth talks to the identity provider and maps its subjects to users. Only the login and callback URLs are
-served, and none of allauth's own pages. Import this module only if ZOOSCOPE_OIDC_ISSUER is set.
+django-allauth talks to the identity provider and maps the provider's identities to Django users. Zooscope serves only
+allauth's login and callback URLs, not its pages. Import this module only if ZOOSCOPE_OIDC_ISSUER is set.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ logger = logging.getLogger(__name__)
 
 
 class Adapter(DefaultSocialAccountAdapter):
-    """Complete each sign-in in the adapter, so that allauth never continues to its own pages."""
+    """Complete each sign-in in the adapter, so that allauth never redirects to its own pages."""
 
     def pre_social_login(self, request: HttpRequest, sociallogin: SocialLogin) -> None:
         """Sign in the user that the provider has authenticated."""
@@ -86,8 +86,8 @@ def _sign_in_user(request: HttpRequest, social_login: SocialLogin) -> HttpRespon
         sso.sync_roles(user, groups)
         sso.log_sign_in(user, groups, f"from {request.META.get('REMOTE_ADDR')} with OIDC")
     sign_in(request, user, backend=sso.OIDC_BACKEND)
-    # Use an absolute expiry time. Each session write would extend a relative one, so a user who has left the
-    # organization could stay signed in.
+    # Use an absolute expiry time. A relative one would be extended whenever the session is saved, so a user who has
+    # left the organization could stay signed in.
     request.session.set_expiry(timezone.now() + timedelta(seconds=settings.SESSION_COOKIE_AGE))
     return csrf.render_signed_in(request, login.safe_next_url(social_login.state.get("next") or ""))
 

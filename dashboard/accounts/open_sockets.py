@@ -1,7 +1,7 @@
 """Track the open WebSockets of this process.
 
-The registry closes sockets when their session ends, wakes them when permissions change, and updates the last-seen time
-of their users in batches.
+The registry closes a socket when its Django session ends, and notifies all sockets when permissions change. It also
+updates the last-seen times of the connected users in batches.
 """
 
 import asyncio
@@ -24,13 +24,14 @@ logger = logging.getLogger(__name__)
 
 
 class SocketRegistry:
-    """The open WebSockets of one web process, by session. Close callbacks must not block."""
+    """The open WebSockets of one web process, by Django session key. Close callbacks must not block."""
 
     def __init__(self) -> None:
         self._by_session: dict[str, set[CloseCallback]] = {}
         self._poll_task: asyncio.Task[None] | None = None
         self._active_usernames: set[str] = set()
-        # Limits concurrent permission reads after a change. Hundreds at once would delay every request.
+        # After a change, every socket rereads its permissions. This semaphore limits how many do so concurrently,
+        # because hundreds of simultaneous queries would delay all other requests.
         self.recheck_slots = asyncio.Semaphore(4)
         # The revision number that the last poll returned. See `dashboard.accounts.revision`.
         self.last_revision = -1
@@ -47,7 +48,7 @@ class SocketRegistry:
     async def wait_for_revision_change(self, username: str, known_revision: int, timeout_seconds: float) -> None:
         """Wait until the permissions revision differs from ``known_revision``, or until the timeout expires.
 
-        While it waits, the last-seen time of ``username`` is updated.
+        As a side effect, the next poll updates the last-seen time of ``username``.
         """
         if known_revision != self.last_revision:
             return
@@ -57,7 +58,7 @@ class SocketRegistry:
         await asyncio.wait([self._poll_task], timeout=timeout_seconds)
 
     async def _poll_revision(self) -> None:
-        """Poll on behalf of all sockets until the revision changes or no socket is left."""
+        """Poll the revision until it changes or no socket is left. All sockets share this one task."""
         while self._by_session or self._active_usernames:
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
             usernames = self._active_usernames
@@ -91,9 +92,9 @@ async def update_last_seen(usernames: Collection[str]) -> None:
 
 
 def close_session_sockets(request: HttpRequest, session_key: str | None) -> None:
-    """Close the sockets of a session if ``request`` has ended or replaced it.
+    """Close the sockets of the session ``session_key``, unless that is still the session of ``request``.
 
-    Other web processes notice the change within a second.
+    This affects only the current process. Other web processes notice within a second that the session has ended.
     """
     registry: SocketRegistry | None = getattr(request, "scope", {}).get("sockets")
     if registry is not None and session_key and session_key != request.session.session_key:
@@ -103,7 +104,7 @@ def close_session_sockets(request: HttpRequest, session_key: str | None) -> None
 async def aclose_session_sockets(request: HttpRequest, session_keys: Iterable[str | None]) -> None:
     """Close the sockets of several sessions.
 
-    Synchronous views call this through ``async_to_sync``, so that the callbacks run in the event loop.
+    Synchronous views call this through ``async_to_sync``, so that the close callbacks run in the event loop.
     """
     for session_key in session_keys:
         close_session_sockets(request, session_key)

@@ -1,7 +1,7 @@
 """Apply rate limits and fair scheduling to Django's views that check a password.
 
-Those views are synchronous. Requests wait for their turn here, in the event loop, where they hold neither a thread nor
-a database connection.
+Those views are synchronous. This module queues requests in the event loop before it calls the view, so that a waiting
+request holds neither a thread nor a database connection.
 """
 
 import asyncio
@@ -20,7 +20,7 @@ from dashboard.core.sharing import CapacityError, Claimant, FairQueue
 
 logger = logging.getLogger(__name__)
 
-# Each password check takes a CPU core for a fraction of a second.
+# Each password check occupies a CPU core for a fraction of a second.
 MAX_RUNNING_CHECKS = 4
 MAX_QUEUED_CHECKS = 400
 
@@ -28,7 +28,7 @@ password_check_slots = FairQueue(MAX_RUNNING_CHECKS, MAX_QUEUED_CHECKS)
 
 
 class AttemptRejectedError(Exception):
-    """Raised if the password was not checked. The message is suitable for the user."""
+    """The attempt was rejected before the password was checked. The message can be shown to the user."""
 
     def __init__(self, message: str, status: int, retry_after_seconds: int) -> None:
         super().__init__(message)
@@ -59,7 +59,7 @@ async def call_view(view: Callable[[HttpRequest], HttpResponse], request: HttpRe
             try:
                 return await asyncio.shield(task)
             finally:
-                # Hashing continues if the client disconnects, so the slot must not be released yet.
+                # Password hashing continues if the client disconnects, so hold the slot until the view has finished.
                 await asyncio.wait([task])
     except CapacityError:
         message = "Too many sign-ins are in progress. Try again in a few seconds."

@@ -1,12 +1,13 @@
 """Role-based access control (RBAC): decide what a user is allowed to do, on which cluster and at which path.
 
-The database is the source of truth: cached permissions are valid only until the revision changes
-(`dashboard.accounts.revision`). Long-running operations call `recheck` before each step.
+Permissions are stored in the database and cached. The cache is invalidated by the *revision*, a counter that increases
+whenever permissions change (see `dashboard.accounts.revision`). Long-running operations call `recheck` before each
+step.
 
 Viewing a cluster requires ``cluster.view``, and each kind of action has its own permission. Unrestricted permissions
 are ordinary Django user and group permissions. A `dashboard.accounts.models.Grant` limits a permission to one cluster
-or to a subtree. The ``admins`` group has all permissions. ``operators`` has all except managing users, ensemble members
-and alert rules. ``viewers`` has read access.
+or to a subtree. The ``admins`` group has all permissions. The ``operators`` group can do everything except manage
+users, ensemble members and alert rules. The ``viewers`` group has read access.
 
 Two rules apply to all users: a cluster is modified only if its configuration allows changes, and protected paths are
 never modified.
@@ -119,7 +120,7 @@ class ClusterPermissions:
 
 @sync_to_async
 def get_session_user(session_key: str | None) -> AnyUser:
-    """Load the session's user, who is anonymous if the session has ended or the account is deactivated."""
+    """Load the session's user. Return an anonymous user if the session has ended or the account is deactivated."""
     return _load_session_user(SessionStore(session_key))
 
 
@@ -176,7 +177,7 @@ async def check(user: AnyUser, name: str, path: str, *, recursive: bool = False)
     """Raise `RequestError` unless ``user`` has the permission ``name`` at ``path``.
 
     Args:
-        path: Must be canonical, so that an alternative spelling cannot bypass a prefix.
+        path: A canonical path. Other spellings are rejected, because they could bypass the checks on path prefixes.
         recursive: Whether the operation also affects the descendants of ``path``.
     """
     _validate_path(path)
@@ -215,7 +216,8 @@ async def require(user: AnyUser, name: str) -> None:
 async def allows(user: AnyUser, name: str, path: str = "/") -> bool:
     """Return whether ``user`` has the permission at ``path``.
 
-    If so, the request is assumed to rely on the permission, and `recheck` fails if it is later revoked.
+    If the user has the permission, the request is assumed to rely on it. `recheck` then fails if the permission is
+    later revoked.
     """
     authorization = _get_context(user).authorization
     if authorization is not None and (name, path, False) in authorization.required:
@@ -236,7 +238,7 @@ class Authorization:
 
     Attributes:
         user: The most recently loaded user object.
-        revision_number: The permissions revision, which was read before ``user`` was loaded.
+        revision_number: The value of the revision counter just before ``user`` was loaded.
         reload_user: Authenticates the same session cookie or API token again.
         required: The permissions that the request relies on, as (name, path, recursive).
     """
@@ -257,7 +259,8 @@ def track_authorization(user: AnyUser, reload_user: Callable[[], Awaitable[AnyUs
 async def recheck(user: AnyUser) -> None:
     """Raise `RequestError` unless the user is still signed in and has every permission that the request relies on.
 
-    Call this before each write and each page of results. While the revision is unchanged, it costs one query.
+    Call this before each write and each page of results. While the revision is unchanged, a call usually costs only one
+    query.
     """
     context = _get_context(user)
     authorization = context.authorization
@@ -332,7 +335,7 @@ def missing_scope_problem(user: AnyUser, name: str) -> Problem | None:
 
 
 def bind_cluster(user: UserT, cluster: Cluster, scopes: Iterable[str] | None = None, token_label: str = "") -> UserT:
-    """Attach the current cluster to ``user``, with the scopes and label of the API token if one was used."""
+    """Attach the current cluster to ``user``. If the request used an API token, also attach its scopes and label."""
     allowed = None if scopes is None else frozenset(scopes)
     user.zooscope_access = _AccessContext(cluster, allowed, token_label)  # type: ignore[union-attr]
     return user
@@ -370,8 +373,8 @@ def get_protected_paths(cluster: Cluster) -> tuple[str, ...]:
 def get_role(user: AnyUser, permissions: ClusterPermissions) -> Role:
     """Return the role to display for a user.
 
-    An operator has a cluster-wide permission to modify something, and an admin can also manage users. All other users
-    are viewers, even if they have path-scoped grants.
+    A user who can manage users is an admin. A user with any other cluster-wide permission that is not read-only is an
+    operator. All other users are viewers, even if they have path-scoped grants.
     """
     if not (user.is_authenticated and user.is_active):
         return ""
@@ -396,7 +399,7 @@ def _get_context(user: AnyUser) -> _AccessContext:
 class GrantSet:
     """A user's or group's grants on all clusters, before each cluster's own restrictions apply."""
 
-    # Each is (permission, prefix, cluster). An empty cluster name means all clusters.
+    # Each grant is (permission, path prefix, cluster name). An empty cluster name means all clusters.
     grants: tuple[tuple[str, str, str], ...] = ()
 
     def visible(self, clusters: Iterable[Cluster]) -> frozenset[str]:
@@ -407,7 +410,10 @@ class GrantSet:
         )
 
     def covers(self, name: str, prefix: str, cluster: str) -> bool:
-        """Return whether the grants include the permission ``name`` at ``prefix`` on ``cluster`` ("" for all)."""
+        """Return whether the grants include the permission ``name`` at ``prefix`` on ``cluster``.
+
+        An empty ``cluster`` means all clusters.
+        """
         # This list is empty if ``cluster`` is "".
         named_clusters = [candidate for candidate in settings.CLUSTERS if candidate.name == cluster]
         if len(self.visible(named_clusters)) < len(named_clusters):
@@ -440,7 +446,7 @@ class GrantSet:
 
 
 async def get_audit_visibility(user: AnyUser) -> Visibility:
-    """Return which audit log entries ``user`` can read. The caller has checked ``audit.read``."""
+    """Return which audit log entries ``user`` can read. The caller must already have checked ``audit.read``."""
     cluster = get_cluster(user)
     visible_names = await get_visible_clusters(user, settings.CLUSTERS)
     hidden_clusters = tuple(other.name for other in settings.CLUSTERS if other.name not in visible_names)
@@ -462,9 +468,9 @@ def _get_cached_grants(user_id: int, revision_number: int) -> GrantSet:
 
 
 def _query_grants(user_id: int | None) -> GrantSet:
-    """Query the grants of a user. The ID 0 stands for all invited viewers, who have the same grants.
+    """Query the grants of a user. Viewers who joined through an invite link all share the ID 0.
 
-    This takes an ID because a user object may be stale.
+    This function takes an ID rather than a user object, because the object may be stale.
     """
     if user_id is None:
         return GrantSet()
@@ -476,7 +482,7 @@ def _query_grants(user_id: int | None) -> GrantSet:
         | Exists(account.filter(is_superuser=True))
     ).values_list("codename", Value("/"), Value(""))
     restricted = Grant.objects.filter(Q(user__in=account) | Q(group__in=groups))
-    # Both kinds are read in one query, because separate queries could see only part of a concurrent change.
+    # Read restricted and unrestricted grants in one query. Separate queries could see only part of a concurrent change.
     grants = restricted.values_list("permission", "prefix", "cluster").union(unrestricted.order_by())
     return GrantSet(tuple(sorted(grants)))
 
@@ -532,10 +538,10 @@ def _check_not_protected(paths: tuple[str, ...], path: str, recursive: bool) -> 
 
 
 def _check_not_hidden(cluster: Cluster, name: str, path: str, recursive: bool) -> None:
-    """Reject recursive writes to a subtree that contains hidden znodes, and moves of redacted data.
+    """Reject an operation that would recursively modify hidden znodes or move redacted data.
 
-    Copies are allowed because they skip the hidden znodes. If ``path`` itself is hidden, the bridge reports that it
-    does not exist.
+    Copying from a subtree with hidden znodes is allowed, because the copy skips them. If ``path`` itself is hidden,
+    this check passes, and the bridge then reports that the znode does not exist.
     """
     if prefixes.is_covered(cluster.hidden, path):
         return

@@ -1,10 +1,11 @@
-"""Rate-limit password and token guessing, with counters that all web processes share in the database.
+"""Rate-limit password and token guessing. The counters are in the database, so all web processes share them.
 
-Each `Limit` is a leaky bucket. Accounts are never locked, and an attacker cannot lock out another user: a browser that
-recently signed in to an account has its own bucket (`dashboard.core.devices`), and every other address has a few
-attempts reserved for the account.
+Each `Limit` is a leaky bucket. Accounts are never locked, and an attacker cannot use up another user's attempts. A
+browser that recently signed in to an account has its own bucket (`dashboard.core.devices`). For all other clients, a
+few attempts per account and address are reserved: they are allowed even if the account-wide limit has been reached.
 
-An attempt is counted before it is checked, so that concurrent attempts all count, and is refunded if it succeeds.
+An attempt is counted before its credentials are verified, so that concurrent attempts cannot exceed the limit. If the
+credentials are correct, the attempt is refunded.
 
 Third-party rate limiters aren't suitable, because they lock accounts, require synchronous views, or count per process.
 """
@@ -45,7 +46,7 @@ ACCOUNT_LIMIT = Limit(burst=50, interval_seconds=60)
 # Invalid API tokens per address.
 TOKEN_LIMIT = Limit(burst=30, interval_seconds=10)
 
-# A bucket's row is deleted after this long without an attempt. Every bucket has drained by then.
+# A bucket's row is deleted after this long without an attempt. This is long enough for any bucket to drain.
 BUCKET_RETENTION = timedelta(days=1)
 
 # A (subject, limit) pair. The subject identifies the bucket's database row.
@@ -53,15 +54,16 @@ Bucket = tuple[str, Limit]
 
 
 def password_buckets(name: str, address: str, device: str = "") -> list[Bucket]:
-    """Return the buckets for a password attempt for the account ``name``.
+    """Return the buckets that limit attempts to sign in to the account ``name`` with a password.
 
-    A ``device`` that has signed in to the account before uses only its own bucket, which an attacker cannot fill.
+    ``device`` identifies a browser that has signed in to the account before. Such a browser uses only its own bucket,
+    which an attacker cannot fill.
     """
     account = _digest(name)
     network = get_client_network(address)
     if device:
         return [(f"device {account} {device}", ACCOUNT_CLIENT_LIMIT)]
-    # Reserve attempts per IPv6 /48. One attacker can control all 65,536 /64 networks in it.
+    # For IPv6, reserve attempts per /48 rather than per /64, because one attacker can control a whole /48.
     reserved_subject = f"own {account} {get_client_network(address, 48)}"
     return [
         (f"address {network}", ADDRESS_LIMIT),
@@ -122,8 +124,8 @@ def refund_attempt(buckets: Iterable[Bucket]) -> None:
 def _select_buckets(buckets: Iterable[Bucket], now: datetime) -> list[Bucket]:
     """Return the buckets that an attempt counts against.
 
-    While the client has reserved attempts left, the account-wide bucket is skipped. After that, the reserved bucket is
-    skipped instead.
+    An attempt counts against the client's reserved bucket if that bucket has room, and against the account-wide bucket
+    otherwise. All other buckets always apply.
     """
     candidates = list(buckets)
     reserved_subject = next((subject for subject, limit in candidates if limit is RESERVED_LIMIT), None)
@@ -150,5 +152,5 @@ def _delete_expired(now: datetime) -> None:
 
 
 def _digest(name: str) -> str:
-    """Hash a username for storage. It may be very long, or may be a password that was typed into the wrong field."""
+    """Hash a username for storage. The name may be very long, or may be a password typed into the wrong field."""
     return hashlib.sha256(name.encode("utf-8", "surrogatepass")).hexdigest()[:32]

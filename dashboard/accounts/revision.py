@@ -14,8 +14,8 @@ from asgiref.sync import sync_to_async
 
 from dashboard.accounts.models import Revision
 
-# Maps each table to the SQL events that can affect access. Writes that happen at every sign-in are left out, because
-# each new revision makes all open WebSockets recheck their permissions.
+# Maps each table to the SQL events that can affect permissions. Routine writes at sign-in are deliberately left out,
+# because each new revision makes all open WebSockets recheck their permissions.
 TRIGGER_EVENTS = {
     "auth_user": "UPDATE OF password, is_active, is_superuser OR DELETE",
     "auth_user_groups": "INSERT OR UPDATE OR DELETE",
@@ -51,7 +51,7 @@ def install_triggers(database: Any) -> None:
 
 
 def _sqlite_triggers() -> list[str]:
-    """Build one trigger per event, because an SQLite trigger handles only one."""
+    """Build a separate trigger for each event, because an SQLite trigger cannot handle several events."""
     statements = []
     for table, events in TRIGGER_EVENTS.items():
         for event in events.split(" OR "):

@@ -1,7 +1,7 @@
 """Single sign-on: accounts and roles that come from an identity provider or an authenticating proxy.
 
 ZOOSCOPE_GROUP_ROLES maps the provider's groups to roles. Each role is stored as a Django group membership, just like a
-role that an administrator assigns. A change therefore also applies to open WebSockets, running jobs and API tokens.
+role that an administrator assigns. A role change therefore also affects open WebSockets, running jobs and API tokens.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry
 from dashboard.core.errors import RequestError, make_problem
 
-# The name under which role changes appear in the audit log.
+# The username that the audit log shows for changes made by single sign-on.
 SSO_ACTOR = "single sign-on"
 
 # In ZOOSCOPE_GROUP_ROLES, this matches every user that the provider authenticates.
@@ -42,7 +42,7 @@ logger = logging.getLogger(__name__)
 
 
 def read_proxy_identity(scope: Mapping[str, Any]) -> tuple[str, frozenset[str]]:
-    """Return the username ("" if there is none) and the groups from a proxy's identity headers.
+    """Return the username and groups from a proxy's identity headers. The username is "" if its header is missing.
 
     `dashboard.core.proxies` has already removed these headers unless a trusted proxy sent them.
     """
@@ -73,10 +73,10 @@ PROXY_BACKEND = f"{__name__}.{ProxyBackend.__name__}"
 
 
 class OidcBackend(ModelBackend):
-    """Mark the sessions that were created with OpenID Connect."""
+    """A backend that exists only to identify the sessions that were created with OpenID Connect."""
 
     def authenticate(self, *args: object, **kwargs: object) -> None:
-        """Ignore passwords, which Django's own backend has already checked."""
+        """Never authenticate a password. Django's own backend has already checked it."""
 
 
 OIDC_BACKEND = f"{__name__}.{OidcBackend.__name__}"
@@ -94,12 +94,13 @@ def is_valid_username(name: str) -> bool:
 
 @transaction.atomic
 def claim_account(name: str, owner: SsoAccount.Owner) -> User:
-    """Return the account ``name`` for a single sign-on method, creating it if necessary.
+    """Get or create the account ``name``, and assign it to the single sign-on method ``owner``.
 
     Users can choose their own names at many identity providers, so a matching name does not prove ownership.
 
     Raises:
-        RequestError: The account has a password or belongs to another sign-in method, or a variant of its name exists.
+        RequestError: The account has a password or belongs to another sign-in method. Also raised if the account is new
+            and its name resembles an existing username.
     """
     users = get_user_model().objects
     user, created = users.get_or_create(username=name, defaults={"password": make_password(None)})
@@ -153,8 +154,8 @@ def matches_proxy_identity(user: Any, scope: Mapping[str, Any]) -> bool:
 def log_sign_in(user: User, groups: Collection[str], method: str) -> None:
     """Log a sign-in with the groups that the provider sent.
 
-    If no group maps to a role, also record the groups in the audit log, once, so that administrators can see what is
-    missing from ZOOSCOPE_GROUP_ROLES.
+    If no group maps to a role, also record the groups in the audit log, so that administrators can see what is missing
+    from ZOOSCOPE_GROUP_ROLES. The entry is not repeated while the groups stay the same.
     """
     name = user.get_username()
     group_list = ", ".join(sorted(filter(None, groups)))[:1_000] or "none"

@@ -21,7 +21,7 @@ def get_bearer_token(request: HttpRequest) -> str | None:
 
 
 async def authenticate(request: HttpRequest, secret: str) -> User:
-    """Return the token's user, limited to the token's scopes.
+    """Return the token's user, whose permissions are limited to the token's scopes.
 
     Only invalid tokens are rate-limited; a valid token is always accepted.
 

@@ -1,7 +1,7 @@
 """Create users and change their passwords, roles and grants. Every change is recorded in the audit log.
 
-This module checks no permissions, because the command line already has access to the database and the secret key.
-`dashboard.accounts.administration` adds the checks for the web interface.
+This module does not check permissions, because anyone who can run Zooscope's commands already has access to the
+database and the secret key. `dashboard.accounts.administration` adds the checks for the web interface.
 """
 
 import re
@@ -41,7 +41,10 @@ def fold_username(name: str) -> str:
 
 
 def resembles_other_username(name: str) -> bool:
-    """Return whether another account has a variant of ``name``. Readers of the audit log would confuse the two."""
+    """Return whether another account's name matches ``name`` after `fold_username` is applied to both.
+
+    Readers of the audit log could confuse two such names.
+    """
     other_names = get_user_model().objects.exclude(username=name).values_list("username", flat=True)
     return fold_username(name) in map(fold_username, other_names)
 
@@ -72,7 +75,7 @@ def set_password(name: str, password: str | None, actor: Actor | str) -> None:
     """Set a password and revoke the user's sessions and API tokens.
 
     Args:
-        password: None removes the password and releases the account for single sign-on.
+        password: The new password. None removes the password, so that a single sign-on identity can claim the account.
     """
     user = get_user(name)
     if password is None:
@@ -88,10 +91,10 @@ def set_password(name: str, password: str | None, actor: Actor | str) -> None:
 
 @transaction.atomic
 def save_own_password(user: User, keep_session_key: str, address: str, *, keep_tokens: bool) -> list[str]:
-    """Save a user's own password change, after the caller has validated and set the password.
+    """Save a password that the user has changed. The caller must already have validated and set it.
 
     Returns:
-        The keys of the sessions that were ended: all except ``keep_session_key``.
+        The keys of the sessions that were ended. All of the user's sessions are ended except ``keep_session_key``.
     """
     user.save(update_fields=["password"])
     audit_log.record(Actor(user.get_username(), address), "user.password", user.get_username(), {})
@@ -115,7 +118,7 @@ def set_role(name: str, role: str, actor: Actor | str) -> None:
 
 @transaction.atomic
 def grant(grantee: User | Group, permission: str, prefix: str, cluster: str, actor: Actor | str) -> None:
-    """Grant a permission at and under ``prefix``, on one ``cluster`` or on all ("")."""
+    """Grant a permission on the subtree at ``prefix``. If ``cluster`` is empty, the grant applies to all clusters."""
     available = (*PERMISSIONS, VIEW)
     if permission not in available:
         raise UserChangeError(f"Unknown permission {permission!r}. Available permissions: {', '.join(available)}.")
@@ -133,7 +136,7 @@ def grant(grantee: User | Group, permission: str, prefix: str, cluster: str, act
 
 @transaction.atomic
 def revoke(grantee: User | Group, permission: str, prefix: str, cluster: str, actor: Actor | str) -> None:
-    """Remove the grant that matches exactly."""
+    """Remove the grant that has exactly this permission, prefix and cluster."""
     deleted_count, _ = Grant.objects.filter(
         permission=permission, prefix=prefix, cluster=cluster, **grantee_fields(grantee)
     ).delete()
@@ -195,7 +198,7 @@ def list_users() -> Iterator[User]:
 
 
 def get_highest_role(groups: Iterable[Group]) -> str:
-    """Return the highest role that these groups give, or ""."""
+    """Return the highest role that these groups confer, or "" if they confer none."""
     names = {group.name for group in groups}
     return next((role for role in reversed(ROLES) if ROLES[role] in names), "")
 

@@ -29,15 +29,16 @@ from dashboard.core.sharing import Claimant
 # The group that gives invited viewers their permissions.
 VIEWERS = "viewers"
 
-# Sessions outlive their link by this much, so that a viewer who signs in just before it expires is not cut off.
+# A session stays valid for this long after its invite link expires, so that a viewer who signs in at the last moment is
+# not signed out immediately.
 SESSION_GRACE_PERIOD = timedelta(days=7)
 
-# The session identifies its link by the seed, which is not secret.
+# The session stores `AccessLink.seed` under this key to identify the invite link. The seed is not a secret.
 _LINK_SEED_SESSION_KEY = "link"
 
 _SALT = "dashboard.accounts.viewers"
 
-# Every sign-in creates a new viewer, so a quota per viewer would limit nothing. Instead, viewers share quotas.
+# Every sign-in creates a new viewer, so a per-viewer quota is easy to evade. Instead, viewers share quotas.
 # Those who sign in from one address within QUOTA_WINDOW_SECONDS are spread over QUOTA_GROUPS_PER_WINDOW groups, and
 # each group has the quota of one user. An attacker who signs in 2,000 times at once therefore gets only 32 quotas. If
 # a class of 300 signs in at once, about ten viewers share each quota, which is enough.
@@ -84,7 +85,10 @@ VIEWER_BACKEND = f"{__name__}.{ViewerBackend.__name__}"
 
 
 class SessionStore(db.SessionStore):
-    """Database-backed sessions, except that a viewer's session data is signed and used as the session key."""
+    """Store the sessions of regular users in the database, and the sessions of viewers in the cookie.
+
+    For a viewer, the signed session data serves as the session key.
+    """
 
     def load(self) -> dict[str, Any]:
         key = self.session_key or ""
@@ -116,7 +120,7 @@ class SessionStore(db.SessionStore):
 
 
 def get_quota_identity(name: str, address: str = "", can_act: bool = False) -> Claimant:
-    """Return the identity that a user's usage counts against, for quotas and fair scheduling.
+    """Return the `Claimant` that represents a user in quotas and fair scheduling.
 
     Args:
         address: The client's network.

@@ -1,4 +1,7 @@
-"""The REST API, with one module per resource. /api/openapi.json describes it, and /api/docs renders that schema."""
+"""The REST API, with one module per resource.
+
+The OpenAPI document is served at /api/openapi.json and rendered at /api/docs.
+"""
 
 from typing import Any
 
@@ -119,7 +122,7 @@ _BOUND_TEMPLATES = {
 async def openapi_view(request: HttpRequest) -> HttpResponse:
     """Serve the cached OpenAPI document, without authentication.
 
-    Ninja's own view would rebuild it for each request, in Django's single database thread.
+    Ninja's own view would rebuild the document for each request, blocking the thread that runs all database queries.
     """
     return HttpResponse(api.get_openapi_json(request.META["SCRIPT_NAME"]), content_type="application/json")
 
@@ -164,7 +167,7 @@ def _format_location(detail: dict[str, Any]) -> str:
 
 @api.exception_handler(HttpError)
 def handle_http_error(request: HttpRequest, error: HttpError) -> HttpResponse:
-    """Handle parser errors, all of which Ninja wraps in `HttpError`."""
+    """Handle an error from parsing the request body. Ninja wraps all such errors in `HttpError`."""
     if isinstance(error.__cause__, RequestError):
         return handle_request_error(request, error.__cause__)
     return errors.json_response(

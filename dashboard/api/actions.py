@@ -1,7 +1,9 @@
 """Run audited actions: check the permission, open an audit log entry, call the bridge, record the result.
 
-A call is made once and never retried, and it continues if the client disconnects. /api/actions reports its outcome
-afterwards.
+A bridge call is never retried, and it runs to completion even if the HTTP client disconnects. The client can look up
+the outcome later at /api/actions.
+
+Calls go through the cluster's hub, which is the object that connects this web process to the cluster's bridge.
 """
 
 from __future__ import annotations
@@ -33,7 +35,7 @@ from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.base import Message, Problem
 from zkbridge.protocol.calls import COMMANDS, get_timeout_seconds
 
-# A duplicate request waits for the original request for up to the command's timeout plus this margin.
+# A duplicate request waits for the original to finish. It gives up after the command's timeout plus this margin.
 DUPLICATE_WAIT_MARGIN_SECONDS = 4.0
 
 SNAPSHOT_TIMEOUT_SECONDS = 5.0
@@ -76,7 +78,7 @@ class Command:
         return {}
 
     def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
-        """Called if the outcome is unknown. Subclasses can start finding out whether the change was applied."""
+        """Called if the outcome is unknown. Subclasses can override this to check whether the change was applied."""
 
 
 async def run_action(
@@ -88,7 +90,7 @@ async def run_action(
     audit_target: str = "",
     **extra: Any,
 ) -> HttpResponse:
-    """Check the command's permission, call ``method`` on the bridge, and respond with the result.
+    """Check that the user has the required permission, call ``method`` on the bridge, and respond with the result.
 
     Args:
         target: The ID of the node or server to act on, if any.
@@ -107,7 +109,7 @@ async def execute_command(request: ApiRequest, command: Command, status: int = 2
         entry = await open_audit_entry(request, command.method, command.target, command.audit_parameters)
     except audit_log.DuplicateRequestError as duplicate:
         return await _replay_response(request, command, duplicate.entry)
-    # Django cancels a view when its client disconnects, so a separate task ensures that the entry is closed.
+    # Django cancels a view when its client disconnects, so use a separate task to always record the result.
     task = asyncio.create_task(_execute_and_record(request, command, entry, status))
     _command_tasks.add(task)
     task.add_done_callback(_command_tasks.discard)
@@ -127,7 +129,10 @@ async def open_audit_entry(
 def build_audit_entry(
     request: ApiRequest, method: str, target: str, audit_parameters: dict[str, Any], other_cluster: str = ""
 ) -> AuditEntry:
-    """Build an unsaved audit log entry. Only the entry for the request's own cluster gets the request ID."""
+    """Build an unsaved audit log entry.
+
+    An action that involves a second cluster also gets an entry for ``other_cluster``. That entry has no request ID.
+    """
     return AuditEntry(
         user=request.auth.get_username(),
         client_ip=request.META.get("REMOTE_ADDR") or "",
@@ -142,7 +147,7 @@ def build_audit_entry(
 
 @contextlib.contextmanager
 def handle_audit_errors(entry: AuditEntry) -> Iterator[None]:
-    """Translate the errors that occur while ``entry`` is written.
+    """Convert the errors that occur while ``entry`` is being saved into the exceptions below.
 
     Raises:
         DuplicateRequestError: The same request was already sent with this request ID.
@@ -169,8 +174,8 @@ def handle_audit_errors(entry: AuditEntry) -> Iterator[None]:
 
 @contextlib.asynccontextmanager
 async def audit_download(entry: AuditEntry, get_message: Callable[[], str]) -> AsyncIterator[None]:
-    """Close ``entry`` after a download, recording whether it completed and a summary of its contents."""
-    result = Result.FAILED  # These values remain if the download is interrupted.
+    """When a download ends, record in ``entry`` whether the download completed, and the text from ``get_message``."""
+    result = Result.FAILED  # These defaults are recorded if the download is interrupted.
     code = "interrupted"
     try:
         yield
@@ -189,7 +194,7 @@ def _request_fingerprint(entry: AuditEntry) -> tuple[object, ...]:
 
 
 async def _execute_and_record(request: ApiRequest, command: Command, entry: AuditEntry, status: int) -> HttpResponse:
-    result = Result.UNKNOWN  # These values remain after an unexpected error or a cancellation.
+    result = Result.UNKNOWN  # These defaults are recorded after an unexpected error or a cancellation.
     payload: dict[str, Any] = {"problem": serialize_problem(_RESULT_LOST)}
     code = _RESULT_LOST.code
     try:
@@ -257,7 +262,7 @@ def get_hub(request: ApiRequest) -> AuthorizedHub:
 class AuthorizedHub:
     """Wrap a hub so that the user's permissions are rechecked before each call.
 
-    Every bridge call on behalf of a user goes through this class, including those made long after the request.
+    Every bridge call on behalf of a user goes through this class, even one that is made long after the request.
     """
 
     def __init__(self, hub: Any, user: permissions.AnyUser, *, recheck: bool = True) -> None:
@@ -284,7 +289,7 @@ class AuthorizedHub:
     def unchecked(self) -> AuthorizedHub:
         """A hub for work that must finish even if the user has lost the permission.
 
-        It is used to resolve unknown outcomes and to remove temporary ACL entries.
+        It is used to check whether a change with a lost result was applied, and to remove temporary ACL entries.
         """
         return AuthorizedHub(self._hub, self._user, recheck=False)
 
@@ -340,7 +345,7 @@ _BRIDGE_UNRESPONSIVE = errors.make_problem(
 
 class ActionStatus(Schema):
     result: Literal["pending", "ok", "failed", "unknown"]
-    # If the result is 'unknown', whether the change was applied. Empty until Zooscope has checked.
+    # Whether the change was applied. This is set only if `result` is 'unknown', and only once Zooscope has checked.
     verdict: Literal["", "applied", "not-applied", "undetermined"]
     verdict_message: str
 
@@ -353,10 +358,11 @@ async def get_outcome(request: ApiRequest, audit_id: int) -> ActionStatus:
     return ActionStatus.from_orm(entry)
 
 
-# The delays between attempts to determine a lost result. The last delay is repeated until the timeout.
+# When the result of a change is lost, Zooscope polls for a verdict on whether the change was applied. These are the
+# backoff delays between attempts. The last delay is repeated until the timeout.
 VERDICT_RETRY_DELAYS_SECONDS = (0.5, 1.0, 2.0, 4.0, 8.0)
 
-# This must be shorter than the time for which the front end waits for a verdict.
+# This must be shorter than the front end's own timeout for a verdict.
 VERDICT_TIMEOUT_SECONDS = 280.0
 
 
@@ -369,7 +375,7 @@ def resolve_in_background(
     """Determine the outcome of a change whose result was lost, and record the verdict in its audit log entry.
 
     This polls the read-only ``method`` with ``parameters``; the change itself is never retried. If this process exits
-    first, the entry stays unknown, without a verdict.
+    before a verdict arrives, the entry keeps the result 'unknown' and never gets a verdict.
     """
     task = asyncio.create_task(_poll_verdict(hub, entry, parameters, method))
     _verdict_tasks.add(task)

@@ -44,7 +44,7 @@ async def list_rules(request: ApiRequest) -> HttpResponse:
 
 @router.put("", summary="Replace alert rules", openapi_extra=protocol_response(AlertRules, is_action=True))
 async def replace_rules(request: ApiRequest, body: RulesRequest) -> HttpResponse:
-    """Replace all rules. They persist across restarts and override the configuration until they are reset."""
+    """Replace all rules. The new rules persist across restarts, and override the configured rules until a reset."""
     return await run_action(request, PERMISSION, audit_target=", ".join(body.rules)[:200], rules=body.rules)
 
 
@@ -57,7 +57,7 @@ async def reset_rules(request: ApiRequest) -> HttpResponse:
 
 @router.post("/test", summary="Test an alert rule", openapi_extra=protocol_response(RuleTestResult))
 async def test_rule(request: ApiRequest, body: RuleTestRequest) -> HttpResponse:
-    """Evaluate a rule against the current state without saving it."""
+    """Evaluate a rule against the current state of the cluster. The rule is not saved."""
     if body.send:
         return await run_action(request, "alerts.test", audit_target=body.name, **body.model_dump())
     await permissions.require(request.auth, PERMISSION)

@@ -23,7 +23,7 @@ SNAPSHOT_TIMEOUT_SECONDS = 5.0
 
 
 class Application(Schema):
-    """An application instance. `application` is its type, such as Kafka, or empty for an unrecognized layout."""
+    """An application instance. `application` is its type, such as Kafka, or is empty if the type is not recognized."""
 
     application: str
     # The name of the instance.
@@ -37,7 +37,7 @@ class Application(Schema):
     message: str
     # One sentence for each problem.
     problems: list[str]
-    # Members that were seen leaving in the last 24 hours and have not rejoined.
+    # Members that left in the last 24 hours and have not rejoined.
     missing: list[str]
     since: Annotated[float | None, Field(description="when the leader was elected (Unix ms); null if unknown")]
     has_tables: Annotated[bool, Field(description="whether /api/applications/table has details about it")]
@@ -107,5 +107,5 @@ async def read_table(
 def _get_leader_since(group: Group, terms: list[Leadership]) -> float | None:
     if not group.leader or not terms or terms[-1].until is not None:
         return None
-    # If Zooscope did not observe the election, the time of the leader's znode is the best estimate.
+    # If Zooscope did not observe the election, the timestamp of the leader's znode is the best estimate.
     return group.since if terms[-1].since_or_earlier else terms[-1].since

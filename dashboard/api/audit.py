@@ -27,7 +27,7 @@ ExportFormatter = Callable[[AsyncIterator[models.AuditEntry]], AsyncIterator[str
 class AuditQuery(Schema):
     user: Text = ""
     action: Text = ""
-    # Matches entries whose target, or whose copy or move destination, is at or under this path.
+    # Matches entries whose target is at or under this path. For a copy or a move, the destination can also match.
     path: Text = ""
     # 'ok', 'failed', 'unknown' or 'pending'
     result: Text = ""
@@ -46,7 +46,7 @@ class AuditPageQuery(AuditQuery):
 
 
 class AuditEntry(Schema):
-    """Times are in ISO 8601. Znode data is recorded only as its length and digest."""
+    """An audit log entry. Times are in ISO 8601 format. Only the length and digest of znode data are recorded."""
 
     id: int
     at: str
@@ -67,7 +67,7 @@ class AuditEntry(Schema):
 
 class AuditPage(Schema):
     entries: list[AuditEntry]
-    # Send this as `before` to get older entries; null on the last page.
+    # Pass this value as `before` to get older entries. It is null on the last page.
     next: int | None
 
 

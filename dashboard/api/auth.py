@@ -16,7 +16,7 @@ from dashboard.core.sharing import CapacityError, Claimant, FairQueue
 
 SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 
-# The number of large request bodies that are read at once. Each is at most 2.5 MB, so they use at most 200 MB.
+# How many large request bodies can be read concurrently. A body is at most 2.5 MB, so the total is at most 200 MB.
 MAX_LARGE_BODIES = 80
 MAX_WAITING_LARGE_BODIES = 800
 
@@ -26,8 +26,10 @@ large_body_slots = FairQueue(MAX_LARGE_BODIES, MAX_WAITING_LARGE_BODIES)
 async def authenticate(request: HttpRequest) -> SignedInUser:
     """Return the user of the request's API token or session.
 
-    A session-authenticated write must also have the CSRF token. A large body is read only after authentication. This
-    function reads JSON bodies, and `dashboard.api.uploads` reads files.
+    A write request that is authenticated with a session must also include the CSRF token.
+
+    Large bodies are left unread until the request has been authenticated. This function then reads a JSON body. File
+    uploads are read later, by `dashboard.api.uploads`.
     """
     user: permissions.AnyUser
     token = token_auth.get_bearer_token(request)
@@ -71,7 +73,7 @@ async def _read_large_body(request: HttpRequest, user: SignedInUser) -> None:
 
 
 def get_requester(request: ApiRequest, *, is_write: bool = False) -> Claimant:
-    """Return the identity that this request counts against, for quotas and fair scheduling."""
+    """Return the identity that is used to apply quotas and fair scheduling to this request."""
     return _get_quota_identity(request, request.auth, is_write)
 
 

@@ -1,6 +1,8 @@
-"""/api/phones: a classroom participant's own actions. /api/classroom: the lecturer's controls.
+"""API endpoints for the classroom, in which students take part in a leader election from their phones.
 
-Participants need only read access. Their actions are not audited, because a class of 300 would flood the audit log.
+Participants use /api/phones, and the lecturer uses /api/classroom.
+
+Participants need only read access. Their actions are not audited, because 300 students would flood the audit log.
 """
 
 from django.http import HttpResponse
@@ -20,7 +22,7 @@ lecturer_router = Router(tags=["classroom"])
 
 
 class PhoneResponse(Schema):
-    # The participant's name in the `classroom` topic; empty before joining.
+    # The participant's nickname in the `classroom` topic. Empty until the participant has joined.
     name: str = ""
     # The ID of the current question, if the participant has answered it.
     question: str = ""

@@ -32,11 +32,12 @@ class Choice(Schema):
 
 
 class Decoded(Schema):
-    """Decoded znode data: either ``text`` or ``hex``, up to 1 MB."""
+    """Decoded znode data. The result is in either ``text`` or ``hex``, and is truncated to 1 MB."""
 
     # The last decoder that was used; 'text' or 'raw' if the bytes were not decoded.
     decoder: str
-    # The decoders that were applied, outermost first: at most four wrappers and the final one.
+    # The decoders that were applied, outermost first. Up to four decoders remove a wrapper, such as gzip compression,
+    # and the last decoder produces the result.
     layers: list[Choice]
     language: Literal["json", "xml", "yaml", "properties", "text", ""]
     text: str | None
@@ -44,11 +45,11 @@ class Decoded(Schema):
     # The length in bytes before truncation.
     length: int
     truncated: bool
-    # Describes truncation and decoder failures.
+    # A message for the user if the result was truncated or a decoder failed.
     warning: str
-    # Other decoders that may fit, the most likely first.
+    # Other decoders that may be able to decode the data, most likely first.
     choices: list[Choice]
-    # A possible encoding, if the bytes were not decoded. It is often wrong.
+    # A guess at the character encoding, if the bytes could not be decoded. The guess is often wrong.
     guess: Choice | None
 
 
@@ -77,7 +78,7 @@ class DecodeRequest(Schema):
     model_config = ConfigDict(extra="forbid", populate_by_name=True)
 
     data: Data
-    # The znode that the data belongs to, which some plugins depend on.
+    # The path of the znode that the data belongs to. Some plugins need the path to decode the data.
     path: str = "/"
     as_: Annotated[str, Field(alias="as", pattern=_DECODER_NAME_PATTERN)] = AUTO
 
@@ -98,7 +99,7 @@ class EncodeRequest(Schema):
 
 
 class Encoded(Schema):
-    # Base64.
+    # The encoded bytes, in Base64.
     data: str
 
 
@@ -109,7 +110,7 @@ async def decode_znode(
     decoder_name: Annotated[str, Query(alias="as", pattern=_DECODER_NAME_PATTERN)] = AUTO,
     allow_stale: AllowStale = True,
 ) -> dict[str, Any]:
-    """Reads the complete value and decodes it. ``as`` is 'auto' or a decoder name."""
+    """Reads the znode's full data and decodes it. ``as`` is a decoder name, or 'auto' to detect the format."""
     znode = await read_znode_with_data(request, path, allow_stale=allow_stale)
     assert znode.stat is not None
     result = await _run_decoder(request, znode.data, path, decoder_name)

@@ -1,4 +1,4 @@
-"""/api/download: a subtree as a zip of plain files. See docs/guide/directories.md."""
+"""/api/download: download a subtree as a zip of plain files. See docs/guide/directories.md."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -27,7 +27,7 @@ router = Router(tags=["subtrees"])
 async def download(request: ApiRequest, path: ZnodePath, allow_stale: AllowStale = True) -> StreamingHttpResponse:
     """Writes each znode to a file or a directory, like `solr zk downconfig`.
 
-    If the ensemble is unavailable, downloads the last known state and omits the files whose data is not cached.
+    If the ensemble is unavailable, the zip contains the last known state. Znodes whose data is not cached are omitted.
     """
     await permissions.check(request.auth, "subtree.export", validate_path(path))
     subtree = await open_download(request, path, acl=False, allow_stale=allow_stale)
@@ -61,7 +61,8 @@ async def _stream_zip(subtree: SubtreeDownload, entry: AuditEntry) -> AsyncItera
     async with actions.audit_download(entry, lambda: f"{_format_summary(writer)} {stale_note}".rstrip()):
         async for items in subtree.pages:
             yield await asyncio.to_thread(writer.encode_znodes, items)
-            # Check the limit again: the size of a past subtree isn't known in advance, and a live subtree can grow.
+            # Check the limit again, because a live subtree can grow during the download, and the size of a subtree that
+            # is read from the history is not known in advance.
             _check_znode_count(writer.znodes + len(writer.omitted))
         yield await asyncio.to_thread(writer.encode_end)
 

@@ -41,7 +41,10 @@ Role = Literal["participant", "observer"]
 
 @router.get("/servers", summary="List servers with metrics and settings", openapi_extra=protocol_response(ServerList))
 async def list_servers(request: ApiRequest) -> HttpResponse:
-    """Works during an outage too. A server that is not serving has `status.last_seen` instead of `metrics`."""
+    """Also works during an outage.
+
+    If a server is not serving requests, its entry has `status.last_seen` instead of `metrics`.
+    """
     ensemble = await read_topic(request, "ensemble", Ensemble)
     servers = await read_topic(request, "servers", Servers)
     reports = [
@@ -58,7 +61,7 @@ async def get_metrics(request: ApiRequest, span: ChartSpan = "10m") -> HttpRespo
 
 
 def _encode_series(charts: Charts) -> bytes:
-    """Convert the topic's compact table to one list of points per series."""
+    """Convert the compact rows of ``charts`` to one list of points per series, and encode the result as JSON."""
     all_series = [MetricSeries(line.kind, line.server, []) for line in charts.lines]
     for bucket in sorted(charts.rows, key=int):
         for series, cell in zip(all_series, charts.rows[bucket].split(), strict=False):
@@ -80,14 +83,14 @@ class AddedServer(Schema):
     election: Port
     client: Port
     role: Role = "participant"
-    # The client address. Defaults to all interfaces.
+    # The address on which the server listens for clients. Defaults to all interfaces.
     client_host: Annotated[str, Field(max_length=253)] = ""
 
 
 class ReconfigRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    # The expected configuration version, from a preview. Required for a reconfiguration.
+    # The configuration version that the preview returned. Required by /reconfig, but optional for /preview.
     version: Annotated[str, Field(pattern=r"^(0x[0-9a-f]{1,16})?$")] = ""
     add: list[AddedServer] = Field(default_factory=list, max_length=50)
     remove: list[ServerId] = Field(default_factory=list, max_length=50)
@@ -99,7 +102,11 @@ class ReconfigRequest(Schema):
 
 @dataclass
 class Reconfiguration(Command):
-    """A reconfiguration. If its result is lost, the changes since ``started_at_ms`` show whether it was applied."""
+    """A command that reconfigures the ensemble.
+
+    If the result is lost, the bridge is asked whether the change was applied. The bridge uses ``started_at_ms`` to
+    decide whether the change could still take effect.
+    """
 
     started_at_ms: float = 0.0
 
@@ -117,7 +124,7 @@ class Reconfiguration(Command):
 
 @router.post("/preview", summary="Preview a reconfiguration", openapi_extra=protocol_response(Preview))
 async def preview(request: ApiRequest, body: ReconfigRequest) -> HttpResponse:
-    """Changes nothing. New servers are probed on their client ports."""
+    """Does not modify the ensemble. Zooscope connects to the client port of each new server to check its state."""
     await permissions.require(request.auth, "ensemble.reconfig")
     return JsonResponse(await query_bridge(request, "ensemble.preview", body.dict()))
 
@@ -126,7 +133,7 @@ async def preview(request: ApiRequest, body: ReconfigRequest) -> HttpResponse:
     "/reconfig", summary="Reconfigure the ensemble", openapi_extra=protocol_response(Reconfigured, is_action=True)
 )
 async def reconfig(request: ApiRequest, body: ReconfigRequest) -> HttpResponse:
-    """Applies the change only if the configuration still has this ``version``. It is never retried."""
+    """Applies the change only if ``version`` matches the current configuration. Zooscope never retries the change."""
     await permissions.require(request.auth, "ensemble.reconfig")
     if not body.version:
         message = "The configuration version is required."
@@ -143,7 +150,7 @@ class RollingRestartRequest(Schema):
     action: Literal["start", "skip", "cancel"] = "start"
     # The server to skip.
     id: Annotated[str, Field(max_length=80)] = ""
-    # Start even if restarting a server loses the quorum.
+    # Start even if the ensemble would lose its quorum while a server restarts.
     force: bool = False
 
 
@@ -155,8 +162,8 @@ class RollingRestartRequest(Schema):
 async def restart(request: ApiRequest, body: Body[RollingRestartRequest | None] = None) -> HttpResponse:
     """In a lab, Zooscope restarts the servers.
 
-    For other clusters, it reports which server is safe to restart next, and detects each restart. The `servers` topic
-    reports the progress.
+    In other clusters, you restart the servers yourself. Zooscope reports which server is safe to restart next, and
+    detects each restart. Subscribe to the `servers` topic to follow the progress.
     """
     parameters = (body or RollingRestartRequest()).model_dump(exclude_defaults=True)
     audit_target = parameters.get("action", "start")

@@ -51,7 +51,7 @@ class HealthScanRequest(Schema):
 
 @router.get("", summary="Get the results of the health checks", openapi_extra=protocol_response(HealthReport))
 async def get_health(request: ApiRequest) -> HttpResponse:
-    """Findings are sorted by severity. Security checks are included only with the `health.security` permission."""
+    """Findings are sorted by severity. Only users with the `health.security` permission see the security checks."""
     status, health, security = await _read_topics(request)
     findings = [*health.findings.values(), *security.findings.values()]
     report = HealthReport(
@@ -67,7 +67,7 @@ async def get_health(request: ApiRequest) -> HttpResponse:
 
 @router.post("/silence", summary="Silence a finding", openapi_extra=protocol_response(Silence, is_action=True))
 async def silence_finding(request: ApiRequest, body: SilenceRequest) -> HttpResponse:
-    """Suppress the finding's alert and banner until the silence expires. This replaces an earlier silence."""
+    """Suppress the finding's alert and banner until the silence expires. Any existing silence is replaced."""
     return await _change_silence(request, calls.HEALTH_SILENCE.name, body)
 
 
@@ -78,7 +78,7 @@ async def unsilence_finding(request: ApiRequest, body: FindingRequest) -> HttpRe
 
 @router.post("/scan", summary="Start a scan", openapi_extra=protocol_response(Scan, is_action=True))
 async def start_scan(request: ApiRequest, body: HealthScanRequest) -> HttpResponse:
-    """Start reading all ACLs, or comparing the servers' trees. `GET /api/health` reports the progress."""
+    """Start a scan that reads all ACLs or compares the servers' trees. `GET /api/health` reports its progress."""
     return await run_action(request, calls.HEALTH_SCAN.name, audit_target=body.scan, scan=body.scan)
 
 
@@ -88,7 +88,7 @@ async def cancel_scan(request: ApiRequest, body: HealthScanRequest) -> HttpRespo
 
 
 class SecuritySilenceCommand(Command):
-    """Silence or unsilence a security finding. Reading its audit log entry requires ``health.security``."""
+    """Silence or unsilence a security finding. Only users with ``health.security`` can read the audit log entry."""
 
     @property
     def audit_parameters(self) -> dict[str, Any]:

@@ -35,7 +35,7 @@ router = Router(tags=["history"])
 
 STREAM_POLL_INTERVAL_SECONDS = 1.0
 
-# An idle stream sends a comment after this many polls, so that proxies do not close it.
+# After this many polls without a change, send a keepalive comment so that proxies do not close the stream.
 KEEPALIVE_IDLE_POLLS = 15
 
 open_streams = FairPool[object](size=60, max_per_user=6)
@@ -65,7 +65,7 @@ class HistoryQuery(Schema):
     latest: bool = False
     # Include the periods in which changes may have been missed, as entries of the kind 'gap'.
     gaps: bool = False
-    # Only changes by this session. `path` is then usually '/', with `recursive`.
+    # Only changes made by this session. To list all of them, also set `path` to '/' and `recursive` to true.
     session: SessionId = ""
     # Set to false to omit the data, which is faster.
     data: bool = True
@@ -74,7 +74,7 @@ class HistoryQuery(Schema):
 class RecordedChange(Schema):
     """A recorded change.
 
-    The ``kind`` 'gap' has no path and means that changes between ``from`` and ``at`` may be missing.
+    An entry whose ``kind`` is 'gap' has no path. It means that changes between ``from`` and ``at`` may be missing.
     """
 
     id: str
@@ -82,25 +82,26 @@ class RecordedChange(Schema):
     at: float
     kind: Literal["created", "data", "deleted", "acl", "gap"]
     path: str
-    # Empty if unknown.
+    # The ID of the session that made the change; empty if unknown.
     session: str
-    # The user who made the change through Zooscope, or else the session's name; empty if neither is known.
+    # The username if the change was made through Zooscope, and otherwise the session's name; empty if unknown.
     author: str
     # The client's address; empty if unknown.
     client: str
-    # The data version or, for the kind 'acl', the ACL version.
+    # The data version after the change. If `kind` is 'acl', this is the ACL version instead.
     version: int | None
     # The number of writes that were coalesced into this change. Only the data of the last one is known.
     writes: int
     # Whether `zxid` is exact rather than an upper bound.
     certain: bool
-    # Base64. Null if the data is null, or if it is missing for `missing_reason`.
+    # The data, encoded in Base64. Null if the znode's data was null, or if the data is unavailable. In the latter case,
+    # `missing_reason` says why.
     data: str | None
     missing_reason: MissingDataReason
     # The new ACL, if it is known.
     acl: list[schemas.Entry] | None
-    # The start of the gap, or 0 if nothing was recorded before it. Also set for a change that was detected only after
-    # a gap. Such a change happened between `from` and `at`.
+    # For a gap, this is when the gap started, or 0 if nothing was recorded before it. The field is also set for a
+    # change that was detected only after a gap. Such a change happened between `from` and `at`.
     since: Annotated[float | None, Field(alias="from")]
 
 
@@ -118,7 +119,7 @@ class SessionActivityQuery(Schema):
     until: Annotated[UnixMs, Field(alias="to")] = 1e15
     # Only sessions that wrote at or under this path.
     path: ZnodePath = "/"
-    # Only sessions with this ID, or whose name or address contains this text, ignoring case.
+    # Only sessions whose ID equals this text, or whose name or address contains it, ignoring case.
     text: Annotated[str, Field(alias="q", max_length=200)] = ""
     limit: Annotated[int, Field(ge=1, le=MAX_CHANGES_PER_PAGE)] = 100
 
@@ -127,9 +128,9 @@ class SessionActivityQuery(Schema):
     "/sessions", summary="List sessions by number of writes", openapi_extra=protocol_response(SessionActivityList)
 )
 async def list_session_activity(request: ApiRequest, query: Query[SessionActivityQuery]) -> HttpResponse:
-    """Includes closed sessions.
+    """The list includes closed sessions.
 
-    Without the transaction stream (``--learner``), only ephemeral znodes can be attributed to a session, and
+    Without the transaction stream (``--learner``), only writes to ephemeral znodes can be attributed to a session.
     ``unknown`` counts the other writes.
     """
     validate_path(query.path)
@@ -244,7 +245,7 @@ class StreamQuery(Schema):
     openapi_extra=file_response("text/event-stream", {"type": "string"}),
 )
 async def stream_changes(request: ApiRequest, query: Query[StreamQuery]) -> Any:
-    """Each event has a change's ``id``, and the change as JSON in ``data``, as in /api/history.
+    """Each event's ``id`` is the ID of a change, and its ``data`` is that change in the JSON format of /api/history.
 
     If the stream closes, reconnect with the last ID to resume without losing changes.
     """

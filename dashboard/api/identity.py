@@ -1,7 +1,8 @@
 """/api/identity: view a znode as another ZooKeeper identity, to test an ACL.
 
-This could be used to guess passwords, so each new pair of user and password counts against a rate limit. Requests that
-present the ``ticket`` from an earlier response do not count. The password is never stored.
+The endpoint could be used to guess passwords, so requests count against a rate limit. Each successful response includes
+a signed ``ticket``. A later request with that ticket and the same user and password is exempt from the limit. The
+password is never stored.
 """
 
 from dataclasses import dataclass, field
@@ -38,7 +39,7 @@ class IdentityRequest(Schema):
     path: ZnodePath
     user: Annotated[str, Field(min_length=1, max_length=200, pattern="^[^:\0]+$")]
     password: Annotated[str, Field(min_length=1, max_length=1_000)]
-    # From an earlier response for this user and password. Without it, the request counts as a new attempt.
+    # The ticket from an earlier response for this user and password. Without it, the request is rate limited.
     ticket: Annotated[str, Field(max_length=300)] = ""
 
 
@@ -51,21 +52,21 @@ class IdentityChild(Schema):
 class IdentityView(Schema):
     """A znode as another identity sees it.
 
-    ``permissions`` lists the letters from 'cdrwa' that the ACL grants. ``unverified_permissions`` also apply if the
-    password is correct, which ZooKeeper does not report.
+    ``permissions`` lists the permissions that the identity is known to have, as letters from 'cdrwa'. The identity also
+    has ``unverified_permissions`` if the password is correct. ZooKeeper does not report whether a password is correct.
     """
 
     znode: schemas.Znode
     permissions: str
     unverified_permissions: str
-    # What the ACL reveals about the password, if anything.
+    # Whether the password matches the digest in the ACL. Empty if the ACL does not reveal that.
     password: Literal["right", "wrong", ""]
     # If false, the identity may have more permissions than listed.
     acl_known: bool
-    # True if the ACL has no entry for the identity, and the read succeeded only because of Zooscope's address or
-    # certificate, or because the servers skip ACL checks.
+    # True if the read succeeded although the ACL has no entry for the identity. This happens if the ACL matches
+    # Zooscope's address or certificate, or if the servers skip ACL checks.
     no_acl_entry: bool
-    # The first children by name; null if the identity cannot list them.
+    # The children, sorted by name and truncated if there are many. Null if the identity cannot list them.
     children: list[IdentityChild] | None
     omitted_count: int
     ticket: str

@@ -50,11 +50,11 @@ router = Router(tags=["jobs"])
 
 MAX_LISTED_JOBS = 100
 
-# Dry runs expire because a job cannot detect everything that changed since its dry run. Zxids reveal later writes, but
-# not ACL changes, a rebuilt ensemble, or data that has been pruned from the history.
+# Dry runs expire because a job cannot detect everything that has changed since its dry run. Comparing zxids reveals
+# later writes. It does not reveal that an ACL has changed, the ensemble was rebuilt, or the history was pruned.
 DRY_RUN_EXPIRY_MINUTES = 60
 
-# The quotas are separate so that diffs, which any user can run, cannot block imports.
+# Any user can run a diff, so diffs have their own upload quota and cannot use up the quota for imports.
 import_uploads = UploadSpace()
 diff_uploads = UploadSpace()
 
@@ -64,7 +64,11 @@ Count = Annotated[int, Field(ge=1, lt=1 << 31)]
 
 
 class Difference(Schema):
-    """``path`` is relative to the root of the subtree. ``differs`` lists what differs, or why the znode was skipped."""
+    """One znode in a job's report.
+
+    ``path`` is relative to the root of the subtree. ``differs`` lists the differences or, for a skipped znode, the
+    reason for skipping it.
+    """
 
     path: str
     status: str
@@ -74,7 +78,8 @@ class Difference(Schema):
 class CounterReset(Schema):
     """A parent znode whose sequence counter is not preserved.
 
-    The next sequential child of ``path`` gets the number ``next``, although numbers up to ``highest`` were used.
+    The next sequential child of ``path`` will get the number ``next``, although numbers up to ``highest`` have already
+    been used.
     ``breaks_order`` is true if the new child can sort before an existing one.
     """
 
@@ -85,9 +90,9 @@ class CounterReset(Schema):
 
 
 class Restorable(Schema):
-    """How many of the znodes to delete can be restored from the history.
+    """How many of the znodes selected for deletion could later be restored from the history.
 
-    ``data`` counts the znodes whose current data is recorded, and ``acls`` those whose complete ACL is recorded.
+    ``data`` counts the znodes whose current data is recorded, and ``acls`` counts those whose full ACL is recorded.
     """
 
     data: int
@@ -95,7 +100,7 @@ class Restorable(Schema):
 
 
 class Report(Schema):
-    """The differences that a job found. ``truncated`` is true if there are more than listed.
+    """The differences that a job found. ``truncated`` is true if only some of them are listed.
 
     ``counter_reset_count`` is the number of parents whose sequence counter is not preserved. ``counter_resets`` lists
     the first few of them.
@@ -106,10 +111,11 @@ class Report(Schema):
     truncated: bool
     counter_resets: list[CounterReset] = []
     counter_reset_count: int = 0
-    # For a filtered delete or an upload: the last transaction before the job.
+    # For a filtered delete or an upload: the zxid of the last transaction before the job started.
     zxid: str = ""
-    # For the dry run of a filtered delete: the time from which ages are measured, and what could be restored.
+    # For the dry run of a filtered delete: the reference time for computing the ages of znodes.
     as_of: int = 0
+    # For the dry run of a filtered delete: how many of the selected znodes could be restored.
     restorable: Restorable | None = None
 
 
@@ -155,7 +161,7 @@ class JobRequest(Schema):
 class DeleteRequest(JobRequest):
     # Must equal `path`, to confirm the deletion.
     confirm: ZnodePath
-    # The number of znodes that the user was shown.
+    # The size of the subtree, in znodes, that the user saw when confirming the deletion.
     znodes: Count
     # The maximum number of znodes to delete. Defaults to `znodes`.
     max_znodes: Count | None = None
@@ -169,9 +175,9 @@ class FilteredDeleteRequest(JobRequest):
     older_than_seconds: Count | None = None
     # Under each parent, keep this many of the most recently created znodes that match the pattern.
     keep_newest: Count | None = None
-    # The level under `path` to which the filter applies. 1 means its children.
+    # The filter applies to znodes this many levels below `path`. 1 selects the children of `path`.
     depth: Annotated[int, Field(ge=1, le=MAX_PATH_DEPTH)] = 1
-    # Delete matches together with their descendants, instead of skipping those that have children.
+    # Delete matching znodes together with their descendants. By default, a znode that has children is skipped.
     recursive: bool = False
     include_ephemerals: bool = False
     # Only report what would be deleted.
@@ -185,7 +191,7 @@ class FilteredDeleteRequest(JobRequest):
 class TransferRequest(JobRequest):
     # Skip ephemeral znodes, or create them as persistent ones.
     ephemerals: EphemeralPolicy = "skip"
-    # How to handle existing znodes that differ. Identical znodes are never written.
+    # What to do if a destination znode already exists and differs from its source. Identical znodes are left alone.
     existing: ExistingPolicy = "fail"
     # Whether to copy ACLs. If false, new znodes get the open ACL.
     acl: bool = True
@@ -198,7 +204,7 @@ class TransferRequest(JobRequest):
 class DestinationRequest(TransferRequest):
     # The destination path.
     to: ZnodePath
-    # Also create missing ancestors of `to`, without data and with the ACL of the nearest existing ancestor.
+    # Also create any missing ancestors of `to`. They have no data, and get the ACL of the nearest existing ancestor.
     parents: bool = False
 
 
@@ -219,9 +225,9 @@ class MoveRequest(DestinationRequest):
 class RecursiveAclRequest(JobRequest):
     confirm: ZnodePath
     acl: Annotated[list[AclEntryRequest], Field(min_length=1, max_length=acl.MAX_ENTRIES)]
-    # Replace the ACL, or add or remove these permissions.
+    # 'replace' overwrites each ACL with `acl`. 'add' and 'remove' grant or revoke the permissions listed in `acl`.
     mode: Literal["replace", "add", "remove"]
-    # Remove permissions even if no identity could change the ACL afterwards.
+    # Allow removing the last ADMIN permission, after which nobody can change the ACL.
     force: bool = False
 
 
@@ -248,7 +254,7 @@ class DiffRequest(Schema):
     right: ZnodePath
 
 
-# Endpoints that start a job. They must be registered before "/{id}", which would also match them.
+# Endpoints that start a job. Register them before "/{id}", because that route also matches their URLs.
 
 
 @router.post("/delete", response=ACCEPTED_RESPONSE, summary="Delete a subtree recursively")
@@ -264,7 +270,7 @@ async def delete(request: ApiRequest, body: DeleteRequest) -> HttpResponse:
 
 @router.post("/delete-filtered", response=ACCEPTED_RESPONSE, summary="Delete znodes by name, age or count")
 async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> HttpResponse:
-    """Start with a dry run. Then repeat the request with its `dry_run_id`, and with `confirm`."""
+    """Start with a dry run. Then repeat the request with `confirm` set and the dry run's job ID in `dry_run_id`."""
     await permissions.check(request.auth, "subtree.delete", _validate_non_root_path(body.path), recursive=True)
     if not (body.pattern or body.older_than_seconds or body.keep_newest):
         hint = "Set pattern, older_than_seconds or keep_newest."
@@ -290,7 +296,10 @@ async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> H
 
 
 async def _get_dry_run(request: ApiRequest, id: str, parameters: dict[str, Any]) -> DryRun:
-    """Look up the user's completed dry run of a job with these parameters, or raise `RequestError`."""
+    """Return the result of the dry run with the given job ID.
+
+    Raise `RequestError` unless the same user recently completed that dry run with the same parameters.
+    """
     job = await _find_job(request, id)
     if job is None or job.user != request.auth.get_username() or job.state != models.Job.State.DONE:
         message = "This job requires the ID of a dry run that you have completed."
@@ -370,7 +379,8 @@ async def set_acl(request: ApiRequest, body: RecursiveAclRequest) -> HttpRespons
     _check_confirmation(body.path, body.confirm)
     await permissions.check(request.auth, "subtree.acl", validate_path(body.path), recursive=True)
     entries = parse_acl(body.acl)
-    # The job reports how many znodes already had these entries, which reveals whether a password is correct.
+    # The job reports how many znodes already had these entries. That reveals whether a password is correct, so count
+    # each password against the rate limit for guesses.
     await identity_rate_limit.count_acl_attempts(request, body.path, entries)
     if any(map(acl.is_masked, entries)):
         entries = await _unmask_digests(request, body.path, entries)
@@ -400,7 +410,7 @@ async def import_(
     parents: bool = False,
     dry_run: bool = False,
 ) -> HttpResponse:
-    """Without ``path``, znodes are imported at their original paths. See docs/reference/export-format.md."""
+    """If ``path`` is omitted, znodes are imported at their original paths. See docs/reference/export-format.md."""
     if path is None:
         await permissions.require_anywhere(request.auth, "subtree.import")
     else:
@@ -449,8 +459,9 @@ async def upload_zip(
 ) -> HttpResponse:
     """Writes each file to a znode under `path`, like `solr zk upconfig`.
 
-    `directory` selects a directory of the zip instead of its root. With `acl`, new znodes inherit the ACL of their
-    parent. `delete_extra` deletes the znodes that are not in the zip, and requires the `dry_run_id` of a dry run.
+    Set `directory` to upload only one directory of the zip file. If `acl` is true, new znodes inherit the ACL of their
+    parent. If `delete_extra` is true, znodes that are not in the zip file are deleted. That option requires a dry run
+    first; pass its job ID as `dry_run_id`.
     """
     await permissions.check(request.auth, "subtree.import", validate_path(path), recursive=True)
     if delete_extra:
@@ -536,7 +547,7 @@ async def diff_file(request: ApiRequest, path: ZnodePath) -> HttpResponse:
 
 @router.post("/diff-history", response=ACCEPTED_RESPONSE, summary="Diff a subtree between two points in time")
 async def diff_history(request: ApiRequest, body: HistoryDiffRequest) -> HttpResponse:
-    """`GET /api/history/diff` returns the same diff as a file that includes the data."""
+    """To download the diff as a file that also includes the znode data, use `GET /api/history/diff`."""
     validate_path(body.path)
     parameters = {"left": body.path, "from": body.since, "to": body.until}
 
@@ -547,10 +558,10 @@ async def diff_history(request: ApiRequest, body: HistoryDiffRequest) -> HttpRes
 
 
 async def _unmask_digests(request: ApiRequest, path: str, entries: list[AclEntry]) -> list[AclEntry]:
-    """Replace masked digests with those in the ACL of ``path``.
+    """Replace each masked password digest with the real digest from the ACL of ``path``.
 
-    This requires ``subtree.export`` at ``path``. The job copies the digests to all descendants, so a user who can
-    export only a descendant could otherwise read them there.
+    The user must have the ``subtree.export`` permission at ``path``, because the job copies the digests to all
+    descendants. Without this check, a user who can export only a descendant could obtain the digests from that export.
     """
     if not await permissions.allows(request.auth, "subtree.export", path):
         message = (
@@ -570,7 +581,7 @@ def _audit_parameters(body: DestinationRequest) -> dict[str, Any]:
 
 
 async def _get_topmost_parent(user: permissions.AnyUser, permission: str, path: str, parents: bool) -> str | None:
-    """Return the topmost ancestor that the job is allowed to create, or None if all ancestors must exist."""
+    """Return the topmost ancestor that the job is allowed to create, or None if ``parents`` is false."""
     return await find_topmost_creatable(user, permission, path) if parents else None
 
 
@@ -580,7 +591,7 @@ class RemoteDestination:
 
     cluster: Cluster
     path: str
-    # The requesting user, bound to the destination cluster.
+    # A copy of the requesting user whose permissions are checked against the destination cluster.
     user: permissions.AnyUser
     hub: Any
 
@@ -597,7 +608,10 @@ async def _get_remote_destination(request: ApiRequest, name: str, path: str) -> 
 
 
 def _format_cluster(cluster: Cluster) -> str:
-    """Return the name to show for a cluster in another cluster's jobs and audit log. Private names are withheld."""
+    """Return the name under which a cluster appears in other clusters' jobs and audit logs.
+
+    The name of a private cluster is not revealed.
+    """
     return "a private cluster" if cluster.private else cluster.name
 
 
@@ -711,18 +725,18 @@ async def start_job(
 ) -> HttpResponse:
     """Start a job, or return the job that an earlier request with the same request ID started.
 
-    The caller must have checked the permission.
+    The caller must already have checked that the user is allowed to run the job.
 
     Args:
-        destination: The other cluster that the job writes to, if any. It gets its own audit log entry.
+        destination: The other cluster that the job writes to, if any. That cluster gets its own audit log entry.
     """
-    # Django cancels a view when its client disconnects, so a separate task ensures that no job is left half-started.
+    # Django cancels a view when its client disconnects. Use a shielded task so that the job is not left half-started.
     try:
         return await asyncio.shield(
             asyncio.create_task(_start_job(request, kind, path, parameters, create_work, audited, destination))
         )
     except audit_log.DuplicateRequestError as duplicate:
-        return await _replay_response(duplicate.entry)
+        return await _respond_to_duplicate_request(duplicate.entry)
 
 
 async def _start_job(
@@ -772,7 +786,7 @@ def _accepted_response(job: models.Job) -> HttpResponse:
 
 
 def serialize_job(job: models.Job) -> dict[str, Any]:
-    """Serialize a job as a `Job`, omitting unknown values."""
+    """Convert a job model to a dictionary that matches the `Job` schema. Optional fields are omitted if unset."""
     fields: dict[str, Any] = {
         "id": str(job.pk),
         "kind": job.kind,
@@ -796,7 +810,7 @@ def serialize_job(job: models.Job) -> dict[str, Any]:
     return fields
 
 
-async def _replay_response(entry: AuditEntry) -> HttpResponse:
+async def _respond_to_duplicate_request(entry: AuditEntry) -> HttpResponse:
     job = await store.get_by_audit_entry(entry)
     if job is None:
         raise RequestError(

@@ -1,4 +1,7 @@
-"""/api/links: inject network faults between the lab's processes. /api/lab: heal all faults."""
+"""Inject and heal network faults in the lab.
+
+/api/links partitions, slows down or heals the network link between two processes. /api/lab/heal heals all faults.
+"""
 
 from typing import Annotated
 
@@ -22,13 +25,16 @@ Endpoint = Annotated[str, Field(pattern=r"^(ensemble|(server|node)-[0-9]{1,6})$"
 
 
 class LinkActionRequest(Schema):
-    """A link between two endpoints: 'node-3', 'server-1', or 'ensemble' for all servers."""
+    """The network link to act on, and the parameters of the fault.
+
+    Each end of the link is a client process such as 'node-3', a server such as 'server-1', or 'ensemble' (all servers).
+    """
 
     model_config = ConfigDict(extra="forbid", populate_by_name=True)
 
     origin: Endpoint = Field(alias="from")
     to: Endpoint
-    # If false, only traffic from `from` to `to` is affected.
+    # If false, only the traffic that `from` sends to `to` is affected.
     both: bool = True
     # Duration of the fault; 60 by default. Does not apply to 'heal'.
     seconds: Seconds | None = None
@@ -40,7 +46,7 @@ class LinkActionRequest(Schema):
     rate: Annotated[float, Field(ge=0, le=1_000_000)] | None = None
     # Packet loss in percent.
     loss: Annotated[float, Field(ge=0, le=90)] | None = None
-    # For 'cut': partition even if the ensemble loses its quorum.
+    # Create the partition even if the ensemble would lose its quorum. Applies only to 'cut'.
     force: bool = False
 
 

@@ -71,8 +71,8 @@ async def _list_copy_targets(request: ApiRequest) -> list[str]:
 def _get_public_origin(request: ApiRequest) -> str:
     """Return the origin for links that are shared with others.
 
-    This is ZOOSCOPE_URL if it is set, and otherwise the request's origin. If the request came through a local origin
-    such as localhost, an origin that other machines can reach is preferred.
+    Use ZOOSCOPE_URL if it is set. Otherwise, use the request's origin. If that origin is local, such as localhost,
+    prefer one that other machines can reach.
     """
     request_origin = f"{request.scheme}://{request.get_host()}"
     if settings.URL:

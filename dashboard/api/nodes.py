@@ -1,4 +1,4 @@
-"""/api/nodes: start and control the lab's nodes, the processes of the demo application."""
+"""/api/nodes: start and control nodes, which are the client processes of the demo lab."""
 
 import re
 from typing import Annotated, Literal
@@ -25,7 +25,8 @@ class AddNodesRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     count: Annotated[int, Field(ge=1, le=MAX_NODES_PER_CALL)] = 1
-    # A 'chain' node watches its predecessor. A 'herd' node takes part in a separate election, and watches the leader.
+    # A 'chain' node watches its predecessor in the leader election. 'herd' nodes hold a separate election in which
+    # they all watch the leader.
     variant: Literal["chain", "herd"] = "chain"
 
 

@@ -1,7 +1,8 @@
 """/api/overview and /api/clusters: the status of one cluster, and of all clusters.
 
-The Overview page doesn't use this API, because it must also show past states. It derives the same status from topics,
-in ``static/src/features/production_overview/``. Keep the two implementations consistent.
+The Overview page does not use this API, because the page must also show past states. Instead, the code in
+``static/src/features/production_overview/`` derives the same status from topics, the values that browsers subscribe to.
+Keep the two implementations consistent.
 """
 
 import asyncio
@@ -45,7 +46,7 @@ WRITE_RATE_SECONDS = 10
 STATUS_TOPICS = ("status", "ensemble", "servers", "groups", "health", "alerts", SESSIONS_FIRST_PAGE)
 
 # The order in which the kinds of problems are listed, for each severity. Critical findings come early because they can
-# lead to an outage. Warning findings come last because they tend to be long-lived, and must not hide a new failure.
+# lead to an outage. Warning findings come last because they tend to be long-lived and could obscure a new failure.
 PROBLEM_ORDER = {
     "critical": ("connection", "finding", "application", "alert"),
     "warning": ("connection", "server", "application", "alert", "finding"),
@@ -71,7 +72,7 @@ class Topics(msgspec.Struct, frozen=True, rename={"sessions": SESSIONS_FIRST_PAG
 
 @router.get("/overview", summary="Get the status of the cluster", openapi_extra=protocol_response(ClusterOverview))
 async def get_overview(request: ApiRequest) -> HttpResponse:
-    """Responds during an outage too. `health` is then `critical` or `unknown`, and outdated metrics are omitted."""
+    """Also works during an outage. In that case, `health` is `critical` or `unknown`, and stale metrics are omitted."""
     status, topics = await _read_cluster(request, clusters.get_cluster(request), ("summary", "activity"))
     entries = topics.summary.entries.values() if topics.summary else ()
     events = [RecentEvent(entry.at, _format_entry(entry)) for entry in entries if entry.id != INITIAL_ENTRY_ID]
@@ -109,7 +110,7 @@ async def _read_cluster(
         _find_problems(topics, is_served=is_served),
         key=lambda problem: (problem.severity != "critical", PROBLEM_ORDER[problem.severity].index(problem.kind)),
     )
-    # A group with an unrecognized layout is not an application, and never has a status.
+    # A group has no `kind` if its znodes match no known application. Such a group never has a status, so skip it.
     applications = [group for group in topics.groups.groups.values() if group.kind] if topics.groups else []
     unknown_count = sum(application.state == "unknown" for application in applications)
     is_complete = len(snapshots) == len(keys) and not unknown_count
@@ -156,7 +157,7 @@ def _find_problems(topics: Topics, *, is_served: bool) -> Iterator[ClusterProble
         if server.role in SERVER_PROBLEMS:
             yield ClusterProblem("warning", "server", server.id, f"Server {server.id} {SERVER_PROBLEMS[server.role]}.")
     if not is_served:
-        return  # Everything else is only the last known state.
+        return  # The remaining topics hold only the last known state, which may be outdated.
     for group in topics.groups.groups.values() if topics.groups else ():
         if group.state in ("broken", "attention"):
             details = " ".join(group.problems) if group.state == "attention" and group.problems else group.message
@@ -205,5 +206,5 @@ def _compute_metrics(topics: Topics, *, is_served: bool) -> KeyMetrics:
 
 
 def _format_entry(entry: SummaryEntry) -> str:
-    """Return the text of a summary entry, without its numbered markers and the space before each marker."""
+    """Return the text of a summary entry. Remove each numbered marker, together with the space before it."""
     return re.sub(" ?\0", "", "".join("\0" if part.kind == "numeral" else part.text for part in entry.parts))

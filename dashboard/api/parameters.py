@@ -1,7 +1,10 @@
 """Reject parameters that a mutating endpoint would otherwise ignore.
 
-Django Ninja drops query parameters that a view does not declare, and never reads the body of a view without one.
-Unknown fields in a JSON body are rejected by its schema (``extra="forbid"``), which a test checks for every endpoint.
+Django Ninja silently ignores query parameters that a view does not declare. It also ignores the request body if the
+view declares no body.
+
+Unknown fields in a JSON body are not handled here, because the body's schema rejects them (``extra="forbid"``). A test
+verifies that every endpoint's schema does so.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""/api/recording/topic: the value of a znode topic at a point in time."""
+"""/api/recording/topic: reconstruct the value that a znode topic had at a point in the past.
+
+A topic is a value that browsers subscribe to, such as the children of a znode.
+"""
 
 import asyncio
 import json
@@ -16,7 +19,7 @@ from zkbridge.protocol.topics import MAX_TOPIC_KEY_LENGTH
 
 router = Router(tags=["recording"])
 
-# Matches the interval at which the bridge rechecks whether a znode is readable.
+# The bridge rechecks read access at the same interval, so the cache does not serve an unreadable znode for long.
 CACHE_TTL_SECONDS = 3.0
 
 MAX_CACHE_ENTRIES = 100
@@ -26,7 +29,7 @@ _cache: OrderedDict[tuple[str, str, int], tuple[float, asyncio.Task[bytes]]] = O
 
 
 class RecordedTopicQuery(Schema):
-    # `children`, `znode` or `changes` with its parameters, as docs/reference/protocol.md describes them.
+    # The topic name (`children`, `znode` or `changes`) and its parameters. See docs/reference/protocol.md.
     topic: Annotated[str, Field(max_length=MAX_TOPIC_KEY_LENGTH)]
     # Unix time in ms.
     at: Annotated[float, Field(ge=0, le=1e15)]
@@ -47,7 +50,7 @@ async def get_topic(request: ApiRequest, query: Query[RecordedTopicQuery]) -> Ht
         _cache.move_to_end(key)
         if len(_cache) > MAX_CACHE_ENTRIES:
             _cache.popitem(last=False)
-    # The task is shared, so it must survive if the client that started it disconnects.
+    # Other requests may be waiting for the same task, so it must not be canceled when this client disconnects.
     return HttpResponse(await asyncio.shield(task), content_type="application/json")
 
 

@@ -1,4 +1,8 @@
-"""/api/recording: recorded topic frames for playback, and their export as a standalone file."""
+"""/api/recording: serve the recording for playback, and export it as a standalone HTML file.
+
+A *topic* is a value that browsers subscribe to, and a *frame* is one update of a topic. The recording is divided into
+*segments*, each of which holds the frames of one time range.
+"""
 
 from __future__ import annotations
 
@@ -45,9 +49,9 @@ T = TypeVar("T")
 
 
 class RecordingCache:
-    """Cache recent segments and overviews, because a whole class tends to view the same minute.
+    """Cache recent segments and overviews, because the students in a class tend to replay the same time range.
 
-    A cache is valid for one run of the bridge, since a restarted bridge may hide more paths.
+    The cache is valid only until the bridge restarts, because the new bridge may be configured to hide more paths.
     """
 
     def __init__(self, bridge_run_id: str) -> None:
@@ -55,7 +59,7 @@ class RecordingCache:
         # Maps a segment's start time to the segment, least recently used first.
         self._segments: OrderedDict[float, EncodedSegment] = OrderedDict()
         self._cleared_at = time.monotonic()
-        # The last overview, with its expiry time and its query.
+        # The most recent overview, as (expiry time, query, overview).
         self._overview: tuple[float, dict[str, Any], Overview] | None = None
         self._in_flight: dict[str, asyncio.Event] = {}
 
@@ -98,7 +102,7 @@ class RecordingCache:
         return await self._fetch_once(f"{query}", find, read)
 
     async def _fetch_once(self, key: str, find: Callable[[], T | None], read: Callable[[], Awaitable[T]]) -> T:
-        """Return the cached value or fetch it, waiting for an identical request that is already in flight."""
+        """Return the cached value, or fetch it. If an identical request is in flight, wait for that request first."""
         if key in self._in_flight:
             await self._in_flight[key].wait()
         if (cached := find()) is not None:
@@ -112,7 +116,7 @@ class RecordingCache:
             finished.set()
 
 
-# One cache per cluster, keyed by the cluster's hub.
+# One cache per cluster. The key is the cluster's hub, the object that holds this process's connection to the bridge.
 _caches: WeakKeyDictionary[Any, RecordingCache] = WeakKeyDictionary()
 
 
@@ -127,7 +131,7 @@ def get_cache(request: ApiRequest) -> RecordingCache:
 
 
 class Frame(Schema):
-    """A topic update: either a snapshot (`data`) or a JSON merge patch to the previous value (`patch`)."""
+    """A topic update: either the complete value (`data`) or a JSON merge patch to the previous value (`patch`)."""
 
     at: float
     topic: str
@@ -138,7 +142,7 @@ class Frame(Schema):
 class RecordingSegment(Schema):
     """The frames from `begin` (inclusive) to `end` (exclusive).
 
-    A `complete` segment no longer changes. `gap` means that nothing was recorded immediately before it.
+    A `complete` segment no longer changes. `gap` is true if nothing was recorded immediately before the segment.
     """
 
     begin: float
@@ -150,9 +154,10 @@ class RecordingSegment(Schema):
 
 @router.get("", response=RecordingSegment, summary="Get a segment of the recording")
 async def get_segment(request: ApiRequest, at: UnixMs) -> HttpResponse:
-    """Returns the segment that contains `at` (Unix time in ms), or else the next segment, or else the last one.
+    """Returns the segment that contains `at` (Unix time in ms).
 
-    A segment starts with a snapshot of every recorded topic.
+    If no segment contains `at`, returns the next segment. If there is no later segment, returns the last one. A segment
+    starts with the complete value of every recorded topic.
     """
     body = (await get_cache(request).get_segment(request, at)).body
     accepts_gzip = "gzip" in request.headers.get("Accept-Encoding", "")
@@ -178,12 +183,12 @@ async def get_overview(request: ApiRequest, query: Query[OverviewQuery]) -> Http
     return HttpResponse(msgspec.json.encode(overview), content_type="application/json")
 
 
-# The approximate maximum size of a recording file, chosen so that it opens on a phone.
+# The approximate maximum size of a recording file, chosen so that a phone can still open the file.
 MAX_FILE_BYTES = 40_000_000
 
 BASE64_EXPANSION = 4 / 3
 
-# A new recording needs this long to get a value for each topic.
+# After recording starts, it takes this long until every topic has a recorded value.
 STARTUP_MS = 1_000
 
 

@@ -32,7 +32,7 @@ class ScenarioRunResponse(Schema):
 class ScenarioRunRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    # Whether the final state stays for up to ten minutes before the lab is reset.
+    # Whether to keep the lab in the scenario's final state for up to ten minutes before resetting it.
     hold: bool = False
     # Whether to pause between steps.
     slow: bool = False

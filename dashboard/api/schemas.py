@@ -20,8 +20,8 @@ from dashboard.core import acl, errors
 from dashboard.core.errors import HTTP_STATUS, RequestError
 from zkbridge.protocol.editing import AclEntry, ZnodeContents
 
-# A canonical path. The pattern is only documentation; `dashboard.api.znodes.validate_path` enforces it with better
-# messages.
+# A canonical znode path. The pattern only documents the format. Paths are validated by
+# `dashboard.api.znodes.validate_path`, which gives better error messages.
 ZnodePath = Annotated[str, Field(json_schema_extra={"pattern": r"^(/|(/[^/]+)+)$"})]
 
 # The `id` of a recorded change, or its `zxid`.
@@ -30,7 +30,7 @@ ChangeId = Annotated[str, Field(pattern=r"^([0-9a-f]{1,16}-[0-9a-f]{1,8}|0x[0-9a
 # The expected version: a signed 32-bit integer that wraps around. -1 matches any version.
 Version = Annotated[int, Field(ge=-(1 << 31), le=(1 << 31) - 1)]
 
-# A transaction ID. An empty value matches any.
+# A transaction ID. An empty value matches any zxid.
 Zxid = Annotated[str, Field(pattern=r"^(0x[0-9a-f]{1,16})?$")]
 
 Kind = Literal["persistent", "ephemeral", "container", "ttl"]
@@ -67,12 +67,12 @@ StaleSince = Annotated[float | None, Field(description="set for the last known s
 
 
 def serialize_staleness(stale_since: float | None) -> dict[str, float]:
-    """Return the field that marks a JSON response as the last known state."""
+    """Return the field that marks a JSON response as stale, or an empty dict if the data is current."""
     return {} if stale_since is None else {"stale_since": stale_since}
 
 
 def build_staleness_headers(stale_since: float | None) -> dict[str, str]:
-    """Return the header that marks a download as the last known state."""
+    """Return the header that marks a download as stale, or an empty dict if the data is current."""
     return {} if stale_since is None else {"Zooscope-Stale-Since": f"{stale_since:.0f}"}
 
 
@@ -96,7 +96,7 @@ class Znode(Schema):
     acl: list[Entry] | None = None
     zxid: str
     stale_since: StaleSince = None
-    # 'not-cached' if the last known state lacks the data.
+    # 'not-cached' if the ensemble is unavailable and Zooscope has no cached copy of the data.
     missing_reason: str = ""
 
 
@@ -113,10 +113,13 @@ class Changed(Schema):
 class ActionResult(Schema):
     """The result of an action. Only the fields that apply to the action are present.
 
-    ``id`` is the new node or server, and ``ids`` lists all new nodes. ``warning`` is set if fewer nodes were started
-    than requested. ``fault`` is the ID of a network fault. ``links``, ``resumed`` and ``started`` count what was
-    healed. ``version`` and ``message`` describe the configuration after a server was added or removed. ``serving`` is
-    whether a wiped server is serving clients again.
+    - ``id`` identifies the new lab node or server, and ``ids`` lists all new nodes.
+    - ``warning`` is set if fewer nodes were started than requested.
+    - ``fault`` is the ID of a network fault.
+    - ``links``, ``resumed`` and ``started`` count the links restored and the processes resumed and started when the lab
+      is healed.
+    - ``version`` and ``message`` describe the configuration after a server was added or removed.
+    - ``serving`` is true if a server whose data was wiped is serving clients again.
     """
 
     result: Literal["ok"] = "ok"
@@ -141,8 +144,8 @@ class Problem(Schema):
 class ErrorResponse(Schema):
     """An error.
 
-    If the outcome is unknown, ``audit_id`` identifies the action at /api/actions. After a version conflict, ``current``
-    is the current state of the znode.
+    If the outcome of an action is unknown, use ``audit_id`` to look up the action at /api/actions. After a version
+    conflict, ``current`` is the current state of the znode.
     """
 
     problem: Problem
@@ -314,7 +317,7 @@ class BoundedParser(Parser):
     """A JSON parser that allows a large ``data.value``, but limits the size of the rest of the body.
 
     The limit is needed because each unknown key produces a validation error, which is expensive. A large body is parsed
-    without ``data.value``; `Data.to_bytes` extracts that value from the raw request.
+    without ``data.value``. `Data.to_bytes` later extracts that value from the raw request.
     """
 
     def parse_body(self, request: HttpRequest) -> Any:
@@ -337,7 +340,8 @@ class Data(Schema):
 
     # 'text' is stored as UTF-8. 'hex' can have spaces between bytes.
     encoding: Literal["text", "json", "hex", "base64"]
-    # A string or, for 'json', any JSON value, which is stored exactly as it appears in the request.
+    # For the 'json' encoding, this can be any JSON value, and it is stored exactly as it appears in the request. For
+    # the other encodings, it must be a string.
     value: Any
 
     def to_bytes(self, body: bytes) -> bytes:

@@ -22,6 +22,9 @@ async def search(
     full_data: bool = False,
     allow_stale: AllowStale = True,
 ) -> HttpResponse:
-    """Searches the first `preview` bytes of each value, or complete values if `full_data` is true."""
+    """By default, only the beginning of each znode's data is searched.
+
+    The `preview` field of the response gives the number of bytes. Set `full_data` to search complete values.
+    """
     parameters = {"q": q, "mode": mode, "limit": limit, "full_data": full_data, "allow_stale": allow_stale}
     return JsonResponse(await query_bridge(request, "search.read", parameters))

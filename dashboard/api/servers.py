@@ -27,7 +27,8 @@ class ServerCall(Schema):
 
     # Stop, kill, pause or wipe a server even if the ensemble loses its quorum.
     force: bool = False
-    # The delay before the lab resumes a paused server (60 by default) or restarts a stopped or killed one.
+    # The delay before the lab resumes a paused server, or restarts a stopped or killed one.
+    # For a pause, the default is 60.
     seconds: Seconds | None = None
 
 

@@ -33,9 +33,10 @@ INVALID_SESSION_ID = errors.make_problem(
 class ExpireSessionRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    # The ephemeral znode count from the preview. If the session now owns more, it is not expired.
+    # The number of ephemeral znodes in the preview. The request is refused if the session now owns more than that.
     ephemeral_count: Annotated[int, Field(ge=0)] | None = None
-    # `fingerprint` from the preview. If the session owns newer znodes or leads other groups, it is not expired.
+    # The `fingerprint` from the preview. The request is refused if, since the preview, the session has created
+    # ephemeral znodes or has gained or lost a leader role.
     fingerprint: Annotated[str, Field(pattern=r"^([0-9a-f]{1,16}-[0-9a-f]{12})?$")] = ""
 
 

@@ -40,8 +40,8 @@ from zkbridge.protocol.status import Status
 
 router = Router(tags=["subtrees"])
 
-# An export uses the last known state only after an outage has lasted this long. It waits out shorter outages, such as
-# a leader election.
+# An export falls back to the last known state of the tree only after an outage has lasted this long. During a shorter
+# outage, such as a leader election, the export waits for the ensemble.
 MIN_OUTAGE_SECONDS = 5.0
 
 
@@ -56,7 +56,7 @@ async def count(request: ApiRequest, path: ZnodePath, allow_stale: AllowStale = 
 class HiddenAcls(Schema):
     """The number of hidden ACLs among the first 2,000 znodes. ``truncated`` is true if the subtree has more znodes."""
 
-    # ACLs whose password digests are hidden from Zooscope, so that it cannot restore them.
+    # The number of ACLs that Zooscope could not restore, because the server hides their password digests.
     hidden: int
     truncated: bool
 
@@ -73,12 +73,14 @@ async def count_hidden_acls(request: ApiRequest, path: ZnodePath) -> HttpRespons
 async def export(
     request: ApiRequest, path: ZnodePath, acl: bool = True, before: ChangeId = "", allow_stale: AllowStale = True
 ) -> StreamingHttpResponse:
-    """Exports a subtree as NDJSON.
+    """Export a subtree as NDJSON.
 
-    With ``before`` (the ``id`` or ``zxid`` of a recorded change), exports the subtree as it was just before that
-    change. If that change deleted the subtree's root, exports the subtree as it was before the recursive delete began.
+    If ``before`` is the ``id`` or ``zxid`` of a recorded change, the export shows the subtree as it was just before
+    that change. If that change deleted the subtree's root, the export shows the subtree as it was before the recursive
+    delete began.
 
-    If the ensemble is unavailable, exports the last known state, and marks the values and ACLs that it lacks.
+    If the ensemble is unavailable, the export contains the last known state. Values and ACLs that Zooscope does not
+    know are marked as missing.
     """
     await permissions.check(request.auth, "subtree.export", validate_path(path))
     subtree = await open_download(request, path, acl=acl, before=before, allow_stale=allow_stale)
@@ -87,7 +89,7 @@ async def export(
 
 
 class SubtreeDownload(NamedTuple):
-    """A subtree that is ready to be streamed. ``znode_count`` is None if it comes from the history."""
+    """A subtree that is ready to be streamed. ``znode_count`` is None if the subtree comes from the history."""
 
     pages: AsyncIterator[list[ZnodeItem]]
     zxid: str
@@ -99,7 +101,10 @@ class SubtreeDownload(NamedTuple):
 async def open_download(
     request: ApiRequest, path: str, *, acl: bool, allow_stale: bool, before: str = ""
 ) -> SubtreeDownload:
-    """Open a subtree in the ensemble, the last known state or the history. The caller checks the permission."""
+    """Prepare to download a subtree from the live ensemble, from the last known state, or from the history.
+
+    The caller must have checked the user's permission.
+    """
     try:
         client = BridgeClient(actions.get_hub(request), request.auth.get_username())
         if before:
@@ -151,7 +156,10 @@ async def _count_for_download(client: BridgeClient, path: str, *, allow_stale: b
 async def _open_end_of_history(
     request: ApiRequest, client: BridgeClient, path: str, no_tree_error: CallError
 ) -> SubtreeDownload:
-    """Open the last state in the history. This is needed if the bridge started during the outage and has no tree."""
+    """Open the most recent state of the subtree in the history.
+
+    This is the fallback if the bridge started during an outage, and has therefore never read the tree.
+    """
     status = await actions.read_topic(request, "status", Status)
     if status.stale_since is None:
         raise no_tree_error
@@ -173,7 +181,7 @@ async def _open_history(
         async for page_items, _ in pages:
             yield page_items
 
-    # A change ID starts with its zxid. The export reflects the transaction just before that change.
+    # A change ID starts with its zxid. The export shows the tree as of the preceding zxid.
     change_zxid = int(page.before.partition("-")[0], 16)
     return SubtreeDownload(iterate_pages(), f"0x{change_zxid - 1:x}", is_partial=True, stale_since=stale_since)
 
@@ -219,7 +227,7 @@ def build_filename(cluster: str, path: str, exported_at: datetime, extension: st
 async def _stream_export(
     pages: AsyncIterator[list[ZnodeItem]], header: Header, entry: AuditEntry
 ) -> AsyncIterator[bytes]:
-    """Stream the export file. An interrupted download lacks the trailer, so an import detects it."""
+    """Stream the export file. An interrupted download lacks the trailer, so an import can detect the truncation."""
     writer = ExportWriter()
     # If a stale export excludes ACLs, mark them as unknown. Such an export is used for recovery, and importing it must
     # not make the znodes public unless the user asks for that.

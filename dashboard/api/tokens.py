@@ -33,11 +33,12 @@ class Token(Schema):
 
 
 class CreatedToken(Token):
-    # The secret, which no other response includes.
+    # The secret token itself. It is returned only once, when the token is created.
     token: str
 
 
-# For the OpenAPI document only. `dashboard.accounts.api_tokens` rejects unknown scopes with a clearer message.
+# This lists the valid scopes in the OpenAPI document, but does not enforce them. `dashboard.accounts.api_tokens`
+# validates the scopes instead, because its error message is clearer than pydantic's.
 _SCOPES_SCHEMA: dict[str, Any] = {"items": {"type": "string", "enum": list(PERMISSIONS)}}
 
 
@@ -47,7 +48,7 @@ class TokenRequest(Schema):
     name: Annotated[str, Field(max_length=api_tokens.MAX_NAME_LENGTH, json_schema_extra={"minLength": 1})]
     # A token never has more permissions than its user. Without scopes, it has only read access.
     scopes: Annotated[list[str], Field(max_length=100, json_schema_extra=_SCOPES_SCHEMA)] = []
-    # The lifetime, 30 days by default. Tokens of users who signed in with a link last one day.
+    # The token's lifetime. The default is 30 days. If the user signed in with a link, the lifetime is one day.
     days: Annotated[int | None, Field(json_schema_extra={"minimum": 1, "maximum": api_tokens.MAX_LIFETIME_DAYS})] = None
 
 
@@ -85,7 +86,10 @@ async def revoke(request: ApiRequest, id: int) -> TokenRevoked:
 
 
 def _require_session_user(request: ApiRequest) -> permissions.SignedInUser:
-    """Return the user, rejecting API tokens so that a token cannot create others that outlive it."""
+    """Return the signed-in user, or raise `RequestError` if the request was authenticated with an API token.
+
+    Otherwise, the holder of a token could extend their access by creating another token that expires later.
+    """
     if permissions.uses_api_token(request.auth):
         raise RequestError(
             errors.make_problem(

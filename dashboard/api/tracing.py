@@ -1,4 +1,4 @@
-"""/api/tracing: the clients that connect through the tracing proxy, and how each takes part in elections."""
+"""/api/tracing: list the clients of the tracing proxy, and whether they implement leader election correctly."""
 
 from django.http import HttpResponse, JsonResponse
 from ninja import Router
@@ -18,12 +18,12 @@ SNAPSHOT_TIMEOUT_SECONDS = 5.0
 
 @router.get("", summary="List traced clients and their verdicts", openapi_extra=protocol_response(Tracing))
 async def list_clients(request: ApiRequest) -> HttpResponse:
-    """``address`` is the connect string of the tracing proxy, or '' if tracing is disabled."""
+    """In the response, ``address`` is the connect string of the tracing proxy, or '' if tracing is disabled."""
     try:
-        snapshots = await actions.get_hub(request).get_snapshots(("tracing",), SNAPSHOT_TIMEOUT_SECONDS)
+        topic_values = await actions.get_hub(request).get_snapshots(("tracing",), SNAPSHOT_TIMEOUT_SECONDS)
     except CallError as error:
         raise RequestError(error.problem) from None
-    if "tracing" not in snapshots:
+    if "tracing" not in topic_values:
         message = "Tracing data is unavailable because Zooscope cannot reach the cluster."
         raise RequestError(errors.make_problem("bridge-unavailable", message, "Try again shortly."))
-    return JsonResponse(snapshots["tracing"])
+    return JsonResponse(topic_values["tracing"])

@@ -14,7 +14,7 @@ from dashboard.accounts.api_request import ApiRequest
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 
-# The capacity of an `UploadSpace`, in files of the maximum size. One user can occupy half of it.
+# An `UploadSpace` has room for this many files of the maximum upload size. One user can occupy at most half of it.
 MAX_FULL_SIZE_UPLOADS = 4
 
 
@@ -31,7 +31,7 @@ class Upload(msgspec.Struct, frozen=True):
 
 
 class _QuotaExceededError(Exception):
-    """Raised if an upload does not fit, or was evicted."""
+    """Raised if an upload exceeds the quota, or has been evicted to make room for another upload."""
 
 
 class _PendingUpload:
@@ -49,10 +49,11 @@ class _PendingUpload:
 
 
 class UploadSpace:
-    """A disk quota for uploaded files, which count against it until they are garbage-collected.
+    """Enforce a disk quota for uploaded files.
 
-    When the quota is full, an unfinished upload of the user with the most data is evicted, so that no user can block
-    others with uploads that never finish.
+    A file counts against the quota until it is garbage-collected. When the quota is exhausted, an unfinished upload is
+    evicted from the user who occupies the most space. This keeps users from blocking others with uploads that never
+    finish.
     """
 
     def __init__(self) -> None:
@@ -106,13 +107,13 @@ class UploadSpace:
             victim.file.truncate(0)
 
     def _used_bytes(self, username: str = "") -> int:
-        """Return the bytes used by one user, or by all users."""
+        """Return the number of bytes used by ``username``, or by all users if ``username`` is empty."""
         uploads = list(self._uploads)  # A copy, because the garbage collector can remove uploads at any time.
         return sum(upload.length for upload in uploads if not username or upload.username == username)
 
 
 async def _iterate_body(request: ApiRequest) -> AsyncIterator[bytes]:
-    """Yield the body in chunks. A small body has already been read, and is a single chunk."""
+    """Yield the request body in chunks. A small body is already buffered, so it is yielded as a single chunk."""
     body = request.scope.get("body")
     if body is None:
         yield request.read()

@@ -19,5 +19,8 @@ router = Router(tags=["znodes"])
     openapi_extra=protocol_response(Usage),
 )
 async def get_usage(request: ApiRequest, hours: Annotated[int, Query(ge=0, le=MAX_USAGE_HOURS)] = 0) -> HttpResponse:
-    """Counts changes in the last ``hours``, or in the whole history if 0. Responses are cached for a few seconds."""
+    """Changes are counted over the last ``hours`` hours. If ``hours`` is 0, the whole history is used.
+
+    Responses are cached for a few seconds.
+    """
     return JsonResponse(await query_bridge(request, "usage.read", {"hours": hours}))

@@ -1,4 +1,7 @@
-"""/api/users: manage users and their access, like ``zooscope users``. Requires ``users.manage``."""
+"""/api/users: manage users and their access. This is the API equivalent of the ``zooscope users`` command.
+
+Every endpoint requires the ``users.manage`` permission.
+"""
 
 from datetime import datetime
 from typing import Annotated, Any, Literal
@@ -31,7 +34,7 @@ class User(Schema):
     name: str
     # 'viewer', 'operator', 'admin' or ''
     role: str
-    # Whether the role comes from single sign-on, which restores it if it is changed here.
+    # Whether the role comes from single sign-on. If so, single sign-on overwrites any role set through this API.
     role_from_sso: bool
     active: bool
     # 'password', 'sso' or ''

@@ -1,4 +1,7 @@
-"""/api/watches: list watches by path or session. Each request queries the servers, so it requires a permission."""
+"""/api/watches: list watches by path or session.
+
+Each request queries the ZooKeeper servers, so this endpoint requires its own permission, ``watches.read``.
+"""
 
 from django.http import HttpResponse, JsonResponse
 from ninja import Router

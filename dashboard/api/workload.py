@@ -1,4 +1,4 @@
-"""/api/workload: tasks for the lab's nodes."""
+"""/api/workload: start, stop and clear a workload, which creates tasks for the lab's nodes to process."""
 
 from django.http import HttpResponse
 from ninja import Body, Router, Schema
@@ -12,7 +12,11 @@ router = Router(tags=["lab"])
 
 
 class WorkloadRequest(Schema):
-    """Create ``tasks`` tasks at once, or ``rate`` per second for ``seconds``. Each task takes ``work`` ms."""
+    """The parameters of a workload.
+
+    Set ``tasks`` to create that many tasks at once. Alternatively, set ``rate`` to the number of tasks to create per
+    second, and ``seconds`` to the duration. ``work`` is the processing time of each task, in milliseconds.
+    """
 
     model_config = ConfigDict(extra="forbid", strict=True)
 

@@ -42,8 +42,8 @@ MAX_CHILDREN_PER_PAGE = 10_000
 class AclEntryRequest(Schema):
     """An ACL entry.
 
-    Give either ``id`` or, for the scheme 'digest', ``user`` and ``password``. A masked ``id`` keeps the existing
-    digest.
+    Specify the identity in ``id``. For the 'digest' scheme, you can specify ``user`` and ``password`` instead. To keep
+    an existing password, send ``id`` as the API returned it, with the digest masked.
     """
 
     model_config = ConfigDict(extra="forbid", strict=True)
@@ -65,9 +65,9 @@ class AclRequest(Schema):
 class Acl(Schema):
     acl: list[schemas.Entry]
     aversion: int
-    # Why Zooscope cannot change the ACL, if that is known.
+    # If Zooscope is known to be unable to change the ACL, this explains why.
     acl_problem: schemas.Problem | None = None
-    # Why Zooscope cannot change the data, if that is known.
+    # If Zooscope is known to be unable to change the data, this explains why.
     data_problem: schemas.Problem | None = None
     # Zooscope's identities as (scheme, name) pairs. Omitted if the servers do not report them.
     identities: list[tuple[str, str]] | None = None
@@ -79,14 +79,14 @@ class CreateRequest(Schema):
 
     path: ZnodePath
     data: Data = EMPTY_DATA
-    # An 'ephemeral' znode belongs to Zooscope's session and is deleted with it.
+    # An 'ephemeral' znode belongs to Zooscope's session and is deleted when that session ends.
     kind: Literal["persistent", "ephemeral", "container", "ttl"] = "persistent"
     sequential: bool = False
-    # In ms, only for kind 'ttl'.
+    # The time to live in ms. Applies only if `kind` is 'ttl'.
     ttl: Annotated[int, Field(ge=0, lt=1 << 40)] = 0
     # Defaults to the open ACL, world:anyone:cdrwa.
     acl: list[AclEntryRequest] = Field(default_factory=list, min_length=1, max_length=acl.MAX_ENTRIES)
-    # Also create missing parents, without data and with the same ACL.
+    # Also create any missing ancestors. They have no data, and get the same ACL as the new znode.
     parents: bool = False
 
 
@@ -95,7 +95,7 @@ class SetDataRequest(Schema):
 
     data: Data
     version: schemas.Version
-    # The expected mzxid. The write fails if the data has been modified since.
+    # The expected mzxid. The write fails if the znode's current mzxid is different.
     mzxid: schemas.Zxid = ""
 
 
@@ -150,7 +150,7 @@ async def delete(
 
 
 async def find_topmost_creatable(user: permissions.AnyUser, permission: str, path: str) -> str:
-    """Return the topmost ancestor of ``path`` that the user is allowed to create, or ``path`` itself."""
+    """Return the topmost ancestor of ``path`` that the user may create, or ``path`` if there is none."""
     topmost = path
     for _ in range(MAX_CREATED_PARENTS):
         parent = parent_of(topmost)
@@ -185,7 +185,8 @@ async def set_acl(request: ApiRequest, path: ZnodePath, body: AclRequest) -> Htt
     await permissions.check(request.auth, "znode.acl", validate_path(path))
     entries = parse_acl(body.acl)
     if masked_ids := {ace.id for ace in entries if acl.is_masked(ace)}:
-        # ZooKeeper removes duplicate entries, which reveals whether a password matches a masked digest.
+        # ZooKeeper removes duplicate entries, which reveals whether a password matches a masked digest. Count each such
+        # password against the rate limit for guesses.
         await identity_rate_limit.count_acl_attempts(
             request, path, [ace for ace in entries if acl.mask_digest(ace).id in masked_ids]
         )
@@ -201,7 +202,7 @@ async def set_acl(request: ApiRequest, path: ZnodePath, body: AclRequest) -> Htt
 
 
 def build_new_acl(entries: list[AclEntryRequest]) -> list[dict[str, Any]]:
-    """Build the ACL of a new znode for the bridge, or raise `RequestError`."""
+    """Convert the ACL of a new znode to the format that the bridge expects. Raise `RequestError` if it is invalid."""
     acl_entries = parse_acl(entries)
     if any(map(acl.is_masked, acl_entries)):
         message = "A masked digest refers to an existing password, but a new znode has none. Provide the password."
@@ -210,7 +211,10 @@ def build_new_acl(entries: list[AclEntryRequest]) -> list[dict[str, Any]]:
 
 
 def parse_acl(entries: list[AclEntryRequest]) -> list[AclEntry]:
-    """Validate a requested ACL and hash its passwords, or raise `RequestError`. Masked digests are kept."""
+    """Validate a requested ACL and hash its passwords. Masked digests are left unchanged.
+
+    Raise `RequestError` if the ACL is invalid.
+    """
     try:
         return [
             acl.parse_entry(entry.scheme, entry.id, entry.perms, entry.user, entry.password, position)
@@ -236,11 +240,11 @@ def _serialize_acl(entries: list[AclEntry]) -> list[dict[str, Any]]:
 
 class Children(Schema):
     path: str
-    # The names, sorted by code points.
+    # The names of the children, sorted by Unicode code point.
     children: list[str]
-    # Send this as `after` to get more names; '' at the end.
+    # Pass this value as `after` to get the next page. Empty on the last page.
     next: str
-    # The number of children that Zooscope cannot list. They can still be read by path.
+    # The number of children that Zooscope cannot list. These children can still be read if their paths are known.
     unlisted: int
     zxid: str
     stale_since: schemas.StaleSince = None
@@ -292,7 +296,10 @@ async def download_data(request: ApiRequest, path: ZnodePath, allow_stale: Allow
 
 
 def validate_path(path: str, *, new: bool = False) -> str:
-    """Return ``path``, or raise `RequestError` if it is invalid or, for a ``new`` znode, too long."""
+    """Return ``path`` if it is valid, and raise `RequestError` otherwise.
+
+    Set ``new`` for a znode that is about to be created, to also reject paths that are too long.
+    """
     try:
         if new:
             check_new_path(path)
@@ -305,7 +312,7 @@ def validate_path(path: str, *, new: bool = False) -> str:
 
 
 async def read_znode(request: ApiRequest, path: str, *, allow_stale: bool = False) -> ZnodeContents:
-    """Read a znode after a sync, or raise `RequestError`."""
+    """Sync with the leader and read a znode. Raise `RequestError` on failure."""
     validate_path(path)
     try:
         return await read_znode_from_hub(
@@ -342,7 +349,10 @@ async def read_znode_with_data(request: ApiRequest, path: str, *, allow_stale: b
 
 
 async def read_znode_from_hub(hub: Any, path: str, username: str, *, allow_stale: bool = False) -> ZnodeContents:
-    """Read a znode for a user whose permission has been checked. Raise `CallError` if the call fails."""
+    """Read a znode through ``hub``, the connection to the bridge process. Raise `CallError` on failure.
+
+    The caller must already have checked the user's permission.
+    """
     try:
         return msgspec.convert(
             await hub.call("znode.read", {"path": path, "allow_stale": allow_stale}, username), ZnodeContents
@@ -363,10 +373,11 @@ BASELINE_TIMEOUT_SECONDS = 3.0
 class ZnodeChange(Command):
     """A write to one znode.
 
-    The znode's state is first saved in ``baseline``, so that the outcome can be determined if the result is lost.
+    Before the write, the znode's state is saved in ``baseline``. If the reply to the write is lost, that state is used
+    to determine whether the write was applied.
 
     ZooKeeper checks only the version, which is not enough: a re-created znode can have the same version, and the
-    version -1 matches anything. The czxid and mzxid that the user saw are therefore also checked, just before the call.
+    version -1 matches anything. The czxid and mzxid that the user saw are therefore also checked just before the write.
     ``expected_zxids`` maps "czxid" and "mzxid" to those values. An empty value skips the check.
     """
 

@@ -1,5 +1,5 @@
 """The audit log.
 
-`audit_log` writes it, and `search` and `export` read it. `triggers` provides tamper protection by making the table
-append-only.
+`audit_log` writes entries, and `search` and `export` read them. `triggers` protects against tampering by making the
+database table append-only.
 """

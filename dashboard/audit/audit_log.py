@@ -21,7 +21,7 @@ entries_written: Counter[str] = Counter()
 
 
 class DuplicateRequestError(Exception):
-    """Raised if the user has already sent a request with this idempotency key. ``entry`` holds its result."""
+    """Raised if the user has already sent a request with this idempotency key. ``entry`` is the original entry."""
 
     def __init__(self, entry: AuditEntry) -> None:
         super().__init__(f"request {entry.request_id} already has audit log entry {entry.pk}")
@@ -57,7 +57,9 @@ class Actor:
 
 
 def record(actor: Actor | str, action: str, target: str, parameters: dict[str, Any]) -> None:
-    """Record a change to Zooscope's own database, such as a new user. Call this in the transaction that makes it.
+    """Record a change to Zooscope's own database, such as a new user.
+
+    Call this function in the same transaction as the change.
 
     Args:
         actor: A plain name is enough for changes made from the command line.
@@ -110,7 +112,7 @@ async def get_entry(pk: int) -> AuditEntry:
 
 
 async def get_user_entry(username: str, pk: int) -> AuditEntry | None:
-    """Return the entry with this ID if it belongs to ``username``."""
+    """Return the entry with this ID if it belongs to ``username``, and None otherwise."""
     if pk >= 2**63:  # The database would raise an error for an ID that does not fit in 64 bits.
         return None
     return await AuditEntry.objects.filter(user=username, pk=pk).afirst()

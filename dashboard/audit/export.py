@@ -28,7 +28,7 @@ COLUMNS = (
 )
 
 # Matches the text before a spreadsheet formula. A formula can also start in the middle of a value, because the
-# spreadsheet chooses the cell separator, which is ";" in many locales.
+# spreadsheet application may split cells at a character other than the comma. Many locales use ";".
 _FORMULA_START = re.compile(r'((?:^|[;|\t\r\n])[\s"]*+)(?=[=+@\-＝＋＠－])')
 
 

@@ -1,4 +1,7 @@
-"""The audit log's model, which rejects changes to saved entries. For tamper protection in SQL, see `triggers`."""
+"""The Django model for audit log entries, which rejects changes to saved entries.
+
+`dashboard.audit.triggers` provides tamper protection at the database level.
+"""
 
 from typing import Any, NoReturn
 
@@ -28,9 +31,9 @@ class AuditEntryQuerySet(models.QuerySet["AuditEntry"]):
 
 
 class AuditEntry(models.Model):
-    """One user action, written before the action runs and closed once with its result.
+    """The record of one user action.
 
-    See `dashboard.audit.audit_log`.
+    The entry is written before the action runs, and the result is added afterward. See `dashboard.audit.audit_log`.
     """
 
     class Result(models.TextChoices):
@@ -52,19 +55,20 @@ class AuditEntry(models.Model):
     api_token = models.CharField(max_length=80, blank=True)
     action = models.CharField(max_length=40)
     cluster = models.CharField(max_length=60, blank=True)
-    # A node ID, server ID or znode path; empty if the action creates its target.
+    # A znode path, a server ID or the ID of a lab node (a client process). Empty if the action creates its target.
     target = models.TextField(blank=True)
     # Znode data is recorded only as its length and a digest.
     parameters = models.JSONField(default=dict, encoder=PortableJsonEncoder)
-    # The client's idempotency key. A second request with the same key is answered from this entry.
+    # The client's idempotency key. A repeated request with the same key gets the result stored in this entry.
     request_id = models.UUIDField(null=True)
-    # Stays pending if the web process exits before the result arrives.
+    # This remains "pending" if the web process exits before the action finishes.
     result = models.CharField(max_length=8, choices=Result.choices, default=Result.PENDING)
     # The problem code, if the action did not succeed.
     code = models.CharField(max_length=40, blank=True)
     response = models.JSONField(null=True, encoder=PortableJsonEncoder)
     ended_at = models.DateTimeField(null=True)
-    # If the result is unknown, whether the ensemble's later state shows that the action was applied. Set at most once.
+    # When the result is "unknown", Zooscope can inspect the ensemble later to determine whether the action was applied.
+    # This field holds the conclusion, and can be set only once.
     verdict = models.CharField(max_length=12, choices=Verdict.choices, default=Verdict.NONE)
     verdict_message = models.TextField(blank=True)
 

@@ -39,8 +39,8 @@ ACTIONS = (
 
 
 # These patterns match the boundaries of a path in JSON or in a message, so that "/app" is found in "/app/config" but
-# not in "/apple". Ambiguous cases count as a match, which hides the entry. The syntax works in both SQLite (which uses
-# Python's re module) and PostgreSQL.
+# not in "/apple". They are used to exclude entries that mention a hidden path, so ambiguous cases count as a match. The
+# syntax works in both SQLite (which uses Python's re module) and PostgreSQL.
 _PATH_START = r"(^|[^A-Za-z0-9_.~-]|\\[nrt]|\\u[0-9a-f]{4})"
 _PATH_END = r"($|[^A-Za-z0-9_-])"
 
@@ -53,10 +53,10 @@ class InvalidFilterError(ValueError):
 class Filters:
     user: str = ""
     action: str = ""
-    # Matches entries whose target, or whose copy or move destination, is at or under this path.
+    # Matches entries whose target is at or under this path. For a copy or move, the destination can also match.
     path: str = ""
     result: str = ""
-    # ISO 8601, in UTC by default. A date includes the whole day.
+    # Both bounds are in ISO 8601 format, and in UTC by default. A date without a time includes the whole day.
     since: str = ""
     until: str = ""
 
@@ -66,7 +66,7 @@ class Visibility:
     """The part of the audit log that a user can read.
 
     It consists of the entries for ``cluster`` and the entries that belong to no cluster. Entries that mention a hidden
-    path or cluster are excluded, and so are entries about security findings unless ``has_security_access`` is set.
+    path or cluster are excluded. Entries about security findings are included only if ``has_security_access`` is set.
     """
 
     cluster: str
@@ -82,7 +82,7 @@ def search(filters: Filters, visibility: Visibility) -> QuerySet[AuditEntry]:
     entries: QuerySet[AuditEntry] = AuditEntry.objects.filter(cluster__in=("", visibility.cluster))
     for prefix in visibility.hidden_paths:
         entries = _exclude_path(entries, prefix)
-    # Entries about grants name the cluster in their parameters.
+    # An entry for granting or revoking a permission stores the affected cluster in its parameters.
     entries = entries.alias(named_cluster=_get_parameter("cluster")).exclude(
         named_cluster__in=visibility.hidden_clusters
     )
@@ -141,7 +141,7 @@ def _filter_by_path(entries: QuerySet[AuditEntry], path: str) -> QuerySet[AuditE
 def _exclude_path(entries: QuerySet[AuditEntry], prefix: str) -> QuerySet[AuditEntry]:
     """Exclude the entries that target or mention a path at or under ``prefix``.
 
-    The result of a subtree job or of closing a session can mention such a path in its message.
+    Result messages are searched too, because they can mention paths after a subtree job or after closing a session.
     """
     entries = entries.alias(
         target_prefix=Left("target", len(prefix) + 1),
@@ -166,7 +166,7 @@ def _as_text(expression: str | Expression) -> Coalesce:
 
 
 def _parse_time(name: str, text: str, date_offset: timedelta) -> datetime:
-    """Parse a timestamp, or a date. A date is converted to its midnight (UTC) plus ``date_offset``."""
+    """Parse a timestamp or a date. A date is converted to the start of that day (UTC) plus ``date_offset``."""
     try:
         day = parse_date(text)
         if day is not None:

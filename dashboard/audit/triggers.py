@@ -1,10 +1,14 @@
 """Tamper protection for the audit log: database triggers (SQLite and PostgreSQL) that make it append-only.
 
-The triggers reject deletions, and all updates except two: closing a pending entry, and adding a verdict to an unknown
-result. Each of those is allowed once. `prune` is the only way to delete entries, and is itself logged.
+The triggers reject all deletions. They allow only two kinds of update, each at most once per entry:
+
+- Recording the result of a pending entry.
+- Adding a verdict to an entry whose result is unknown. The verdict says whether the action was applied.
+
+`prune` is the only way to delete entries, and each call to it is logged.
 
 The log is not tamper-evident: entries are not signed or hash-chained, so anyone who can drop the triggers can change
-them unnoticed.
+entries without being detected.
 """
 
 from __future__ import annotations
@@ -89,9 +93,9 @@ _POSTGRESQL_TRIGGERS = [
 
 @transaction.atomic
 def prune(before: datetime, actor: str) -> int:
-    """Delete the entries older than ``before`` and return their number. Jobs that refer to them are kept."""
+    """Delete the entries older than ``before`` and return how many were deleted. Related jobs are kept."""
     drop_triggers(connection)
-    # The model's own query set rejects deletions.
+    # Use a plain QuerySet, because the model's own QuerySet rejects deletions.
     deleted_count, _ = models.QuerySet(AuditEntry).filter(at__lt=before).only("pk").delete()
     install_triggers(connection)
     audit_log.record(actor, "audit.prune", "", {"before": before.isoformat(), "deleted": deleted_count})

@@ -1,7 +1,7 @@
 """Parse, describe and mask ACL entries for the API.
 
-Password digests are never shown (CVE-2019-0201). They are replaced with a mask, and an entry that is sent back with the
-mask keeps its existing digest.
+Password digests are never shown (CVE-2019-0201). They are replaced with a mask. If a client submits an entry that still
+contains the mask, the entry keeps its existing digest.
 """
 
 import re
@@ -29,7 +29,11 @@ class InvalidAclError(ValueError):
 
 
 def mask_digest(ace: AclEntry) -> AclEntry:
-    """Hide the password digest. ZooKeeper also accepts "bob:DIGEST:", so the ID is cut at the first colon."""
+    """Replace the entry's password digest with `MASK`.
+
+    Everything after the first colon is masked, because ZooKeeper also accepts an ID with a trailing colon, such as
+    "bob:DIGEST:".
+    """
     if ace.scheme != "digest":
         return ace
     user, colon, _ = ace.id.partition(":")
@@ -44,7 +48,7 @@ def describe_entry(ace: AclEntry) -> str:
 def parse_entry(scheme: str, id: str, perms: str, user: str | None, password: str | None, position: int) -> AclEntry:
     """Validate an entry from a request, and replace its password with a digest.
 
-    ``position`` is the entry's number in error messages, starting at 1.
+    ``position`` is the entry's 1-based position in the ACL. It is used in error messages.
 
     Raises:
         InvalidAclError: The entry is invalid.

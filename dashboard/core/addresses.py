@@ -36,7 +36,8 @@ def get_client_address(peer: str, forwarded: Iterable[bytes], proxies: Sequence[
     """Return the client's address.
 
     Args:
-        peer: The address of the connection, or "" for a Unix socket, which only a local proxy can open.
+        peer: The remote address of the connection, or "" for a Unix socket. A peer on a Unix socket is trusted, because
+            only a local proxy can connect to the socket.
         forwarded: The values of all X-Forwarded-For headers. They are ignored unless ``peer`` is a trusted proxy.
         proxies: The networks of the trusted proxies.
     """
@@ -55,9 +56,10 @@ def is_trusted(peer: str, proxies: Sequence[Network]) -> bool:
 
 
 def get_client_network(address: str, prefix_length: int = 64) -> str:
-    """Return the key for per-address limits.
+    """Return the key that identifies a client in per-address limits.
 
-    This is the address itself for IPv4. For IPv6 it is the network prefix, because one client controls a whole network.
+    For IPv4, the key is the address itself. For IPv6, it is the network prefix, because a single client typically
+    controls a whole network.
     """
     parsed = parse_address(address)
     if parsed is None:

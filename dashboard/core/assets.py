@@ -8,14 +8,14 @@ from pathlib import Path
 
 @dataclass(frozen=True)
 class Assets:
-    """The script and style sheet of a page, relative to ``STATIC_URL``. Either can be empty."""
+    """The paths of a page's script and style sheet, relative to ``STATIC_URL``. Either path can be empty."""
 
     script: str = ""
     style: str = ""
 
 
 class NotBuiltError(Exception):
-    """The front end, or the requested page of it, has not been built."""
+    """The front-end build is missing or does not include the requested page."""
 
 
 def load_assets(dist: Path, page: str) -> Assets:

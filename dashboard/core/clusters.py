@@ -1,4 +1,7 @@
-"""Load the cluster configuration, and find the cluster of a request."""
+"""Load the cluster configuration, and determine which cluster a request is for.
+
+Each cluster has a *hub*, the object that holds the web process's connection to that cluster's bridge.
+"""
 
 import importlib.util
 import json
@@ -26,7 +29,7 @@ MAX_CONFIG_FILE_BYTES = 1_048_576
 
 
 def get_cluster(request: HttpRequest) -> Cluster:
-    """Return the cluster in the request's URL, or the first cluster."""
+    """Return the cluster named in the request's URL. If the URL names none, return the first cluster."""
     return get_scope_cluster(getattr(request, "scope", {}))
 
 
@@ -36,7 +39,7 @@ def get_scope_cluster(scope: Mapping[str, Any]) -> Cluster:
 
 
 def get_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
-    """Return all clusters with their hubs, or only the request's cluster if its URL is under ``/c/NAME``."""
+    """Return every cluster with its hub. For a request under ``/c/NAME``, return only the cluster NAME."""
     scope = getattr(request, "scope", {})
     own_hub = [(get_cluster(request), scope.get("hub"))]
     is_cluster_url = request.META.get("SCRIPT_NAME", "") != settings.PREFIX
@@ -46,14 +49,14 @@ def get_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
 
 
 def get_other_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
-    """Return all clusters except the request's, with their hubs."""
+    """Return each cluster with its hub, omitting the cluster that the request is for."""
     own_name = get_cluster(request).name
     hubs = getattr(request, "scope", {}).get("hubs", ())
     return [(cluster, hub) for cluster, hub in hubs if cluster.name != own_name]
 
 
 def find_hub(request: HttpRequest, cluster: Cluster) -> Any:
-    """Return the hub of any cluster, or None if it has none."""
+    """Return the hub of ``cluster``, or None if it has no hub. ``cluster`` need not be the request's cluster."""
     if cluster.name == get_cluster(request).name:
         return getattr(request, "scope", {}).get("hub")
     return next((hub for other, hub in get_other_hubs(request) if other.name == cluster.name), None)
@@ -70,12 +73,14 @@ def url_prefixes(request: HttpRequest) -> dict[str, str]:
 
 
 def load_clusters(environ: Mapping[str, str], title: str, socket: Path, state_dir: Path) -> tuple[Cluster, ...]:
-    """Load the clusters from the ZOOSCOPE_CONFIG file, or a single cluster from environment variables.
+    """Load the clusters from the file that ZOOSCOPE_CONFIG names.
+
+    If ZOOSCOPE_CONFIG is not set, other environment variables define a single cluster.
 
     Args:
         environ: The environment variables.
-        title: The title of the single cluster.
-        socket: The bridge socket of the single cluster.
+        title: The cluster's title. Used only if there is no file.
+        socket: The path of the bridge's socket. Used only if there is no file.
         state_dir: The default directory for the bridge sockets of clusters in the file.
 
     Raises:
@@ -92,14 +97,14 @@ def load_clusters(environ: Mapping[str, str], title: str, socket: Path, state_di
 
 
 def reject_variables_beside_file(environ: Mapping[str, str]) -> None:
-    """Raise `ConfigError` if single-cluster variables are set. They would be ignored with a configuration file."""
+    """Raise `ConfigError` if any environment variable is set that a configuration file would cause to be ignored."""
     reject_cluster_variables(environ, "with a configuration file", "Set it in the file, for each cluster, or unset it.")
 
 
 def resolve_redis_url(cluster: Cluster, file: str = "") -> Cluster:
-    """Return ``cluster`` with ``redis_url`` read from its variable or file.
+    """Return ``cluster`` with ``redis_url`` filled in from ``redis_url_env`` or ``redis_url_file``, if either is set.
 
-    ``file`` is the configuration file to name in errors. It defaults to ZOOSCOPE_CONFIG.
+    ``file`` is the configuration file that error messages refer to. It defaults to ZOOSCOPE_CONFIG.
 
     Raises:
         ConfigError: The URL is unreadable or invalid, or the redis package is missing.

@@ -3,9 +3,9 @@
 Django's CSRF secret is a cookie. Browsers send a host's cookies to all of its ports, so any other web server on the
 same host receives that secret and could pass Django's check.
 
-``localStorage``, however, is separate for each port. The session's token is sent only in the response to a sign-in,
-which stores it there (``static/src/api/csrf.ts``). Every write must include the token, so the cookies alone never
-authorize a write.
+``localStorage``, however, is separate for each port. The session's token is sent only in the response to a sign-in.
+That page saves the token in ``localStorage`` (see ``static/src/api/csrf.ts``). Every write must include the token, so
+the cookies alone never authorize a write.
 """
 
 from collections.abc import Awaitable, Callable
@@ -19,7 +19,8 @@ from django.utils.crypto import constant_time_compare, get_random_string, salted
 
 from dashboard.core import errors
 
-# The token is an HMAC of this session value. The seed is not secret: a viewer's session is readable in its cookie.
+# The token is an HMAC of a seed, which is stored in the session under this key. The seed itself cannot serve as the
+# token, because a viewer's session data is stored in a cookie that is not encrypted.
 SEED_SESSION_KEY = "csrf_seed"
 SEED_LENGTH = 12
 
@@ -35,7 +36,7 @@ class CsrfMiddleware(CsrfViewMiddleware):
     sync_capable = False
 
     async def __call__(self, request: HttpRequest) -> HttpResponseBase:
-        """Read and set Django's cookie in the event loop. The inherited method would use a thread for both steps."""
+        """Read and set Django's CSRF cookie on the event loop. The inherited method would run each step in a thread."""
         self.process_request(request)
         return self.process_response(request, await cast(Awaitable[HttpResponseBase], self.get_response(request)))
 

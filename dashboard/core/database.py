@@ -1,4 +1,4 @@
-"""Check that the database is usable, and turn its errors into one-line advice."""
+"""Check that the database is usable, and turn database errors into one-line explanations."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class UnusableDatabaseError(Exception):
 
 
 class NotMigratedError(UnusableDatabaseError):
-    """The database is reachable, but lacks migrations."""
+    """The database is reachable, but some or all migrations have not been applied."""
 
 
 def check() -> None:
@@ -35,7 +35,7 @@ def check() -> None:
 
 
 def explain_error(error: Error) -> str:
-    """Return a one-line explanation of a database error, with its likely cause if `check` finds one."""
+    """Return a one-line explanation of a database error. If `check` finds a problem, describe that problem instead."""
     try:
         check()
     except UnusableDatabaseError as diagnosis:

@@ -1,11 +1,12 @@
 """The threads in which HTTP requests run their synchronous code, including all database access.
 
 By default, Django starts a thread for each request, and holds a database connection until the response is complete.
-That has two drawbacks:
+This module avoids two drawbacks of that behavior:
 
-- With PostgreSQL, a few slow uploads, downloads or bridge calls would exhaust the pool, and background jobs would
-  never return their connections. Here a connection goes back to the pool after each ``sync_to_async`` call.
-- With SQLite, starting a thread and opening a connection costs more than most requests. Here both are reused.
+- With PostgreSQL, a few slow requests would exhaust the connection pool, and background jobs would never return their
+  connections. This module returns the connection to the pool after each ``sync_to_async`` call.
+- With SQLite, starting a thread and opening a connection takes longer than handling most requests. This module reuses
+  both threads and connections.
 """
 
 from collections.abc import Callable
@@ -25,9 +26,10 @@ T = TypeVar("T")
 
 @receiver(connection_created)
 def replace_broken_connections(connection: Any, **kwargs: Any) -> None:
-    """Check a connection from the PostgreSQL pool. If it is broken, as after a database restart, check all of them.
+    """If a connection from the PostgreSQL pool is broken, replace it and all other broken connections in the pool.
 
-    This replaces the pool's own health check, which backs off after each broken connection and times out after five.
+    A database restart breaks all connections at once. The pool's own health check handles that badly: it backs off
+    after each broken connection, and times out after finding five of them.
     """
     pool = getattr(connection, "pool", None)
     if pool is not None and not connection.is_usable():
@@ -37,7 +39,10 @@ def replace_broken_connections(connection: Any, **kwargs: Any) -> None:
 
 
 class DatabaseThread(ThreadPoolExecutor):
-    """A single thread that applies ``CONN_MAX_AGE`` after each call, like Channels' ``database_sync_to_async``."""
+    """A single-threaded executor that closes database connections older than ``CONN_MAX_AGE`` after each call.
+
+    Channels' ``database_sync_to_async`` does the same.
+    """
 
     def __init__(self) -> None:
         super().__init__(max_workers=1, thread_name_prefix="database")
@@ -53,7 +58,7 @@ class DatabaseThread(ThreadPoolExecutor):
 
 
 class DatabaseThreadMiddleware:
-    """ASGI middleware that gives each request a `DatabaseThread` that no other request is using."""
+    """ASGI middleware that gives each request exclusive use of a `DatabaseThread`."""
 
     def __init__(self, application: ASGI3Application) -> None:
         self._application = application
@@ -61,14 +66,14 @@ class DatabaseThreadMiddleware:
 
     async def __call__(self, scope: Scope, receive: ASGIReceiveCallable, send: ASGISendCallable) -> None:
         thread = self._idle_threads.pop() if self._idle_threads else DatabaseThread()
-        # The context is deliberately never exited. Jobs and audit log updates continue after their request, and
-        # asgiref would reject their calls after the exit. The context is collected with the last task that uses it.
+        # The context is deliberately never exited. Jobs and audit log updates outlive the request, and asgiref would
+        # reject their calls once the context had exited. The context is garbage collected when its last task ends.
         await ThreadSensitiveContext(executor=thread).__aenter__()  # type: ignore[no-untyped-call]
         try:
             await self._application(scope, receive, send)
         finally:
-            # If the client has disconnected, the thread can still be busy. Queuing the release on the thread itself
-            # ensures that it is reused only after that work has finished.
+            # If the client has disconnected, the thread may still be busy. Run _release on the thread itself, so that
+            # the thread is not reused until its pending work has finished.
             thread.submit(self._release, thread)
 
     def _release(self, thread: DatabaseThread) -> None:

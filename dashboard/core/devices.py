@@ -19,7 +19,7 @@ _SALT = "dashboard.core.devices"
 
 
 def get_device_id(request: HttpRequest, username: str) -> str:
-    """Return this browser's ID for the user, or "" if the user has not signed in from it recently."""
+    """Return the user's device ID for this browser, or "" if the user has not signed in from this browser recently."""
     return _read_cookie(request).get(_hash_username(username), "")
 
 
@@ -52,5 +52,5 @@ def _read_cookie(request: HttpRequest) -> dict[str, str]:
 
 
 def _hash_username(username: str) -> str:
-    """Hide the username from other users of the browser."""
+    """Hash the username, so that other users of the browser cannot read it from the cookie."""
     return salted_hmac(_SALT, username.encode("utf-8", "surrogatepass")).hexdigest()[:16]

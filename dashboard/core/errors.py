@@ -1,4 +1,4 @@
-"""Error responses: an HTML page, or a JSON problem under ``/api/``. They never echo request data."""
+"""Build error responses: JSON for URLs under ``/api/``, and HTML for all others. They never echo request data."""
 
 import logging
 import sys
@@ -83,7 +83,7 @@ class RequestError(Exception):
 
 
 def make_problem(code: str, message: str = "", hint: str = "") -> Problem:
-    """Create a problem, with the code's default message and hint unless ``message`` is given."""
+    """Create a `Problem`. If ``message`` is empty, use the default message and hint for ``code``."""
     default_message, default_hint = _DEFAULT_MESSAGES.get(code, ("", ""))
     return Problem(code, message or default_message, hint if message else default_hint)
 
@@ -156,6 +156,7 @@ def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
     logger.warning("CSRF check failed for a %s request: %.200r %s", request.method, reason, problem.hint)
     response = error_response(request, problem)
     if reason == CSRF_BAD_TOKEN.message and request.path_info == "/logout":
-        # A user who has lost the token can still sign out of this browser. The session is left to expire.
+        # Let a user without a valid CSRF token sign out by deleting the session cookie. The session itself remains on
+        # the server until it expires.
         response.delete_cookie(settings.SESSION_COOKIE_NAME, settings.COOKIE_PATH, samesite="Lax")
     return response

@@ -1,10 +1,13 @@
-"""Django's ASGI handler, with a request whose body can be read after authentication."""
+"""An ASGI handler that lets views postpone reading a large request body until the user has been authenticated."""
 
 from django.core.handlers.asgi import ASGIHandler, ASGIRequest
 
 
 class DeferredBodyRequest(ASGIRequest):
-    """A request for which `dashboard.server` may have left a large body unread, as a stream in ``scope["body"]``."""
+    """A request whose body may not have been read yet.
+
+    `dashboard.server` does not read large bodies up front. It provides them as a stream in ``scope["body"]`` instead.
+    """
 
     _deferred_body: bytes | None = None
 

@@ -4,8 +4,8 @@ import json
 import re
 from typing import Any
 
-# Matches U+0000 and surrogates in JSON text. It also matches escaped backslashes, so that they are not mistaken for the
-# start of an escape sequence.
+# Matches U+0000 and surrogates in JSON text. It also consumes each escaped backslash, so that the second backslash of
+# the pair is not mistaken for the start of an escape sequence.
 _UNSTORABLE_PATTERN = re.compile(r"(?P<backslash>\\\\)|\\u0000|[\ud800-\udfff]")
 
 

@@ -29,8 +29,9 @@ PERMISSIONS_POLICY = ", ".join(
     for feature in ("camera", "microphone", "geolocation", "payment", "usb", "serial", "midi", "display-capture")
 )
 
-# Under ASGI, Django switches to a thread for each hook of these classes. The switch costs more than the hook, which is
-# noticeable when 300 users sign in at once. The hooks never block, so these wrappers run them in the event loop.
+# Under ASGI, Django switches to a thread to run each hook of these middleware classes. The switch takes longer than the
+# hook itself, and the overhead is noticeable when 300 users sign in at once. The hooks never block, so these wrappers
+# run them in the event loop.
 security_middleware = async_only_middleware(decorator_from_middleware(SecurityMiddleware))
 csp_middleware = async_only_middleware(decorator_from_middleware(CSPMiddleware))
 common_middleware = async_only_middleware(decorator_from_middleware(CommonMiddleware))
@@ -54,7 +55,7 @@ def session_middleware(get_response: Handler) -> Handler:
 
 @async_only_middleware
 def default_headers_middleware(get_response: Handler) -> Handler:
-    """Disable device access and caching, unless the view sets these headers itself."""
+    """Add headers that disable caching and browser features such as the camera, unless the view has set them."""
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         response = await get_response(request)
@@ -67,7 +68,10 @@ def default_headers_middleware(get_response: Handler) -> Handler:
 
 @async_only_middleware
 def health_check_middleware(get_response: Handler) -> Handler:
-    """Serve health checks before the Host header is validated, because load balancers use unlisted addresses."""
+    """Serve health checks before the Host header is validated.
+
+    Load balancers send health checks to addresses that are not in ``ALLOWED_HOSTS``.
+    """
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         return await HEALTH_VIEWS.get(request.path_info, get_response)(request)
@@ -100,7 +104,7 @@ def get_max_body_bytes(path: str) -> int:
 
 @async_only_middleware
 def body_limit_middleware(get_response: Handler) -> Handler:
-    """Reject a body that is too large or has no declared length, before it is read."""
+    """Reject a request without reading its body if the body is too large or has no declared length."""
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         if "Transfer-Encoding" in request.headers:
@@ -123,7 +127,8 @@ def body_limit_middleware(get_response: Handler) -> Handler:
 def proxy_auth_middleware(get_response: Handler) -> Handler:
     """Sign in the user from the proxy's identity headers.
 
-    Django's ``RemoteUserMiddleware`` isn't used, because it ignores groups and would end sessions created by a link.
+    Django's ``RemoteUserMiddleware`` isn't used, because it ignores groups and would sign out the users who signed in
+    with a login link or an invite link.
     """
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:

@@ -17,7 +17,7 @@ logger = logging.getLogger(__name__)
 
 
 class ReverseProxyMiddleware(BaseMiddleware):
-    """Restore the client's path and address, and remove identity headers that a trusted proxy did not set."""
+    """Restore the original request path and client address, and remove untrusted user and group headers."""
 
     async def __call__(self, scope: dict[str, Any], receive: Any, send: Any) -> None:
         peer, port = scope.get("client") or ("", 0)
@@ -31,7 +31,7 @@ class ReverseProxyMiddleware(BaseMiddleware):
 
 
 def _restore_prefix(path: str) -> str:
-    """Return the path as the browser sent it. Some proxies strip the path of ZOOSCOPE_URL, and others do not."""
+    """Return the path as the browser sent it, restoring the prefix from ZOOSCOPE_URL if the proxy stripped it."""
     if path == settings.PREFIX:
         return f"{path}/"
     return path if path.startswith(f"{settings.PREFIX}/") else settings.PREFIX + path
@@ -51,8 +51,8 @@ def _resolve_client(peer: str, port: int, headers: Headers) -> tuple[str, int] |
 def _remove_untrusted_identity(peer: str, headers: Headers) -> Headers:
     """Remove the user and group headers, unless they come from a trusted proxy that knows the shared password.
 
-    The password is required because other proxies at a trusted address pass on whatever headers the client sends. A
-    repeated header is also untrusted, because the client wrote one of the copies.
+    A trusted address is not enough, because another proxy at that address could forward headers that a client forged.
+    The headers are also removed if one of them appears twice, because one copy must have come from the client.
     """
     if not settings.REMOTE_USER:
         return headers
@@ -68,7 +68,7 @@ def _remove_untrusted_identity(peer: str, headers: Headers) -> Headers:
 
 
 def _has_proxy_password(headers: Headers) -> bool:
-    """Return whether ``Authorization: Basic`` has the proxy password. The username is ignored."""
+    """Return whether the ``Authorization: Basic`` header contains the proxy password. The username is ignored."""
     scheme, _, credentials = dict(headers).get(b"authorization", b"").partition(b" ")
     try:
         _, _, password = b64decode(credentials).partition(b":")

@@ -1,19 +1,19 @@
 """Quotas and fair scheduling for limited resources, such as WebSockets, searches, bridge calls and jobs.
 
-`FairPool` limits how many slots are held at once, and `FairQueue` makes the remaining work wait. Slots are allocated
-by these rules:
+Each use of a resource occupies a slot. `FairPool` limits how many slots are held at once, and `FairQueue` makes work
+wait until a slot is free. Slots are allocated by these rules:
 
-1. While there is capacity, every request gets a slot. The last quarter is reserved for users who can write.
-2. At capacity, a request from a user with few slots evicts a slot of the user with the most.
-3. If all users hold about the same number, the slot is evicted from a user at the IP address with the most users,
-   because one attacker can sign in as many users. There is no fixed limit per address, because a whole class or
-   organization may share one.
+1. While there is capacity, every request gets a slot. A quarter of the slots is reserved for users who can write.
+2. When the pool is full, a user who holds few slots takes one from the user who holds the most.
+3. If all users hold about the same number, the slot is taken from a user at the IP address with the most users. This
+   limits an attacker who signs in under many names. There is no fixed limit per address, because a whole class or
+   organization may share one address.
 
 Users who can write never lose a slot to users who cannot.
 
-Viewers who open the invite link from one address within a few seconds may all be the same client, so they count as one
-claimant (see `dashboard.accounts.viewers`). When that claimant is at its limit, the viewer with the most slots loses
-one to a viewer with fewer.
+Viewers who open the invite link from one address within a few seconds may all be the same client, so they are put into
+groups that each share one quota (see `dashboard.accounts.viewers`). When a group has reached its limit, a viewer who
+holds few slots takes one from the viewer in that group who holds the most.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class CapacityError(Exception):
 
 
 def find_busiest_address(addresses: Iterable[str], own_address: str) -> str:
-    """Return the most frequent address, which must give up a slot to a client at ``own_address``.
+    """Return the most frequent of ``addresses``. A client there must give up a slot to the client at ``own_address``.
 
     Raises:
         CapacityError: ``own_address`` is about as frequent as the busiest address.
@@ -113,7 +113,7 @@ class FairPool(Generic[Item]):
         return evicted
 
     def assign(self, item: Item, claimant: Claimant) -> None:
-        """Count an item against ``claimant``, regardless of limits and of its previous holder."""
+        """Count an item against ``claimant`` without checking any limits. This replaces the item's previous holder."""
         self.release(item)
         self._holders[item] = claimant
         self._counts[claimant] += 1
@@ -140,7 +140,7 @@ class FairPool(Generic[Item]):
         return self._counts[claimant] >= self.user_limits.get(claimant.name, self._max_per_user)
 
     def _pick_shared_item(self, claimant: Claimant, force: bool = False) -> Item:
-        """Choose an item to evict among the users who share ``claimant``: the newest item of the user with the most.
+        """Among the users who share ``claimant``, find the one who holds the most items, and return their newest item.
 
         Raises:
             CapacityError: The requesting user holds about as many items as that user, and ``force`` is false.
@@ -170,8 +170,9 @@ class FairPool(Generic[Item]):
 class FairQueue:
     """Limit concurrent work, and queue the rest fairly.
 
-    Waiting tickets are ranked by three criteria, in this order: how many tickets the claimant already has, the size of
-    the work, and how many tickets from the same address are waiting. Lower values are admitted first.
+    Each piece of work is represented by a `Ticket`. Waiting tickets are ranked by three criteria, in this order: how
+    many tickets the claimant already has, the size of the work, and how many tickets from the same address are waiting.
+    Lower values are admitted first.
 
     One claimant can use at most half of the running slots and a tenth of the queue.
     """
@@ -229,7 +230,7 @@ class Ticket:
         self._queue = queue
 
     def evict(self) -> None:
-        """Fail the wait with `CapacityError`, unless the ticket has already been admitted."""
+        """Raise `CapacityError` in the task that is waiting for admission. Do nothing if the wait is already over."""
         if not self.admitted.done():
             self.admitted.set_exception(CapacityError())
 

@@ -1,4 +1,4 @@
-"""The web process's state directory, ``settings.STATE_DIR``. Only management commands write to it."""
+"""The web process's state directory, ``settings.STATE_DIR``. Only management commands write to this directory."""
 
 import os
 import secrets
@@ -13,7 +13,7 @@ def prepare(state_dir: Path, secret_key_file: Path) -> None:
 
 
 def save_origin(state_dir: Path, origin: str) -> None:
-    """Store the base URL of login and invite links, so that ``zooscope links`` can use it as its default."""
+    """Store the base URL for login and invite links. ``zooscope links`` uses this URL by default."""
     (state_dir / "origin").write_text(origin)
 
 
@@ -26,7 +26,7 @@ def read_origin(state_dir: Path) -> str:
 
 
 def _write_once(path: Path, text: str) -> None:
-    """Create a file atomically. If several commands race, the first one wins."""
+    """Create a file atomically. If the file already exists, leave it unchanged."""
     temporary_path = path.with_name(f"{path.name}.{os.getpid()}")
     descriptor = os.open(temporary_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:

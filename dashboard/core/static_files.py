@@ -1,6 +1,7 @@
-"""Serve static files in front of Django.
+"""Serve static files without passing the requests to Django.
 
-When a class of 300 joins, most requests are for these files, and Django would use four times as much CPU for each.
+When a class of 300 students opens the dashboard, most requests are for static files. Django would need four times as
+much CPU time for each of these requests.
 """
 
 from __future__ import annotations
@@ -28,7 +29,10 @@ SWAGGER_FILES = ("swagger-ui-bundle.js", "swagger-ui.css")
 
 
 class StaticFiles:
-    """ASGI middleware that serves ``directory`` at ``prefix``. Files with a content hash are cached indefinitely."""
+    """ASGI middleware that serves ``directory`` at ``prefix``.
+
+    Browsers may cache a file indefinitely if its name contains a content hash.
+    """
 
     def __init__(self, application: Callable[..., Awaitable[None]], directory: Path, prefix: str) -> None:
         self._application = application
@@ -36,10 +40,10 @@ class StaticFiles:
         front_end = WhiteNoise(
             None, directory, prefix, allow_all_origins=False, immutable_file_test=hashed_name_pattern
         )
-        # Only two files are served from this directory, which also holds Redoc and several megabytes of source maps.
+        # Serve only `SWAGGER_FILES`. The directory also contains Redoc and several megabytes of source maps.
         swagger = WhiteNoise(None, SWAGGER_DIRECTORY, allow_all_origins=False)
         self._files = front_end.files | {f"{prefix}swagger/{name}": swagger.files[f"/{name}"] for name in SWAGGER_FILES}
-        # All responses share one copy of each file, so a slow client holds neither a copy nor a file descriptor.
+        # All responses share one in-memory copy of each file, so a slow client ties up no extra copy or descriptor.
         self._contents: dict[str, bytes] = {}
 
     async def __call__(self, scope: dict[str, Any], receive: Any, send: Any) -> None:

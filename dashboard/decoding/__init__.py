@@ -1,6 +1,7 @@
 """Decode znode values for display.
 
-`service` is the entry point. `layers` chains decoders, which implement `interface.Decoder` and are listed in `builtin`
-or loaded by `plugins`. Plugins, and decoders that may need much time or memory, run in a `worker_process` that the
-`worker_pool` can kill.
+- `service` is the entry point.
+- `layers` applies decoders in sequence, for example to decode JSON inside gzip.
+- `interface` defines the `Decoder` interface. `builtin` lists the built-in decoders, and `plugins` loads others.
+- `worker_process` runs plugins and potentially expensive decoders. `worker_pool` kills a worker that times out.
 """

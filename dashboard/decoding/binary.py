@@ -16,11 +16,11 @@ import msgpack
 
 from dashboard.decoding.interface import MAX_DEPTH, Bytes, DecodeError, Result, Text, decode_printable, is_recognizable
 
-# Binary values are displayed as JSON, extended with CBOR's diagnostic notation (RFC 8949) where JSON has no syntax.
+# MessagePack and CBOR are displayed as JSON. Values that JSON cannot express use CBOR's diagnostic notation (RFC 8949).
 
 
 class Pairs(list[tuple[object, object]]):
-    """A map that preserves order and allows duplicate keys of any type."""
+    """A map stored as a list of (key, value) pairs. Keys can have any type and need not be unique."""
 
 
 class Tagged:
@@ -46,7 +46,7 @@ def format_value(value: object, limit: int) -> tuple[str, bool]:
         writer.write(value, 0)
     except _OutputLimitError:
         truncated = True
-    # Invalid UTF-8 in a string was decoded to lone surrogates, which cannot be encoded.
+    # Escape lone surrogates, which cannot be encoded. They result from decoding strings that contain invalid UTF-8.
     return "".join(writer.parts).encode("utf-8", "backslashreplace").decode(), truncated
 
 
@@ -146,7 +146,10 @@ class MessagePack:
 
 
 def _convert_timestamp(value: object) -> object:
-    """Format a MessagePack timestamp, as ISO 8601 if it is in range. Return other values unchanged."""
+    """Format a MessagePack timestamp, and return any other value unchanged.
+
+    The format is ISO 8601, or a number of seconds if the timestamp is outside the range of `datetime`.
+    """
     if not isinstance(value, msgpack.Timestamp):
         return value
     try:
@@ -160,7 +163,7 @@ _SEMANTIC_TAGS = (*range(64), *range(100, 110), *range(256, 264), 1004, 43_000, 
 
 
 class Cbor:
-    """A single CBOR map, array or tagged value. Tags are displayed but never interpreted."""
+    """Decode a single CBOR value. Tags are displayed but never interpreted."""
 
     name = "cbor"
     label = "CBOR"
@@ -213,7 +216,7 @@ def _convert_cbor(value: object) -> object:
 
 
 _TICKS_PER_SECOND = {"seconds": 1, "milliseconds": 10**3, "microseconds": 10**6, "nanoseconds": 10**9}
-# A number between September 2001 and the year 2100 is plausibly a timestamp.
+# A number is treated as a possible timestamp if it corresponds to a date between September 2001 and the year 2100.
 _MIN_TIMESTAMP_SECONDS = 1_000_000_000
 _MAX_TIMESTAMP_SECONDS = 4_102_444_800
 
@@ -223,7 +226,7 @@ _FLOAT_FORMATS = {4: "f", 8: "d"}  # By size in bytes.
 
 
 class Number:
-    """A binary or decimal number, also shown as a timestamp if that is plausible."""
+    """Decode a binary or decimal number. If the number could be a Unix timestamp, also show it as a date."""
 
     name = "number"
     label = "number"

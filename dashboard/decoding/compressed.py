@@ -23,7 +23,7 @@ class Gzip:
         return 1.0 if data.startswith(b"\x1f\x8b\x08") else 0
 
     def decode(self, data: bytes, limit: int) -> Result:
-        """Decode all members, as gzip itself does."""
+        """Decompress all concatenated gzip members, as the ``gzip`` command does."""
         output = b""
         rest = data
         for _ in range(_MAX_GZIP_MEMBERS):
@@ -129,7 +129,7 @@ class Snappy:
         return Bytes(_decompress_block(data, limit))
 
     def _decode_framed(self, data: bytes, limit: int) -> Result:
-        """Decompress the chunks whose declared sizes fit the limit. cramjam verifies their checksums."""
+        """Decompress as many chunks as fit in ``limit``, based on their declared sizes. cramjam verifies checksums."""
         offset = 0
         total = 0
         while offset < len(data):

@@ -1,7 +1,7 @@
 """Decoders that transcode text from other encodings to UTF-8.
 
-An encoding is detected only from a byte order mark or an XML declaration. Otherwise the user must choose it:
-`guess_encoding` gives only a suggestion, which is often wrong for short texts.
+An encoding is detected automatically only from a byte order mark or an XML declaration. Otherwise, the user must choose
+the encoding. `guess_encoding` only makes a suggestion, because its guesses are often wrong for short texts.
 """
 
 from __future__ import annotations
@@ -28,7 +28,10 @@ _GUESS_SAMPLE_BYTES = 4096
 
 
 class Encoding:
-    """One character encoding. ``name`` is its name in browsers, and ``codec`` and ``aliases`` are Python's names."""
+    """A decoder for one character encoding.
+
+    ``name`` is the name that browsers use for the encoding. ``codec`` and ``aliases`` are Python codec names.
+    """
 
     is_cheap = True
 
@@ -40,7 +43,10 @@ class Encoding:
         self._codec_names = {codecs.lookup(alias).name for alias in (codec, *aliases)}
 
     def detect(self, data: bytes, path: str) -> float:
-        """Match a byte order mark, or an XML declaration in data that is not valid UTF-8."""
+        """Return the confidence that ``data`` uses this encoding, based on its byte order mark or XML declaration.
+
+        The XML declaration is ignored if the data is valid UTF-8.
+        """
         if self._bom and data.startswith(self._bom) and len(data) % 2 == 0:
             return 0.97
         declaration = _XML_ENCODING.match(data)
@@ -64,7 +70,7 @@ class Encoding:
         return Bytes(trim_partial_character(encoded[:limit]), truncated=len(encoded) > limit, warning=warning)
 
     def encode(self, text: str) -> bytes:
-        """Encode text. Raise `UnicodeEncodeError` if the encoding lacks one of its characters."""
+        """Encode ``text``. Raise `UnicodeEncodeError` if it has a character that this encoding cannot represent."""
         return text.encode(self.codec)
 
 
@@ -88,8 +94,8 @@ ENCODINGS = (
 )
 
 
-# The encodings that statistical analysis chooses from. UTF-16 is excluded because almost any bytes are valid in it. It
-# is recognized by its zero bytes instead.
+# The candidate encodings for statistical analysis. UTF-16 is excluded because almost any byte sequence is valid UTF-16.
+# `guess_encoding` recognizes UTF-16 by its zero bytes instead.
 _GUESSABLE = {
     codecs.lookup(encoding.codec).name: encoding for encoding in ENCODINGS if not encoding.codec.startswith("utf-16")
 }

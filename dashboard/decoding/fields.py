@@ -28,7 +28,7 @@ _MAX_VARINT_BYTES = 10
 
 
 class _Reader:
-    """Read bytes sequentially, and raise `DecodeError` at an unexpected end."""
+    """Read bytes sequentially, and raise `DecodeError` if the data ends prematurely."""
 
     def __init__(self, data: bytes) -> None:
         self._data = data
@@ -74,7 +74,11 @@ class _NumberedFieldDecoder:
 
 
 class Protobuf(_NumberedFieldDecoder):
-    """Protocol Buffers. The format has no magic number, so it is detected by HBase's header or Hadoop's znode names."""
+    """A decoder for Protocol Buffers.
+
+    The format has no magic number, so detection relies mainly on the header that HBase adds and on the znode names that
+    Hadoop uses.
+    """
 
     name = "protobuf"
     label = "Protocol Buffers"
@@ -118,9 +122,9 @@ def _read_protobuf_message(data: bytes, depth: int) -> Pairs:
 
 
 def _read_length_delimited(data: bytes, depth: int) -> object:
-    """Guess whether a field is a string, a nested message or bytes, which share a wire type."""
+    """Decode a field as a string, a nested message or bytes. The type is a guess, as all three share a wire type."""
     text = decode_printable(data)
-    # Treat text with a leading newline as a nested message, because 0x0A is also the tag of a message's first field.
+    # A leading newline suggests a nested message, because 0x0A is also the tag of a length-delimited field number 1.
     if text is not None and not text.startswith("\n"):
         return text
     try:
@@ -130,13 +134,13 @@ def _read_length_delimited(data: bytes, depth: int) -> object:
 
 
 class Thrift(_NumberedFieldDecoder):
-    """A single struct in Thrift's binary protocol."""
+    """A decoder for a single struct in Thrift's binary protocol."""
 
     name = "thrift"
     label = "Thrift"
 
     def detect(self, data: bytes, path: str) -> float:
-        """Match a field type and a small field ID at the start, and a stop byte at the end."""
+        """Recognize data that starts with a field type and a small field ID, and ends with a stop byte."""
         if len(data) <= 4:
             return 0
         has_field_type = 2 <= data[0] <= _THRIFT_LIST

@@ -1,4 +1,4 @@
-"""The interface of a decoder, and its results."""
+"""The interface that decoders of znode data implement, along with their result types and shared limits."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MIN_OUTPUT_LIMIT_BYTES = 65_536
 MAX_EXPANSION_RATIO = 200
 
 MAX_LAYERS = 4
-# Deeper values are not decoded, because their indentation alone could exhaust memory.
+# Values that are nested more deeply than this are not decoded, because their indentation alone could exhaust memory.
 MAX_DEPTH = 200
 
 # Automatic decoding uses a decoder only if its `detect` method returns at least this confidence.
@@ -34,7 +34,7 @@ class DecodeError(Exception):
 
 @dataclass(frozen=True)
 class Text:
-    """Displayable text, which is always the last layer."""
+    """A result that can be displayed. No further decoding is applied to it."""
 
     text: str
     # For syntax highlighting: 'json', 'xml', 'yaml', 'properties' or 'text'.
@@ -45,7 +45,7 @@ class Text:
 
 @dataclass(frozen=True)
 class Bytes:
-    """Bytes for the next layer."""
+    """An intermediate result, which is passed to the next decoder."""
 
     data: bytes
     truncated: bool = False
@@ -64,11 +64,11 @@ class Decoder(Protocol):
 
     @property
     def label(self) -> str:
-        """The display name as it appears within a sentence: 'gzip', 'JSON'."""
+        """The display name, capitalized as it would be in the middle of a sentence, such as 'gzip' or 'JSON'."""
 
     @property
     def is_cheap(self) -> bool:
-        """Whether a few kilobytes decode fast enough to need no worker process."""
+        """Whether the decoder is fast enough to handle a few kilobytes without a worker process."""
 
     def detect(self, data: bytes, path: str) -> float:
         """Return the confidence, from 0 to 1, that the data has this format. Must be fast and never raise."""
@@ -107,7 +107,7 @@ def decode_printable(data: bytes) -> str | None:
 
 
 def is_recognizable(data: bytes) -> bool:
-    """Return whether decoded bytes are text or a known format, and so are unlikely to be a coincidence."""
+    """Return whether decoded bytes are text or a known format. If so, decoding is unlikely to have worked by chance."""
     return data.startswith(MAGIC_NUMBERS) or (len(data) >= 4 and decode_printable(data) is not None)
 
 

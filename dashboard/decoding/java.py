@@ -16,7 +16,7 @@ _FIRST_HANDLE = 0x7E0000
 _SC_WRITE_METHOD = 0x01
 _SC_EXTERNALIZABLE = 0x04
 _SC_BLOCK_DATA = 0x08
-# Limits both nested values and superclass chains.
+# The maximum nesting depth of values, and also the maximum length of a superclass chain.
 _MAX_DEPTH = 60
 
 _MAX_STRINGS = 200
@@ -54,7 +54,7 @@ class JavaObject:
 
 
 class _Summary(NamedTuple):
-    """The description of an array or of block data, whose content is skipped."""
+    """A short description that is shown instead of the contents of an array or a data block."""
 
     text: str
 
@@ -242,7 +242,7 @@ class _Stream:
         return _Summary(f"{element_type}[{length:,}]")
 
     def _read_string(self, struct_format: str) -> str:
-        # The writer assigns the handle before it writes the string.
+        # Reserve the handle first, because Java assigns it before writing the string.
         index = len(self._handles)
         self._handles.append(None)
         string = self._read_utf(self._read_number(struct_format))

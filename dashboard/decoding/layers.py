@@ -25,8 +25,8 @@ from dashboard.decoding.interface import (
 AUTO = "auto"
 MAX_HEX_BYTES = MAX_OUTPUT_BYTES // 2
 
-# These layers are removed even if the user chose another decoder, because compressed bytes are never valid in the
-# chosen format.
+# Data in these formats is decompressed before the decoder that the user chose is applied, because that decoder would
+# fail on the compressed bytes.
 COMPRESSION_DECODERS = frozenset({"gzip", "zlib", "snappy"})
 
 
@@ -44,21 +44,21 @@ class Decoded(msgspec.Struct, frozen=True):
     layers: list[Choice]
     language: str
     text: str | None
-    # The bytes that could not be decoded.
+    # The bytes that could not be decoded, in hexadecimal.
     hex: str | None
     # The full length in bytes, before truncation.
     length: int
     truncated: bool
-    # Describes any truncation and decoder failures, or ''.
+    # A description of any truncation or decoder failure. Empty if there was none.
     warning: str
-    # The decoders that may fit the znode's original bytes, the most likely first.
+    # The decoders that might be able to decode the znode's original bytes, with the most likely one first.
     choices: list[Choice]
     # A guess at the text encoding, if the bytes could not be decoded. The guess is often wrong.
     guess: Choice | None = None
 
 
 class WorkerRequiredError(Exception):
-    """Decoding with ``cheap_only`` reached a decoder that must run in a worker."""
+    """``cheap_only`` is set, but the value needs an expensive decoder, which must run in a worker process."""
 
 
 class LayeredDecoder:
@@ -66,7 +66,8 @@ class LayeredDecoder:
 
     Args:
         cheap_only: Raise `WorkerRequiredError` instead of running an expensive decoder.
-        on_decoder: Called with each decoder's name before it runs, so that the caller knows which decoder hangs.
+        on_decoder: Called with a decoder's name just before that decoder runs. This lets the caller identify a decoder
+            that hangs.
     """
 
     def __init__(
@@ -118,7 +119,7 @@ class LayeredDecoder:
             candidates = self._rank_decoders(data)
 
     def _try_candidates(self, data: bytes, candidates: list[tuple[float, Decoder]]) -> Result | None:
-        """Return the result of the most likely decoder that succeeds."""
+        """Try the decoders in order of confidence, and return the first successful result or None."""
         for confidence, decoder in candidates:
             if confidence < MIN_AUTO_CONFIDENCE or decoder in (TEXT, RAW):
                 return None
@@ -135,7 +136,7 @@ class LayeredDecoder:
             unwrapped = [self._data]
         else:
             unwrapped = self._remove_compression()
-        # Try the innermost data first, and restore one compression layer after each failure.
+        # Try the fully decompressed data first. After each failure, retry with one less layer decompressed.
         while unwrapped:
             result = self._try_decoder(decoder, unwrapped[-1], report_error=len(unwrapped) == 1)
             if isinstance(result, Bytes) and decoder is not RAW:
@@ -147,7 +148,7 @@ class LayeredDecoder:
         return self._finish(self._data)
 
     def _remove_compression(self) -> list[bytes]:
-        """Return the original data, followed by its content after each compression layer is removed."""
+        """Return a list of the original data and the result of each successive decompression."""
         unwrapped = [self._data]
         while len(unwrapped) < MAX_LAYERS:
             confidence, best_decoder = self._rank_decoders(unwrapped[-1])[0]
@@ -161,7 +162,7 @@ class LayeredDecoder:
         return unwrapped
 
     def _try_decoder(self, decoder: Decoder, data: bytes, report_error: bool = True) -> Result | None:
-        """Run a decoder and record it as a layer. Return None if it fails."""
+        """Run a decoder and record it as a layer. Return None if the decoder fails."""
         if self._cheap_only and not decoder.is_cheap:
             raise WorkerRequiredError(decoder.name)
         self._on_decoder(decoder.name)
@@ -184,7 +185,7 @@ class LayeredDecoder:
         return result
 
     def _enforce_limit(self, result: Result) -> Result:
-        """Truncate the result, since a plugin may ignore the limit."""
+        """Truncate the result to `MAX_OUTPUT_BYTES`, because a plugin's decoder may ignore the output limit."""
         if isinstance(result, Bytes):
             if len(result.data) > MAX_OUTPUT_BYTES:
                 data = trim_partial_character(result.data[:MAX_OUTPUT_BYTES])
@@ -245,5 +246,5 @@ def _format_size(result: Result) -> str:
 
 
 def _describe_crash(decoder: Decoder, error: Exception) -> str:
-    """Describe a decoder's exception. Only its type is named, because its message could quote the data."""
+    """Describe a decoder's exception. The exception's message is omitted, because it could contain znode data."""
     return f"The decoder {decoder.name} failed with {type(error).__name__}."

@@ -1,4 +1,4 @@
-"""The protocol between a web process and its decoding workers, sent with `zkbridge.ipc`."""
+"""The messages that a web process exchanges over `zkbridge.ipc` with the workers that decode znode data."""
 
 from __future__ import annotations
 
@@ -34,7 +34,10 @@ class Ready(msgspec.Struct, frozen=True, tag="ready"):
 
 
 class PluginRunning(msgspec.Struct, frozen=True, tag="plugin-running"):
-    """The name of the plugin that is about to run, or '' for a built-in decoder. It identifies the cause of a hang."""
+    """The worker is about to run the plugin ``name``, or a built-in decoder if ``name`` is ''.
+
+    If the worker then hangs, the web process knows which plugin is responsible.
+    """
 
     name: str
 

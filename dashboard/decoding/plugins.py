@@ -1,6 +1,6 @@
 """Decoder plugins, registered under the entry point ``zooscope.decoders``. See docs/guide/decoders.md.
 
-Plugin code runs only in worker processes. The web process reads only their names.
+Plugin code runs only in worker processes. The web process reads only the names of the plugins.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ def find_plugins() -> dict[str, EntryPoint]:
 
 
 class PluginError(Exception):
-    """A plugin cannot be loaded. The message explains why to its author."""
+    """A plugin cannot be loaded. The message is intended for the plugin's author."""
 
 
 class Plugin:
-    """A decoder from an entry point. Call `load` first."""
+    """A decoder provided by an entry point. Call `load` before `detect` or `decode`."""
 
     is_cheap = False
 

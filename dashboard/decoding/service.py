@@ -1,4 +1,8 @@
-"""The entry point for decoding: small, cheap values are decoded inline, and all others in worker processes."""
+"""The entry point for decoding znode values.
+
+A small value is decoded in the web process if its format is cheap to decode and no plugins are installed. All other
+values are decoded in worker processes.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,10 @@ logger = logging.getLogger(__name__)
 
 
 class DecodingService:
-    """Decode znode values for one web process. Workers start on demand, in the event loop of the first request."""
+    """Decode znode values for one web process.
+
+    Worker processes are started on demand, and are managed by the event loop that handles the first request.
+    """
 
     def __init__(self, timeout_seconds: float = DECODE_TIMEOUT_SECONDS) -> None:
         self._timeout_seconds = timeout_seconds
@@ -60,8 +67,8 @@ class DecodingService:
                 self._record_failure(error)
                 is_first_crash = error.crashed and error.plugin not in failures
                 failures[error.plugin] = error
-                # If no plugin is to blame, there is nothing to exclude. Retry only after a first crash, which may be a
-                # one-off.
+                # If no plugin is to blame, there is nothing to exclude. In that case, retry only if this was the first
+                # crash, because a single crash may be a transient failure.
                 if not error.plugin and not is_first_crash:
                     break
                 if error.plugin == decoder_name:
@@ -73,7 +80,7 @@ class DecodingService:
         return self._add_warnings(raw_fallback, failures)
 
     async def list_decoders(self, claimant: Claimant = ANONYMOUS) -> list[messages.DecoderInfo]:
-        """Return all decoders, with the load errors of plugins. Raise `WorkerError` if the worker fails."""
+        """Return all decoders, including plugins that failed to load. Raise `WorkerError` if the worker fails."""
         if not await self._get_plugin_names():
             return [messages.DecoderInfo(decoder.name, decoder.label) for decoder in BUILTIN_DECODERS]
         failed_plugins: list[str] = []

@@ -45,7 +45,10 @@ class Json:
 
 
 def validate_json(text: str) -> None:
-    """Raise `DecodeError` unless the text is one JSON value. Numbers can have any length, so they stay strings."""
+    """Raise `DecodeError` unless the text is a single JSON value.
+
+    Numbers are not converted, because JSON allows more digits than Python is willing to parse.
+    """
     try:
         json.loads(text, parse_int=str, parse_float=str, parse_constant=_reject_constant)
     except RecursionError:
@@ -58,7 +61,8 @@ def format_json(text: str, limit: int) -> str | None:
     """Indent JSON, leaving every string and number exactly as written.
 
     Returns:
-        None if it is nested too deeply, or ``text`` itself if the result would exceed ``limit``.
+        The indented JSON, or ``text`` unchanged if the result would exceed ``limit``. None if the JSON is nested too
+        deeply.
     """
     parts: list[str] = []
     depth = 0
@@ -185,12 +189,12 @@ def _list_property_lines(text: str) -> list[str]:
 _ESCAPE = re.compile(r"%[0-9A-Fa-f]{2}")
 _URL = re.compile(r"[A-Za-z][A-Za-z0-9+.-]*://[^\s?]+\?[^\s]+")
 _PERCENT_ENCODED_SCHEME = re.compile(r"[A-Za-z][A-Za-z0-9+.-]*%3[aA]%2[fF]%2[fF]")
-# A query with at least this many parameters is shown with one per line.
+# If a query string has at least this many parameters, each parameter is shown on its own line.
 _MIN_SPLIT_PARAMETERS = 2
 
 
 class UrlEncoded:
-    """URLs and percent-encoded text, both of which Dubbo stores."""
+    """URLs and percent-encoded text. Apache Dubbo, for example, stores both in ZooKeeper."""
 
     name = "url"
     label = "URL"
@@ -218,7 +222,7 @@ class UrlEncoded:
         text = text.strip()
         if not _ESCAPE.search(text) and not _URL.fullmatch(text):
             raise DecodeError("Not a URL or percent-encoded text.")
-        # A URL that was encoded as a whole, for use as a znode name, has a second layer of encoding inside.
+        # To serve as a znode name, a whole URL may have been percent-encoded. Remove that outer encoding first.
         if "://" not in text and not re.search(r"\s", text):
             text = _percent_decode(text)
         if _URL.fullmatch(text):
@@ -254,7 +258,7 @@ class PlainText:
 
 
 class Raw:
-    """Bytes that could not be decoded; the last layer."""
+    """The fallback for data that no other decoder accepts. It returns the bytes unchanged."""
 
     name = "raw"
     label = "bytes"

@@ -1,4 +1,4 @@
-"""A pool of decoding workers, which are started on demand and killed if they time out."""
+"""A pool of worker processes that decode znode data. Workers are started on demand and killed if they time out."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ MAX_QUEUED_REQUESTS = 400
 
 START_TIMEOUT_SECONDS = 15.0
 
-# Values up to this size take almost no time to decode.
+# The queue gives priority to small values. Values below this size take almost no time to decode, so they rank equally.
 SMALL_VALUE_BYTES = 16_384
 
 IDLE_TIMEOUT_SECONDS = 60.0
@@ -30,7 +30,7 @@ ResponseT = TypeVar("ResponseT", messages.DecodeResult, messages.DecoderList)
 
 
 class WorkerError(Exception):
-    """A worker timed out or crashed. ``plugin`` is the plugin that was running, or ''."""
+    """A worker timed out or crashed. ``plugin`` names the decoder plugin that was running, if any."""
 
     def __init__(self, plugin: str, crashed: bool) -> None:
         super().__init__(plugin)
@@ -39,7 +39,7 @@ class WorkerError(Exception):
 
 
 class WorkerPool:
-    """Share the workers fairly among users. ``timeout_seconds`` limits each request."""
+    """Share the workers fairly among users. ``timeout_seconds`` is how long a worker may spend on one request."""
 
     def __init__(self, timeout_seconds: float) -> None:
         self._timeout_seconds = timeout_seconds
@@ -47,7 +47,10 @@ class WorkerPool:
         self._idle: dict[Process, asyncio.TimerHandle] = {}
 
     async def submit(self, request: messages.Request, response_type: type[ResponseT], claimant: Claimant) -> ResponseT:
-        """Wait for a worker, and return its response. Raise `WorkerError` if it hangs or crashes."""
+        """Send a request to the next free worker and return the response.
+
+        Raise `WorkerError` if the worker times out or crashes.
+        """
         weight = len(request.data) // SMALL_VALUE_BYTES if isinstance(request, messages.Decode) else 0
         async with self._queue.enqueue(claimant, weight):
             process = await self._acquire_worker()

@@ -1,7 +1,8 @@
-"""The decoding worker: ``python -m dashboard.decoding.worker_process``.
+"""The worker process that decodes znode data: ``python -m dashboard.decoding.worker_process``.
 
-It reads requests from stdin, has a memory limit, and has no secrets in its environment. It exits when stdin closes or
-when a request takes far too long, so it cannot be orphaned.
+The worker reads requests from stdin. It runs with a memory limit and without secrets in its environment.
+It exits when stdin closes or when a request exceeds `WATCHDOG_SECONDS`, so it does not keep running after the web
+process has died.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ class Worker:
         self._requests = requests
         self._responses = responses
         self._plugins = {name: Plugin(entry_point) for name, entry_point in plugins.find_plugins().items()}
-        # Maps each plugin that the worker has tried to load to its error, or to '' if it loaded successfully.
+        # The result of each attempt to load a plugin, by plugin name: an error message, or '' on success.
         self._load_errors: dict[str, str] = {}
         self._running_plugin = ""
 
@@ -47,7 +48,7 @@ class Worker:
         self._running_plugin = ""
         if isinstance(request, messages.Decode):
             decoders = [*self._load_plugins(request.excluded_plugins), *BUILTIN_DECODERS]
-            layers = LayeredDecoder(decoders, request.data, request.path, on_decoder=self._announce)
+            layers = LayeredDecoder(decoders, request.data, request.path, on_decoder=self._report_running_plugin)
             self._send(messages.DecodeResult(layers.decode(request.requested_decoder)))
         else:
             list(self._load_plugins(request.excluded_plugins))
@@ -63,7 +64,7 @@ class Worker:
             if name in excluded:
                 continue
             if name not in self._load_errors:
-                self._announce(name)
+                self._report_running_plugin(name)
                 try:
                     plugin.load()
                     self._load_errors[name] = ""
@@ -72,8 +73,8 @@ class Worker:
             if not self._load_errors[name]:
                 yield plugin
 
-    def _announce(self, name: str) -> None:
-        """Report which plugin is about to run, so that the web process can attribute a hang or a crash."""
+    def _report_running_plugin(self, name: str) -> None:
+        """Tell the web process which plugin is about to run, so that it can identify one that hangs or crashes."""
         plugin_name = name if name in self._plugins else ""
         if plugin_name != self._running_plugin:
             self._running_plugin = plugin_name
@@ -84,7 +85,7 @@ class Worker:
 
 
 def main() -> None:
-    # Keep the original stdout for responses, and redirect anything that a plugin prints to stderr.
+    # Reserve the original stdout for responses. If a plugin prints anything, that output goes to stderr instead.
     responses = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)
     with contextlib.suppress(ValueError, OSError):  # Not every platform supports these limits.

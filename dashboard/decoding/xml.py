@@ -33,7 +33,7 @@ class Xml:
 @dataclass
 class _Element:
     start: str
-    # True if the element contains text or `xml:space` applies.
+    # Whether to leave the content unindented, for example because it includes text or `xml:space="preserve"` applies.
     keeps_whitespace: bool
     end: str = ""
     children: list[str | _Element] = field(default_factory=list)
@@ -56,7 +56,7 @@ class _Formatter:
 
     def format(self, data: bytes) -> str | None:
         """Return the indented document, or None if it would exceed the limit."""
-        # Valid UTF-8 overrides the declared encoding, because an earlier layer may have transcoded the document.
+        # If the data is valid UTF-8, ignore the declared encoding, because an earlier decoder may have transcoded it.
         parser = expat.ParserCreate(None if decode_utf8(data) is None else "utf-8")
         parser.buffer_text = True
         parser.ordered_attributes = True

@@ -30,10 +30,11 @@ AdminAccess = Literal["granted", "uncertain", "denied"]
 class AclChange:
     """Replace, add or remove ACL entries throughout a subtree.
 
-    Each ACL is written only if it still has the version that was read. A failure is reported and does not stop the job.
+    An ACL is written only if its version has not changed since it was read. If a znode cannot be changed, the job
+    reports the failure and continues.
 
-    Removing the last ADMIN entry of an ACL requires ``force``. Replacing an ACL with one that has no ADMIN entry only
-    produces a warning.
+    In 'remove' mode, removing the last ADMIN entry of an ACL requires ``force``. In 'replace' mode, an ACL without an
+    ADMIN entry is accepted with a warning.
     """
 
     def __init__(
@@ -89,7 +90,7 @@ class AclChange:
         pass
 
     def _plan_change(self, item: ZnodeItem) -> Operation | None:
-        """Return the operation that changes a znode's ACL. If there is none, add the reason to the report."""
+        """Return the operation that changes a znode's ACL, or report why the znode is skipped and return None."""
         path = join_path(self._root, item.path)
         if item.acl is None:
             self._record_failure(item.path, Problem("acl-denied", f"Zooscope cannot read the ACL of {path}."))
@@ -145,7 +146,7 @@ class AclChange:
 
 
 def get_admin_access(acl: Sequence[AclEntry]) -> AdminAccess:
-    """Return whether the bridge could change this ACL again."""
+    """Classify whether ``acl`` would grant Zooscope the ADMIN permission, which is needed to change the ACL again."""
     admin_schemes = [ace.scheme for ace in acl if "a" in ace.perms]
     if "world" in admin_schemes or "auth" in admin_schemes:
         return "granted"
@@ -153,7 +154,11 @@ def get_admin_access(acl: Sequence[AclEntry]) -> AdminAccess:
 
 
 def compute_acl(current: Sequence[AclEntry], acl: Sequence[AclEntry], mode: Mode) -> list[AclEntry]:
-    """Compute the new ACL, merging entries with the same scheme and ID and adding or removing single permissions."""
+    """Return the result of applying ``acl`` to ``current``.
+
+    The modes 'add' and 'remove' work on individual permissions. Entries with the same scheme and ID are merged, and
+    entries that have no permissions left are dropped.
+    """
     if mode == "replace":
         return list(acl)
     perms: dict[tuple[str, str], set[str]] = {}

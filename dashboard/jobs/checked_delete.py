@@ -1,4 +1,4 @@
-"""Delete selected subtrees with version checks, for filtered deletes and uploads."""
+"""Delete subtrees, skipping those that have changed since a dry run. Filtered deletes and uploads use this module."""
 
 from __future__ import annotations
 
@@ -35,14 +35,14 @@ SKIP_REASON_LABELS: dict[SkipReason, str] = {
     "omitted": "omitted from the download",
 }
 
-# The error codes that a delete gets if another client has written, added or deleted a znode.
+# A delete fails with one of these codes if another client has modified the znode, added a child to it, or deleted it.
 _CONFLICT_CODES = frozenset({"wrong-version", "not-empty", "no-znode"})
 
 
 class DryRun(NamedTuple):
-    """The result of a completed dry run, which limits the real job.
+    """The result of a completed dry run. It limits what the real job may delete.
 
-    ``zxid`` is the last transaction before the dry run.
+    ``zxid`` identifies the last transaction before the dry run.
     """
 
     zxid: int
@@ -78,7 +78,10 @@ class Candidate:
         self.has_unreadable |= item.unreadable
 
     def find_skip_reason(self, zxid: int, *, include_ephemerals: bool = False) -> SkipReason | None:
-        """Return why the subtree must not be deleted, or None. ``zxid`` is the last transaction before the dry run."""
+        """Return why the subtree must be kept, or None if it can be deleted.
+
+        ``zxid`` identifies the last transaction before the dry run.
+        """
         if self.has_unreadable:
             return "unreadable"
         if self.has_ephemeral and not include_ephemerals:
@@ -90,7 +93,7 @@ class CheckedDeleter:
     """Delete candidates in batches, and record each one in ``report`` as "delete" or "skip".
 
     A candidate that fits into one transaction is deleted completely or not at all. A larger candidate takes several
-    transactions, and a conflict leaves the rest of it in place. `delete` and `flush` can raise `JobFailedError` and
+    transactions, so a conflict can leave it partly deleted. `delete` and `flush` can raise `JobFailedError` and
     `ResultLostError`.
 
     Args:
@@ -115,12 +118,12 @@ class CheckedDeleter:
         self._report.add("skip", candidate.path, [reason])
 
     def record(self, candidate: Candidate) -> None:
-        """Report a candidate as deleted without deleting it, for a dry run."""
+        """In a dry run, report that a candidate would be deleted."""
         for path, _ in candidate.versions:
             self._report.add("delete", path)
 
     def check_limit(self, size: int) -> None:
-        """Raise `JobFailedError` if deleting ``size`` more znodes would exceed the count of the dry run."""
+        """Raise `JobFailedError` if deleting ``size`` more znodes would exceed the number that the dry run reported."""
         # This check is needed because ACL changes have no zxid. A znode that has become readable since the dry run
         # therefore looks unchanged, although the dry run did not count it.
         if self.deleted_count + self._pending_count + size > self._limit:
@@ -143,7 +146,8 @@ class CheckedDeleter:
         batches = list(self._split(versions))
         if len(candidates) > 1 and len(batches) == 1 and not (await self._apply(versions, atomic=True)).failed:
             return
-        # Delete the candidates separately, so that a conflict affects only one. Single znodes need no transaction.
+        # Delete the candidates separately, so that a conflict affects only one of them. Candidates that consist of a
+        # single znode can still share a batch, as long as the batch is not atomic.
         leaves = {candidate.path: candidate for candidate in candidates if len(candidate.versions) == 1}
         for batch in self._split([leaf.versions[0] for leaf in leaves.values()]):
             for failure in (await self._apply(batch, atomic=False)).failed:

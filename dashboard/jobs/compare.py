@@ -1,4 +1,4 @@
-"""Read-only diffs: two subtrees, a subtree and an export file, or one subtree at two points in time."""
+"""Diff jobs, which compare a subtree with another subtree, with an export file, or with itself at another time."""
 
 from __future__ import annotations
 
@@ -28,8 +28,9 @@ DIFF_STATUSES = ("same", "only-left", "only-right", "differs")
 class SubtreeDiff:
     """Compare two sources of znodes.
 
-    ACLs are compared only if both sides have them, and their password digests only if the user can export both sides. A
-    znode that cannot be read or listed on one side is reported as "unreadable", because it may or may not differ.
+    ACLs are compared only if both sources include them. The password digests in ACLs are compared only if the user is
+    allowed to export both sources. A znode that cannot be read or listed on one side is reported as "unreadable",
+    because there is no way to tell whether it differs.
     """
 
     def __init__(self, context: JobContext, left: Source, right: Source) -> None:
@@ -93,7 +94,7 @@ class SubtreeDiff:
 
         Args:
             levels: This side's list in ``_unlisted_levels``, which this method updates.
-            existing: The znode on whichever side has it.
+            existing: The znode being compared, taken from a side on which it exists.
             item: The znode on this side, or None if it is missing.
         """
         level = existing.path.count("/") + 1 if existing.path else 0
@@ -135,7 +136,7 @@ def classify_change(then: ZnodeItem | None, now: ZnodeItem | None) -> tuple[str,
 
     Returns:
         The status and the fields that differ. The status is one of `HISTORY_DIFF_STATUSES`, or "" if nothing changed.
-        The field "written" means that the znode was written but its data is unknown.
+        The fields include "written" if the znode was written but its old or new data is unknown.
     """
     if then is None or now is None:
         return ("created" if then is None else "deleted"), []

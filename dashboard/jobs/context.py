@@ -50,8 +50,10 @@ class BridgeClient:
     Reads are retried after transient errors, and writes are never retried. All methods can raise `CallError`.
 
     Attributes:
-        allows_stale: Whether counts and pages may come from the last known state. A job that writes must not set this.
-        stale_since: When the data was last current, in Unix ms. Set once a page has come from the last known state.
+        allows_stale: Whether reads may return the last known state of the tree while the ensemble is unavailable. A job
+            that writes must not set this.
+        stale_since: The time at which the stale data was last known to be current, in Unix milliseconds. It is None
+            until a stale page has been read.
     """
 
     def __init__(self, hub: Hub, username: str) -> None:
@@ -66,7 +68,7 @@ class BridgeClient:
     async def get_znode(self, path: str, *, acl: bool = False) -> ZnodeItem | None:
         """Return a znode without its data, or None if it does not exist.
 
-        Digests are not masked, because the ACL is used only to create a sibling or a child.
+        Password digests in the ACL are not masked, because callers use the ACL only to create a sibling or a child.
         """
         request = ReadSubtreePage(path, data=False, acl=acl, znodes=1)
         entries = (await self._read("subtree.page", request, SubtreePage)).entries
@@ -81,8 +83,8 @@ class BridgeClient:
         """Yield the pages of a subtree in order, excluding /zookeeper when ``path`` is the root.
 
         Args:
-            in_place: The ACLs will be written back to the same znodes, so their digests are not masked even if the user
-                cannot export them.
+            in_place: Whether the caller will write the ACLs back to the same znodes. If so, password digests are left
+                unmasked even if the user lacks the export permission.
         """
         page = await self._read_page(ReadSubtreePage(path, "", leaves_first, data, acl))
         while True:
@@ -165,7 +167,8 @@ class BridgeClient:
         """Apply a batch once. If the response is lost, the result reports every operation as lost.
 
         Args:
-            is_cleanup: The batch removes temporary ACL entries, so it runs even if the user has lost the permission.
+            is_cleanup: Whether the batch removes ACL entries that the job added temporarily. Such a batch skips the
+                permission check, so that it runs even if the user's permission has been revoked during the job.
         """
         request = ApplyBatch(list(ops), atomic)
         hub = self._hub.unchecked if is_cleanup else self._hub
@@ -198,7 +201,7 @@ def _serialize(request: Request) -> dict[str, Any]:
 
 
 class Outcome(msgspec.Struct, frozen=True):
-    """The result of a job. ``message`` says what was done, and ``problem`` why the job did not complete."""
+    """The result of a job. ``message`` says what was done. ``problem`` says why the job did not complete."""
 
     state: Literal["done", "failed", "canceled", "unknown"]
     message: str
@@ -245,9 +248,9 @@ class JobContext:
             raise JobCanceledError
 
     async def apply_batch(self, ops: Sequence[Operation]) -> BatchResult:
-        """Apply a batch in one transaction or, if that is rejected, one operation at a time.
+        """Apply a batch in one transaction. If the transaction is rejected, apply the operations individually.
 
-        ZooKeeper transactions cannot include ACL changes.
+        A batch with ACL changes is always applied one operation at a time, because a multi cannot include setACL.
         """
         if not any(op.action == "acl" for op in ops):
             result = await self.client.apply(ops, atomic=True)
@@ -268,8 +271,8 @@ ACL_ENTRY_OVERHEAD_BYTES = 30
 class BatchWriter:
     """Collect operations into batches, apply each batch once, and count the completed znodes.
 
-    Call `add` for each znode and then `flush`. Both can raise `ResultLostError`, and `JobFailedError` for the first
-    rejected operation.
+    Call `add` for each znode, and call `flush` at the end. Both methods raise `ResultLostError` if the result of a
+    batch is unknown, and `JobFailedError` if an operation is rejected.
     """
 
     def __init__(self, context: JobContext) -> None:
@@ -321,7 +324,7 @@ class BatchWriter:
         self._batch_bytes = 0
 
     def get_pending_cleanup(self) -> list[Operation]:
-        """Return the queued ACL changes that remove a temporary entry."""
+        """Return the queued ACL changes that remove ACL entries which the job added temporarily."""
         return [
             op
             for op, completes_znode in zip(self._acl_ops, self._acl_completes_znode, strict=True)
@@ -344,7 +347,10 @@ def estimate_size(op: Operation) -> int:
 
 
 def get_applied_indexes(result: BatchResult, size: int) -> list[int]:
-    """Return the indexes of the applied operations in a batch of ``size``. Operations with a lost result come last."""
+    """Return the indexes of the operations that were applied, out of a batch of ``size`` operations.
+
+    This relies on the fact that operations whose results were lost are always at the end of the batch.
+    """
     failed_indexes = {failure.at for failure in result.failed}
     return [index for index in range(size) if index not in failed_indexes][: result.done]
 
@@ -355,7 +361,7 @@ MAX_LISTED_PATH_CHARACTERS = 1_000_000
 
 
 class Report:
-    """Count znodes by status, and list the first differences."""
+    """Count znodes by status, and list the znodes that differ, up to a limit."""
 
     def __init__(self) -> None:
         self.counts: Counter[str] = Counter()
@@ -384,7 +390,7 @@ class Report:
             self._differences.append(entry)
 
     def serialize(self, *statuses: str) -> dict[str, Any]:
-        """Serialize the report. Each of ``statuses`` gets a count, even if it is 0."""
+        """Serialize the report. The counts include every status in ``statuses``, even if no znode has that status."""
         counts = {status: self.counts[status] for status in statuses} | dict(self.counts)
         differences = sorted(self._differences, key=lambda entry: subtree.sort_key(entry["path"]))
         return {"counts": counts, "differences": differences, "truncated": self._is_truncated}

@@ -1,4 +1,7 @@
-"""Delete a subtree recursively, leaves first, in batched transactions, up to a maximum number of znodes."""
+"""Delete a subtree recursively.
+
+Znodes are deleted in batches, leaves first. The job fails if the subtree has more znodes than the request allows.
+"""
 
 from __future__ import annotations
 
@@ -90,7 +93,7 @@ class Deletion:
         return f"Deleted {format_znodes(self.deleted_count)}, including {extra_count} created during the job."
 
     async def _run_pass(self, *, verify: bool) -> bool:
-        """Delete the znodes that the mirror knows, and return whether the root is gone.
+        """Delete every znode that the bridge's mirror lists in the subtree. Return whether the subtree's root is gone.
 
         Args:
             verify: Read each znode from the ensemble first, to find children that no watch event reported.
@@ -133,10 +136,10 @@ class Deletion:
         return includes_root and (last not in failed_indexes or self._was_already_deleted(result.failed, last))
 
     def _record_failure(self, failure: OperationFailure) -> None:
-        """Remember the first real error.
+        """Remember the first error that must fail the job.
 
-        "no-znode" is ignored because the znode is already gone, and "not-empty" because the next pass deletes the new
-        children.
+        "no-znode" is ignored because the znode is already gone. "not-empty" is ignored because the next pass deletes
+        the new children.
         """
         if failure.problem.code not in ("no-znode", "not-empty") and self._first_problem is None:
             self._first_problem = failure.problem

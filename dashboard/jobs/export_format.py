@@ -15,14 +15,14 @@ from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 
 FORMAT_VERSION = 2
-# Version 1 had no null data and no znodes larger than 1 MB.
+# Format version 1 could not represent null data or znodes larger than 1 MB.
 SUPPORTED_VERSIONS = (1, 2)
 
-# Encoded data takes at most twice its size. The rest is for the path and the ACL.
+# Encoding at most doubles the size of the data. The remaining third of the limit is for the path and the ACL.
 MAX_LINE_BYTES = 3 * MAX_DATA_BYTES
 
-# The size limit of an ACL, which equals that of a ZooKeeper request. It is checked before parsing, because a parsed ACL
-# takes far more memory.
+# An ACL cannot be larger than a ZooKeeper request. This limit is checked before the ACL is parsed, because a parsed ACL
+# takes far more memory than its JSON.
 MAX_ACL_BYTES = 1_000_000
 
 # ZooKeeper stores a TTL in 40 bits.
@@ -45,7 +45,7 @@ class InvalidExportError(ValueError):
 
 
 class Header(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The first line."""
+    """The first line of an export file."""
 
     zooscope: Literal["export"]
     format: int
@@ -54,9 +54,9 @@ class Header(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     cluster: str = ""
     # The time of the export in UTC.
     at: str = ""
-    # The last known transaction before the first znode was read. The export can have later changes.
+    # The last known transaction before the first znode was read. The export may include later changes.
     zxid: str = ""
-    # Whether the file includes ACLs. Znodes that are imported without one get the open ACL.
+    # Whether the file includes ACLs. A znode that is imported without an ACL gets the open ACL.
     acl: bool = False
     # Whether znodes or data may be missing because they are hidden, redacted or unreadable.
     partial: bool = False
@@ -65,12 +65,12 @@ class Header(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class ZnodeLine(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
-    """One znode. Its data is null if it has neither ``text`` nor ``base64``.
+    """The line for one znode. If neither ``text`` nor ``base64`` is set, the znode's data is null.
 
     Attributes:
         unreadable: The znode could not be read.
         unlisted: The number of children that are missing because they could not be listed.
-        missing_reason: Why an ``unreadable`` znode from the history or the last known state has no data.
+        missing_reason: Why an ``unreadable`` znode has no data. Set only in exports of a past or last known state.
         missing_acl: The ACL is unknown, so the znode can be imported only if the user excludes ACLs.
     """
 
@@ -90,7 +90,7 @@ class ZnodeLine(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_
 
 
 class Trailer(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
-    """The last line.
+    """The last line of an export file.
 
     Attributes:
         sha256: The digest of all preceding lines.
@@ -306,7 +306,7 @@ def to_line(item: ZnodeItem) -> ZnodeLine:
         binary = item.data if text is None else None
     is_acl_missing = is_unknown_acl(item.acl)
     acl = NO_ACL if item.acl is None or is_acl_missing else msgspec.Raw(_encoder.encode(item.acl))
-    # Export the sequence counter only if all children were deleted. Otherwise, an import infers it from their names.
+    # An import infers the sequence counter from the children's names, so export it only if all children were deleted.
     counter = item.sequence_counter if item.is_drained else 0
     return ZnodeLine(
         item.path,

@@ -1,10 +1,10 @@
 """Delete the znodes under a path that match a filter. docs/guide/filtered-delete.md specifies the behavior.
 
-The dry run's list is not stored. The real job applies the filter again, with the time and the zxid at which the dry run
-started, and skips whatever has changed since.
+A dry run precedes the real job, but the list of znodes that it matched is not stored. Instead, the real job applies the
+filter again, using the time and the zxid at which the dry run started. It skips znodes that have changed since then.
 
-The job deletes each page right after reading it. ZooKeeper's version check cannot detect a znode that was replaced by
-another with the same version, so the time between the read and the delete must be short.
+The job reads the subtree in pages, and deletes the matches in each page right after reading it. The delay must be
+short, because ZooKeeper's version check cannot detect that a znode was replaced by another with the same version.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ from zkbridge.protocol.patterns import bad_query, compile_regex, glob_to_regex
 
 STATUSES = ("delete", "keep", "skip")
 
-# The problem codes that mean that the history is disabled or failing.
+# These problem codes indicate that the history is disabled or failing.
 _NO_HISTORY_CODES = frozenset({"no-recording", "not-recorded", "failed"})
 
 
@@ -56,7 +56,7 @@ def _natural_key(name: str) -> str:
 
 
 class DeleteFilter(NamedTuple):
-    """The criteria, all of which a znode must meet. See `dashboard.api.jobs.FilteredDeleteRequest`."""
+    """The criteria that a znode must meet to be deleted. See `dashboard.api.jobs.FilteredDeleteRequest`."""
 
     pattern: re2._Regexp | None = None
     older_than_seconds: int | None = None
@@ -72,16 +72,16 @@ class DeleteFilter(NamedTuple):
 
 
 class Match(Candidate):
-    """A candidate for deletion that counts how many of its values and ACLs the history could restore."""
+    """A subtree whose root matches the filter, with counts of the values and ACLs that the history could restore."""
 
     restorable_data = 0
     restorable_acls = 0
 
 
 class HistoryCheck:
-    """Count what the history could restore, by comparing znodes with the subtree that it recorded for ``zxid``.
+    """Count the values and ACLs that could be restored from the history after a deletion.
 
-    Znodes must be added in traversal order.
+    Each znode is compared with its recorded state as of ``zxid``. Znodes must be added in traversal order.
     """
 
     def __init__(self, client: BridgeClient, root: str, zxid: int) -> None:
@@ -89,9 +89,9 @@ class HistoryCheck:
         self._recorded: dict[str, ZnodeItem] = {}
         self._last_key = ""
         self._is_exhausted = False
-        # The last znode whose value the history lacks. A restore skips it, and therefore also its descendants.
+        # The most recently added znode whose value is not in the history. A restore would skip its whole subtree.
         self._missing_root: str | None = None
-        # Why the history cannot be read, or "".
+        # The error message if the history cannot be read, and otherwise "".
         self.error = ""
 
     async def add(self, match: Match, item: ZnodeItem) -> None:
@@ -122,7 +122,7 @@ class HistoryCheck:
 
 
 class FilteredDeletion:
-    """A filtered delete, or its dry run if ``approved`` is None."""
+    """A job that deletes the znodes that match a filter. If ``approved`` is None, the job is a dry run."""
 
     def __init__(self, context: JobContext, root: str, delete_filter: DeleteFilter, approved: DryRun | None) -> None:
         self._context = context
@@ -144,7 +144,7 @@ class FilteredDeletion:
             return await self._run_dry(int(subtree_count.zxid, 16))
         self._approved.check_zxid(subtree_count.zxid)
         self._context.total = self._approved.delete_count
-        # A job that stops early also returns its report, because a restore needs the zxid.
+        # Return the report even if the job stops early, because its zxid is needed to restore the deleted znodes.
         try:
             async for match in self._select(self._approved.zxid, self._approved.started_at_ms, None):
                 await self._deleter.delete(match)
@@ -185,12 +185,12 @@ class FilteredDeletion:
         return Outcome("done", message, report=report)
 
     async def _select(self, zxid: int, now_ms: int, history: HistoryCheck | None) -> AsyncIterator[Match]:
-        """Yield the matches to delete, and report the others."""
+        """Yield the matches to delete. Record the other matches in the report as kept or skipped."""
         rules = self._filter
         cutoff_ms = math.inf if rules.older_than_seconds is None else now_ms - rules.older_than_seconds * 1000
-        # A min-heap of the `keep_newest` newest matches under the current parent. A match that is pushed out can be
-        # deleted. Skipped matches never enter the heap, so a znode that was created after the dry run cannot displace
-        # another.
+        # A min-heap of the `keep_newest` newest matches under the current parent. A match becomes eligible for
+        # deletion when a newer one pushes it out. Skipped matches never enter the heap, so a znode that was created
+        # after the dry run cannot push out a match that the dry run would have kept.
         newest: list[tuple[int, str, str, Match]] = []
         async for match in self._iterate_matches(history):
             reason = match.find_skip_reason(zxid, include_ephemerals=rules.include_ephemerals)
@@ -220,7 +220,8 @@ class FilteredDeletion:
     async def _iterate_matches(self, history: HistoryCheck | None) -> AsyncIterator[Match]:
         """Yield the znodes that have the right depth and name, each with its descendants."""
         match = None
-        # Requesting the ACLs makes the bridge read each znode from the ensemble, which reveals the unreadable ones.
+        # `iterate_pages` requests ACLs by default. This makes the bridge read each znode from the ensemble, and thereby
+        # find out which znodes are unreadable.
         async for items, _ in self._context.client.iterate_pages(self._root, data=False):
             self._context.raise_if_canceled()
             matching_paths = await asyncio.to_thread(self._filter.match_names, items)

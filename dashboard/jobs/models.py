@@ -17,34 +17,34 @@ class Job(models.Model):
         DONE = "done"
         FAILED = "failed"
         CANCELED = "canceled"
-        # The result of a step was lost, or the web process exited while the job was running.
+        # The outcome is unknown, because the reply to a step was lost or the web process exited during the job.
         UNKNOWN = "unknown"
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4)
-    # The type of job, which is also the permission that it requires, such as "subtree.delete". The exception is
-    # "subtree.diff", which requires no permission.
+    # The type of job, such as "subtree.delete". This is also the name of the permission that the job requires.
+    # Only "subtree.diff" requires no permission.
     kind = models.CharField(max_length=40)
     user = models.CharField(max_length=150)
     cluster = models.CharField(max_length=60, blank=True)
     path = models.TextField()
     parameters = models.JSONField(default=dict, encoder=PortableJsonEncoder)
-    # The job's audit log entry. Null for read-only jobs, and after the entry has been pruned.
+    # The job's audit log entry. Null if the job is read-only or the entry has been pruned.
     audit_entry = models.ForeignKey(AuditEntry, models.SET_NULL, null=True)
     # The audit log entry for the target cluster of a cross-cluster copy.
     target_audit_entry = models.ForeignKey(AuditEntry, models.SET_NULL, null=True, related_name="+")
     state = models.CharField(max_length=9, choices=State.choices, default=State.RUNNING)
     done = models.BigIntegerField(default=0)
     total = models.BigIntegerField(null=True)
-    # The current activity or, once finished, a summary such as "Removed 412 of 500 znodes."
+    # What the job is doing now. After the job has finished, this is a summary such as "Removed 412 of 500 znodes."
     message = models.TextField(blank=True)
     problem = models.JSONField(null=True, encoder=PortableJsonEncoder)
     report = models.JSONField(null=True, encoder=PortableJsonEncoder)
-    # Cancellation was requested. The job stops after its current step.
+    # True if a user has asked to cancel the job. The job then stops after its current step.
     canceling = models.BooleanField(default=False)
     # Identifies the web process that runs the job.
     worker = models.CharField(max_length=40, blank=True)
     started_at = models.DateTimeField(default=timezone.now)
-    # The worker's last heartbeat.
+    # The time of the worker's last heartbeat.
     last_seen_at = models.DateTimeField(default=timezone.now)
     ended_at = models.DateTimeField(null=True)
 

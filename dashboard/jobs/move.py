@@ -1,7 +1,9 @@
-"""Move a subtree: a small one in a single transaction, a larger one by copying, verifying and deleting.
+"""Move a subtree to another path.
 
-A source znode is deleted only if its copy is identical and it has not changed since the comparison. All other znodes
-remain at the source, with their ancestors.
+A small subtree is moved in a single transaction. A larger one is copied, compared with its copy, and then deleted.
+
+A source znode is deleted only if it matched its copy and has not changed since the comparison. Any other znode remains
+at the source, and so do its ancestors.
 """
 
 from __future__ import annotations
@@ -28,8 +30,8 @@ from dashboard.jobs.transfer import CONFLICT_LABELS, Plan, Planner, Transfer, Tr
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import Operation
 
-# Why a znode remains at the source. "below" means that it is a descendant of a skipped znode, and "above" that it is an
-# ancestor of a remaining znode.
+# The reason why a znode remains at the source. "below" means that the znode is a descendant of a skipped znode. "above"
+# means that it is an ancestor of a remaining znode.
 SkipReason = Literal["differs", "ephemeral", "unreadable", "below", "changed", "above"]
 
 # The singular and plural form of each label.
@@ -44,7 +46,7 @@ SKIP_REASON_LABELS: dict[SkipReason, tuple[str, str]] = {
 
 
 class RemainingZnodes:
-    """The znodes that a move leaves at the source, by relative path, each with a reason."""
+    """Track the relative paths of the znodes that a move leaves at the source, and the reason for each."""
 
     def __init__(self) -> None:
         self.counts: Counter[SkipReason] = Counter()
@@ -57,9 +59,9 @@ class RemainingZnodes:
         return len(self._reasons)
 
     def add(self, path: str, reason: SkipReason, differs: Sequence[str] = ()) -> None:
-        """Record that a znode remains, and therefore its ancestors too.
+        """Record that a znode and its ancestors remain at the source.
 
-        A znode keeps its first reason, except that any other reason replaces "above".
+        If the znode was already recorded, its reason is replaced only if that reason was "above".
         """
         if path in self._reasons:
             existing_reason, _ = self._reasons[path]
@@ -103,7 +105,8 @@ BATCH_SIZE = 500
 class Move:
     """A job that moves the subtree at ``path`` to ``destination``.
 
-    ``topmost_parent`` is the topmost missing ancestor that the job can create, or None if all ancestors must exist.
+    ``topmost_parent`` is the highest ancestor of ``destination`` that the job may create. If it is None, all ancestors
+    must already exist.
     """
 
     def __init__(
@@ -118,7 +121,7 @@ class Move:
         self._remaining = RemainingZnodes()
         self._deleted_count = 0
         self._not_empty_count = 0
-        # The ACL version of each source znode when its copy was verified, by relative path. Version 0 is omitted.
+        # Maps each source znode's relative path to its ACL version at verification time. Version 0 is not stored.
         self._copied_acl_versions: dict[str, int] = {}
 
     async def run(self) -> Outcome:
@@ -230,7 +233,7 @@ class Move:
         return zxid
 
     def _get_exclusion_reason(self, item: ZnodeItem) -> SkipReason | None:
-        """Return why a znode cannot be moved to any destination, or None."""
+        """Return the reason if the znode cannot be moved regardless of the destination. Otherwise, return None."""
         if item.unreadable:
             return "unreadable"
         return "ephemeral" if item.kind == "ephemeral" and self._rules.ephemerals == "skip" else None

@@ -15,14 +15,14 @@ from dashboard.jobs.export_format import InvalidExportError, check_data_length, 
 from dashboard.jobs.subtree import ZnodeItem, join_path, parent_of, sort_key
 from zkbridge.protocol.editing import AclEntry
 
-# The whole decompressed file is kept in memory to be sorted.
+# These limits are needed because the whole decompressed file is held in memory for sorting.
 MAX_FILE_BYTES = 32_000_000
 MAX_ZNODES = 200_000
 
-# The total length of all paths, including implied ancestors.
+# The maximum total length of all paths, including ancestors that the file does not list explicitly.
 MAX_PATH_CHARACTERS = MAX_FILE_BYTES
 
-# zkui exports this in place of passwords for users who are not administrators.
+# When a user who is not an administrator exports from zkui, passwords are replaced with this text.
 ZKUI_MASKED_VALUE = "SOPA/PIPA BLACKLISTED VALUE"
 
 # zkui exports this in place of bytes that are not valid text.
@@ -30,16 +30,17 @@ ZKUI_REPLACEMENT_CHARACTER = "\ufffd"
 
 
 class ForeignExport(NamedTuple):
-    """The znodes of a file, parents first, and whether they have ACLs."""
+    """A parsed file. ``items`` lists the znodes, parents first. ``acl`` is True if the format includes ACLs."""
 
     items: list[ZnodeItem]
     acl: bool
 
 
 class ZnodeCollector(dict[str, ZnodeItem]):
-    """Znodes by relative path.
+    """A dictionary that maps relative paths to znodes.
 
-    Their number and total path length are limited, because one short line can imply many ancestors with long paths.
+    The number of znodes and the total length of their paths are limited, because a single deep path in the file can
+    imply many ancestors with long paths.
     """
 
     def __init__(self) -> None:

@@ -27,7 +27,7 @@ MAX_QUEUED_JOBS = 80
 # The ID of this web process, which is stored with the jobs that it runs.
 WORKER_ID = uuid4().hex
 
-# Limits the running and queued jobs of this process.
+# Limits the number of running and queued jobs in this process.
 job_slots = FairQueue(MAX_RUNNING_JOBS, MAX_QUEUED_JOBS)
 
 QUEUE_FULL = Problem("too-many", "The job queue is full. Nothing was changed.", "Try again when a job has finished.")
@@ -38,15 +38,18 @@ _job_tasks: set[asyncio.Task[None]] = set()
 
 
 class JobWork(Protocol):
-    """The interface of a job."""
+    """The interface that each kind of job implements."""
 
     async def run(self) -> Outcome: ...
 
     def format_progress(self) -> str:
-        """Describe what has been done so far, without a final period. This is also called after `run` has failed."""
+        """Describe what has been done so far. This is also called after `run` has failed.
+
+        The text must not end with a period.
+        """
 
     async def describe_current_state(self) -> str:
-        """Read and describe the affected subtrees, after the result of a batch was lost."""
+        """Read and describe the affected subtrees. This is called when the response to a batch was lost."""
 
     def close(self) -> None: ...
 

@@ -1,7 +1,7 @@
-"""Detect the parents whose sequence counter would be reset by a copy, move, import or restore.
+"""Detect the parent znodes whose sequence counter would be reset by a copy, move, import or restore job.
 
-ZooKeeper numbers a sequential znode with the count of children ever created under its parent. Clients cannot set that
-counter, so a new parent counts only the children that the job creates.
+ZooKeeper takes the suffix of a sequential znode from a counter of all children ever created under the parent. Clients
+cannot set that counter. When a job creates a parent, the counter therefore starts again at 0.
 """
 
 from __future__ import annotations
@@ -26,7 +26,8 @@ class CounterReset(msgspec.Struct, frozen=True):
     Attributes:
         next: The number that the next sequential child of ``path`` will get.
         highest: The highest number that was already used.
-        breaks_order: Whether a child numbered ``next`` or higher will exist. Otherwise, numbers are only reused.
+        breaks_order: Whether new children can sort before existing ones, because the destination will have a child
+            numbered ``next`` or higher. If False, the only effect is that earlier numbers are reused.
     """
 
     path: str
@@ -48,12 +49,13 @@ class _Parent:
 
 
 class SequenceCounterCheck:
-    """Find the counter resets in a job's plan, which must be added parents first.
+    """Find the counter resets that a job would cause.
 
-    Memory use grows with the depth of the tree, not with its size.
+    Call `add` for each znode in depth-first order, parents before children, and then call `finish`. Memory use grows
+    with the depth of the tree, not with its size.
 
     Args:
-        parent: The parent of the job's target, which is affected if the target itself has a sequential name.
+        parent: The parent of the job's destination. Its counter matters if the destination has a sequential name.
         counter: That parent's sequence counter.
     """
 
@@ -85,9 +87,9 @@ class SequenceCounterCheck:
             self._close(self._ancestors.pop())
 
     def _close(self, parent: _Parent) -> None:
-        """Record a reset if ``parent`` has one. All of its children have been added."""
+        """Check whether the counter of ``parent`` would be reset. Call this after adding all of its children."""
         if parent.has_children and parent.highest_in_source < 0:
-            # Its children are not sequential. A parent without children is still checked: it may be an empty queue.
+            # None of the children is sequential. A childless znode is not skipped, because it may be an empty queue.
             return
         highest = max(parent.highest_in_source, parent.source_counter - 1)
         if parent.target_counter > highest:
@@ -99,7 +101,7 @@ class SequenceCounterCheck:
         self._reset_count += 1
 
     def format_warning(self) -> str:
-        """Return the sentences to append to the job's summary, with a leading space; '' if nothing is affected."""
+        """Return a warning to append to the job's summary, with a leading space. Return '' if there are no resets."""
         if not self._resets:
             return ""
         parents = ", ".join(reset.path for reset in self._resets[:MAX_NAMED_IN_MESSAGE])
@@ -113,7 +115,7 @@ class SequenceCounterCheck:
         return f" Warning: the sequence counter is not preserved for {parents}. {effect}"
 
     def report(self) -> dict[str, Any]:
-        """Return the fields to add to the job's report; none if nothing is affected."""
+        """Return the fields to add to the job's report, or an empty dict if there are no resets."""
         if not self._resets:
             return {}
         return {"counter_resets": msgspec.to_builtins(self._resets), "counter_reset_count": self._reset_count}

@@ -27,7 +27,10 @@ GZIP_MAGIC = b"\x1f\x8b"
 
 
 class Source(Protocol):
-    """Znodes in order, parents first. A source can be iterated repeatedly, but not concurrently."""
+    """A sequence of znodes in which each parent precedes its children.
+
+    A source can be iterated repeatedly, but not concurrently.
+    """
 
     @property
     def acl(self) -> bool:
@@ -37,7 +40,7 @@ class Source(Protocol):
     def hidden_acl_reason(self) -> str:
         """Why an ACL from this source may be incomplete.
 
-        It completes the sentence "The ACL cannot be copied, because …".
+        The text completes the sentence "The ACL cannot be copied, because …".
         """
 
     def items(self) -> AsyncIterator[ZnodeItem]: ...
@@ -63,7 +66,10 @@ class LiveSource:
 
 
 class HistorySource:
-    """A subtree as it was just before a change. Iterating raises `JobFailedError` if it is not in the history."""
+    """A subtree as it was just before a change.
+
+    Iteration raises `JobFailedError` if the history does not contain the subtree.
+    """
 
     hidden_acl_reason = "the history lacks it or its password digests"
 
@@ -88,7 +94,10 @@ class HistorySource:
 
 
 class FileSource:
-    """An export file, optionally gzipped or from another tool. Iterating raises `JobFailedError` if it is invalid."""
+    """A file that was exported by Zooscope or by another tool. The file may be gzipped.
+
+    Iteration raises `JobFailedError` if the file is invalid.
+    """
 
     hidden_acl_reason = "the file lacks it or its password digests"
 

@@ -1,7 +1,8 @@
-"""Store jobs in the database. The process that runs a job saves its progress, and saves its outcome once.
+"""Store background jobs in the database.
 
-A running job without a recent heartbeat belongs to a process that has exited. The next request that reads jobs marks it
-as abandoned.
+The process that runs a job saves the job's progress periodically, and the outcome at the end. Each progress update
+serves as a heartbeat. If the heartbeats stop, the process is assumed to have exited, and the next request that reads
+jobs marks the job as abandoned.
 """
 
 from __future__ import annotations
@@ -77,7 +78,7 @@ def save_outcome(pk: UUID, outcome: Outcome, done: int, total: int | None) -> bo
 
 
 async def close_abandoned() -> None:
-    """Mark the jobs whose process has exited as unknown, and close their audit log entries."""
+    """Find the jobs whose process has exited, set their state to 'unknown', and close their audit log entries."""
     for job in await _mark_abandoned_jobs():
         response = {"job": str(job.pk), "message": job.message, "problem": msgspec.to_builtins(ABANDONED)}
         for entry in job.audit_entries:
@@ -115,7 +116,7 @@ async def get_by_audit_entry(entry: AuditEntry) -> Job | None:
 
 @sync_to_async
 def list_recent(cluster: str, username: str | None, limit: int) -> list[Job]:
-    """Return the latest jobs on a cluster, of one user or of all users."""
+    """Return a user's latest jobs on a cluster. If ``username`` is None, include the jobs of all users."""
     jobs = Job.objects.filter(cluster=cluster)
     if username is not None:
         jobs = jobs.filter(user=username)
@@ -123,10 +124,10 @@ def list_recent(cluster: str, username: str | None, limit: int) -> list[Job]:
 
 
 def is_withheld(job: Job, cluster: Cluster) -> bool:
-    """Return whether a job's details must be withheld, because it involves a path that is now hidden or redacted.
+    """Return whether a job's details must be withheld, because the job involves a hidden or redacted path.
 
-    This applies only to jobs that started before the configuration was loaded, when the path may still have been
-    visible.
+    Only jobs that started before the current configuration was loaded are affected. The path may still have been
+    visible when those jobs ran.
     """
     restricted = (*cluster.hidden, *cluster.redacted)
     if not restricted or job.started_at >= CONFIGURED_AT:

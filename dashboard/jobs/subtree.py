@@ -1,4 +1,4 @@
-"""The znode type that jobs work with, and helpers for relative paths, ACLs and ordered iteration."""
+"""The representation of a znode in background jobs, and helpers for relative paths, ACLs and ordered iteration."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
         acl: None if the ACL is unreadable or was not requested.
         version: The data version. Like ``aversion``, it is -1 if the znode was not read from the ensemble.
         unlisted: The number of children that exist but cannot be listed.
-        unspecified: Which information the source file lacks. "null" means that empty data may also be null data. "all"
-            means that nothing is known except that the znode exists.
+        unspecified: The information that an imported file lacks. "null" means that the file does not distinguish null
+            data from empty data. "all" means that nothing is known except that the znode exists.
     """
 
     path: str
@@ -37,11 +37,12 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     mzxid: int = 0
     unlisted: int = 0
     unspecified: Literal["", "null", "all"] = ""
-    # The sequence number that the next sequential child would get. For exports and the history, this is a lower bound.
+    # The sequence number that the next sequential child would get. If the znode comes from an exported file or from the
+    # history, this is only a lower bound.
     sequence_counter: int = 0
     # Whether the znode has had children, but has none now.
     is_drained: bool = False
-    # Why the data of a znode from the history or the last known state is unavailable.
+    # Why the data is unavailable. Set only if the znode comes from the history or from the tree's last known state.
     missing_reason: MissingDataReason = ""
     # These are 0 unless the znode was read from the ensemble.
     czxid: int = 0
@@ -86,7 +87,7 @@ def join_path(root: str, path: str) -> str:
 
 
 def parent_of(path: str) -> str:
-    """Return the parent of an absolute or relative path; "" for the root and its children."""
+    """Return the parent of an absolute or relative path. Return "" for the root and for its direct children."""
     return path.rpartition("/")[0]
 
 
@@ -115,7 +116,7 @@ def is_same_acl(left: Sequence[AclEntry], right: Sequence[AclEntry]) -> bool:
 
 
 def is_unknown_acl(acl: Sequence[AclEntry] | None) -> bool:
-    """Return whether ``acl`` stands in for an ACL that was not recorded."""
+    """Return whether ``acl`` is the placeholder for an ACL that was not recorded."""
     return acl is not None and tuple(acl) == UNKNOWN_ACL
 
 
@@ -139,7 +140,7 @@ T = TypeVar("T")
 async def merge_by_path(
     left: AsyncIterator[ZnodeItem], right: AsyncIterator[ZnodeItem]
 ) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
-    """Merge two sorted streams into pairs with the same path, with None for a missing side."""
+    """Pair the znodes of two sorted streams by path. If only one stream has a path, the other item is None."""
     left_item = await anext(left, None)
     right_item = await anext(right, None)
     while left_item is not None or right_item is not None:
@@ -156,7 +157,7 @@ async def merge_by_path(
 
 
 async def with_next(items: AsyncIterator[T]) -> AsyncIterator[tuple[T, T | None]]:
-    """Yield each item together with the one that follows it, or None for the last."""
+    """Yield each item paired with the next one. The last item is paired with None."""
     current = await anext(items, None)
     while current is not None:
         following = await anext(items, None)

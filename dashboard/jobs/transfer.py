@@ -1,6 +1,6 @@
 """Copy, import or restore a subtree: plan and validate everything first, and then write.
 
-Identical znodes are not written, so running an interrupted job again resumes it.
+Znodes that are already identical at the destination are skipped, so rerunning an interrupted job resumes it.
 """
 
 from __future__ import annotations
@@ -61,7 +61,9 @@ class DeferredAcl(msgspec.Struct, frozen=True):
 
 
 class DeferredAcls:
-    """ACL changes that wait until a znode's descendants are written, so that they cannot lock out the bridge.
+    """ACL changes that are postponed until a znode's descendants have been written.
+
+    If a new ACL were applied earlier, it could prevent the bridge from creating the descendants.
 
     The methods must be called with relative paths in traversal order.
     """
@@ -70,13 +72,16 @@ class DeferredAcls:
         self._stack: list[DeferredAcl] = []
 
     def defer(self, path: str, op: Operation, *, is_cleanup: bool) -> None:
-        """Apply this ACL change after all descendants of ``path`` are written."""
+        """Postpone this ACL change until all descendants of ``path`` have been written."""
         self._stack.append(DeferredAcl(path, op, is_cleanup))
 
     def pop_finished(self, path: str | None) -> Iterator[DeferredAcl]:
-        """Yield the changes for the subtrees that end before ``path`` (all if None), innermost first.
+        """Yield the changes for the subtrees that the traversal has left by the time it reaches ``path``.
 
-        A change is removed only when the next one is requested, so it is yielded again after an interruption.
+        The deepest subtree comes first. If ``path`` is None, yield all remaining changes.
+
+        A change stays on the stack until the caller requests the next one. If the caller is interrupted while handling
+        a change, the next call yields that change again.
         """
         while self._stack and (path is None or not is_below(path, self._stack[-1].path)):
             yield self._stack[-1]
@@ -137,7 +142,7 @@ class TransferRules(msgspec.Struct, frozen=True):
 class Plan(msgspec.Struct, frozen=True):
     """What to do with one znode, and how it differs from the existing one.
 
-    The action "no-acl" means that the znode cannot be written because its digests are "secret" or "withheld".
+    The action "no-acl" means that the znode cannot be written because the password digests in its ACL cannot be copied.
     """
 
     action: Literal["create", "overwrite", "same", "skip", "conflict", "no-acl"]
@@ -146,11 +151,12 @@ class Plan(msgspec.Struct, frozen=True):
 
 
 class Planner:
-    """Plan znodes in traversal order.
+    """Decide what to do with each source znode. Znodes must be passed in traversal order.
 
     If a skipped znode is missing at the destination, its descendants are skipped too.
 
-    An ACL with withheld digests always counts as different, so that a plan reveals nothing about them.
+    If the user is not allowed to export an ACL's password digests, the ACL always counts as different. Otherwise, the
+    plan would reveal whether the digests match.
     """
 
     def __init__(self, rules: TransferRules) -> None:
@@ -191,7 +197,7 @@ class Planner:
         return self._skipped_root == "" or path.startswith(self._skipped_root + "/")
 
     def _get_skip_reasons(self, source: ZnodeItem) -> list[Difference]:
-        """Return why a znode is skipped, or an empty list if it is skipped only because an ancestor is."""
+        """Return why a znode is skipped, or an empty list if the only reason is a skipped ancestor."""
         if source.unreadable:
             return [source.missing_reason or "unreadable"]
         return ["ephemeral"] if self._build_desired(source) is None else []
@@ -241,7 +247,10 @@ def _is_same_kind(left: ZnodeItem, right: ZnodeItem) -> bool:
 
 
 def build_operations(plan: Plan, target: ZnodeItem | None, destination: str) -> list[Operation]:
-    """Build a plan's operations, with the versions that were read, so that newer changes are not overwritten."""
+    """Build the operations that carry out a plan.
+
+    Each update is conditional on the version in ``target``, so that it cannot overwrite a concurrent change.
+    """
     znode = plan.znode
     path = join_path(destination, znode.path)
     if plan.action == "create":
@@ -292,7 +301,7 @@ SOURCE_KEEPS_GROWING = Problem(
 # The number of new paths listed in the summary of a dry run.
 MAX_NAMED_ZNODES = 3
 
-# While planning, the job reports its progress and checks for cancellation after this many znodes.
+# While planning, the job reports its progress and checks for cancellation at intervals of this many znodes.
 PROGRESS_INTERVAL_ZNODES = 100
 
 
@@ -303,7 +312,7 @@ class Transfer:
         verb: The first word of progress messages: "Copied", "Imported", "Restored" or "Moved".
         dry_run: Only report what would change.
         topmost_parent: The topmost missing ancestor that the job can create, or None if all ancestors must exist.
-        cluster: The destination cluster's name for messages, if it differs from the source cluster.
+        cluster: The name of the destination cluster, for use in messages. Empty if it is also the source cluster.
     """
 
     def __init__(
@@ -333,7 +342,7 @@ class Transfer:
         self._first_new_paths: list[str] = []
         self._writer = BatchWriter(context)
         self._report = Report()
-        # Maps each action to the first plan that has it, for error messages.
+        # The first plan for each action. Error messages cite it as an example.
         self._first_plans: dict[str, Plan] = {}
         self._skip_counts: Counter[str] = Counter()
         self._unlisted_count = 0
@@ -344,7 +353,7 @@ class Transfer:
 
     @property
     def count_if_all_new(self) -> int | float:
-        """The number of znodes to create if none of them exists or is skipped, and otherwise infinity."""
+        """The number of znodes to create, or infinity if any source znode already exists or cannot be created."""
         create_count = self._report.counts["create"]
         return create_count if create_count == self._report.total else math.inf
 
@@ -421,8 +430,8 @@ class Transfer:
             await self._remove_temporary_acls(deferred_acls)
             raise
         except ResultLostError:
-            # Try to clean up, because the connection may have recovered. If it has not, `describe_current_state`
-            # reports the leftover entries.
+            # Try to remove the temporary ACL entries, because the connection may have recovered. If it has not,
+            # `describe_current_state` reports that they may remain.
             with contextlib.suppress(ResultLostError, CallError):
                 await self._remove_temporary_acls(deferred_acls)
             raise
@@ -446,7 +455,7 @@ class Transfer:
             await self._writer.add(acl_change.op, completes_znode=not acl_change.is_cleanup)
 
     async def _remove_temporary_acls(self, deferred_acls: DeferredAcls) -> None:
-        """Set the final ACLs of the znodes that got a temporary entry for creating their children."""
+        """Remove the temporary ACL entries that allowed the bridge to create children."""
         cleanup_ops = [
             *self._writer.get_pending_cleanup(),
             *(acl_change.op for acl_change in deferred_acls.pop_finished(None) if acl_change.is_cleanup),
@@ -481,7 +490,7 @@ class Transfer:
         self._source.close()
 
     def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
-        """Pair each znode of the source with the existing one. `prepare` and `write` each iterate once."""
+        """Pair the source znodes with the destination znodes by path. Each call reads both subtrees again."""
         target_items = self._context.client.iterate_items(self._destination, acl=self._rules.acl)
         return merge_by_path(self._source.items(), target_items)
 
@@ -495,7 +504,7 @@ class Transfer:
             yield planner.plan(source, target), target
 
     async def _plan_missing_parents(self) -> list[Operation]:
-        """Return the operations that create the missing ancestors, with the ACL of the nearest existing one."""
+        """Return the operations that create missing ancestors. These inherit the nearest existing ancestor's ACL."""
         missing: list[str] = []
         ancestor_path = parent_of(self._destination) or "/"
         while (ancestor := await self._context.client.get_znode(ancestor_path, acl=True)) is None:

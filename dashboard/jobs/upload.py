@@ -1,4 +1,4 @@
-"""Upload a zip of plain files to a subtree, and optionally delete the znodes that are not in it."""
+"""Upload a zip of plain files to a subtree, and optionally delete the "extras": znodes that are not in the zip."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from dashboard.jobs.zip_format import InvalidZipError, ZipReader, has_file_name,
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import UNKNOWN_ACL, AclEntry
 
-# The maximum number of znodes to delete. Their list is kept in memory until the files have been written.
+# The maximum number of znodes to delete. The list of these znodes is kept in memory until the files have been written.
 MAX_EXTRA_ZNODES = 200_000
 
 
 class ZipSource:
-    """The files of a zip. Iterating raises `JobFailedError` if it is invalid."""
+    """Read the files in a zip as znodes. `items` raises `JobFailedError` if the zip is invalid."""
 
     acl = False
     hidden_acl_reason = "Zooscope cannot fully read the ACL of the parent"
@@ -73,11 +73,13 @@ def _read_batch(items: Iterator[ZnodeItem]) -> list[ZnodeItem]:
 
 
 class DirectoryUpload(Transfer):
-    """A transfer that overwrites data, never changes an existing ACL, and deletes only after all writes succeeded.
+    """Write the files in a zip to a subtree.
+
+    Existing data is overwritten, but existing ACLs never change. Extras are deleted only after all writes succeed.
 
     Args:
         inherit_acls: Give each new znode the ACL of its parent, instead of the open ACL.
-        approved: The dry run that the user reviewed. Znodes that have changed since are not overwritten or deleted.
+        approved: The dry run that the user reviewed. Znodes that changed after that run are not overwritten or deleted.
     """
 
     def __init__(
@@ -100,7 +102,8 @@ class DirectoryUpload(Transfer):
         self._deleter = CheckedDeleter(context, destination, self._report, approved.delete_count if approved else 0)
         # The "extras" are the subtrees at the destination that are not in the zip.
         self._extras: list[Candidate] = []
-        # Maps the path of each extra that a zip could not have contained to the reason for keeping it.
+        # The reasons for keeping certain extras, by path. An extra is kept if one of its znodes could not have been in
+        # the zip, either because its name is not a safe file name or because the download omitted it.
         self._keep_reasons: dict[str, SkipReason] = {}
         self._has_common_znodes = False
         self._extra_count = 0
@@ -160,7 +163,8 @@ class DirectoryUpload(Transfer):
             self._has_common_znodes |= source.path != ""
             acls.append(target.acl or list(UNKNOWN_ACL))
             if target.kind == "ephemeral":
-                # A directory would match any kind of znode. Treat it as a file, so that the conflict is reported.
+                # A directory in the zip matches any kind of znode. Treat the source as a file, so that the conflict
+                # with the ephemeral znode is reported.
                 source = replace(source, unspecified="null")
             self._check_unchanged(source, target)
             yield source, target
@@ -199,7 +203,10 @@ class DirectoryUpload(Transfer):
             self._keep_reasons[self._extras[-1].path] = "omitted"
 
     async def _refresh_zxids(self, extras: list[Candidate]) -> None:
-        """Reread the zxids of the extras after the writes, because a version check cannot detect a re-created znode."""
+        """Reread the zxids of the extras after the files have been written.
+
+        The version check on a delete is not enough, because it cannot detect a znode that was deleted and re-created.
+        """
         if not extras:
             return
         extras_by_path = {path: extra for extra in extras for path, _ in extra.versions}
@@ -210,7 +217,7 @@ class DirectoryUpload(Transfer):
                     extra.last_zxid = max(extra.last_zxid, item.mzxid, item.pzxid)
 
     def _select_extras(self, extras: list[Candidate], zxid: int) -> list[Candidate]:
-        """Return the extras to delete. The others, such as changed znodes and dot files, are reported as skipped."""
+        """Return the extras to delete. Report the others, such as changed znodes and dot files, as skipped."""
         deletable = []
         for candidate in extras:
             reason = self._keep_reasons.get(candidate.path) or candidate.find_skip_reason(zxid)

@@ -1,7 +1,7 @@
-"""Map a subtree to a zip of plain files and back, like ``solr zk downconfig`` and ``upconfig``.
+"""Convert between a subtree and a zip archive of plain files, like ``solr zk downconfig`` and ``upconfig``.
 
-The mapping is that of Solr's ``ZkMaintenanceUtils``. docs/guide/directories.md describes it and the differences.
-Everything here blocks, so call it in a thread.
+Znodes map to files as they do in Solr's ``ZkMaintenanceUtils``. docs/guide/directories.md describes the mapping and how
+it differs from Solr's. The code in this module is blocking, so run it in a thread.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from dashboard.jobs.subtree import ZnodeItem, is_below, name_of, parent_of, sort
 from zkbridge.protocol.editing import MAX_DATA_BYTES
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 
-# The name of the file that holds the data of a znode that is stored as a directory.
+# When a znode is stored as a directory, its data goes into a file with this name in that directory.
 DATA_FILE = "zknode.data"
 
-# The name of the file that lists what a download omits, in lines such as "/a/b: reason". An upload does not delete
-# those znodes.
+# This file lists the znodes that were omitted from a download, in lines such as "/a/b: reason". When the zip is
+# uploaded again, the listed znodes are not deleted.
 OMITTED_FILE = ".zooscope-omitted.txt"
 
 # The macOS Finder stores extended attributes in this top-level directory.
@@ -54,11 +54,14 @@ _CORRUPTION_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedEr
 
 
 class InvalidZipError(Exception):
-    """Raised for a zip that is corrupt, unsafe or too large. The message is a sentence."""
+    """Raised for a zip that is corrupt, unsafe or too large. The message is a complete sentence."""
 
 
 def has_file_name(path: str) -> bool:
-    """Return whether the znode at a relative path can be a file that extracts safely and uploads to the same znode."""
+    """Return whether a znode's relative path can be used as a file name in a zip.
+
+    The file must be safe to extract, and must map back to the same znode when it is uploaded.
+    """
     if _ESCAPING_PATH.search(path) or name_of(path) == DATA_FILE or path == OMITTED_FILE:
         return False
     try:
@@ -74,7 +77,7 @@ def is_ignored(path: str) -> bool:
 
 
 class _Output(io.RawIOBase):
-    """A stream that cannot seek, so that `zipfile` never revisits bytes that have been sent."""
+    """An output buffer that is not seekable, which prevents `zipfile` from rewriting bytes that were already sent."""
 
     def __init__(self) -> None:
         self._chunks: list[bytes] = []
@@ -90,16 +93,16 @@ class _Output(io.RawIOBase):
 
 
 class ZipWriter:
-    """Encode a zip from pages of znodes in traversal order."""
+    """Encode a zip incrementally from batches of znodes, which must arrive in traversal order."""
 
     def __init__(self, comment: str = "") -> None:
         self.znodes = 0
-        # The path and the reason of each omitted subtree or `DATA_FILE`, except for ephemeral znodes.
+        # One "path: reason" line for each omitted subtree or `DATA_FILE`. Ephemeral znodes are omitted without a line.
         self.omitted: list[str] = []
         self._output = _Output()
         self._archive = zipfile.ZipFile(self._output, "w")
         self._archive.comment = comment.encode()
-        # Each znode is held back until the next one arrives, because that shows whether it has children.
+        # Each znode is written only when the next one arrives, because the next path shows whether it has children.
         self._previous: ZnodeItem | None = None
         self._omitted_root: str | None = None
 
@@ -111,7 +114,7 @@ class ZipWriter:
         return self._output.drain()
 
     def encode_end(self) -> bytes:
-        """Return the rest of the zip, without which it cannot be opened."""
+        """Finish the zip and return its remaining bytes, including the index."""
         if self._previous is not None:
             self._add(self._previous, has_children=False)
         if self.omitted:
@@ -161,7 +164,8 @@ def _find_omission_reason(item: ZnodeItem, *, has_children: bool) -> str:
         return ""
     if not item.missing_reason:
         return "unreadable or redacted"
-    # A directory is included even without its value, because uploading it without `DATA_FILE` keeps the existing data.
+    # A znode with children is included even if its data is missing. This is safe because uploading a directory that has
+    # no `DATA_FILE` leaves the znode's data unchanged.
     return "" if has_children else _MISSING_VALUE
 
 
@@ -195,7 +199,7 @@ class ZipReader:
 
     Attributes:
         paths: The relative paths of the znodes, in traversal order.
-        ignored_count: The number of dot files, including the files in dot directories.
+        ignored_count: The number of files that were skipped because of `is_ignored`, such as dot files.
         omitted_paths: The relative paths that `OMITTED_FILE` lists.
     """
 
@@ -244,8 +248,8 @@ class ZipReader:
     def _read_omitted_paths(self, lists: dict[str, zipfile.ZipInfo]) -> None:
         """Read the paths in each `OMITTED_FILE`.
 
-        ``lists`` maps a path prefix to such a file. The prefix leads from the file's directory to the uploaded
-        directory.
+        Each value in ``lists`` is the zip entry of one such file. Its key is the relative path from the directory that
+        contains the file to the directory that is being uploaded.
         """
         if sum(entry.file_size for entry in lists.values()) > MAX_INDEX_BYTES:
             raise InvalidZipError(f"Its {OMITTED_FILE} exceeds {MAX_INDEX_BYTES:,} bytes.")
@@ -262,7 +266,7 @@ class ZipReader:
         names: set[str] = set()
         omitted_lists: dict[str, zipfile.ZipInfo] = {}
         for entry in self._archive.infolist():
-            # `filename` is truncated at the first NUL. Some tools start every name with "./".
+            # Use `orig_filename`, because `filename` is truncated at the first NUL. Some tools prefix names with "./".
             name = entry.orig_filename.removeprefix("./")
             _check_entry(entry, name)
             if name in names:
@@ -306,7 +310,10 @@ class ZipReader:
             self._entries[directory] = entry
 
     def _add_znode(self, path: str, entry: zipfile.ZipInfo | None) -> None:
-        """Add a znode and enforce the limits. They apply per znode, because one entry can imply many directories."""
+        """Add a znode and enforce the size limits.
+
+        The limits count znodes rather than zip entries, because one entry can imply many parent directories.
+        """
         self._entries[path] = entry
         self._path_characters += len(path)
         if len(self._entries) > MAX_ZNODES:

@@ -1,4 +1,4 @@
-"""A web process's connections to the bridges of one cluster, with failover, reconnection and calls."""
+"""A web process's connections to the bridges of one cluster, with failover, reconnection and remote calls."""
 
 from __future__ import annotations
 
@@ -43,8 +43,8 @@ from zkbridge.protocol.frames import (
 if TYPE_CHECKING:
     from dashboard.live.redis_subscriber import RedisSubscriber
 
-# The heartbeat timeout is split into several shorter waits. If this process is suspended, only one of them expires, so
-# the bridge is not mistaken for unresponsive.
+# The heartbeat timeout is split into several shorter waits. If this process is suspended for a while, only the current
+# wait expires, so the bridge is not wrongly considered unresponsive.
 RECEIVE_TIMEOUT_SLICES = 5
 
 HANDSHAKE_TIMEOUT_SECONDS = 3.0
@@ -74,14 +74,14 @@ class _Rank(NamedTuple):
     """How preferable a bridge is. The bridge with the lowest rank is used."""
 
     is_on_probation: bool
-    up_since_ms: Ms  # By the bridge's own clock.
+    up_since_ms: Ms  # According to the bridge's own clock.
 
 
 _UNRANKED = _Rank(is_on_probation=False, up_since_ms=0)
 
 
 class CallError(Exception):
-    """A call failed. If ``problem.code`` is "unknown", it may still have taken effect."""
+    """A call to the bridge failed. If ``problem.code`` is "unknown", the call may still have taken effect."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.message)
@@ -95,7 +95,7 @@ class BridgeConnection:
     scenario and the event summary.
 
     Args:
-        on_frame: Called with each frame other than call results, both decoded and as text. Must not block.
+        on_frame: Called with the decoded form and the text of each frame, except call results. Must not block.
         on_state: Called when `state` changes. Must not block.
     """
 
@@ -138,11 +138,14 @@ class BridgeConnection:
 
     @property
     def addresses(self) -> dict[str, str]:
-        """The state of the bridge at each address, which is "unknown" during the first connection attempt."""
+        """The state of each bridge, by address. The state is "unknown" during the first connection attempt."""
         return {link.address: link.state if link.has_been_tried else "unknown" for link in self._links}
 
     def subscribe(self, topic: str, priority: int = 0) -> None:
-        """Subscribe to a topic, now and after each reconnection. Subscribing again requests a new snapshot."""
+        """Subscribe to a topic, and renew the subscription after each reconnection.
+
+        Subscribing to the same topic again makes the bridge resend the topic's full value.
+        """
         self._topics[topic] = priority
         # Searches are private, so they never go through Redis.
         if self._redis_subscriber is not None and self._redis_subscriber.is_healthy and not topic.startswith("search?"):
@@ -163,7 +166,7 @@ class BridgeConnection:
         if browser_count != self._browser_count or changed:
             self._browser_count = browser_count
             self._usage = usage
-            for link in self._links:  # Standby bridges need the numbers when they take over.
+            for link in self._links:  # Include the standby bridges, which need these numbers if they take over.
                 link.send(Presence(browser_count, changed))
 
     async def call(self, method: str, params: dict[str, Any], actor: str) -> dict[str, Any]:
@@ -197,7 +200,7 @@ class BridgeConnection:
         """Choose the active bridge after a link has changed its state."""
         all_tried = all(link.has_been_tried for link in self._links)
         if not all_tried and not self.is_state_known:
-            return  # An older bridge may still respond.
+            return  # Wait for the remaining bridges, because one of them may have been up longer.
         self._state_known.set()
         reachable = [link for link in self._links if link.state != "down"]
         if reachable:
@@ -240,7 +243,7 @@ class BridgeConnection:
             self._on_state(state)
 
     def _start_redis(self, run_id: str) -> None:
-        """Receive topics through Redis while it works, and directly from the bridge otherwise."""
+        """Start receiving topics through Redis. While Redis is unavailable, they come directly from the bridge."""
         from dashboard.live.redis_subscriber import RedisSubscriber  # redis is an optional dependency.
 
         def request_publication(topic: str) -> None:
@@ -272,7 +275,8 @@ class _BridgeLink:
     Args:
         address: ``HOST:PORT``, or the path of a Unix socket if ``bridges`` is None.
         bridges: The TLS settings.
-        is_only_bridge: Keep an unresponsive connection open, because there is no bridge to fail over to.
+        is_only_bridge: Whether the cluster has no other bridge to fail over to. If so, the connection stays open even
+            when the bridge is unresponsive.
         on_frame: Called with each frame other than call results.
         on_change: Called when `has_been_tried`, `state` or `rank` changes.
     """
@@ -290,8 +294,8 @@ class _BridgeLink:
         self.has_been_tried = False
         self.state: BridgeState = "down"
         self.rank = _UNRANKED
-        # The last frame of each type that has no topic (`Hello` first, then `Heartbeat` and `Limits`). They are
-        # replayed when this bridge becomes the active one.
+        # The latest `Hello`, `Heartbeat` and `Limits` frames, with `Hello` first. They are replayed when this bridge
+        # becomes the active one.
         self.last_frames: dict[type, tuple[BridgeFrame, str]] = {}
         self.address = address
         self._bridges = bridges
@@ -337,7 +341,7 @@ class _BridgeLink:
         self._last_call_id += 1
         call_id = self._last_call_id
         frame = _encoder.encode(Call(call_id, method, params, actor))
-        if len(frame) > MAX_HUB_FRAME_BYTES:  # The bridge would close the connection, which all users share.
+        if len(frame) > MAX_HUB_FRAME_BYTES:  # An oversized frame would make the bridge close this shared connection.
             message = (
                 f"The request has {len(frame):,} bytes, but the limit is {MAX_HUB_FRAME_BYTES:,}, so nothing was done."
             )
@@ -412,7 +416,7 @@ class _BridgeLink:
                     return "protocol version mismatch. Run the same Zooscope version on both hosts"
                 if not _enforces_visibility(frame, self._cluster):
                     return "it does not hide or redact all the paths configured here. Give both the same settings"
-                # The frame is forwarded to browsers, which must not learn these paths.
+                # The frame is forwarded to browsers, which must not learn which paths are hidden or redacted.
                 frame = msgspec.structs.replace(frame, hidden=[], redacted=[])
                 message = _encoder.encode(frame).decode()
             if isinstance(frame, Result):
@@ -467,7 +471,7 @@ def _create_ssl_context(bridges: Bridges) -> ssl.SSLContext:
     """Load the certificates. This runs for each connection, so that renewed certificates take effect.
 
     Raises:
-        OSError: A file cannot be used. The message names it.
+        OSError: A certificate or key file cannot be loaded. The message names the file.
     """
     try:
         for file in (bridges.ca, bridges.certificate, bridges.key):

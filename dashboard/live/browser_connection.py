@@ -1,4 +1,7 @@
-"""The hub's state for one browser WebSocket: the send queue, and backpressure based on acknowledgements."""
+"""The send queue of one browser's WebSocket, with backpressure based on acknowledgments.
+
+The hub (`dashboard.live.hub`), which distributes topic updates to browsers, has one such queue for each connection.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from dashboard.accounts import permissions, viewers
 from dashboard.core.sharing import Claimant
 from dashboard.live.bridge_connection import CallError
 
-# Beyond either limit, a browser is behind, and gets no topic updates until it has caught up.
+# A browser that exceeds either limit is considered behind. It gets no topic updates until it has caught up.
 MAX_UNACKED_FRAMES = 64
 MAX_UNACKED_BYTES = 512 * 1024
 # A browser has caught up when at most this many frames are unacknowledged.
@@ -51,11 +54,11 @@ class CloseFrame:
 
 
 class BrowserConnection:
-    """An ordered queue of frames for one browser. The hub calls `push`, and the consumer awaits `run`.
+    """An ordered queue of frames for one browser. The hub calls `push`, and the WebSocket consumer awaits `run`.
 
     Attributes:
         clusters: The names of all clusters that the user can read.
-        missed_topics: The topics that changed while the browser was behind, and that need a new snapshot.
+        missed_topics: The topics that changed while the browser was behind. Their full values must be sent again.
     """
 
     def __init__(self, send: Callable[[str], Awaitable[None]], close: Callable[[int, str], Awaitable[None]]) -> None:
@@ -65,7 +68,7 @@ class BrowserConnection:
         self.permission_names: tuple[str, ...] = ()
         self.read_only = False
         self.clusters: frozenset[str] = frozenset()
-        # The hub replaces these with its own counters.
+        # A placeholder, which the hub replaces with its own counters.
         self.counters = HubCounters()
         self.topics: set[str] = set()
         self.missed_topics: set[str] = set()
@@ -105,7 +108,7 @@ class BrowserConnection:
             Whether the browser was behind and has now caught up.
 
         Raises:
-            ValueError: The count is below an earlier one, or above the number of frames sent.
+            ValueError: ``frame_count`` is less than a count acknowledged earlier, or exceeds the number of frames sent.
         """
         sent_count = self._acked_count + len(self._unacked_sizes)
         if not self._acked_count <= frame_count <= sent_count:
@@ -123,11 +126,11 @@ class BrowserConnection:
         return False
 
     def seconds_without_ack(self, now: float) -> float:
-        """Return how long the browser has had unacknowledged frames without acknowledging any."""
+        """Return how long the connection has been waiting for the next acknowledgment, or 0 if none is due."""
         return now - self._awaiting_ack_since if self._unacked_sizes else 0.0
 
     def close(self, code: int, reason: str) -> None:
-        """Close the WebSocket after the queued frames. Later calls have no effect."""
+        """Close the WebSocket once the queued frames have been sent. Later calls have no effect."""
         if not self.is_closing:
             self.is_closing = True
             self._outbox.put_nowait(CloseFrame(code, reason))

@@ -1,4 +1,4 @@
-"""The WebSocket consumer for browsers. It only subscribes to topics; all writes use the REST API."""
+"""The WebSocket consumer through which browsers subscribe to topics. All writes go through the REST API instead."""
 
 from __future__ import annotations
 
@@ -25,7 +25,8 @@ from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import MAX_BROWSER_FRAME_BYTES, Ack, ClientFrame, ErrorFrame, Subscribe
 from zkbridge.protocol.topics import InvalidTopicError
 
-# How often an open WebSocket is reauthorized. This is needed because a session's expiry triggers no notification.
+# How often an open WebSocket is reauthorized. Polling is needed because the expiry of a login session triggers no
+# notification.
 REAUTHORIZE_INTERVAL_SECONDS = 30.0
 # A WebSocket is closed if database errors prevent its reauthorization for this long.
 MAX_UNVERIFIED_SECONDS = 60.0
@@ -85,8 +86,8 @@ class LiveConsumer(AsyncWebsocketConsumer):
     async def dispatch(self, message: dict[str, Any]) -> None:
         """Call the handler directly, without the database cleanup that Channels runs before each message.
 
-        That cleanup runs in the database thread. Acknowledgements would queue behind the queries of all other
-        WebSockets, and stall during a database outage. `authorize` closes old database connections instead.
+        That cleanup runs in the database thread, so it would make acknowledgments wait behind the queries of all other
+        WebSockets and stall during a database outage. `authorize` closes old database connections instead.
         """
         await getattr(self, get_handler_name(message))(message)
 
@@ -176,9 +177,9 @@ class LiveConsumer(AsyncWebsocketConsumer):
     async def authorize(self) -> Access:
         """Read the user's current permissions from the database, and store them in the browser connection.
 
-        The session is loaded again, because ``scope["session"]`` and ``scope["user"]`` are fixed at connection time.
+        The login session is reloaded, because ``scope["session"]`` and ``scope["user"]`` are fixed at connection time.
         """
-        # Read the revision first, so that a change during the query triggers another check.
+        # Read the permissions' revision number first, so that a change during the query triggers another check.
         self.known_revision = self.registry.last_revision
         await aclose_old_connections()
         all_clusters = [cluster for cluster, _ in self.scope["hubs"]]
@@ -240,7 +241,7 @@ class LiveConsumer(AsyncWebsocketConsumer):
         await self.close(close_code)
 
     def terminate(self, close_code: int, reason: str) -> None:
-        """Leave the hub immediately, and close the WebSocket after the queued frames."""
+        """Leave the hub immediately, and close the WebSocket once the queued frames have been sent."""
         logger.warning("Closing the WebSocket of %s from %s: %s", self.browser.user, self.client_address, reason)
         self.hub.leave(self.browser)
         self.browser.close(close_code, reason)

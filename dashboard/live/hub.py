@@ -1,4 +1,8 @@
-"""The per-process hub: cache the subscribed topics, and send each encoded frame to all browsers that need it."""
+"""Cache the topics that browsers subscribe to, and broadcast the bridge's updates to those browsers.
+
+Each web process has one `Hub` per cluster. In this module, a *snapshot* is a frame with the complete value of a topic,
+and a *delta* is a frame with a change to that value.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +62,7 @@ class ClusterBoard:
         return len(self._hubs) > 1
 
     def get_titles(self, visible: Collection[str]) -> list[ClusterTitle]:
-        """Return the titles of the visible clusters, or an empty list if there is only one."""
+        """Return the titles of the visible clusters, or an empty list if only one cluster is visible."""
         titles = [title for title in self._titles if title.name in visible]
         return titles if len(titles) > 1 else []
 
@@ -73,8 +77,8 @@ class ClusterBoard:
 class CachedTopic:
     """The latest value of a topic that has, or recently had, subscribers.
 
-    ``priority`` is the number of topics that the topic's holder has open. The holder is the user whose quota the topic
-    counts against. A busy bridge computes the topics with the lowest numbers first.
+    A topic counts against the quota of one user, who is called its *holder*. ``priority`` is the number of topics that
+    the holder has open. When the bridge is busy, it computes the topics with the lowest ``priority`` value first.
     """
 
     def __init__(self, priority: int = 0) -> None:
@@ -83,7 +87,7 @@ class CachedTopic:
         self.value: Json | None = None
         self.epoch = 0
         self.seq = 0
-        self.snapshot = ""  # The encoded value, created on demand.
+        self.snapshot = ""  # The encoded snapshot frame, created on demand.
         self.unused_since: float | None = None
 
 
@@ -92,7 +96,7 @@ CLASSROOM_TOPIC = "classroom"
 
 HEARTBEAT_INTERVAL_SECONDS = 1.0
 ACK_TIMEOUT_SECONDS = 30.0
-# A classroom participant's phone counts as asleep after this long without an acknowledgement.
+# A classroom participant's phone counts as asleep after this long without an acknowledgment.
 PHONE_ASLEEP_SECONDS = 2.5
 POLL_INTERVAL_SECONDS = 0.01
 
@@ -102,15 +106,16 @@ TOPIC_GRACE_SECONDS = 5.0
 # list up to 20 times per second.
 CHILDREN_GRACE_SECONDS = 1.0
 
-# Limits per process. A shared topic counts once. Topics without parameters are few, and do not count.
+# Limits per process. A topic counts once, however many subscribers it has. Topics without parameters do not count,
+# because there are only a few of them.
 MAX_CONNECTIONS = 4_000
 MAX_TOPICS = 4_000
 MAX_SEARCHES = 800
 # Limits per user, across all web processes.
 MAX_USER_CONNECTIONS, MAX_USER_TOPICS, MAX_USER_SEARCHES = USER_QUOTA
 
-# The bridge allows 32 calls per hub. This limit is lower, because a call can keep running on the bridge after it has
-# timed out here.
+# The bridge allows 32 concurrent calls per hub. The hub's own limit is lower, because a call can keep running on the
+# bridge after it has timed out in the hub.
 MAX_RUNNING_CALLS = 24
 MAX_WAITING_CALLS = 1_000
 
@@ -151,7 +156,7 @@ class Hub:
         return time.time() * 1000 + self._clock_offset_ms
 
     def start(self) -> None:
-        """Start the background tasks, unless they are running."""
+        """Start the background tasks, unless they are already running."""
         if not self._tasks:
             if self._board.has_multiple_clusters:
                 self._cache.setdefault(STATUS_TOPIC, CachedTopic())
@@ -174,7 +179,7 @@ class Hub:
     ) -> dict[str, Any]:
         """Send a call to the bridge, without retrying. Raise `CallError` if it fails.
 
-        ``before_send`` is awaited when the call leaves the queue. If it raises, the call is not sent.
+        ``before_send`` is awaited when the call leaves the queue. If ``before_send`` raises, the call is not sent.
         """
         self.start()
         await self._bridge.wait_until_state_known()
@@ -190,7 +195,7 @@ class Hub:
 
     @property
     def run_id(self) -> str:
-        """The ID of the bridge's current run, which is empty until the first connection."""
+        """An ID that changes whenever the bridge restarts. Empty until the hub first connects to the bridge."""
         return self._bridge_hello.run
 
     def get_bridge_state(self) -> str:
@@ -269,7 +274,7 @@ class Hub:
         browser.close(CLOSE_CONNECTION_LIMIT, "connection limit reached, and this user has the most connections")
 
     def send_hello(self, browser: BrowserConnection) -> None:
-        """Send the user's permissions and the bridge's identity, initially and whenever they change."""
+        """Send the user's permissions and the bridge's identity. Call this on connection and whenever they change."""
         hello = msgspec.structs.replace(
             self._bridge_hello,
             at=self.now_ms(),
@@ -307,7 +312,7 @@ class Hub:
         self._send_snapshot(browser, key)
 
     def _reserve_slot(self, key: str, claimant: Claimant) -> int:
-        """Reserve a slot for a new topic, evicting another topic if necessary. Return its priority."""
+        """Reserve a slot for a new topic, evicting another topic if necessary. Return the new topic's priority."""
         if not parse_topic(key).parameters:
             return 0
         pool = self._get_slots(key)
@@ -350,7 +355,7 @@ class Hub:
             # Count the topic against the remaining subscriber who holds the fewest topics.
             pool.assign(key, min((other.claimant for other in topic.subscribers), key=pool.count_held))
         elif not topic.subscribers and is_search(key):
-            self._close_topic(key)  # Searches are too expensive to keep.
+            self._close_topic(key)  # Searches are too expensive to keep running without subscribers.
         elif not topic.subscribers and topic.unused_since is None and not self._is_pinned(key):
             topic.unused_since = time.monotonic()
 
@@ -362,7 +367,7 @@ class Hub:
                 self.send_error(browser, problem, key)
 
     def ack(self, browser: BrowserConnection, frame_count: int) -> None:
-        """Record an acknowledgement and resend missed topics. Raise `ValueError` if the count is invalid."""
+        """Record an acknowledgment and resend missed topics. Raise `ValueError` if the count is invalid."""
         if browser.ack(frame_count, time.monotonic()):
             for key in list(browser.missed_topics):
                 browser.missed_topics.discard(key)
@@ -372,7 +377,7 @@ class Hub:
         browser.push(_encode(ErrorFrame(problem, topic)), time.monotonic())
 
     def _send_snapshot(self, browser: BrowserConnection, key: str) -> None:
-        """Send the cached value, if there is one. A browser that is behind gets it after catching up."""
+        """Send the topic's cached value, if any. If the browser is lagging, defer this until it has caught up."""
         topic = self._cache[key]
         if browser.is_behind:
             browser.missed_topics.add(key)
@@ -425,7 +430,7 @@ class Hub:
             self._fail_topic(key, _encode(ErrorFrame(_SUBSCRIPTION_EVICTED, key)))
 
     def _get_usage(self) -> dict[str, QuotaUsage]:
-        """Return each user's connections, topics and searches in this process."""
+        """Return the number of connections, topics and searches that each user has in this process."""
         usage: dict[str, list[int]] = {}
         for index, pool in enumerate(self._pools):
             for claimant, count in pool.counts.items():
@@ -508,7 +513,7 @@ class Hub:
                     await self._bridge.call("participant.heartbeat", {"logins": sorted(awake_users)}, "")
 
     def tick(self, now: float) -> None:
-        """Send heartbeats, expire unused topics, and close browsers that stopped acknowledging."""
+        """Send heartbeats, expire unused topics, and disconnect browsers that have stopped acknowledging frames."""
         self._send_heartbeats(now)
         for key, topic in list(self._cache.items()):
             grace_seconds = CHILDREN_GRACE_SECONDS if key.startswith("children?") else TOPIC_GRACE_SECONDS
@@ -526,7 +531,7 @@ class Hub:
         self._bridge.unsubscribe(key)
 
     def _is_pinned(self, key: str) -> bool:
-        """Return whether a topic stays subscribed without any browser."""
+        """Return whether the hub stays subscribed to a topic even when no browser is."""
         return key == STATUS_TOPIC and self._board.has_multiple_clusters
 
     def _encode_heartbeat(self, visible: Collection[str], role: str) -> str:

@@ -1,7 +1,7 @@
 """The origin check that prevents cross-site WebSocket hijacking.
 
-Channels' ``OriginValidator`` is not used because it rejects SSH tunnels and mapped ports, and because it fails the
-handshake, which gives the browser no reason to display.
+Channels' ``OriginValidator`` is unsuitable for two reasons. It rejects connections through SSH tunnels and mapped
+ports. It also aborts the handshake, so the page cannot tell the user why the connection was rejected.
 """
 
 import logging
@@ -42,7 +42,7 @@ class OriginMiddleware(BaseMiddleware):
 
 
 class ForbiddenOriginConsumer(AsyncWebsocketConsumer):
-    """Explain the rejection, and close the WebSocket."""
+    """Send an error frame that explains why the origin was rejected, and close the WebSocket."""
 
     async def connect(self) -> None:
         await self.accept()
@@ -53,8 +53,9 @@ class ForbiddenOriginConsumer(AsyncWebsocketConsumer):
 def is_allowed_origin(origin: str, host: str, allowed_origins: Collection[str]) -> bool:
     """Return whether a page at ``origin`` may connect to ``host``.
 
-    If the request is same-origin, its port can differ from that of the allowed origin, as it does through an SSH
-    tunnel. Another site cannot fake a same-origin request, because the browser sets both headers.
+    For a same-origin request, the port is ignored when comparing with ``allowed_origins``, because an SSH tunnel can
+    change the port. Another site cannot fake a same-origin request, because the browser itself sets the Origin and Host
+    headers.
     """
     if origin in allowed_origins:
         return True

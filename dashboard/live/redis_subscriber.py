@@ -1,4 +1,7 @@
-"""The optional Redis fan-out: receive the topics that a bridge publishes once for all web processes."""
+"""Receive topic updates through Redis pub/sub.
+
+Redis is optional. It lets a bridge publish each update once, instead of sending a copy to every web process.
+"""
 
 from __future__ import annotations
 
@@ -28,11 +31,11 @@ class StreamInterruptedError(Exception):
 
 
 class RedisSubscriber:
-    """Subscribe to the topics that one run of a bridge publishes.
+    """Subscribe to the topics that a bridge publishes. ``run_id`` identifies the current run of that bridge.
 
     Args:
-        on_frame: Called with each frame of a subscribed topic, both decoded and as text.
-        request_publication: Called to ask the bridge to publish a topic, starting with a snapshot.
+        on_frame: Called for each frame of a subscribed topic, with the decoded frame and its JSON text.
+        request_publication: Asks the bridge to publish a topic, starting with a snapshot of its full value.
         on_health_change: Called when `is_healthy` changes. The caller must then subscribe to its topics again.
     """
 
@@ -51,7 +54,7 @@ class RedisSubscriber:
         self._request_publication = request_publication
         self._on_health_change = on_health_change
         self._topics: set[str] = set()
-        # The epoch and seq of each topic whose snapshot has arrived.
+        # Maps each topic to the (epoch, seq) of its last frame. A topic has no entry until its snapshot arrives.
         self._positions: dict[str, tuple[int, int]] = {}
         # Each pair is (topic, True) to subscribe, or (topic, False) to unsubscribe.
         self._subscription_changes: asyncio.Queue[tuple[str, bool]] = asyncio.Queue()
@@ -115,8 +118,8 @@ class RedisSubscriber:
                     raise StreamInterruptedError(f"no messages for {HEARTBEAT_TIMEOUT_SECONDS:g} s")
                 topic = message["channel"].decode().removeprefix(get_redis_channel(self._run_id))
                 if message["type"] == "subscribe" and topic in self._topics:
-                    # Request the snapshot only now that Redis has confirmed the subscription. An earlier one would be
-                    # lost.
+                    # Redis has confirmed the subscription, so request the snapshot. A snapshot that was published
+                    # before the confirmation could be lost.
                     self._request_publication(topic)
                 elif message["type"] == "message":
                     frame = _decoder.decode(message["data"])
@@ -131,7 +134,10 @@ class RedisSubscriber:
             sender.cancel()
 
     async def _send_subscription_changes(self, pubsub: PubSub) -> None:
-        """Forward changes to Redis. Errors need no handling here, because `_listen` fails on the same connection."""
+        """Send the queued subscribe and unsubscribe commands to Redis.
+
+        Errors need no handling here, because `_listen` uses the same connection and will fail too.
+        """
         while True:
             topic, is_subscribe = await self._subscription_changes.get()
             channel = get_redis_channel(self._run_id, topic)
@@ -151,7 +157,7 @@ class RedisSubscriber:
     def _on_topic_frame(self, frame: Snapshot | Delta, text: str) -> None:
         position = (frame.epoch, frame.seq)
         current = self._positions.get(frame.topic)
-        is_duplicate = current == position  # Another web process requested a snapshot.
+        is_duplicate = current == position  # This happens when another web process requests a snapshot.
         precedes_snapshot = current is None and isinstance(frame, Delta)
         if not is_duplicate and not precedes_snapshot:
             self._positions[frame.topic] = position

@@ -10,7 +10,7 @@ from dashboard.live.consumer import LiveConsumer
 
 
 class NotFoundConsumer(AsyncWebsocketConsumer):
-    """Reject the handshake. Without a catch-all route, `URLRouter` would raise an exception."""
+    """Reject the handshake for an unknown path. Without this catch-all, `URLRouter` would raise an exception."""
 
     async def connect(self) -> None:
         await self.close()

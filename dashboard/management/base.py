@@ -24,7 +24,8 @@ class ZooscopeCommand(BaseCommand):
     examples: tuple[str, ...] = ()
     checks_environment = True
 
-    # Django's system checks load the whole API, which takes longer than most commands. The test suite runs them.
+    # Skip Django's system checks. They load the whole API, which takes longer than running most commands. The test
+    # suite runs the checks instead.
     requires_system_checks: list[str] = []
     suppressed_base_arguments = {
         "--force-color",
@@ -47,12 +48,14 @@ class ZooscopeCommand(BaseCommand):
             formatter_class=argparse.RawDescriptionHelpFormatter,
             **kwargs,
         )
-        # This formatter keeps the line breaks of the examples, but it does not wrap the description.
+        # `RawDescriptionHelpFormatter` preserves the line breaks in the examples, but it also leaves the description
+        # unwrapped, so wrap the description here.
         parser.description = textwrap.fill(self.help, HELP_WIDTH_CHARS, break_on_hyphens=False)
         return parser
 
     def execute(self, *arguments: Any, **options: Any) -> str | None:
-        # With --config, the command checks the environment itself, because the file can name more variables.
+        # With --config, the command checks the environment itself, because the configuration file can refer to
+        # additional environment variables.
         if self.checks_environment and not options.get("config"):
             check_environment(settings.CLUSTERS)
         return super().execute(*arguments, **options)

@@ -175,7 +175,7 @@ def _collect_options() -> dict[str, _Option]:
 
 
 class _OptionRecorder:
-    """Stands in for an argument parser, which has no public way to list its arguments."""
+    """A fake argument parser that records each option. A real parser has no public API for listing its options."""
 
     def __init__(self) -> None:
         self.help_by_flag: dict[str, str] = {}
@@ -192,7 +192,7 @@ def _render_variable_table(struct: type[msgspec.Struct]) -> str:
 def _render_cluster_table(struct: type[msgspec.Struct], subtable: str, flags: dict[str, str]) -> str:
     rows = []
     for key, *cells in _describe_fields(struct):
-        if key == "name":  # The name of the table, not a key.
+        if key == "name":  # This field comes from the TOML table's header, so users cannot set it as a key.
             continue
         variable = clusters.get_variable_name("name" if key == "title" else key, subtable)
         names = (flags.get(variable, ""), variable if variable in environment.KNOWN_VARIABLES else "")

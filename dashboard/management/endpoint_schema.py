@@ -1,7 +1,7 @@
-"""The JSON Schema from which the front end's REST types are generated. ``make schemas`` writes it.
+"""Build the JSON Schema from which the front end's REST types are generated. ``make schemas`` runs this module.
 
-It is the OpenAPI document in a form that json-schema-to-typescript understands: the root maps each HTTP method and path
-to the types of its request and response.
+The schema is the OpenAPI document, converted to a form that json-schema-to-typescript understands. Its root maps each
+HTTP method and path to the types of the request and the response.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from zkbridge.protocol.schema import drop_null
 
 Schema = dict[str, Any]
 
-# Maps OpenAPI's parameter locations to the options of `ApiClient.request`.
+# Maps OpenAPI's parameter locations to the option names of the front end's `ApiClient.request`.
 PARAMETER_OPTIONS = {"path": "params", "query": "query"}
 
 
@@ -30,8 +30,8 @@ def build_schema(openapi: Schema) -> Schema:
     definitions = dict(sorted(openapi["components"]["schemas"].items()))
     for definition in definitions.values():
         for field in definition.get("properties", {}).values():
-            # msgspec omits a field whose default is null instead of sending null, so remove null from its type. This
-            # doesn't affect Pydantic fields, which can be null but declare no null default.
+            # If a field defaults to null, msgspec omits the field rather than sending null, so remove null from its
+            # type. Nullable Pydantic fields are unaffected, because their schemas declare no null default.
             if "default" in field:
                 drop_null(field)
     return {"title": "Endpoints", **_simplify({**root, "definitions": definitions})}
@@ -71,7 +71,7 @@ def _object(properties: dict[str, Schema], required: list[str] | None = None) ->
 def _simplify(node: Any) -> Any:
     """Convert to JSON Schema draft 7 and forbid additional properties.
 
-    Descriptions and titles are dropped. Each title would become a TypeScript type alias.
+    Descriptions are dropped. Titles are dropped too, because each one would become a TypeScript type alias.
     """
     if isinstance(node, list):
         return [_simplify(item) for item in node]

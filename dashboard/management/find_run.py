@@ -12,10 +12,14 @@ from zkbridge.launcher.run_dir import find_web_dirs
 
 
 class RunCommand(ZooscopeCommand):
-    """A command that uses the instance in ZOOSCOPE_STATE_DIR, or else the only instance in ZOOSCOPE_HOME."""
+    """A command that works on the state directory of an existing Zooscope instance.
 
-    # Don't check for unknown variables. The file given to `serve --config` can name additional variables, and these
-    # commands don't have that file.
+    If ZOOSCOPE_STATE_DIR is not set, the command searches ZOOSCOPE_HOME, preferring running instances to stopped ones.
+    It fails if the choice is ambiguous.
+    """
+
+    # Don't check for unknown environment variables. The file passed to `serve --config` can refer to additional
+    # variables, and these commands don't read that file.
     checks_environment = False
 
     def execute(self, *arguments: Any, **options: Any) -> str | None:

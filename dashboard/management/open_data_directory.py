@@ -1,4 +1,4 @@
-"""``zooscope datadir open``. Unlike the other actions of that command, it needs Django's settings."""
+"""The ``zooscope datadir open`` command. It is the only ``datadir`` subcommand that needs Django's settings."""
 
 import os
 from pathlib import Path
@@ -21,8 +21,8 @@ from zkbridge.protocol.clusters import (
     reject_cluster_variables,
 )
 
-# These variables are rejected, because they would let the users of an existing installation sign in and read the
-# files, which bypass ACLs.
+# These variables are rejected, because they would let the users of an existing Zooscope installation sign in. Those
+# users could then read every znode, because ACLs are not enforced on the files of a data directory.
 SIGN_IN_VARIABLES = (DATABASE_VARIABLE, "ZOOSCOPE_OIDC_ISSUER", "ZOOSCOPE_AUTH_PROXY_USER_HEADER")
 
 

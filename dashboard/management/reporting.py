@@ -1,4 +1,4 @@
-"""Shared parts of the commands that run once, print a report, and need no settings."""
+"""Helpers for the commands that print a report and exit. These commands do not need Django's settings."""
 
 from __future__ import annotations
 
@@ -16,14 +16,15 @@ EXIT_INTERRUPTED = 128 + signal.SIGINT
 MAX_REPORT_WIDTH_CHARS = 100
 STDOUT_DESCRIPTOR = 1
 
-# How often progress is shown. A terminal overwrites one line. A log gets a new line each time, so it is updated less.
+# How often progress is shown. On a terminal, each update overwrites the previous one. In a log, each update adds a
+# line, so updates are less frequent.
 TERMINAL_PROGRESS_INTERVAL_SECONDS = 0.25
 LOG_PROGRESS_INTERVAL_SECONDS = 2.0
 
 
 class ReportCommand(ZooscopeCommand):
     def run_from_argv(self, argv: list[str]) -> None:
-        """Parse the arguments and run. Django's implementation would load the settings and close the databases."""
+        """Parse the arguments and run the command. Unlike Django's version, this uses no settings or databases."""
         parser = self.create_parser(argv[0], argv[1])
         parser.called_from_command_line = True  # Print usage errors instead of raising them.
         self.handle(**vars(parser.parse_args(argv[2:])))
@@ -36,11 +37,12 @@ def get_report_width() -> int:
 def write_report(report: str) -> None:
     """Write to standard output in UTF-8, regardless of the locale. Exit on any write error except a broken pipe."""
     try:
-        # Bypass `sys.stdout`. After a failed write, it would fail again at exit, which changes the exit status.
+        # Bypass `sys.stdout`. After a failed write, Python would fail again when it flushes `sys.stdout` at exit, and
+        # that second failure would change the exit status.
         with open(STDOUT_DESCRIPTOR, "w", encoding="utf-8", errors="backslashreplace", closefd=False) as output:
             print(report, file=output)
     except BrokenPipeError:
-        pass  # A reader such as `head` has seen enough. The findings still decide the exit status.
+        pass  # A reader such as `head` has closed the pipe. The exit status still depends only on the findings.
     except OSError as error:
         print(f"Cannot write the report: {error.strerror}.", file=sys.stderr)
         raise SystemExit(EXIT_ERROR) from None

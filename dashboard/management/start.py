@@ -65,7 +65,10 @@ class SiteCommand(ZooscopeCommand):
         add_address_arguments(parser)
 
     def prepare(self, **_: Any) -> SiteFactory:
-        """Validate all options and return the site's factory, before any file is created or process is stopped."""
+        """Validate all options and return a function that creates the site.
+
+        This method runs before the command creates any files or stops any leftover processes.
+        """
         raise NotImplementedError
 
     def handle(self, *, host: str, port: str, **arguments: Any) -> None:
@@ -77,8 +80,8 @@ class SiteCommand(ZooscopeCommand):
                 urls.validate_prefix(settings.PREFIX)
             create_site = self.prepare(**arguments)
             requested_port = read_port(port)
-            # If the user chose a port, don't fall back to the next free one. Users and tokens are stored per port, so
-            # they would appear to be lost.
+            # If the chosen port is taken, don't fall back to the next free one. Each port has its own state directory,
+            # so existing accounts and tokens would be missing on another port.
             is_port_chosen = options.read_text("--port", port) or settings.URL
             is_port_fixed = self.has_persistent_state and is_port_chosen
             has_configured_origins = settings.URL or os.environ.get("ZOOSCOPE_ORIGINS")
@@ -114,7 +117,7 @@ class SiteCommand(ZooscopeCommand):
 
 
 def add_option(parser: CommandParser, flag: str, metavar: str, summary: str, default: object = None) -> None:
-    """Add a flag that falls back to its ``ZOOSCOPE_`` variable. ``default`` only appears in the help."""
+    """Add a flag that can also be set with a ``ZOOSCOPE_`` variable. ``default`` is used only in the help text."""
     notes = [] if default is None else [f"default: {default}"]
     notes.append(f"env: {options.get_variable_name(flag)}")
     parser.add_argument(flag, default="", metavar=metavar, help=f"{summary} ({'; '.join(notes)})")
@@ -245,7 +248,7 @@ def reject_cluster_options(arguments: Mapping[str, Any], overriding_flag: str) -
 
 
 def select_clusters(**arguments: Any) -> tuple[Cluster, ...]:
-    """Return the clusters of `read_clusters`, after validating all their settings."""
+    """Read the clusters with `read_clusters`, validate their settings, and return them."""
     file, selected = read_clusters(**arguments)
     for cluster in selected:
         validate_cluster(cluster, file)
@@ -296,7 +299,7 @@ def build_monitoring_config(cluster: Cluster) -> MonitoringConfig:
 
 
 def build_history_config(cluster: Cluster, data_dir: str) -> HistoryConfig:
-    """Build the settings of the history, which is stored under ``history_dir`` or else under ``data_dir``."""
+    """Build the history settings. The history is stored under ``data_dir`` unless ``cluster.history_dir`` is set."""
     directory = ""
     if cluster.history_dir:
         directory = str(get_history_directory(cluster.history_dir, cluster.name))
@@ -350,7 +353,7 @@ def validate_cluster(cluster: Cluster, file: str) -> None:
 
 @contextlib.contextmanager
 def _locate_errors(cluster: Cluster, file: str) -> Iterator[None]:
-    """Convert an error in a setting to a `ConfigError` that names its location."""
+    """Convert an error in a setting to a `ConfigError` that says where the setting is defined."""
     try:
         yield
     except connect_string.ConnectStringError as error:

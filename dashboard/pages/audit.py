@@ -29,7 +29,10 @@ def _text_input(placeholder: str = "") -> forms.TextInput:
 
 
 class FilterForm(forms.Form):
-    """The filters and the page cursor. `search.search` validates paths and times, as it does for the API."""
+    """The audit log filters and the pagination cursor.
+
+    This form does not validate paths and times. `dashboard.audit.search` does that for both this page and the API.
+    """
 
     user = forms.CharField(required=False, widget=_text_input())
     action = forms.ChoiceField(required=False, choices={"": "All"} | {action: action for action in ACTIONS})
@@ -72,7 +75,7 @@ def _build_row(entry: AuditEntry) -> dict[str, Any]:
     return {
         "entry": entry,
         "session_name": response.get("name", "") if entry.action.startswith("session.") else "",
-        # The target of a link action already names both endpoints.
+        # For an action on a network link, the entry's target already names both ends of the link.
         "destination": "" if entry.action.startswith("link.") else entry.parameters.get("to", ""),
         "parameters": _format_json(entry.parameters),
         "error": problem.get("message", ""),

@@ -1,4 +1,4 @@
-"""Build each cluster's Prometheus metrics from its topic snapshots."""
+"""Build each cluster's Prometheus metrics from the current values of its topics, called "snapshots" here."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
@@ -18,8 +18,8 @@ SESSIONS_TOPIC = "sessions?limit=1"
 
 TOPICS = ("status", "ensemble", "alerts", "groups", "health", SESSIONS_TOPIC)
 
-# Cardinality limits per cluster. Applications are ranked by kind, and then by how long their leader has been known, so
-# that new applications do not displace existing series.
+# Cardinality limits per cluster. Applications are ranked by kind, and then by the start of their first recorded leader
+# term. This keeps a new application from displacing the series of an older one of the same kind.
 MAX_LABELED_SERVERS = 64
 MAX_LABELED_APPLICATIONS = 64
 
@@ -172,7 +172,7 @@ def _add_applications(metrics: _MetricBuilder, cluster: str, groups: Groups) -> 
 
 
 def _add_health(metrics: _MetricBuilder, cluster: str, health: Health) -> None:
-    """Count the findings per check. Subjects are not labels, because their number is unbounded."""
+    """Count the findings per check. A finding's subject is not a label, because its cardinality is unbounded."""
     findings = health.findings.values()
     active = Counter((finding.check, finding.severity) for finding in findings if finding.silence is None)
     silenced = Counter(finding.check for finding in findings if finding.silence is not None)

@@ -9,7 +9,7 @@ from django.views.decorators.http import require_safe
 
 from dashboard.core import clusters, database
 
-# How long a new web process waits for a bridge's first frame.
+# How long a health check waits for the first message from a bridge if the web process has only just started.
 BRIDGE_TIMEOUT_SECONDS = 2.0
 
 DATABASE_TIMEOUT_SECONDS = 2.0
@@ -25,7 +25,7 @@ async def liveness_view(request: HttpRequest) -> JsonResponse:
 async def readiness_view(request: HttpRequest) -> JsonResponse:
     """Return 503 only if the database is unusable.
 
-    A missing bridge does not fail the check, because the pages must stay reachable to report it.
+    The check passes even if a bridge is down, because the dashboard must stay reachable to tell users about the outage.
     """
     public_hubs = [(cluster, hub) for cluster, hub in clusters.get_hubs(request) if not cluster.private]
     database_state, *states = await asyncio.gather(
@@ -58,7 +58,7 @@ HEALTH_VIEWS = {"/livez": liveness_view, "/readyz": readiness_view, "/healthz": 
 
 
 class DatabaseCheck:
-    """Share one database check among concurrent requests, since the endpoint is unauthenticated."""
+    """Share one database check among concurrent requests, so that anonymous clients cannot overload the database."""
 
     def __init__(self) -> None:
         self._pending: asyncio.Future[str] | None = None
@@ -66,7 +66,7 @@ class DatabaseCheck:
     async def get_state(self) -> str:
         """Return "up", "not migrated" or "down"."""
         if self._pending is None or self._pending.done():
-            # The check can block for a long time, so it must not occupy the thread that requests share.
+            # The check can block for a long time, so it must not run in Django's shared thread for sync code.
             self._pending = asyncio.ensure_future(sync_to_async(_check_database, thread_sensitive=False)())
         try:
             return await asyncio.wait_for(asyncio.shield(self._pending), DATABASE_TIMEOUT_SECONDS)

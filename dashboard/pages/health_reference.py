@@ -1,4 +1,7 @@
-"""/health/reference: the documentation that findings link to, served locally so that it works without the internet."""
+"""/health/reference: the documentation of the health checks.
+
+Health findings link to this page. It is served locally so that the links work without internet access.
+"""
 
 from django.conf import settings
 from django.http import HttpRequest, HttpResponse

@@ -1,6 +1,7 @@
 """/metrics, in the Prometheus text format. Requires the ``metrics.read`` permission.
 
-Each scrape subscribes to the topics for a few seconds, so values are current and nothing is computed between scrapes.
+Each scrape subscribes to the topics that it needs for a few seconds. The values are therefore current, and the bridge
+does not have to compute them between scrapes.
 """
 
 from __future__ import annotations
@@ -84,7 +85,7 @@ def _count_calls(counters: HubCounters) -> dict[tuple[str, str], int]:
 
 @require_safe
 async def metrics_view(request: HttpRequest) -> HttpResponse:
-    """Serve the metrics of all clusters that the user can read or, under /c/NAME, of that cluster only."""
+    """Serve the metrics of every cluster that the user can read. /c/NAME/metrics serves only the cluster NAME."""
     try:
         hubs = await _filter_permitted(await _authenticate(request), clusters.get_hubs(request))
     except RequestError as error:
@@ -137,7 +138,7 @@ async def _filter_permitted(user: User, hubs: Hubs) -> Hubs:
 
 
 def _error_response(error: RequestError) -> HttpResponse:
-    """Respond in plain text, which scrapers display in their list of targets."""
+    """Build an error response in plain text, so that a scraper can display the message in its list of targets."""
     problem = error.problem
     text = f"{problem.message} {problem.hint}\n"
     response = HttpResponse(text, content_type="text/plain; charset=utf-8", status=errors.HTTP_STATUS[problem.code])

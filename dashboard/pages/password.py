@@ -27,7 +27,7 @@ TEMPLATE_NAME = "pages/password.html"
 async def password_view(
     request: HttpRequest, user: SignedInUser, cluster_permissions: ClusterPermissions
 ) -> HttpResponse:
-    """Serve `PasswordChangeView` within the same limits on password attempts as the login form."""
+    """Serve `PasswordChangeView`, and apply the login form's rate limits to password attempts."""
     context = await get_page_context(request, user, cluster_permissions)
     context["tokens"] = [token async for token in api_tokens.active_tokens(user).order_by("-id")]
     if not user.has_usable_password():
@@ -60,7 +60,7 @@ class PasswordChangeView(auth_views.PasswordChangeView):
         return self.render_to_response(self.get_context_data(form=form), status=400)
 
     def form_valid(self, form: PasswordChangeForm) -> HttpResponse:
-        """Save and audit the change, keep this session under a new key, and end the user's other sessions."""
+        """Save and audit the new password, rotate the current session's key, and end the user's other sessions."""
         request = self.request
         user = form.save(commit=False)
         password_attempts.refund(request, user.get_username())

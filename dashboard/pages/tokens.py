@@ -27,7 +27,10 @@ PERMISSION_GROUPS = (
 
 
 class TokenForm(forms.Form):
-    """A new token. `api_tokens.create` checks the limits, which also apply to the API and the command line."""
+    """The form for creating an API token.
+
+    Limits such as the maximum lifetime are enforced by `api_tokens.create`, which the API and the CLI also use.
+    """
 
     name = forms.CharField(
         max_length=api_tokens.MAX_NAME_LENGTH,
@@ -73,7 +76,8 @@ async def tokens_view(
 async def revoke_view(
     request: HttpRequest, user: SignedInUser, cluster_permissions: ClusterPermissions, id: int
 ) -> HttpResponse:
-    await sync_to_async(api_tokens.revoke)(user, id, user.get_username())  # An inactive token is not an error.
+    # Revoking a token that is already inactive is not an error.
+    await sync_to_async(api_tokens.revoke)(user, id, user.get_username())
     return HttpResponseRedirect(reverse("tokens"), status=303)
 
 

@@ -1,4 +1,7 @@
-"""/users: manage users and their access. ``?user=ann`` shows one user, and ``?group=viewers`` one group."""
+"""The /users page, where administrators manage users and their permissions.
+
+``/users?user=ann`` shows one user, and ``/users?group=viewers`` shows one group.
+"""
 
 from typing import Any
 from urllib.parse import urlencode
@@ -23,7 +26,10 @@ from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
 
 class UserActionForm(forms.Form):
-    """Validates every form on the page. `UserAdministration.perform` checks which parameters an action needs."""
+    """The fields of all the forms on the page.
+
+    The parameters are optional here, because `UserAdministration.perform` checks that an action has those it needs.
+    """
 
     action = forms.ChoiceField(choices={action: action for action in administration.ACTIONS})
     force = forms.BooleanField(required=False)
@@ -102,7 +108,7 @@ async def _render_page(
 
 
 def _group_grantable_permissions(admin: UserAdministration) -> list[tuple[str, list[str]]]:
-    """Group the permissions that the administrator can grant as (heading, permissions)."""
+    """Return the permissions that the administrator can grant, as a list of (heading, permissions) pairs."""
     own_permissions = {name for name, _, _ in admin.grant_set.grants}
     grantable = [name for name in (*PERMISSIONS, VIEW) if name in own_permissions]
     groups = []

@@ -1,4 +1,4 @@
-"""The HTML shell of the live pages, and helpers for the server-rendered pages."""
+"""Views that serve the single-page application and the phone page, and helpers for server-rendered pages."""
 
 from __future__ import annotations
 
@@ -57,7 +57,10 @@ async def phone_view(request: HttpRequest) -> HttpResponse:
 
 @require_safe
 async def phone_invite_view(request: HttpRequest, token: str) -> HttpResponse:
-    """Redeem an invite link on a phone. Serve the page without a redirect, because hundreds open it at once."""
+    """Sign in a classroom participant with an invite link, and serve the participant's page.
+
+    The page is served without a redirect to save a request, because hundreds of phones may open the link at once.
+    """
     return await access_links.handle_link(
         request,
         token,
@@ -130,13 +133,13 @@ async def get_page_context(
         assets = Assets()
     cluster = clusters.get_cluster(request)
     hub = getattr(request, "scope", {}).get("hub")
-    snapshots: dict[str, Any] = {}
+    topic_values: dict[str, Any] = {}
     if hub is not None and cluster_permissions.can_view:
-        snapshots = await hub.fetch_topics(("status",), STATUS_TIMEOUT_SECONDS)
+        topic_values = await hub.fetch_topics(("status",), STATUS_TIMEOUT_SECONDS)
     return {
         "assets": assets,
         "title": cluster.title if cluster_permissions.can_view else "",
-        "has_lab": snapshots.get("status", {}).get("lab", False),
+        "has_lab": topic_values.get("status", {}).get("lab", False),
         "username": user.get_username(),
         "role": permissions.get_role(user, cluster_permissions),
         "has_password": user.has_usable_password(),

@@ -1,4 +1,4 @@
-"""``zooscope bridge``: the process that mirrors a cluster and streams it to web processes."""
+"""``zooscope bridge``: the process that mirrors a cluster and streams its state to the web processes."""
 
 import argparse
 import asyncio
@@ -51,10 +51,11 @@ class Command(ZooscopeCommand):
             help="directory for the history and the alert state, unless the cluster has a history_dir",
         )
         start.add_cluster_arguments(parser)
-        # Only the launcher passes these: the demo's run directory, and the tracing proxy's address and socket.
+        # Internal options that only the launcher passes. --lab is the demo's run directory, and --trace is the address
+        # and the Unix socket of the tracing proxy.
         parser.add_argument("--lab", type=Path, help=argparse.SUPPRESS)
         parser.add_argument("--trace", nargs=2, help=argparse.SUPPRESS)
-        # The dataDir, the dataLogDir and the memory limit of ``datadir open``.
+        # Internal options for ``zooscope datadir open``. --offline is the dataDir followed by the dataLogDir.
         parser.add_argument("--offline", nargs=2, type=Path, help=argparse.SUPPRESS)
         parser.add_argument("--max-memory-mb", type=int, default=0, help=argparse.SUPPRESS)
 
@@ -149,7 +150,7 @@ def _load_lab_extension(run_dir: Path) -> Extension:
 def _load_offline_extension(
     data_dir: Path, log_dir: Path, max_memory_mb: int, config: BridgeConfig
 ) -> tuple[Extension, BridgeConfig]:
-    # Imported here so that a production bridge does not load the file readers.
+    # Imported here so that a production bridge does not load the code that reads data directories.
     from zkbridge.datadir import files
     from zkbridge.offline.extension import OfflineExtension, build_history_config
 

@@ -1,4 +1,7 @@
-"""``zooscope datadir``: work with the files of a ZooKeeper server. It runs without Django's settings."""
+"""``zooscope datadir``: check, browse or recover the snapshots and transaction logs of a ZooKeeper server.
+
+Only the ``open`` action loads Django's settings.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +45,7 @@ from zkbridge.protocol.clusters import DEFAULT_JUTE_MAXBUFFER_BYTES, JUTE_MAXBUF
 DEFAULT_MAX_MEMORY_MB = 4_000
 MEMORY_MB_RANGE = range(100, 10_000_001)
 
-# Receives the parsed options as keyword arguments, and returns the exit status.
+# An action receives the parsed options as keyword arguments and returns the exit status.
 Action = Callable[..., int]
 
 
@@ -184,7 +187,7 @@ def _parse_version(text: str) -> Version:
 
 
 def _parse_zxid(text: str) -> int:
-    # Without the prefix, a zxid from a file name could be mistaken for a decimal number.
+    # Require the 0x prefix. Otherwise, a hexadecimal zxid copied from a file name could be mistaken for decimal.
     if not re.fullmatch("0x[0-9a-fA-F]{1,16}", text):
         raise argparse.ArgumentTypeError(f"expected a hexadecimal number that starts with 0x, not {text[:40]!r}")
     return int(text, 16)
@@ -220,7 +223,7 @@ def _check(*, paths: list[Path], log_paths: list[Path], report_format: str, max_
         raise OptionError("Specify --log-dir once for each directory, in the same order.")
     settings = _read_settings(**options)
     directories = [locate(path, log_path) for path, log_path in zip_longest(paths, log_paths)]
-    with _monitor(max_memory_mb) as on_progress:
+    with _track_progress_and_memory(max_memory_mb) as on_progress:
         reports = [
             check(directory, settings, _add_prefix(f"{directory.path}: ", on_progress)) for directory in directories
         ]
@@ -262,14 +265,14 @@ def _recover(
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         if signal.getsignal(signal_number) is not signal.SIG_IGN:
             signal.signal(signal_number, signal.default_int_handler)
-    with _monitor(max_memory_mb) as on_progress:
+    with _track_progress_and_memory(max_memory_mb) as on_progress:
         recovery = recover(locate(path, log_dir), output, recovery_options, _read_settings(**options), on_progress)
     write_report(format_recovery(recovery, get_report_width()))
     return 0
 
 
 @contextlib.contextmanager
-def _monitor(max_memory_mb: str) -> Iterator[ProgressCallback]:
+def _track_progress_and_memory(max_memory_mb: str) -> Iterator[ProgressCallback]:
     """Yield a callback that shows progress and enforces the memory limit."""
     limit_mb = parse_integer("--max-memory-mb", max_memory_mb, MEMORY_MB_RANGE)
     progress = Progress()

@@ -42,7 +42,7 @@ class Command(SiteCommand):
         advice = "Unset it, or use 'zooscope serve'."
         if os.environ.get("ZOOSCOPE_CONFIG", "").strip():
             raise ConfigError(f"ZOOSCOPE_CONFIG would have no effect in the demo. {advice}")
-        # Reject all cluster settings except the preview size, which is the only one that the demo applies.
+        # The preview size is the only cluster setting that the demo supports, so reject all others.
         reject_cluster_variables({**os.environ, "ZOOSCOPE_PREVIEW_BYTES": ""}, "in the demo", advice)
         servers = options.read_integer("--servers", arguments["servers"], ENSEMBLE_SIZES, DEFAULT_SERVERS)
         nodes = options.read_integer("--nodes", arguments["nodes"], range(MAX_NODES + 1), DEFAULT_NODES)

@@ -1,4 +1,7 @@
-"""``zooscope doctor``: run the health checks once. It works without Django's settings, and writes no files."""
+"""``zooscope doctor``: run the health checks once and print a report.
+
+The command does not need Django's settings and does not write any files.
+"""
 
 from __future__ import annotations
 
@@ -102,7 +105,8 @@ def _select_cluster(*, config: str, cluster: str, zookeeper: str, jute_maxbuffer
 
 
 async def _run_checks(cluster: Cluster, scans: list[ScanName]) -> Health:
-    # The learner is left out even if it is configured, because the leader would count it as a member.
+    # Do not connect to the leader as a learner, even if the cluster is configured for that. The leader would count the
+    # learner as a member of the ensemble.
     config = ConnectionConfig(
         hosts=parse_connect_string(cluster.zookeeper),
         tls=TlsContext(cluster.tls) if cluster.tls is not None else None,

@@ -60,7 +60,7 @@ class Command(RunCommand):
         if migrate:
             call_command("migrate", interactive=False, verbosity=0)
         state_dir.prepare(settings.STATE_DIR, settings.SECRET_KEY_FILE)
-        settings.SECRET_KEY = settings.SECRET_KEY_FILE.read_text().strip()  # prepare() may have just generated it.
+        settings.SECRET_KEY = settings.SECRET_KEY_FILE.read_text().strip()  # prepare() may have created a new key.
         try:
             with transaction.atomic():
                 if revoke:

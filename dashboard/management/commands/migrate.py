@@ -1,7 +1,7 @@
-"""``zooscope migrate``: create the state directory, run Django's migrations, and install the triggers.
+"""``zooscope migrate``: create the state directory, run Django's migrations, and install the database triggers.
 
-The triggers are installed every time, because SQLite alters a table by recreating it without its triggers. A lock
-serializes concurrent runs, so only the first one applies migrations.
+The triggers are reinstalled on every run, because a migration on SQLite may recreate a table, which drops its triggers.
+A lock serializes concurrent runs, so only the first run applies migrations.
 """
 
 import argparse
@@ -38,8 +38,8 @@ class Command(ZooscopeCommand, migrate.Command):
             options["help"] = CHECK_HELP if "--check" in names else argparse.SUPPRESS
             return add_argument(*names, **options)
 
-        # Hide all options of Django's migrate command from --help, except --check. suppressed_base_arguments can't do
-        # this, because it covers only the options that all commands share.
+        # Of the options of Django's migrate command, show only --check in the help. Django's suppressed_base_arguments
+        # can't hide the others, because it covers only the options that all commands share.
         super().add_arguments(cast(CommandParser, SimpleNamespace(add_argument=add_hidden_argument)))
 
     def handle(self, *arguments: Any, **options: Any) -> None:

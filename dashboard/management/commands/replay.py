@@ -37,7 +37,7 @@ class Command(ZooscopeCommand):
         except OSError as error:
             subject = error.filename or f"Port {port}"
             raise CommandError(f"{subject}: {error.strerror}.") from None
-        # Restore the default SIGINT handler, because shells ignore SIGINT in background jobs.
+        # Restore the default SIGINT handler, because a shell may start a background job with SIGINT ignored.
         signal.signal(signal.SIGINT, signal.default_int_handler)
         with server:
             self.stdout.write(f"http://127.0.0.1:{server.server_port}/")

@@ -22,7 +22,10 @@ SCENARIOS_BY_NAME = {scenario.name: scenario for scenario in SCENARIOS}
 
 
 class ScenarioBatch(NamedTuple):
-    """Scenarios that run on the same lab. ``demo_socket`` is the demo's bridge socket, or "" for a temporary lab."""
+    """Scenarios that run on the same lab.
+
+    ``demo_socket`` is the path of the running demo's bridge socket. It is empty if a temporary lab must be started.
+    """
 
     server_count: int
     scenarios: list[Scenario]
@@ -81,7 +84,11 @@ class Command(ZooscopeCommand):
             self.stdout.write(f"               {scenario.summary}")
 
     def _plan_batches(self, scenarios: list[Scenario], new_lab: bool) -> list[ScenarioBatch]:
-        """Assign scenarios to the running demo if it has a suitable size. Group the rest by the lab size they need."""
+        """Split the scenarios into batches, one per lab.
+
+        A scenario runs on the demo if one is running with a suitable number of servers. The remaining scenarios are
+        grouped by the number of servers that they need.
+        """
         batches: list[ScenarioBatch] = []
         on_demo: list[Scenario] = []
         demo = None if new_lab else _find_running_demo()

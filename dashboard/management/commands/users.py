@@ -147,7 +147,7 @@ def _format_grant(permission: str, path: str, cluster: str) -> str:
 def _read_password(file: str) -> str:
     """Read a password from a file, standard input or a prompt.
 
-    There is no option for the password itself, because ``ps`` would show it.
+    The password cannot be passed as a command-line argument, because it would be visible in the output of ``ps``.
     """
     if file and file != "-":
         try:

@@ -1,4 +1,7 @@
-"""``zooscope web``: run only the web process, under a service manager. ``serve`` starts its own."""
+"""``zooscope web``: run only the web process, for use with a service manager.
+
+This command is not needed with ``zooscope serve``, which starts its own web process.
+"""
 
 import os
 from typing import Any
