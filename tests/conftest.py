@@ -16,14 +16,14 @@ from zkbridge.launcher import readiness
 settings.register_profile("zooscope", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("zooscope")
 
-# Each xdist worker has its own port range, followed by an equally large range for the commands that it starts. With a
-# shared range, a worker could take the port of a server that another worker has just killed.
+# Each xdist worker has its own port range. Otherwise, one worker could take the port of a server that another worker
+# has just killed and will restart. After each worker's range, an equally large range is reserved for its subprocesses.
 PORTS_PER_WORKER = 1_000
 
-# The tests in each of these directories share a demo, so they must run in one worker.
+# The tests in each of these directories share one ``zooscope demo`` instance, so they must run in the same worker.
 SHARED_DEMO_DIRS = ("tests/browser/", "tests/integration/lab/")
 
-# The slowest directories, which are started first.
+# The directories with the slowest tests. These tests run first.
 SLOW_DIRS = (*SHARED_DEMO_DIRS, "tests/soak/", "tests/integration/")
 
 
@@ -47,7 +47,10 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
-    """Run tests that share servers in the same worker: the tests of one file, or of one of `SHARED_DEMO_DIRS`."""
+    """Assign tests that share servers to the same worker.
+
+    Tests are grouped by file, except in `SHARED_DEMO_DIRS`, where they are grouped by directory.
+    """
     from xdist.scheduler import LoadScopeScheduling
 
     class SharedServerScheduling(LoadScopeScheduling):
@@ -63,10 +66,10 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
 def initial_rows(
     django_test_environment: None, django_db_modify_db_settings: None, django_db_blocker: Any
 ) -> dict[str, list[Any]]:
-    """Create the test database, and return the rows that the migrations inserted, by table.
+    """Create the test database, and return a mapping from each table to the rows that the migrations inserted.
 
-    The audit log's triggers are dropped so that the table can be emptied between tests. Tests of the triggers recreate
-    them.
+    The audit log's triggers are dropped so that its table can be emptied between tests. Tests that need the triggers
+    must install them again.
     """
     from django.db import connection
     from django.test.utils import setup_databases
@@ -82,7 +85,7 @@ def initial_rows(
             for table in connection.introspection.django_table_names(only_existing=True, include_views=False):
                 cursor.execute(f"SELECT * FROM {table}")
                 rows_by_table[table] = cursor.fetchall()
-    del rows_by_table[revision.TABLE]  # The revision must never decrease.
+    del rows_by_table[revision.TABLE]  # Never reset this table, because its counter must not decrease.
     return rows_by_table
 
 
@@ -90,7 +93,7 @@ def initial_rows(
 def database(initial_rows: dict[str, list[Any]], django_db_blocker: Any) -> Iterator[None]:
     """Give database access to tests whose code uses its own threads and transactions.
 
-    This replaces ``transactional_db``, whose cleanup recreates all permissions and takes longer than most tests.
+    This fixture replaces ``transactional_db``, whose cleanup recreates all permissions and is slower than most tests.
     """
     from django.db import connection, transaction
 

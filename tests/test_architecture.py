@@ -1,4 +1,4 @@
-"""Enforce the layers of docs/development/architecture.md."""
+"""Enforce the import rules described in docs/development/architecture.md."""
 
 from __future__ import annotations
 
@@ -159,7 +159,7 @@ def read_imports(file: Path) -> set[str]:
         if isinstance(statement, ast.Import):
             imports.update(alias.name for alias in statement.names)
         elif isinstance(statement, ast.ImportFrom):
-            assert statement.level == 0, f"{file}: relative import"
+            assert statement.level == 0, f"{file} must not use relative imports"
             module = statement.module or ""
             for alias in statement.names:
                 submodule = f"{module}.{alias.name}"
@@ -168,7 +168,7 @@ def read_imports(file: Path) -> set[str]:
 
 
 def find_imports(importers: Iterable[str], targets: Iterable[str]) -> list[tuple[str, str]]:
-    """Return each import from a module within ``importers`` of a module within ``targets``."""
+    """Return each (module, imported module) pair in which a module in ``importers`` imports one in ``targets``."""
     return [
         (module, imported)
         for module, file in MODULES.items()

@@ -1,4 +1,7 @@
-"""Tests for the benchmark summaries and the runner's handling of failures and interruptions."""
+"""Tests for the benchmark summaries and the runner's handling of failures and interruptions.
+
+A "part" is one benchmark. It is a generator that yields the metrics of one round per iteration.
+"""
 
 from __future__ import annotations
 

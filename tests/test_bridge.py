@@ -20,7 +20,7 @@ from zkbridge.runtime.connection import ConnectionConfig
 
 ROOT = Path(__file__).parent.parent
 
-# Load what the processes of "zooscope serve" load, and print the lab modules among them.
+# This script imports the same modules as "zooscope serve" and its subprocesses, then prints any lab modules it loaded.
 LIST_LAB_MODULES = """
 import sys
 from pathlib import Path
@@ -56,12 +56,12 @@ def test_serve_does_not_import_the_lab(tmp_path: Path) -> None:
     assert result.stdout == "[]\n", result.stderr
 
 
-async def test_every_command_has_a_handler_in_the_lab(config: BridgeConfig, tmp_path: Path) -> None:
+async def test_bridge_with_a_lab_handles_every_command(config: BridgeConfig, tmp_path: Path) -> None:
     description = LabDescription("demo", 1_000, "host", (), str(tmp_path / "records"), str(tmp_path / "supervisor"))
     assert Bridge(config, LabExtension(description)).services.dispatcher.handlers.keys() == COMMANDS.keys()
 
 
-async def test_only_lab_commands_lack_a_handler_without_the_lab(config: BridgeConfig) -> None:
+async def test_bridge_without_a_lab_handles_all_but_the_lab_commands(config: BridgeConfig) -> None:
     handlers = Bridge(config).services.dispatcher.handlers
     prefixes = {name.partition(".")[0] for name in COMMANDS.keys() - handlers.keys()}
     assert prefixes == {"node", "server", "link", "lab", "scenario", "workload", "participant", "classroom"}
@@ -75,7 +75,7 @@ def test_lab_profile_omits_hidden_groups() -> None:
     assert (profile.election, profile.registry) == ("", "/registry")
 
 
-async def test_failed_task_stops_the_bridge_after_shutdown_and_cleanup(config: BridgeConfig) -> None:
+async def test_shutdown_and_cleanup_hooks_run_when_a_task_fails(config: BridgeConfig) -> None:
     steps = []
 
     async def fail() -> None:
@@ -94,7 +94,7 @@ async def test_failed_task_stops_the_bridge_after_shutdown_and_cleanup(config: B
 
 
 async def test_acl_recheck_is_canceled_even_if_it_is_woken_at_the_same_time(config: BridgeConfig) -> None:
-    """Closing the session wakes the task. If that swallowed the cancellation, the process would never exit."""
+    """Closing the session wakes the task. If the task then missed its cancellation, the process would never exit."""
     published = Bridge(config).features.znodes.published
     task = asyncio.create_task(published._recheck_acls())
     await asyncio.sleep(0.01)

@@ -13,9 +13,9 @@ SOURCES = [
     if path.suffix in (".ts", ".html")
 ]
 DYNAMIC_CLASS_PREFIXES = ("is-", "on-")
-"""Classes that are built from a state, such as ``is-${state}``."""
+"""Prefixes of the class names that are built at run time, such as ``is-${state}``."""
 LIBRARY_CLASS_PREFIXES = ("u-", "cm-", "renderedMarkdown")
-"""Classes of uPlot, CodeMirror and Swagger UI."""
+"""Prefixes of the class names that uPlot, CodeMirror and Swagger UI use."""
 
 
 def find_class_names(sheet: str) -> set[str]:

@@ -1,4 +1,7 @@
-"""Test the assembled features: when topics are invalidated, and what the ``status`` and ``changes`` topics report."""
+"""Test the bridge's features together: when topics are invalidated, and what ``status`` and ``changes`` report.
+
+A "topic" is a value that browsers subscribe to. Its "stamp" is a counter that increases when the topic is invalidated.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ def get_stamp(cluster: SimulatedCluster, topic: str) -> int:
     return cluster.topics.stamp(parse_topic(topic))
 
 
-# The "search" topic is added by zkbridge.znodes.publishing.
+# The simulated cluster has no "search" topic, because zkbridge.znodes.publishing adds that topic separately.
 TOPICS = [name for name in TOPIC_PARAMETERS if name != "search"]
 
 
@@ -53,7 +56,7 @@ def test_reloaded_tree_shows_changes_missing_from_the_log() -> None:
     rate = cluster.value("status").rates
     cluster.notify_changes([ChangeEntry("gap", "/", cluster.now, is_overload=True), inferred])
     assert unlogged.path == "/a/new" and list(cluster.value("children?path=%2Fa").rows) == ["new", "old"]
-    assert cluster.value("status").rates == rate, "the time of an inferred change is not known"
+    assert cluster.value("status").rates == rate, "an inferred change has no known time, so it must not affect the rate"
 
 
 def test_summary_labels_counts_as_incomplete_after_a_bulk_load() -> None:
@@ -106,7 +109,7 @@ def test_reloading_the_tree_invalidates_all_paths_and_groups() -> None:
     assert all(new > old for old, new in zip(before, after, strict=True))
 
 
-def test_node_report_invalidates_the_rows_of_its_znodes() -> None:
+def test_lab_node_report_invalidates_the_rows_of_the_znodes_it_owns() -> None:
     cluster = SimulatedCluster(lab=True)
     cluster.put("/election/c_0000000000", owner=0x77)
     before = get_stamp(cluster, "children?path=%2Felection")
@@ -139,7 +142,7 @@ def test_status_counts_changes_per_second() -> None:
     assert cluster.value("status").rates == []
 
 
-def test_status_follows_the_session_while_there_is_a_quorum() -> None:
+def test_status_reflects_the_session_state_while_there_is_a_quorum() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     problem = Problem("lost", "The connection broke.")
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1, zxid=0x51, problem=problem), cluster.now)
@@ -147,7 +150,7 @@ def test_status_follows_the_session_while_there_is_a_quorum() -> None:
     assert (status.state, status.zxid, status.problem, status.lab) == ("stale", "0x51", problem, True)
 
 
-def test_status_shows_storage_problem_unless_the_session_has_one() -> None:
+def test_session_problem_takes_precedence_over_storage_problem_in_status() -> None:
     cluster = SimulatedCluster(lab=False)
     disk_full = Problem("not-recorded", "Changes are not being recorded: no space left on device.")
     before = get_stamp(cluster, "status")
@@ -161,7 +164,7 @@ def test_status_shows_storage_problem_unless_the_session_has_one() -> None:
     assert cluster.value("status").problem is None
 
 
-def test_no_quorum_requires_both_a_lost_session_and_failed_probes() -> None:
+def test_quorum_loss_is_reported_only_if_both_the_session_and_the_probes_fail() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.probe(s1="", s2="", s3="looking")
     assert cluster.value("status").state == "live"
@@ -184,9 +187,7 @@ def test_no_quorum_requires_both_a_lost_session_and_failed_probes() -> None:
         (Problem("no-quorum", "The server is up but has no quorum."), "no-quorum"),
     ],
 )
-def test_no_quorum_is_reported_before_the_first_connection_only_if_a_server_confirms_it(
-    problem: Problem | None, state: str
-) -> None:
+def test_quorum_loss_at_startup_requires_confirmation_from_a_server(problem: Problem | None, state: str) -> None:
     cluster = SimulatedCluster(lab=False, live=False)
     cluster.modes = {"1": "looking", "2": "", "3": ""}
     cluster.probe()
@@ -253,7 +254,7 @@ def test_untrusted_names_are_sanitized() -> None:
 
 
 def test_changes_show_authors_from_the_transaction_stream() -> None:
-    """Deletions are attributed too, although a watch reveals only an upper bound of their zxid."""
+    """Deletions also get an author, even though a watch reveals only an upper bound for the zxid of a deletion."""
     cluster = SimulatedCluster()
     cluster.put("/a", b"1")
     cluster.put("/a", b"2")
@@ -270,16 +271,19 @@ def test_changes_show_authors_from_the_transaction_stream() -> None:
     send_transaction(write_zxid, "data", 0x100000000000001)
     send_transaction(write_zxid + 2, "deleted", 0x200000000000002)
     unattributed = (format_hex(write_zxid + 5), False, "")
-    # The deletion stays unattributed until the stream passes its upper bound, because a later one could follow.
+    # The deletion has no author until the stream has passed the upper bound of its zxid. Until then, the stream could
+    # still deliver another deletion of the same znode.
     assert read_authors() == [(format_hex(write_zxid), True, "0x100000000000001"), unattributed]
     send_transaction(write_zxid + 6, "data", 3)
     assert read_authors()[1] == (format_hex(write_zxid + 2), True, "0x200000000000002")
     cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, write_zxid + 7))
     send_transaction(write_zxid + 7, "deleted", 0)
-    assert read_authors()[2] == (format_hex(write_zxid + 7), True, ""), "the server deleted it when its TTL expired"
+    assert read_authors()[2] == (format_hex(write_zxid + 7), True, ""), "a deletion by the server must have no author"
     cluster.inputs.transactions.send([TransactionGap(write_zxid + 7, write_zxid + 20)], "/app", cluster.now)
     cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, write_zxid + 15, is_zxid_certain=False))
-    assert read_authors()[3] == (format_hex(write_zxid + 15), False, ""), "a deletion in a gap has no known author"
+    assert read_authors()[3] == (format_hex(write_zxid + 15), False, ""), (
+        "a deletion in a stream gap must have no author"
+    )
 
 
 def test_changes_topic_lists_writes_from_before_the_bridge_started() -> None:

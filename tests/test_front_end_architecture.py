@@ -12,13 +12,13 @@ import pytest
 
 SOURCE_DIR = Path(__file__).parents[1] / "static/src"
 
-# Only the demo needs these features.
+# These features are loaded on demand, because only the demo needs them.
 ON_DEMAND_FEATURES = {"lab", "classroom"}
 
-# The code that connects `ON_DEMAND_FEATURES` to the application. It is also loaded on demand.
+# The directory with the code that connects `ON_DEMAND_FEATURES` to the application. This code is also loaded on demand.
 LAB_GLUE_DIR = Path("app/lab")
 
-# Matches a static import or re-export, or a dynamic import(), of a relative path.
+# Matches static imports, re-exports and dynamic import() calls. Only relative paths are matched.
 IMPORT_PATTERN = re.compile(
     r"""(?:^(?:import|export)\s+(?P<type_only>type\s)?(?:[^;"]*?\sfrom\s+)?|(?P<dynamic>import\())"(?P<target>\.[^"]*)\"""",
     re.MULTILINE,
@@ -55,7 +55,7 @@ def get_feature(module: Path) -> str | None:
 
 
 def test_modules_have_no_import_cycles(imports: list[Import]) -> None:
-    """Type-only imports are included. Dynamic imports are exempt, because lower layers use them to load higher ones."""
+    """Type-only imports count toward cycles. Dynamic imports do not, because they let lower layers load higher ones."""
     graph: graphlib.TopologicalSorter[Path] = graphlib.TopologicalSorter()
     for edge in imports:
         if not edge.is_dynamic:

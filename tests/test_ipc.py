@@ -27,13 +27,13 @@ async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> No
     await ipc.send(writer, await ipc.receive(reader, DECODER))
 
 
-async def test_oversized_message_is_rejected_from_its_header_alone() -> None:
+async def test_oversized_message_is_rejected_before_its_body_is_read() -> None:
     header = ipc.encode("x" * 100)[:4]
     with pytest.raises(msgspec.DecodeError, match="exceeds the limit"):
         await ipc.receive(create_reader(header), DECODER, max_bytes=50)
 
 
-async def test_message_of_another_type_is_rejected() -> None:
+async def test_message_of_an_unexpected_type_is_rejected() -> None:
     with pytest.raises(msgspec.DecodeError):
         await ipc.receive(create_reader(ipc.encode(7)), DECODER)
 

@@ -11,9 +11,9 @@ SECRET = "hunter2-token"  # noqa: S105
 
 
 class Receiver:
-    """An HTTP server that gives the scripted ``responses`` in order, and then responds with 200.
+    """An HTTP server that replies with each item of ``responses`` in turn, and with status 200 after that.
 
-    A scripted response is a status code, a URL to redirect to, 'hang' to stall, or 'break' to abort the connection.
+    Each item is a status code, a URL to redirect to, 'hang' to stall, or 'break' to abort the connection.
     """
 
     def __init__(self) -> None:

@@ -1,4 +1,4 @@
-"""A simulated cluster whose alert rules are evaluated."""
+"""A simulated cluster for testing alert rules."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class MonitoredCluster(SimulatedCluster):
         return self.features.alerts.monitor.alerts.drain_events()
 
     def report_probes(self, **fields: Any) -> None:
-        """Report a round of probes that includes metrics."""
+        """Report one probe result for each server, with the metrics given in ``fields``."""
         probes = [
             Probe(
                 Member(server_id, "h", 1),

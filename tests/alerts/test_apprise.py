@@ -1,4 +1,4 @@
-"""Apprise notifications: independent targets, escaped text, and secret URLs."""
+"""Tests for sending alerts through Apprise, including escaping untrusted text and keeping target URLs secret."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ async def test_failing_target_does_not_delay_others(caplog: pytest.LogCaptureFix
     assert caplog.records and SECRET not in caplog.text and SECRET not in str(statuses)
 
 
-async def test_send_test_goes_to_every_target_of_a_receiver() -> None:
+async def test_trial_notification_is_sent_to_every_target_of_a_receiver() -> None:
     receiver = Receiver()
     await receiver.start()
     unreachable_url = "json://127.0.0.1:1/"
@@ -98,7 +98,7 @@ async def test_email_is_sent_as_plain_text() -> None:
     mail = bytearray()
 
     async def serve_smtp(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Implement the minimum of SMTP."""
+        """Implement just enough of SMTP to receive a message."""
         writer.write(b"220 here\r\n")
         while line := await reader.readline():
             if line.upper() == b"DATA\r\n":
@@ -120,7 +120,7 @@ async def test_email_is_sent_as_plain_text() -> None:
 
 
 async def test_znode_name_cannot_mention_a_channel() -> None:
-    """Apprise sends Mattermost unescaped text. A zero-width space stops it from parsing a mention."""
+    """Apprise does not escape text for Mattermost, so Zooscope inserts a zero-width space to disable the mention."""
     receiver = Receiver()
     await receiver.start()
     text = "/a/@channel and /b<!here> have 1 member. Ask @ann or all@example.com."
@@ -155,7 +155,7 @@ def test_every_broadcast_mention_syntax_is_neutralized(mention: str) -> None:
     assert mention not in format_notification({**ALERT, "message": f"/a{mention} has 1 member."})["body"]
 
 
-def test_invalid_url_is_identified_by_position_only() -> None:
+def test_error_names_the_position_of_an_invalid_url_without_revealing_it() -> None:
     with pytest.raises(InvalidTargetsError, match=r"does not support \(number 2\)") as error:
         validate_targets([AppriseTarget("", f"json://127.0.0.1:1/{SECRET}"), AppriseTarget("", f"nothing://{SECRET}")])
     assert SECRET not in str(error.value)

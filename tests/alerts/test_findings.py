@@ -1,4 +1,4 @@
-"""Alerts about the findings of health checks."""
+"""Test the alerts that are raised for findings, which are the problems that health checks report."""
 
 from __future__ import annotations
 
@@ -97,7 +97,7 @@ def test_alert_does_not_resolve_without_data(cluster: MonitoredCluster, monitor:
     assert not cluster.events() and list(cluster.alerts.firing) == [f"health:{FINDING.id}"]
 
 
-def test_alert_ends_silently_if_its_input_stays_missing_while_connected(
+def test_alert_ends_silently_if_its_check_stays_skipped_while_connected(
     cluster: MonitoredCluster, monitor: FakeMonitor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("zkbridge.alerts.topic.MAX_INPUT_MISSING_MS", 5_000)
@@ -113,7 +113,7 @@ def test_alert_ends_silently_if_its_input_stays_missing_while_connected(
     assert not cluster.alerts.firing and not cluster.alerts.resolved
 
 
-def test_silence_ends_an_alert_without_a_notification_until_it_expires(cluster: MonitoredCluster) -> None:
+def test_silenced_alert_ends_without_notification_and_fires_again_after_the_silence(cluster: MonitoredCluster) -> None:
     deduplicator = Deduplicator()
 
     def advance_and_send(duration_ms: float) -> list[str]:

@@ -1,4 +1,4 @@
-"""`MonitoringService`: alert state is saved before delivery, and survives a restart."""
+"""Test that `MonitoringService` saves alert state before it sends notifications, and restores it after a restart."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ RULES = {"stale": Rule("stale", for_seconds=0, clear_for=0)}
 
 
 class BridgeRun:
-    """One run of a bridge's monitoring. Its webhook is never started, so messages stay queued."""
+    """The monitoring service of one bridge process. The webhook sender is never started, so messages stay queued."""
 
     def __init__(self, directory: Path, hidden: PathFilter, now: float, has_history: bool) -> None:
         self.now = now
@@ -133,7 +133,7 @@ async def test_shutdown_saves_exactly_the_undelivered_messages(
     await first.set_session_state("live")
     await first.set_session_state("stale")
     assert first.service._webhook is not None
-    first.service._webhook._queue.clear()  # Simulate a delivery of the queued message since the last save.
+    first.service._webhook._queue.clear()  # Pretend that the queued message was delivered after the last save.
     first.inputs.session.send(SessionStatus("live", first.now, 1), first.now)
     first.now += 1_500
     first.inputs.tick.send(first.now)
@@ -201,7 +201,7 @@ async def test_alerts_are_sent_while_the_disk_is_stalled(tmp_path: Path, monkeyp
 async def test_edited_rules_survive_a_restart_until_reset(
     tmp_path: Path,
 ) -> None:
-    """Editing the rules also resolves the alert of a deleted rule, and adds a new rule's text to its messages."""
+    """This test also checks that deleting a rule resolves its alert and that a new rule's text appears in messages."""
     first = await start_bridge(tmp_path)
     await first.set_session_state("stale")
     await first.service.change_rules({"lost": Rule("stale", for_seconds=0, clear_for=0, text="Call Ann.")}, "bob")

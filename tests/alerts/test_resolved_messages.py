@@ -1,4 +1,4 @@
-"""The messages of resolved alerts."""
+"""Test the message that is shown when an alert is resolved."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ LAG = Rule("lag", above=10)
         (None, "x", None, False, "The alert's rule was deleted after 12.0 s, so it is no longer evaluated."),
     ],
 )
-def test_each_rule_kind_describes_its_recovery(
+def test_resolution_message_depends_on_the_kind_of_rule(
     rule: Rule | None, subject: str, value: float | None, is_subject_gone: bool, expected: str
 ) -> None:
     assert describe_resolution(rule, subject, value, 12_000.0, is_subject_gone) == expected

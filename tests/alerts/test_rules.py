@@ -1,4 +1,7 @@
-"""Alert rules, evaluated against a simulated cluster."""
+"""Test the alert rules against a simulated cluster.
+
+The "clear period" (``clear_for``) is how long a condition must stay false before its alert is resolved.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ def test_no_quorum_alert_records_its_start_and_end() -> None:
     fired, resolved = cluster.events()
     assert (fired.state, resolved.state) == ("firing", "resolved")
     assert resolved.message == "The ensemble has a quorum and a leader again, after 6.0 s."
-    assert cluster.alerts.resolved["1"].ended_at - alert.since == 6_000, "the duration excludes the clear period"
+    assert cluster.alerts.resolved["1"].ended_at - alert.since == 6_000, "the duration must exclude the clear period"
     assert cluster.events() == []
 
 
@@ -70,12 +73,12 @@ def test_alert_resolves_when_its_server_leaves_the_ensemble() -> None:
     assert cluster.messages == []
 
 
-def test_lag_resolves_only_below_the_clear_threshold() -> None:
+def test_lag_alert_resolves_only_below_the_clear_threshold() -> None:
     cluster = MonitoredCluster({"lag": Rule("lag", for_seconds=2, clear_for=2, above=100, clear=10)})
     cluster.run_seconds(5, zxid={"1": 850})
     assert cluster.messages == ["Server 1 is 150 transactions behind the leader, more than 100."]
     cluster.run_seconds(10, zxid={"1": 950})
-    assert len(cluster.messages) == 1, "a lag of 50 is below the alert threshold, but above the clear threshold"
+    assert len(cluster.messages) == 1, "the alert must keep firing while the lag is above the clear threshold"
     cluster.run_seconds(4, zxid={"1": 995})
     assert cluster.messages == []
 
@@ -85,7 +88,7 @@ def test_latency_is_unknown_without_metrics() -> None:
     cluster.run_seconds(2)
     assert cluster.alerts.rules["slow"].state == "unknown" and cluster.messages == []
     cluster.run_seconds(2, latency=80.5)
-    assert cluster.messages == [], "the servers may still report recent latency"
+    assert cluster.messages == [], "the lifetime average must not be used before the server metrics have arrived"
     for server_id in ("1", "2", "3"):
         cluster.inputs.server_metrics.send(ServerMetricsReport(server_id, cluster.now), cluster.now)
     cluster.run_seconds(2, latency=80.5)
@@ -119,9 +122,9 @@ def test_recent_latency_is_preferred_to_the_lifetime_average() -> None:
     assert cluster.messages == ["Server 1 has a latency of 500 ms on average, more than 50 ms."]
     assert cluster.ensemble.servers["1"].recent_latency == 500 and cluster.ensemble.servers["1"].requests == 20
     serve_requests(0, 0, outstanding=3)
-    assert len(cluster.messages) == 1, "outstanding requests keep the alert firing"
+    assert len(cluster.messages) == 1, "outstanding requests must keep the alert firing"
     serve_requests(0, 0)
-    assert cluster.messages == [], "an idle server is not slow"
+    assert cluster.messages == [], "an idle server must not be reported as slow"
     assert cluster.events()[-1].message.startswith("Server 1 is no longer slow")
     serve_requests(50, 500)
     serve_requests(50, 1)
@@ -130,10 +133,12 @@ def test_recent_latency_is_preferred_to_the_lifetime_average() -> None:
     count = 0
     total = 0.0
     serve_requests(10, 2)
-    assert cluster.messages == [] and cluster.ensemble.servers["1"].recent_latency == 2, "the counters were reset"
+    assert cluster.messages == [] and cluster.ensemble.servers["1"].recent_latency == 2, (
+        "the latency must be correct after the server's counters are reset"
+    )
     cluster.run_seconds(15, latency=0.4)
     assert (cluster.ensemble.servers["1"].recent_latency, cluster.ensemble.servers["1"].requests) == (None, None), (
-        "the metrics are stale"
+        "stale metrics must be discarded"
     )
 
 
@@ -179,7 +184,7 @@ def test_no_rules_means_no_alerts() -> None:
     assert cluster.alerts == Alerts()
 
 
-def test_idle_cluster_does_not_invalidate_the_topic() -> None:
+def test_idle_cluster_does_not_update_the_alerts_topic() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     cluster.advance(10_000)
     assert set(cluster.value("alerts").rules) == {

@@ -1,4 +1,7 @@
-"""Two bridges for one cluster: which one sends alerts, and how the other takes over."""
+"""Test how two bridges for the same cluster elect one of them to send alerts, and how the other takes over.
+
+The elected bridge is called the sender. It shares its alert state with the other bridge as an `AlertSnapshot`.
+"""
 
 from __future__ import annotations
 
@@ -74,7 +77,7 @@ class FakeElection(SenderElection):
 
 
 class Bridge:
-    """The monitoring of one bridge. Its webhook is never started, so messages stay queued."""
+    """The alerting components of one bridge. The webhook is never started, so messages stay in its queue."""
 
     def __init__(self, ensemble: FakeEnsemble, now: float = 1_000_000.0) -> None:
         self.now = now
@@ -126,7 +129,7 @@ async def test_only_the_sender_sends_and_its_successor_resends_the_queue() -> No
     assert second.messages[:1] == first.messages and second.states == ["firing", "resolved"]
 
 
-async def test_transitions_without_a_quorum_get_the_same_ids_on_both_bridges() -> None:
+async def test_both_bridges_assign_the_same_message_ids_during_a_quorum_loss() -> None:
     ensemble = FakeEnsemble()
     first, second = await start_bridges(ensemble)
     ensemble.has_quorum = False
@@ -148,7 +151,7 @@ async def test_successor_reconciles_its_state_with_the_previous_sender() -> None
         first, second = await start_bridges(ensemble)
         await first.observe(first_state)
         await second.observe(second_state)
-        second.now += 120_000  # Wait until the standby discards the transitions that it observed.
+        second.now += 120_000  # Advance time until the standby bridge discards the alert transitions that it observed.
         await second.observe(second_state)
         ensemble.elected = second
         await second.observe(second_state, second_state)
@@ -171,7 +174,7 @@ async def test_deposed_sender_drops_its_queue_and_no_id_is_reused() -> None:
     assert dict(isolated_messages).keys().isdisjoint(dict(second.messages))
 
 
-async def test_resolution_is_sent_even_if_the_snapshot_was_lost() -> None:
+async def test_resolution_is_sent_even_if_the_shared_alert_state_was_lost() -> None:
     ensemble = FakeEnsemble()
     first, second = await start_bridges(ensemble)
     await first.observe("stale")
@@ -183,7 +186,7 @@ async def test_resolution_is_sent_even_if_the_snapshot_was_lost() -> None:
     assert second.states == ["resolved"]
 
 
-async def test_topic_reports_which_instance_sends() -> None:
+async def test_alerts_topic_reports_which_bridge_is_the_sender() -> None:
     ensemble = FakeEnsemble()
     first, second = await start_bridges(ensemble)
     await first.observe("stale")
@@ -193,7 +196,7 @@ async def test_topic_reports_which_instance_sends() -> None:
 
 
 class FakeSession(Session):
-    """A session without servers."""
+    """A session that never contacts a server. Every request succeeds immediately."""
 
     def __init__(self) -> None:
         self.now = 1_000_000.0
@@ -215,7 +218,7 @@ class FakeSession(Session):
 
 
 class FakeMirror:
-    """A mirror that has always caught up."""
+    """A mirror that is always up to date."""
 
     is_live = True
 
@@ -270,19 +273,19 @@ async def test_lowest_sequence_number_is_elected(session: FakeSession, tree: Tre
 async def test_last_sender_continues_without_a_quorum(session: FakeSession, tree: Tree) -> None:
     election = await start_election(session, tree)
     session.is_up = False
-    assert not election.is_sender, "another server may still accept this session"
+    assert not election.is_sender, "a disconnected bridge must not send until it has tried every server"
     session.failed_round_started_at = session.now
     assert election.is_sender
     session.id = 9
     session.is_up = True
     session.failed_round_started_at = 0
     session.received_at = session.now
-    assert not election.is_sender, "its session has expired, so another one may be elected"
+    assert not election.is_sender, "a bridge must stop sending after its session has expired"
     election._mirror.is_live = False  # type: ignore[misc]
     election.poll()
     session.is_up = False
     session.failed_round_started_at = session.now
-    assert not election.is_sender, "it must not resume sending without a new election"
+    assert not election.is_sender, "the bridge must not resume sending without a new election"
 
 
 @pytest.mark.parametrize("connected", [True, False])
@@ -294,7 +297,7 @@ async def test_suspended_sender_confirms_its_session_before_sending(
         session.is_up = False
         session.failed_round_started_at = session.now
     assert election.is_sender
-    # Simulate a suspension. The replies that were buffered before it make the session look recently active.
+    # Simulate a suspended process. When it resumes, it reads buffered replies, so the session looks recently active.
     session.now += 20_000
     session.received_at = session.now
     assert not election.is_sender
@@ -306,8 +309,8 @@ async def test_suspended_sender_confirms_its_session_before_sending(
     assert election.is_sender
 
 
-async def test_snapshot_is_not_written_if_bridge_lost_the_election() -> None:
-    """A write starts with a version check of the bridge's elected znode, and a bridge that lost has no such path."""
+async def test_alert_state_is_not_written_by_a_bridge_that_lost_the_election() -> None:
+    """Each write includes a version check on the znode that won the election. A bridge that lost owns no such znode."""
     session = Mock(spec=Session, hosts=parse_connect_string("127.0.0.1:2181"))
     election = SenderElection("/zooscope", session, Mock(), Tree(), lambda: 0.0)
     assert not await election.write(AlertSnapshot())

@@ -1,4 +1,4 @@
-"""`AlertState`: the ``for`` and ``clear_for`` timers, hysteresis, and missing data."""
+"""Test the ``for`` and ``clear_for`` timers of `AlertState`, its hysteresis, and how it handles missing data."""
 
 from __future__ import annotations
 
@@ -53,10 +53,12 @@ def test_zero_durations_transition_immediately() -> None:
     assert run_sequence(AlertState(0, 0), "cbc") == [("firing", 2_000.0), ("resolved", 3_000.0)]
 
 
-def test_gaps_between_evaluations_do_not_count() -> None:
+def test_clock_jumps_do_not_fire_the_alert() -> None:
     alert = AlertState(10_000, 10_000)
     assert [alert.update(BREACHED, at) for at in (0, 1_000, 3_600_000, 3_601_000)] == ["", "", "", ""]
-    assert [alert.update(BREACHED, at) for at in (5_000, 6_000)] == ["", ""], "the clock was set back"
+    assert [alert.update(BREACHED, at) for at in (5_000, 6_000)] == ["", ""], (
+        "setting the clock back must not fire the alert"
+    )
 
 
 STEPS = st.lists(st.tuples(st.sampled_from(sorted(EVALUATIONS)), st.floats(-2_000, 9_000)), max_size=200)
@@ -69,7 +71,7 @@ def test_transitions_alternate_and_are_never_early(
     alert = AlertState(for_ms, clear_for_ms)
     now = 100_000.0
     transitions = []
-    # An upper bound for how long each condition has held; None if it does not hold.
+    # Maps each condition to an upper bound on how long it has been true, or to None if it is currently false.
     held_ms: dict[str, float | None] = {"breached": None, "cleared": None}
     for name, elapsed_ms in steps:
         now += elapsed_ms

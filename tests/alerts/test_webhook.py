@@ -1,4 +1,4 @@
-"""Webhook delivery: at least once, in order, and without blocking."""
+"""Test that webhook messages are delivered in order, retried after a failure, and kept in a bounded queue."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The znodes of each supported application before and after a failover, and helpers that encode their data."""
+"""Sample znodes of each supported application, before and after a failover, with helpers that encode znode data."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ A = 0x100000000000001
 B = 0x100000000000002
 C = 0x100000000000003
 
-# Maps a path to its owning session (0 if it is persistent) and its data.
+# A set of znodes. Maps each path to (owner's session ID, data). The session ID of a persistent znode is 0.
 Layout = Mapping[str, tuple[int, bytes]]
 
 
@@ -25,7 +25,7 @@ class Case(NamedTuple):
     # The expected name and note of each member before the failover. The leader is prefixed with '*'.
     members: tuple[str, ...]
     message: str
-    # The znodes that the successor writes or deletes (session -1) after the first leader's session has ended.
+    # The znodes that change after session A has ended. A session ID of -1 means that the znode is deleted.
     after: Layout
     message_after: str
 
@@ -47,13 +47,14 @@ def hbase_master(host: bytes) -> bytes:
     return b"\xff\0\0\0\x14master:16000ABCDEFGHPBUF" + protobuf(protobuf(host, 16, 1), 0, 17)
 
 
-# Longer than 48 characters, so that its length prefix is itself a printable character.
+# This name is so long that its protobuf length prefix is a printable character, which could be mistaken for text.
 LONG_HOSTNAME = "ip-10-0-0-12.eu-central-1.compute.internal.example"
 
 UUID = "c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f"
 
 
 def latch(number: int, kind: str = "latch") -> str:
+    """Return the name that Curator gives to a sequential znode of a recipe such as LeaderLatch."""
     return f"_c_{UUID}-{kind}-{number:010d}"
 
 
@@ -64,6 +65,7 @@ def java_utf(text: str) -> bytes:
 
 
 def supervisor(host: str) -> bytes:
+    """Return the data of a Storm supervisor's znode."""
     return gzip.compress(b"\x0a\0\x01" + bytes(8) + b"\x0b\0\x02" + len(host).to_bytes(4) + host.encode() + b"\0")
 
 

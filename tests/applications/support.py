@@ -42,7 +42,7 @@ def run_detector(tree: Tree) -> ApplicationDetector:
 
 
 def start_cluster(*cases: Case) -> SimulatedCluster:
-    """Return a cluster on which these applications were already running when the bridge started."""
+    """Return a simulated cluster on which the applications in ``cases`` were running before Zooscope connected."""
     cluster = SimulatedCluster(lab=False, live=False)
     for case in cases:
         for path, (owner, data) in case.before.items():

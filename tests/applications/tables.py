@@ -1,4 +1,4 @@
-"""Read applications' tables from a tree, without an ensemble."""
+"""A helper that reads application tables from an in-memory znode tree, so that tests need no ZooKeeper server."""
 
 from __future__ import annotations
 
@@ -17,9 +17,10 @@ class TableReader:
     """Run the ``application.table`` command.
 
     Attributes:
-        full_data: What the ensemble returns for znodes that the mirror truncates.
-        protected: Znodes that have become unreadable, which the mirror notices only when it rereads them.
-        outage_start: When the ensemble became unavailable, or None.
+        full_data: The complete data, by path, of znodes whose data is truncated in the in-memory tree.
+        protected: The paths of znodes that have become unreadable. The tree reflects this only after the command
+            has reread such a znode or one of its descendants.
+        outage_start: The time at which the ensemble became unavailable, or None if the ensemble is available.
     """
 
     def __init__(self, context: Context, events: EventsFeature) -> None:

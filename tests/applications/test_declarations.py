@@ -1,4 +1,8 @@
-"""The znode layout of each declared application, before and after a failover."""
+"""Tests for detecting applications, such as Kafka and Solr, from their znodes.
+
+A "declaration" describes how to recognize one application and how to read its status. A "layout" is the set of znodes
+that an application creates. An "anchor" is a persistent znode that identifies an application even if it has no members.
+"""
 
 from __future__ import annotations
 
@@ -59,7 +63,7 @@ def ancestors(path: str) -> list[str]:
 
 
 def fail_over(tree: Tree, case: Case) -> list[Change]:
-    """End session A and apply the successor's changes, all in one batch."""
+    """End session A and apply ``case.after`` to the tree. Return all the resulting changes."""
     changes: dict[str, Znode | None] = dict.fromkeys(tree.owners[A])
     tree.apply(changes)
     for path, (owner, data) in case.after.items():
@@ -92,7 +96,7 @@ def test_members_leader_and_message_before_and_after_failover(case: Case) -> Non
 REGION_SERVER_NAME = "rs{0},16020,179763961204{0}"
 DUBBO_URL = "dubbo%3A%2F%2Fh{0}%3A20880%2Forg.Shop%3Ftimestamp%3D179763961204{0}"
 
-# Layouts that resemble an election or another application.
+# Layouts that could be mistaken for an election or for another application, each with the groups that are expected.
 MISLEADING_LAYOUTS: dict[str, tuple[Layout, dict[str, tuple[str, ...]]]] = {
     "HBase region server names that end in digits": (
         {f"/h/rs/{REGION_SERVER_NAME.format(n)}": (n, b"") for n in (1, 2)} | {"/h/backup-masters": (0, b"")},
@@ -142,7 +146,7 @@ def test_misleading_layout_is_not_misread(name: str) -> None:
 
 
 def test_all_applications_coexist_in_one_tree() -> None:
-    """Kafka and Solr both use the root, as they do without a chroot."""
+    """Kafka and Solr both put their znodes directly under the root, as they do when they run without a chroot."""
     root_paths = {"Kafka": "/", "SolrCloud": "/live_nodes"}
     tree = build_tree()
     expected = {}
@@ -154,7 +158,8 @@ def test_all_applications_coexist_in_one_tree() -> None:
     assert {group.path: (group.layout, group.message) for group in run_detector(tree).groups()} == expected
 
 
-# Maps the path of each stray znode to its owning session, or to 0 if it is persistent.
+# Stray znodes belong to no application, but their names match an application's patterns. This maps each path to the
+# owner's session ID, which is 0 for a persistent znode.
 STRAYS = {
     "/mine/providers/x%3A%2F%2Fy": C,
     "/service/master_status": 0,
@@ -167,9 +172,9 @@ STRAYS = {
 
 @pytest.mark.parametrize("stray", STRAYS)
 def test_stray_znode_does_not_hide_an_application(stray: str) -> None:
-    """A stray znode affects neither the applications under its parent nor the application at the root.
+    """A stray znode must not affect an application next to it or an application at the root.
 
-    The root matters because any client can create znodes there.
+    The root is tested because any client can create znodes there.
     """
     ephemerals = {"/controller": A, "/brokers/ids/1": A, "/service/db/leader": B, "/service/db/members/b": B}
     anchors = ("/controller_epoch", "/brokers/topics", "/service/db/initialize")
@@ -203,7 +208,7 @@ def test_consumers_without_a_provider_need_attention() -> None:
     assert group is not None and group.problems == ["org.Shop has consumers, but no provider."]
 
 
-def test_application_is_removed_with_its_anchor() -> None:
+def test_application_is_removed_when_its_anchor_is_deleted() -> None:
     tree = build_tree(persistent=("/service/master_status/app_1",))
     detector = run_detector(tree)
     assert detector.get("/service") is not None
@@ -215,7 +220,7 @@ def test_application_is_removed_with_its_anchor() -> None:
     assert detector.get("/service") is None
 
 
-def test_application_is_recognized_when_its_first_counted_znode_appears() -> None:
+def test_application_is_recognized_when_a_znode_first_matches_its_counter_pattern() -> None:
     tree = build_tree(persistent=("/ch/tables/a/b/replicas",))
     detector = run_detector(tree)
     assert detector.get("/ch") is None
@@ -274,7 +279,7 @@ def nested_protobuf(levels: int) -> bytes:
 
 
 def detect_all_with_data(data: bytes, name: str = "h") -> None:
-    """Run every declaration with the same data in all znodes."""
+    """Put ``data`` in every znode of every sample application, and check that all applications are still detected."""
     ephemerals = [(path, owner, data) for case in CASES for path, (owner, _) in case.before.items()]
     dubbo = f"/dubbo/org.Other/providers/dubbo%3A%2F%2F{quote(name, safe='')}"
     detector = run_detector(build_tree(*ephemerals, (dubbo, A, data)))
@@ -327,7 +332,9 @@ def test_documented_plugin_example_works(monkeypatch: pytest.MonkeyPatch) -> Non
     assert (group.layout, group.message) == ("Acme scheduler", "n1 is the master. Queued jobs: 1.")
 
 
-def test_failing_declaration_is_logged_once_and_isolated(caplog: pytest.LogCaptureFixture) -> None:
+def test_failing_declaration_is_logged_once_and_does_not_affect_other_applications(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     def fail(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
         raise KeyError("missing field")
 
@@ -357,7 +364,7 @@ def test_malformed_solr_collection_does_not_hide_the_overseer() -> None:
 
 
 def test_persistent_znode_is_neither_a_member_nor_a_session() -> None:
-    """A persistent znode and a missing leader znode both have the owner 0, which must not count as a match."""
+    """Persistent znodes and a missing leader znode both have owner 0. They must not be treated as one session."""
     service = b'{"name":1,"id":2,"address":3}'
     tree = build_tree(("/db/initialize", 0, b"7"), ("/db/members/pg1", A, b"{}"), ("/db/members/x", 0, service))
     nested_service = b'{"x":' + service + b"}"
@@ -407,7 +414,7 @@ def test_one_application_cannot_monopolize_the_data_cache(monkeypatch: pytest.Mo
     [{"message": 5}, {"problems": [5]}, {"problems": "text"}, {"name": 5}, {"leader": "a"}, {"notes": None}],
     ids=str,
 )
-def test_status_with_a_wrong_type_is_isolated(invalid_fields: dict[str, Any]) -> None:
+def test_status_with_a_wrongly_typed_field_does_not_affect_other_applications(invalid_fields: dict[str, Any]) -> None:
     declaration = Declaration(
         "Acme",
         "acme/.+",
@@ -437,7 +444,7 @@ def test_pattern_can_use_groups_and_flags(pattern: str) -> None:
 
 
 def test_status_is_unknown_until_the_full_data_is_fetched() -> None:
-    """The mirror stores only a prefix of the data, and Solr lists all replicas in one znode."""
+    """Zooscope caches only the first bytes of each znode, and Solr's state.json is often longer than that."""
     path = "/solr/collections/products/state.json"
     data = solr_state(dict.fromkeys("abcdefgh", "down"))
     tree = build_tree(("/solr/live_nodes/a:8983_solr", A, b""), ("/solr/overseer_elect/leader", A, b""))
@@ -458,7 +465,7 @@ def test_status_is_unknown_until_the_full_data_is_fetched() -> None:
     down += " 7 replicas are on nodes that are not live."
     assert get_status() == pending
     assert detector.next_fetches(0.0, 0) == [] and detector.next_fetches(0.0, 8) == [path]
-    assert detector.next_fetches(900.0, 8) == [], "a fetch is already in flight"
+    assert detector.next_fetches(900.0, 8) == [], "a fetch that is in flight must not be repeated"
     detector.on_full_data(path, 6, data)
     assert get_status() == pending, "outdated data must be ignored"
     detector.on_full_data(path, 7, b"")
@@ -468,7 +475,7 @@ def test_status_is_unknown_until_the_full_data_is_fetched() -> None:
     write(8)
     detector.on_changes([Change(1, 0.0, "data", path)])
     assert get_status() == pending
-    assert detector.next_fetches(900.0, 8) == [], "fetches are limited to one per second"
+    assert detector.next_fetches(900.0, 8) == [], "a znode must be fetched at most once per second"
     assert detector.next_fetches(1_000.0, 8) == [path]
     detector.rescan()
     detector.on_full_data(path, 8, data)
@@ -506,7 +513,7 @@ def test_detection_time_is_linear_in_the_number_of_applications() -> None:
     assert measure_cpu_seconds(4_000) < 20 * min(measure_cpu_seconds(500) for _ in range(3))
 
 
-def test_application_with_many_listed_children_is_throttled() -> None:
+def test_application_with_many_children_is_reevaluated_less_often() -> None:
     tree = build_tree(persistent=("/flink/jobgraphs",))
     tree.apply({f"/flink/jobgraphs/{item}": Znode() for item in range(5_000)})
     detector = run_detector(tree)
@@ -559,7 +566,7 @@ def test_partition_change_does_not_recount_all_partitions() -> None:
     full_scan_seconds = measure_cpu_seconds(detector.rescan)
     group = detector.get("/")
     assert group is not None and (group.state, group.problems) == ("unknown", []), (
-        "counting must be spread over refreshes"
+        "counting the partitions must be spread over several refreshes"
     )
     full_scan_seconds += sum(measure_cpu_seconds(lambda: None) for _ in range(10_000 // MAX_COUNTED_PER_REFRESH))
     change_seconds = sorted(measure_cpu_seconds(lambda number=number: fail(number)) for number in range(50))[25]  # type: ignore[misc]
@@ -570,14 +577,14 @@ def test_partition_change_does_not_recount_all_partitions() -> None:
         "50 partitions are under-replicated.",
     ]
     assert change_seconds < full_scan_seconds / 500, (
-        f"{change_seconds * 1000:.2f} ms of {full_scan_seconds * 1000:.0f} ms"
+        f"a change ({change_seconds * 1000:.2f} ms) must be far faster than a scan ({full_scan_seconds * 1000:.0f} ms)"
     )
     tree.apply({"/brokers/topics/t1": Znode(data=to_json(partitions=dict.fromkeys(topics["t1"], [1, 2, 3])))})
     detector.on_changes([Change(1, 0.0, "data", "/brokers/topics/t1")])
     detector.refresh(0.0)
     group = detector.get("/")
     assert group is not None and group.problems[1] == "149 partitions are under-replicated.", (
-        "a third replica is now assigned"
+        "assigning a third replica must make every partition of t1 under-replicated"
     )
 
 
@@ -604,7 +611,7 @@ def test_incremental_result_equals_a_rescan(data: st.DataObject) -> None:
         if data.draw(st.booleans()):
             incremental.refresh(0.0)
     incremental.refresh(0.0)
-    incremental.refresh(EMPTY_RETENTION_MS)  # Let empty applications expire, because a rescan cannot find them.
+    incremental.refresh(EMPTY_RETENTION_MS)  # Expire memberless applications, which a rescan would not find.
     live = {group.path: group for group in incremental.groups()}
     assert live == {group.path: group for group in run_detector(tree).groups()}
 
@@ -616,7 +623,9 @@ def test_incremental_result_equals_a_rescan(data: st.DataObject) -> None:
         ([], Znode(is_unreadable=True), "an ACL keeps Zooscope from reading"),
     ],
 )
-def test_data_that_cannot_be_fetched_is_not_pending(redacted: list[str], znode: Znode, reason: str) -> None:
+def test_redacted_or_unreadable_data_is_reported_and_never_fetched(
+    redacted: list[str], znode: Znode, reason: str
+) -> None:
     tree = build_tree(("/solr/live_nodes/a:8983_solr", A, b""), ("/solr/overseer_elect/leader", A, b""))
     put_znode(tree, "/solr/collections/books/state.json", znode)
     detector = ApplicationDetector(tree, hidden=PathFilter(redacted=redacted))

@@ -1,4 +1,8 @@
-"""Detection of recipes and unrecognized groups, and their lifecycle."""
+"""Test how `ApplicationDetector` finds groups in the znode tree, and how it updates and removes them.
+
+A "group" is a set of related znodes, such as an election, a lock or a service registry. Its "layout" names the recipe
+or application that the znodes belong to. The "course" layout comes from the course that the demo lab accompanies.
+"""
 
 from __future__ import annotations
 
@@ -78,7 +82,7 @@ def test_each_recipe_is_recognized(case: tuple[str, str, list[str], bytes, str, 
         ["a", "b"],
     ],
 )
-def test_unrecognized_layout_only_counts_sessions(names: list[str]) -> None:
+def test_unrecognized_layout_reports_only_the_number_of_sessions(names: list[str]) -> None:
     for path in ("/election", "/app/members"):
         group = detect_group(build_tree(*((f"{path}/{name}", 1 + i, b"{}") for i, name in enumerate(names))), path)
         assert (group.kind, group.layout, group.leader, group.line) == ("", "", "", False)
@@ -97,7 +101,7 @@ def test_kazoo_semaphore_is_recognized_by_its_sibling_lock() -> None:
     )
 
 
-def test_application_claims_its_own_children_only() -> None:
+def test_application_absorbs_only_the_subtrees_that_belong_to_it() -> None:
     """Curator's semaphore has an internal lock, which must not appear as a separate group."""
     tree = build_tree(
         (f"/sem/leases/_c_{UUID}-lease-0000000000", 7, b""),
@@ -114,7 +118,7 @@ def test_application_claims_its_own_children_only() -> None:
     )
 
 
-def test_owner_of_the_leader_znode_leads_regardless_of_order() -> None:
+def test_owner_of_the_leader_znode_is_the_leader_regardless_of_election_order() -> None:
     tree = build_tree(
         ("/solr/live_nodes/a:8983_solr", 7, b""),
         ("/solr/live_nodes/b:8983_solr", 8, b""),
@@ -123,7 +127,7 @@ def test_owner_of_the_leader_znode_leads_regardless_of_order() -> None:
     )
     detector = run_detector(tree)
     group = detector.get("/solr")
-    assert group is not None and group.leader == "", "the first in line has yet to take over"
+    assert group is not None and group.leader == "", "there must be no leader until the leader znode exists"
     apply_change(tree, detector, "/solr/overseer_elect/leader", 8, 1.0)
     group = detector.get("/solr")
     assert group is not None and group.leader == "/solr/live_nodes/b:8983_solr"
@@ -214,7 +218,7 @@ def test_names_without_a_sequence_have_no_number() -> None:
     assert [get_sequence_number(name) for name in ("host-123456789", "c_", "rs,1797639612040", "")] == [None] * 4
 
 
-def test_persistent_first_candidate_means_no_leader() -> None:
+def test_election_has_no_leader_if_the_first_candidate_is_persistent() -> None:
     tree = build_tree(("/e/c_0000000002", 7, b""), persistent=("/e/c_0000000001", "/e/notes", "/e/task-0000000000"))
     group = detect_group(tree, "/e")
     assert (group.leader, [member.path for member in group.members]) == ("", ["/e/c_0000000001", "/e/c_0000000002"])
@@ -227,7 +231,7 @@ def test_stray_ephemeral_is_not_a_candidate() -> None:
     assert [member.number for member in detect_group(tree, "/e").members] == [1, 2]
 
 
-def test_an_election_is_remembered_while_its_parent_exists() -> None:
+def test_empty_election_is_kept_while_its_parent_znode_exists() -> None:
     tree = build_tree(("/e/c_0000000001", 1, b""))
     detector = run_detector(tree)
     for path, is_present in (("/e/c_0000000001", True), ("/e", False)):
@@ -259,10 +263,10 @@ def test_ephemerals_of_one_session_do_not_form_a_group() -> None:
     assert group is not None
     assert (group.kind, len(group.members)) == ("", 3)
     apply_change(tree, detector, "/lab/another", None, 3.0)
-    assert detector.get("/lab") is not None, "an existing group survives with one session"
+    assert detector.get("/lab") is not None, "an existing group must be kept when only one session remains"
 
 
-def test_a_stray_ephemeral_does_not_turn_an_empty_election_into_a_membership() -> None:
+def test_stray_ephemeral_does_not_change_the_kind_of_an_empty_election() -> None:
     tree = build_tree(("/e/c_0000000001", 1, b""))
     detector = run_detector(tree)
     apply_change(tree, detector, "/e/c_0000000001", None, 1.0)
@@ -272,7 +276,7 @@ def test_a_stray_ephemeral_does_not_turn_an_empty_election_into_a_membership() -
     assert (group.kind, group.members) == ("election", [])
 
 
-def test_unrecognized_group_expires_a_minute_after_its_last_member() -> None:
+def test_unrecognized_group_expires_a_minute_after_its_last_member_leaves() -> None:
     tree = build_tree(("/lab/a", 1, b""), ("/lab/b", 2, b""), ("/e/c_0000000001", 1, b""))
     detector = run_detector(tree)
     for path in ("/lab/a", "/lab/b", "/e/c_0000000001"):
@@ -309,7 +313,7 @@ def test_reserved_zookeeper_subtree_is_ignored() -> None:
 
 
 def test_members_of_an_unrecognized_group_are_named_after_their_znodes() -> None:
-    """A znode's data is used as the name only if the znode has a generated name.
+    """A member is labeled with its znode's data only if the znode's name is generated, such as a sequential name.
 
     The data can be misleading: Curator's GroupMember writes the client's address if it is given no payload.
     """
@@ -331,8 +335,8 @@ def test_large_group_is_truncated_with_a_message() -> None:
 
 
 @given(st.lists(st.tuples(st.integers(0, 4), st.integers(0, 3)), max_size=30))
-def test_incremental_updates_equal_a_rescan(steps: list[tuple[int, int]]) -> None:
-    """Each step creates a znode, or deletes it if it is there."""
+def test_incremental_updates_give_the_same_result_as_a_rescan(steps: list[tuple[int, int]]) -> None:
+    """Each step creates a znode, or deletes the znode if it already exists."""
     tree = build_tree(persistent=("/e", "/app/workers", "/app/assign"))
     incremental = run_detector(tree)
     for number, choice in steps:

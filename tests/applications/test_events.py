@@ -1,4 +1,4 @@
-"""The summary describes failovers in each application's own terms, and omits its internal activity."""
+"""Test that the event summary describes failovers in each application's own terms and omits internal activity."""
 
 from __future__ import annotations
 
@@ -108,8 +108,8 @@ def test_leave_and_rejoin_is_reported_as_a_restart(owner: int) -> None:
         (["pg4", "pg5", "pg6", "pg7"], "4 members joined orders-db"),
     ],
 )
-def test_busy_application_names_up_to_three_members(names: list[str], expected: str) -> None:
-    """A starting Patroni member recreates its znode several times."""
+def test_summary_names_at_most_three_joining_members(names: list[str], expected: str) -> None:
+    """A Patroni member recreates its znode several times during startup."""
     (patroni,) = (case for case in CASES if case.title == "Patroni")
     cluster = start_cluster(patroni)
     for owner, name in enumerate(names, 0x500):
@@ -132,7 +132,7 @@ def test_new_leader_at_the_same_path_is_reported() -> None:
 
 
 def count_calls(run: Callable[[], object]) -> int:
-    """Count function calls, which unlike time is the same on every machine."""
+    """Return the number of function calls that ``run`` makes. Unlike elapsed time, this is the same on any machine."""
     total = 0
 
     def count(frame: FrameType, event: str, argument: object) -> None:
@@ -148,7 +148,7 @@ def count_calls(run: Callable[[], object]) -> int:
 
 
 def flap(cluster: SimulatedCluster, changes: int) -> None:
-    """Move Kafka's controller between two brokers every 10 ms, ``changes`` times."""
+    """Switch Kafka's controller between two brokers ``changes`` times, at intervals of 10 ms."""
     for number in range(changes):
         cluster.delete("/kafka/controller")
         cluster.put("/kafka/controller", owner=(A, B)[number % 2])
@@ -261,7 +261,7 @@ def test_unrelated_problem_does_not_change_the_expiry_impact() -> None:
     assert loss.message == LOSS_MESSAGES["Kafka"]
 
 
-def test_connection_lists_distinguish_close_from_expiry() -> None:
+def test_closed_and_expired_sessions_are_distinguished_by_listing_connections() -> None:
     """The deletions alone do not show why a session ended."""
     patroni, hbase = (next(case for case in CASES if case.title == title) for title in ("Patroni", "HBase"))
     for case, title in ((patroni, "orders-db"), (hbase, "hbase")):
@@ -279,7 +279,7 @@ def test_connection_lists_distinguish_close_from_expiry() -> None:
 
 
 def test_name_from_unreadable_data_is_removed_from_all_topics() -> None:
-    """The name is also removed from finalized summary entries and from the leader history."""
+    """When a znode becomes unreadable, a name read from it must disappear even from past events and leader terms."""
     cluster = SimulatedCluster(lab=False)
     candidates = [f"/jobs/_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-000000000{number}" for number in range(2)]
     for owner, path in enumerate(candidates, 7):
@@ -315,7 +315,7 @@ MISSING_MEMBERS = {"Kafka": (B, "broker 2"), "SolrCloud": (C, "solr-3"), "HBase"
 
 
 @pytest.mark.parametrize("case", [case for case in CASES if case.title in MISSING_MEMBERS], ids=lambda case: case.title)
-def test_members_listed_in_the_tree_are_missing_after_a_bridge_restart(case: Case) -> None:
+def test_missing_members_are_inferred_from_the_tree_after_a_bridge_restart(case: Case) -> None:
     session, name = MISSING_MEMBERS[case.title]
     assert not get_group(start_cluster(case), case).missing
     remaining = {path: (owner, data) for path, (owner, data) in case.before.items() if owner != session}
@@ -323,14 +323,17 @@ def test_members_listed_in_the_tree_are_missing_after_a_bridge_restart(case: Cas
     group = get_group(start_cluster(case._replace(before=parents | remaining)), case)
     assert [(member.name, member.since) for member in group.missing] == [(name, None)]
     assert f"{capitalize_name(name)} is missing." in group.problems
-    assert group.state == ("broken" if case.title == "Kafka" else "attention"), "the broker still leads two partitions"
+    assert group.state == ("broken" if case.title == "Kafka" else "attention"), (
+        "only Kafka must be broken, because its missing broker still leads two partitions"
+    )
 
 
-def test_replica_with_a_retained_slot_is_missing() -> None:
+def test_absent_replica_with_a_replication_slot_is_reported_as_missing() -> None:
     (patroni,) = (case for case in CASES if case.title == "Patroni")
     cluster = start_cluster(patroni)
     cluster.put(f"{patroni.path}/status", b'{"optime": 5, "retain_slots": ["pg1", "pg2", "pg3", "pg_4"]}')
-    assert [member.name for member in get_group(cluster, patroni).missing] == ["pg3"], "pg_4 may be pg-4"
+    # The slot pg_4 is ignored, because the member's name could be pg_4, pg-4 or pg.4.
+    assert [member.name for member in get_group(cluster, patroni).missing] == ["pg3"]
 
 
 def test_unnamed_member_is_named_after_its_host() -> None:

@@ -1,4 +1,7 @@
-"""A leader znode with a fixed name never becomes a member, in any order of creation and deletion."""
+"""Test that a leader znode with a fixed name, such as "leader" or "master", is never mistaken for a group member.
+
+This must hold regardless of the order in which znodes are created and deleted. Session ``A`` is the leader's session.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ def is_leader_znode(path: str) -> bool:
 
 
 def start_without_leader(case: Case) -> SimulatedCluster:
-    """Return a cluster in which the application runs, except for the leader's session."""
+    """Return a cluster that has all of the application's znodes, except those owned by the leader's session."""
     cluster = SimulatedCluster(lab=False, live=False)
     for path, (owner, data) in case.before.items():
         if owner != A:
@@ -32,7 +35,7 @@ def start_without_leader(case: Case) -> SimulatedCluster:
 
 
 def list_names(cluster: SimulatedCluster, case: Case) -> tuple[set[str], set[str]]:
-    """Return the names of the present and of the missing members."""
+    """Return the names of the present members and the names of the missing members."""
     group: Group | None = cluster.value("groups").groups.get(case.path)
     if group is None:
         return set(), set()

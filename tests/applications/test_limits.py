@@ -1,4 +1,7 @@
-"""Hostile znodes cost bounded time and memory, and never make an application look healthy."""
+"""Test that application detection uses bounded time and memory, even if znodes are malicious.
+
+An application whose znodes cannot be analyzed must not be reported as healthy.
+"""
 
 from __future__ import annotations
 
@@ -29,9 +32,12 @@ TOPIC = "/k/brokers/topics/t"
 HEALTHY_PARTITION = to_json(leader=1, isr=[1])
 
 
-def make_bomb(lists: int, salt: int = 0) -> bytes:
-    """Return a gzip bomb: a partition state that contains this many empty lists. ``salt`` makes the data unique."""
-    return gzip.compress(b'{"leader":1,"isr":[1],"a":[' + b"[]," * lists + b"[%d]]}" % salt)
+def make_bomb(list_count: int, salt: int = 0) -> bytes:
+    """Return a gzip bomb: a Kafka partition state that is padded with ``list_count`` empty lists.
+
+    ``salt`` makes the data unique.
+    """
+    return gzip.compress(b'{"leader":1,"isr":[1],"a":[' + b"[]," * list_count + b"[%d]]}" % salt)
 
 
 def build_kafka(znodes: dict[str, bytes]) -> Tree:
@@ -47,7 +53,7 @@ def get_group(detector: ApplicationDetector, path: str) -> Group:
 
 @pytest.fixture
 def parsed_sizes(monkeypatch: pytest.MonkeyPatch) -> list[int]:
-    """The lengths of the documents that reach the JSON parser."""
+    """Record the length of each document that is passed to `json.loads`."""
     sizes = []
     loads = json.loads
 
@@ -76,7 +82,7 @@ def test_unusable_data_makes_the_status_incomplete(kind: str) -> None:
     group = get_group(detector, "/k")
     assert (group.state, group.incomplete) == ("unknown", True)
     assert group.message.endswith("malformed or too large to analyze.")
-    assert detector.next_fetches(0.0, 8) == [], "reading it again would not help"
+    assert detector.next_fetches(0.0, 8) == [], "unusable data must not be fetched again"
 
 
 def test_status_recovers_when_the_hostile_znode_is_repaired(parsed_sizes: list[int]) -> None:
@@ -103,7 +109,7 @@ def test_too_many_members_make_the_status_incomplete(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr("zkbridge.applications.declarations.MAX_LISTED_ZNODES", 1)
     tree = build_tree(("/d/shop/consumers/c%3A%2F%2Fa", A, b""), ("/d/shop/providers/p%3A%2F%2Fb", B, b""))
     group = get_group(run_detector(tree), "/d")
-    assert (group.state, group.problems) == ("unknown", []), "the provider was cut off, not missing"
+    assert (group.state, group.problems) == ("unknown", []), "a provider beyond the limit must not be reported missing"
 
 
 def test_time_travel_does_not_decode_large_documents(parsed_sizes: list[int]) -> None:
@@ -175,7 +181,7 @@ def test_applications_are_detected_down_to_the_maximum_depth() -> None:
     assert {group.path for group in detector.groups()} == set(roots[:MAX_DEPTH_LEVELS])
 
 
-def test_finding_the_application_around_a_deep_znode_takes_bounded_work() -> None:
+def test_enclosing_application_lookup_is_bounded_for_deep_paths() -> None:
     root = "/a" * MAX_DEPTH_LEVELS
     detector = run_detector(build_tree((f"{root}/brokers/ids/1", A, b"{}"), (f"{root}/controller", A, b"{}")))
     assert detector.enclosing_application(f"{root}/brokers" + "/b" * 1_500) == root
@@ -194,7 +200,10 @@ def test_only_the_address_of_a_dubbo_url_is_decoded(suffix: str) -> None:
 
 
 class SlowApplications:
-    """One ordinary election, and slow applications whose znodes each cost ``STEP_MS`` on a simulated CPU clock."""
+    """A detector for a tree that contains one ordinary election and some applications that are slow to analyze.
+
+    Analyzing one job znode of a slow application advances a simulated CPU clock by ``STEP_MS``.
+    """
 
     STEP_MS = 40.0
 
@@ -214,7 +223,7 @@ class SlowApplications:
         self.detector.rescan()
 
     def refresh(self, after_ms: float = TICK_MS) -> float:
-        """Return the CPU time that one refresh takes, in ms."""
+        """Advance the clock by ``after_ms``, refresh the detector, and return the CPU time used in milliseconds."""
         self.now += after_ms
         started_ms = self.cpu_ms
         self.detector.refresh(self.now)

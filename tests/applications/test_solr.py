@@ -1,4 +1,7 @@
-"""The health of Solr shards and replicas. tests/integration/real/test_solr.py compares it with a real Solr."""
+"""Test how Zooscope evaluates the health of Solr shards and replicas.
+
+In this module, a *node* is a Solr node. tests/integration/real/test_solr.py runs against a real Solr cluster.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ INACTIVE = "1 replica is not active, though its node is live."
 
 
 def make_state(leader: str, shard_state: str = "active", **options: object) -> bytes:
-    """Return a collection with one shard, which has an active replica on each of the nodes a and b."""
+    """Return the state.json of a collection with one shard. The shard has active replicas on nodes "a" and "b"."""
     replicas = {
         f"core_{node}": {"node_name": f"{node}:8983_solr", "state": "active", "leader": str(node == leader).lower()}
         for node in "ab"
@@ -25,7 +28,7 @@ def make_state(leader: str, shard_state: str = "active", **options: object) -> b
 
 
 def evaluate(state: bytes, *replica_states: str) -> Group:
-    """Evaluate a cluster in which only node a is live."""
+    """Evaluate a cluster in which only node "a" is live."""
     tree = build_tree(
         ("/solr/live_nodes/a:8983_solr", A, b""),
         ("/solr/overseer_elect/leader", A, b""),
@@ -61,7 +64,7 @@ def test_per_replica_state_counts_each_replica_once(replica_states: list[str], p
 
 
 @pytest.mark.parametrize(("root", "group_path"), [("", "/live_nodes"), ("/solr", "/solr")])
-def test_shard_elections_belong_to_solr(root: str, group_path: str) -> None:
+def test_shard_elections_are_not_reported_as_separate_groups(root: str, group_path: str) -> None:
     election = f"{root}/collections/products/leader_elect/shard1/election"
     tree = build_tree(
         (f"{root}/live_nodes/a:8983_solr", A, b""),
@@ -82,7 +85,7 @@ def test_leaderless_shard_raises_a_critical_alert_by_default() -> None:
         return [(alert.severity, alert.message) for alert in cluster.advance(wait_ms).value("alerts").firing.values()]
 
     firing = [("critical", f"SolrCloud at /solr: {NO_LEADER}")]
-    assert list_alerts_after(make_state("b"), 5_000) == [], "an election takes a few seconds"
+    assert list_alerts_after(make_state("b"), 5_000) == [], "a brief election must not raise an alert"
     assert list_alerts_after(make_state("b"), 15_000) == firing
-    assert list_alerts_after(b"malformed", 10_000) == firing, "missing data does not resolve it"
+    assert list_alerts_after(b"malformed", 10_000) == firing, "malformed state must not resolve the alert"
     assert list_alerts_after(make_state("a"), 10_000) == []

@@ -1,4 +1,4 @@
-"""The tables of applications: their rows, queries, updates and visibility."""
+"""Test the tables that show the state of applications such as Kafka, Solr, Patroni and ClickHouse."""
 
 from __future__ import annotations
 
@@ -23,7 +23,8 @@ from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.groups import Group
 
-# The znodes of Solr 9.10.1 and its CLUSTERSTATUS at the same moment, from tests/integration/real/test_solr.py.
+# Each capture contains the znodes of a Solr 9.10.1 cluster and the CLUSTERSTATUS response from the same moment.
+# The captures come from the cluster that tests/integration/real/test_solr.py starts.
 SOLR_CAPTURES = json.loads(gzip.decompress(Path(__file__).with_name("solr_captures.json.gz").read_bytes()))
 
 TOPICS = "/k/brokers/topics"
@@ -140,7 +141,7 @@ async def test_invalid_request_is_rejected(path: str, options: dict[str, Any], c
     assert error.value.problem.code == code
 
 
-async def test_only_changed_topics_are_rebuilt(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_rows_are_rebuilt_only_for_changed_kafka_topics(monkeypatch: pytest.MonkeyPatch) -> None:
     rebuilt = []
     ((pattern, list_rows),) = kafka.KAFKA.rows.items()
 
@@ -150,7 +151,7 @@ async def test_only_changed_topics_are_rebuilt(monkeypatch: pytest.MonkeyPatch) 
 
     monkeypatch.setitem(kafka.KAFKA.rows, pattern, record)  # type: ignore[arg-type]
     cluster = Application("/k", KAFKA | {f"{TOPICS}/old/partitions/0/state": (0, to_json(leader=-1, isr=[]))})
-    assert rebuilt == [], "rows cost nothing until they are requested"
+    assert rebuilt == [], "rows must not be built until they are requested"
     await cluster.list_rows()
     rebuilt.clear()
     cluster.put(f"{TOPICS}/t9/partitions/1/state", to_json(leader=1, isr=[1]))
@@ -170,7 +171,7 @@ async def test_first_page_reports_progress_instead_of_partial_rows() -> None:
 
 async def test_last_known_rows_are_marked_as_stale_during_an_outage() -> None:
     cluster = Application("/k", KAFKA)
-    cluster.tree.generation += 1  # The tree was loaded.
+    cluster.tree.generation += 1  # Simulate a completed load of the tree.
     cluster.reader.outage_start = 5.0
     page = await cluster.reader.read("/k", allow_stale=True)
     assert (page.matching, page.stale_since) == (5, 5.0)
@@ -178,14 +179,14 @@ async def test_last_known_rows_are_marked_as_stale_during_an_outage() -> None:
         await cluster.reader.read("/k")
 
 
-async def test_truncated_data_is_fetched() -> None:
+async def test_full_data_is_fetched_if_the_cached_copy_is_truncated() -> None:
     cluster = Application("/k", KAFKA)
     data = cluster.reader.full_data[f"{TOPICS}/t9"] = to_json(partitions={"0": [1, 2], "1": [3]})
     cluster.tree.apply({f"{TOPICS}/t9": Znode(mzxid=1, data=data[:10], data_length=len(data))})
     assert await cluster.list_partitions(filter="under-replicated") == ["t9-0", "t10-2"]
 
 
-async def test_redacted_assignment_is_unknown_rather_than_in_sync() -> None:
+async def test_partitions_of_a_redacted_kafka_topic_have_unknown_status() -> None:
     cluster = Application("/k", KAFKA)
     cluster.context.hidden = PathFilter(redacted=[f"{TOPICS}/t10"])
     cluster.tree.apply({path: Znode(data_length=40) for path in KAFKA if path.startswith(f"{TOPICS}/t10")})
@@ -193,7 +194,7 @@ async def test_redacted_assignment_is_unknown_rather_than_in_sync() -> None:
     assert rows == [("Unknown", "t10", number, None, None, None, None) for number in (0, 2, 10)]
 
 
-async def test_hidden_partition_is_not_listed_from_the_assignment() -> None:
+async def test_hidden_partition_is_omitted_even_if_the_replica_assignment_lists_it() -> None:
     cluster = Application("/k", {path: znode for path, znode in KAFKA.items() if "/partitions/2/" not in path})
     assert await cluster.list_partitions(filter="t10") == ["t10-0", "t10-10"]
 
@@ -212,7 +213,7 @@ async def test_lag_is_withheld_when_the_status_znode_becomes_unreadable() -> Non
     assert [lag for *_, lag in await patroni.list_rows()] == [None, None, None]
 
 
-async def test_too_many_rows_are_cut_off_with_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_oversized_table_is_truncated_with_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.applications.row_cache.MAX_CACHE_BYTES", 3_000)
     page = await Application("/k", KAFKA).reader.read("/k")
     assert 0 < page.matching < 5

@@ -1,8 +1,7 @@
 """Benchmarks for the performance figures in the documentation.
 
-Each benchmark is called a *part*.
-`__main__` lists the parts, `runner` runs them, and `metrics` summarizes the results. Some parts import code of the web
-process, so this package sets up Django.
+Each benchmark is called a *part*. `__main__` lists the parts, `runner` runs them, and `metrics` summarizes the results.
+This package sets up Django, because some parts import the web application.
 """
 
 import os

@@ -1,6 +1,7 @@
 """Run the benchmarks, print a table and write the results to results/ as JSON.
 
-Arguments select the parts whose names contain them. The RUNS environment variable sets the number of rounds.
+If arguments are given, only the benchmarks whose names contain one of the arguments are run. The RUNS environment
+variable sets the number of rounds.
 """
 
 from __future__ import annotations

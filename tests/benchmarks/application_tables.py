@@ -1,6 +1,7 @@
-"""Measure the tables of a Kafka cluster with 50,000 partitions, and how long they block the bridge's event loop.
+"""Benchmark queries on the partition table of a Kafka cluster with 50,000 partitions.
 
-All durations are CPU time, so other load on the machine has little effect.
+The benchmark measures how long each query takes and how long it blocks the bridge's event loop. All durations are CPU
+time, so other load on the machine has little effect.
 """
 
 from __future__ import annotations
@@ -50,7 +51,7 @@ def generate_kafka(topic_count: int) -> dict[str, Znode]:
 
 
 async def measure_ms(request: Awaitable[object]) -> tuple[float, float]:
-    """Return the CPU time of a request, and of the longest iteration of the event loop during it."""
+    """Await ``request``, and return the total CPU time and the CPU time of the longest event loop stall."""
     task = asyncio.ensure_future(request)
     started_at = time.thread_time()
     previous_at = started_at
@@ -63,7 +64,7 @@ async def measure_ms(request: Awaitable[object]) -> tuple[float, float]:
     return (previous_at - started_at) * 1000, longest_seconds * 1000
 
 
-async def measure_layout(topic_count: int) -> list[Metric]:
+async def measure_queries(topic_count: int) -> list[Metric]:
     context = Context("bench", 0.0)
     context.tree.apply(generate_kafka(topic_count))
     events = Features(context).events
@@ -99,4 +100,4 @@ async def measure_layout(topic_count: int) -> list[Metric]:
 
 def run_rounds() -> Rounds:
     while True:
-        yield [metric for count in (1_000, 1, PARTITION_COUNT) for metric in asyncio.run(measure_layout(count))]
+        yield [metric for count in (1_000, 1, PARTITION_COUNT) for metric in asyncio.run(measure_queries(count))]

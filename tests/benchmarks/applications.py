@@ -1,4 +1,7 @@
-"""Simulate 100 applications by repeating the znode layouts of the detection tests, using three sessions."""
+"""Simulate 100 applications by creating copies of the sample znodes in `tests.applications.cases`.
+
+All the applications share three ZooKeeper sessions.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Measure how fast clients receive a large tree from the standby bridge after the active one is killed."""
+"""Measure the failover time between two bridges (the processes that talk to ZooKeeper) that hold a large tree.
+
+The time runs from killing the active bridge until a client has received fresh data from the standby bridge.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ ZNODE_COUNT = 200_000
 
 
 async def measure_failover(stack: TwoBridges, name: str) -> Metric:
-    """Kill the active bridge ``name``, time the failover, and restart the bridge."""
+    """Kill the active bridge ``name``, measure the failover time, and then restart the killed bridge."""
     async with LiveClient(stack, "status", "children?path=%2Fforest") as client:
 
         def is_live() -> bool:

@@ -1,4 +1,4 @@
-"""Measure how far the bridge lags behind a bulk load, and whether it reports that it is live meanwhile.
+"""Measure how far the bridge lags behind a bulk load, and how far it lags while still reporting its status as live.
 
 This uses a real bridge process and three servers. The baseline is a bare MultiRead loop over the same tree. All
 timestamps come from the monotonic clock.
@@ -60,7 +60,7 @@ def create_bulk_znodes(client: KazooClient, initial_count: int) -> list[WritePro
 
 
 async def collect_until_live(znodes: int, statuses: AsyncIterator[Status]) -> list[StatusSample]:
-    """Collect statuses until the bridge is live with at least ``znodes`` znodes."""
+    """Collect statuses until the bridge is live and has loaded at least the given number of znodes."""
     samples = list[StatusSample]()
     async with asyncio.timeout(TIMEOUT_SECONDS):
         async for status in statuses:
@@ -78,7 +78,7 @@ async def observe_bulk_load(socket: Path, client: KazooClient) -> tuple[list[Sta
 
 
 def compute_max_staleness(samples: list[StatusSample], progress: list[WriteProgress]) -> float:
-    """Return the longest time in seconds that an acknowledged znode was missing while the status was 'live'."""
+    """Return the longest time, in seconds, that the bridge reported 'live' while missing an acknowledged znode."""
     worst = 0.0
     for sample, next_sample in zip(samples, samples[1:], strict=False):
         if sample.status.state == "live":

@@ -1,7 +1,7 @@
 """Measure how many clients this machine can serve at 20 frames per second with 1, 2 and 3 web processes.
 
-All clients connect at the start. They then subscribe in steps until the frame latency is too high. The baseline is a
-plain asyncio process that sends the same frames without users, permissions or topics.
+All clients connect at the start. The number of subscribed clients then increases in steps until the frame latency is
+too high. The baseline is a plain asyncio server that sends the same frames but has no users, permissions or topics.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from tests.support.stack import ROOT, Stack
 from zkbridge.launcher.readiness import free_ports
 
 CLIENT_COUNTS = (200, 400, 600, 800, 1_000, 1_250, 1_500)
-# The machine is overloaded when the p99 frame latency reaches this.
+# The machine is considered overloaded when the p99 frame latency reaches this value.
 MAX_P99_MS = 250.0
 
 WARMUP_SECONDS = 0.5
@@ -39,7 +39,7 @@ DURATION_SECONDS = 1.5
 
 
 class Step(msgspec.Struct):
-    """The frame latency in milliseconds, the total CPU usage and the memory per client at one load level."""
+    """The measurements at one load level: frame latency in milliseconds, total CPU usage, and memory per client."""
 
     client_count: int
     p50: float
@@ -49,7 +49,7 @@ class Step(msgspec.Struct):
 
 
 def ramp_up(origins: list[str], server_pids: list[int], cookies: list[str]) -> list[Step]:
-    """Subscribe more clients until the latency is too high or all are subscribed, and return every step."""
+    """Subscribe clients in steps until the latency is too high or no clients remain. Return each step's results."""
     pool = ClientPool(get_send_latency, [])
     steps: list[Step] = []
     processes = [psutil.Process(pid) for pid in server_pids]
@@ -121,7 +121,7 @@ def wait_until_listening(pid: int) -> None:
 
 
 class BaselineProtocol(asyncio.Protocol):
-    """A minimal WebSocket server connection that registers its client for all frames."""
+    """The server side of a minimal WebSocket connection. A client receives every frame once it has subscribed."""
 
     subscribers: ClassVar[set[asyncio.Transport]] = set()
 
@@ -132,7 +132,7 @@ class BaselineProtocol(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         if data.startswith(b"GET"):
             self.transport.write(b"HTTP/1.1 101 Switching Protocols\r\n\r\n\x81\x02{}")
-        elif b'"subscribe"' in data:  # All other messages are acknowledgements.
+        elif b'"subscribe"' in data:  # All other messages are acknowledgments.
             self.subscribers.add(self.transport)
 
     def connection_lost(self, error: Exception | None) -> None:

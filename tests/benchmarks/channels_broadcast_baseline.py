@@ -1,4 +1,7 @@
-"""The baseline for `viewers`: standard Channels with `group_send` on the in-memory layer. Daphne runs it."""
+"""A plain Django Channels application that serves as the baseline for the `viewers` benchmark.
+
+The application runs under Daphne and broadcasts frames with `group_send` on the in-memory channel layer.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ class Consumer(AsyncWebsocketConsumer):  # type: ignore[misc]
             Consumer.broadcast_task = asyncio.create_task(broadcast())
 
     async def receive(self, text_data: str = "", bytes_data: bytes = b"") -> None:
-        """Ignore acknowledgements."""
+        """Ignore acknowledgments."""
 
     async def frame(self, event: dict[str, Any]) -> None:
         await self.send(event["text"])

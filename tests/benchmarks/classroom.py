@@ -1,7 +1,8 @@
-"""Measure a classroom of 300 participants on real sockets.
+"""Benchmark the classroom, a leader election that students join from their phones, with 300 participants.
 
-It measures how long the participants take to join, to learn of the leader's crash, and to recover when 100 of them
-disconnect. It also measures the frame rate of the projector view during that recovery.
+The participants connect over real sockets. The benchmark measures how long they take to join, to learn of the leader's
+crash, and to recover when 100 of them disconnect. It also measures the frame rate of the projector view during that
+recovery.
 """
 
 from __future__ import annotations
@@ -81,12 +82,15 @@ class Participant:
 
 
 class Classroom:
-    """All participants and their WebSockets. ``value`` is built from the first participant's frames only."""
+    """All participants and their WebSockets.
+
+    ``value`` is the current value of the ``classroom`` topic, as seen by the first participant.
+    """
 
     def __init__(self, link: str) -> None:
         self.link = link
         self.value: dict[str, Any] = {}
-        # Maps each socket's file descriptor to the time when it first received `expected_leader_json`.
+        # Maps a file descriptor to the time when its socket first received `expected_leader_json`.
         self.notified_at_ms: dict[int, float] = {}
         self.expected_leader_json = b""
         self.participants: dict[int, Participant] = {}
@@ -204,6 +208,6 @@ def measure_round(classroom: Classroom, invite_link: str) -> list[Metric]:
         Metric(f"{PARTICIPANT_COUNT} participants, time until all have joined", join_seconds, "s"),
         Metric("  watch event until all participants are notified", notification_ms, "ms"),
         Metric(f"  recovery after {DISCONNECT_COUNT} participants disconnect", recovery_seconds, "s"),
-        # The view is rendered without a GPU, on the cores that also run the participants.
+        # This figure is pessimistic: the view is rendered without a GPU, and shares the CPU with the participants.
         Metric("  projector view during the recovery, frame interval p99", percentile(frame_intervals, 0.99), "ms"),
     ]

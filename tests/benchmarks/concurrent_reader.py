@@ -1,7 +1,8 @@
-"""A client that reads one znode repeatedly, to measure how much other load on the server slows it.
+"""A client that reads one znode repeatedly, to measure how other load on the server affects read latency.
 
-As a script, it prints 'ready' once it is connected. When its standard input closes, it prints the monotonic start time
-and the duration in milliseconds of each read as a line of JSON.
+When run as a script, this module prints 'ready' once it is connected. When its standard input closes, it prints one
+line of JSON with a (start time, duration) pair for each read. Start times come from the monotonic clock, and durations
+are in milliseconds.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ class ReadLatency(msgspec.Struct, frozen=True):
 
 
 class ConcurrentReader:
-    """A context manager that runs the reader process. Call `get_latency` after it exits."""
+    """A context manager that runs the reader process. Call `get_latency` after the ``with`` block ends."""
 
     def __init__(self, host: str) -> None:
         self._host = host
@@ -66,7 +67,7 @@ class ConcurrentReader:
             for timestamp, duration_ms in self._reads
             if any(start <= timestamp <= end for start, end in spans)
         ]
-        assert durations_ms, "no read started in these time spans"
+        assert durations_ms, "at least one read must have started in these time spans"
         return ReadLatency(
             percentile(durations_ms, 0.5),
             percentile(durations_ms, 0.99),

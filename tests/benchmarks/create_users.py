@@ -31,7 +31,7 @@ def main(count: int) -> None:
             client = Client()
             client.force_login(user, "django.contrib.auth.backends.ModelBackend")
             session = client.session
-            # Store a CSRF seed now, so that the measured page load does not have to create one.
+            # The CSRF token is derived from this seed. Store it now, so that the timed page load need not create one.
             session[csrf.SEED_SESSION_KEY] = "known"
             session.save()
             cookies.append("; ".join(f"{name}={cookie.value}" for name, cookie in client.cookies.items()))

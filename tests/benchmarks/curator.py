@@ -15,7 +15,10 @@ CACHE_CLASSES = ("TreeCache", "CuratorCache")
 
 
 def make_curator_command(program: Path, *arguments: str) -> list[str]:
-    """Return the command that runs a Java program with Curator, or an empty list if it is not installed."""
+    """Return the command that runs a Java program with Curator on the classpath.
+
+    Return an empty list if Curator or the JDK is not installed.
+    """
     jars = [
         JAR_DIRECTORY / f"{name}.jar" for name in ("curator-recipes", "curator-framework", "curator-client", "guava")
     ]

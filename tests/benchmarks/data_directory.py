@@ -73,7 +73,7 @@ def _generate(directory: Path) -> Path:
 
 
 def _generate_requests() -> Iterator[bytes]:
-    """Yield requests all over the tree. Half set data, a quarter create a znode and a quarter delete one."""
+    """Yield write requests that are spread across the tree: 50% setData, 25% create and 25% delete."""
     any_version = struct.pack("!i", -1)
     for number in range(TRANSACTION_COUNT // 4):
         child, directory = divmod(number, ZNODE_COUNT // CHILDREN_PER_DIRECTORY)
@@ -128,11 +128,13 @@ def run_rounds() -> Rounds:
             check = measure([*MANAGE, "datadir", "check", data_dir])
             recover = measure([*MANAGE, "datadir", "recover", data_dir, "--output", output])
             shutil.rmtree(output)
-            peer = "SnapshotFormatter + TxnLogToolkit"
+            baseline_name = "SnapshotFormatter + TxnLogToolkit"
             name = f"datadir check of {ZNODE_COUNT:,} znodes and transactions"
             yield [
-                Metric(name, check.seconds, "s", formatter.seconds + toolkit.seconds, peer, max_ratio=1),
-                Metric("  CPU time", check.cpu_seconds, "s", formatter.cpu_seconds + toolkit.cpu_seconds, peer),
+                Metric(name, check.seconds, "s", formatter.seconds + toolkit.seconds, baseline_name, max_ratio=1),
+                Metric(
+                    "  CPU time", check.cpu_seconds, "s", formatter.cpu_seconds + toolkit.cpu_seconds, baseline_name
+                ),
                 Metric("  peak memory", check.peak_mb, "MB", limit=1_000),
                 Metric("datadir recover", recover.seconds, "s"),
                 Metric("  peak memory of recover", recover.peak_mb, "MB"),

@@ -1,4 +1,4 @@
-"""A temporary ZooKeeper ensemble for one part of the benchmarks."""
+"""A temporary ZooKeeper ensemble for benchmarks."""
 
 from __future__ import annotations
 

@@ -53,7 +53,7 @@ async def measure_round(hosts: str, client: KazooClient) -> list[Metric]:
 
 
 async def measure_rates(harness: MirrorHarness, activity: Awaitable[object]) -> tuple[float, float]:
-    """Return the mirror's requests and received bytes per second while ``activity`` runs."""
+    """Return how many requests the mirror sends and how many bytes it receives per second during ``activity``."""
     before = harness.mirror.overhead
     start = time.monotonic()
     await activity

@@ -1,6 +1,7 @@
 """Measure how users who generate maximum load affect the latency and the rejection rate of other users.
 
-All users share one address, as in a classroom or behind a proxy, so the server cannot distinguish them by address.
+All users share one IP address, as in a classroom or behind a proxy, so the server cannot tell them apart by address.
+A "topic" is a value that a browser subscribes to over a WebSocket.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ MAX_UPLOAD_BYTES = 2_000_000
 CHILD_COUNT = 500
 
 PROBE_TOPIC = format_topic("znode", path="/probe")
-# About 0.9 MB.
+# This document is about 0.9 MB.
 LARGE_YAML = "".join(f"k{n}: [a, b, {{c: {n}}}]\n" for n in range(36_000))
 
 
@@ -50,7 +51,7 @@ Measure = Callable[[Stack, KazooClient], Coroutine[Any, Any, list[Metric]]]
 
 
 def make_part(measure: Measure) -> Callable[[], Rounds]:
-    """Create a part that runs each round with a new ensemble, bridge and web process."""
+    """Return a benchmark that calls ``measure`` once per round, with a new ensemble, bridge and web process."""
 
     def rounds() -> Rounds:
         while True:
@@ -105,7 +106,7 @@ async def measure_under_subscriptions(
 
 
 def make_children_topics(client_number: int) -> list[str]:
-    """Return 64 distinct topics that each list most children of /wide, so one write changes all of them."""
+    """Return 64 distinct topics. Each lists most children of /wide, so a single write can update all 64 topics."""
     numbers = range(client_number * 64, client_number * 64 + 64)
     return [f"children?path=%2Fwide&limit={CHILD_COUNT - n % 100}&offset={n // 100}" for n in numbers]
 
@@ -119,7 +120,10 @@ def make_slow_search_topics(client_number: int) -> list[str]:
 
 @contextlib.asynccontextmanager
 async def open_heavy_clients(stack: Stack, user_count: int, topics_per_client: list[list[str]]) -> AsyncIterator[None]:
-    """Open one client per topic list, spread over ``user_count`` users. They read and acknowledge all frames."""
+    """Open one WebSocket client for each list of topics, and divide the clients among ``user_count`` users.
+
+    The clients read and acknowledge every frame.
+    """
     users = [await asyncio.to_thread(SignedInUser, stack.links["viewer"]) for _ in range(user_count)]
     async with contextlib.AsyncExitStack() as cleanup:
         tasks = []
@@ -154,7 +158,10 @@ async def create_probe_client(stack: Stack) -> LiveClient:
 
 
 async def measure_latencies(live_client: LiveClient, client: KazooClient) -> list[float]:
-    """Return the latency in milliseconds from each write of /probe to its frame, while other znodes change too."""
+    """Write to /probe repeatedly, and return the milliseconds that each update takes to reach ``live_client``.
+
+    Some children of /wide are written too, which updates the topics of the heavy clients.
+    """
     times = [await measure_wait_ms(lambda: PROBE_TOPIC in live_client.values)]
     end = time.monotonic() + DURATION_SECONDS
     while PROBE_TOPIC in live_client.values and time.monotonic() < end:
@@ -163,7 +170,7 @@ async def measure_latencies(live_client: LiveClient, client: KazooClient) -> lis
         version = (await asyncio.to_thread(client.set, "/probe", b"")).version
         times.append(await measure_wait_ms(lambda: live_client.values[PROBE_TOPIC]["stat"]["version"] >= version))  # noqa: B023
         await asyncio.sleep(0.02)
-    # The first value is the wait for the snapshot. It counts only if no write could be measured.
+    # The first measurement is the wait for the topic's initial value. Use it only if no write could be measured.
     return times[1:] or times
 
 
@@ -183,7 +190,10 @@ async def measure_wait_ms(condition: Callable[[], bool]) -> float:
 
 
 async def count_rejected_users(stack: Stack, *topics: str) -> int:
-    """Return how many new users cannot connect, or do not receive the default topics and ``topics``."""
+    """Sign in `ATTEMPTS` new users, and return how many fail to connect or to receive a topic.
+
+    Each user subscribes to a few basic topics and to ``topics``.
+    """
     required_topics = ("status", "changes", "children?path=%2F", *topics)
 
     async def try_to_connect() -> bool:
@@ -209,7 +219,7 @@ async def measure_jobs(stack: Stack, client: KazooClient) -> list[Metric]:
 
 
 def run_competing_jobs(stack: Stack) -> list[Metric]:
-    """Count the rejected jobs of two users while four others repeatedly compare 20,000 znodes."""
+    """Count how many jobs of two ordinary users are rejected while four heavy users keep comparing 20,000 znodes."""
     heavy_users = [SignedInUser(stack.links["viewer"]) for _ in range(4)]
     other_user = SignedInUser(stack.links["viewer"])
     operator = SignedInUser(stack.links["operator"])
@@ -250,7 +260,7 @@ async def measure_decoding(stack: Stack, client: KazooClient) -> list[Metric]:
 
 
 def run_competing_decodes(stack: Stack) -> list[Metric]:
-    """Decode a small document while another user decodes twenty large ones."""
+    """Measure how long it takes to decode a small document while another user decodes twenty large ones."""
     user = SignedInUser(stack.links["viewer"])
     other_user = SignedInUser(stack.links["viewer"])
 
@@ -274,7 +284,7 @@ def run_competing_decodes(stack: Stack) -> list[Metric]:
 
 
 async def measure_invite_flood(stack: Stack, client: KazooClient) -> list[Metric]:
-    """Count the rejected users after one client has opened the invite link 2,050 times."""
+    """Count how many new users are rejected after one client has opened the invite link 2,050 times."""
     url = urlsplit(stack.links["viewer"])
 
     def open_link(_: int) -> None:
@@ -291,7 +301,7 @@ async def measure_invite_flood(stack: Stack, client: KazooClient) -> list[Metric
 
 
 async def measure_unfinished_requests(stack: Stack, client: KazooClient) -> list[Metric]:
-    """Measure the effect of 2,500 unfinished anonymous requests, and then of three maximum-size uploads."""
+    """Measure the effect of 2,500 unfinished anonymous requests, and then of three unfinished large uploads."""
     prefix = "2,500 unfinished anonymous requests"
     async with await create_probe_client(stack) as live_client:
         baseline = percentile(await measure_latencies(live_client, client), 0.99)

@@ -1,6 +1,6 @@
-"""Measure the CPU and memory overhead of the tree's health checks, and how soon they report a finding.
+"""Measure the CPU and memory overhead of the health checks on the znode tree, and how soon they report a problem.
 
-The ZNODES environment variable sets the size of the tree, which defaults to a million.
+The ZNODES environment variable sets the number of znodes in the tree. The default is one million.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ TIMEOUT_SECONDS = 300.0
 
 
 class TimedMonitor:
-    """Run a `TreeMonitor` on a live mirror, and measure the CPU time that it uses."""
+    """Run a `TreeMonitor` on a live mirror of the tree, and measure the monitor's CPU time."""
 
     def __init__(self, harness: MirrorHarness) -> None:
         self.cpu_seconds = 0.0
@@ -118,7 +118,7 @@ async def measure_checks(hosts: str, client: KazooClient) -> tuple[list[Metric],
             if "/large" in monitor.list_subjects() and finding_seconds is None:
                 finding_seconds = time.monotonic() - written_at
         await writer
-        assert finding_seconds is not None, "the large znode was not reported"
+        assert finding_seconds is not None, "the health checks must report the large znode"
     core_percent = 100 * (monitor.cpu_seconds - indexing_seconds) / WRITE_SECONDS
     return [
         Metric(

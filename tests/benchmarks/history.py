@@ -1,4 +1,4 @@
-"""Measure the change store with ten million changes, and with an initial snapshot of a million znodes."""
+"""Measure the change store with ten million changes, and with an initial tree of a million znodes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from zkbridge.model.znode import Znode, pack
 CHANGE_COUNT = 10_000_000
 PATH_COUNT = 100_000
 ZNODE_COUNT = 1_000_000
-# This many changes are appended the way the bridge does it. DuckDB generates the others, which is faster.
+# The number of changes that go through `ChangeStore.append`, as in the bridge. For speed, SQL generates the rest.
 APPENDED_COUNT = 500_000
 MAX_SIZE_BYTES = 2_000_000_000
 # Each append holds the changes of one second.
@@ -29,7 +29,10 @@ DATA_SQL = """'{"host":"10.0.' || zxid % 251 || '.' || path % 251 || '","port":8
 
 
 def fill_store(store: ChangeStore, now_ms: int) -> None:
-    """Insert one parent with 100,000 children, 1,000 parents with 100 each, and one change per millisecond."""
+    """Fill the store with znode creations, followed by one data change per millisecond.
+
+    The tree has one parent with 100,000 children, and 1,000 parents with 100 children each.
+    """
 
     def insert(rows: str) -> None:
         store._database.execute(

@@ -33,7 +33,7 @@ def run_rounds() -> Rounds:
 
 
 def run_largest_lab_rounds() -> Rounds:
-    """Measure the largest lab, with seven servers and forty nodes, while clients subscribe to the lab topic."""
+    """Measure a demo lab of the maximum size (7 servers and 40 nodes) while clients subscribe to the ``lab`` topic."""
     for bridge, web, relay in sample_idle_demo("lab", ZOOSCOPE_SERVERS="7", ZOOSCOPE_NODES="40"):
         yield [
             Metric("idle bridge, 7 servers and 40 nodes", bridge, "% of a core"),

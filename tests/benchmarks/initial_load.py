@@ -1,7 +1,8 @@
-"""Measure how fast the mirror loads a tree, and how much this slows another client of the same server.
+"""Measure how fast the bridge's mirror loads a tree, and how much the load slows another client of the same server.
 
-The baselines are a bare MultiRead loop and the caches of kazoo and Curator. The ensemble has three servers. Each reader
-runs in its own process, and they alternate so that background load affects them equally.
+The baselines are a bare MultiRead loop and the caches of kazoo and Curator. The ensemble has three servers. The mirror
+and each baseline run in separate processes. They take turns, so that other activity on the machine affects them
+equally.
 """
 
 from __future__ import annotations
@@ -25,10 +26,10 @@ ZNODE_COUNT = 100_000
 # Pairs of znode count and data size in bytes.
 LARGE_ZNODE_SETS = ((2_000, 100_000), (50, 1_000_000))
 
-# How often the mirror and the bare loop each run per round.
+# How many times the mirror and the bare loop each run in one benchmark round.
 REPETITIONS = 5
 
-# How long the other client is measured without any load.
+# How long to measure the other client's latency while the server is otherwise idle.
 IDLE_SECONDS = 2.0
 
 
@@ -63,7 +64,7 @@ def run_reader(command: list[str]) -> ReadResult:
 
 
 def measure_initial_load(hosts: str, label: str, repetitions: int = REPETITIONS) -> tuple[list[Metric], float]:
-    """Run the bare loop and the mirror alternately, and select the pair of runs with the median ratio.
+    """Run the bare loop and the mirror alternately, and select the pair of runs with the median ratio of load times.
 
     Returns:
         The metrics of that pair, and the mirror's load time in seconds.
@@ -114,7 +115,10 @@ def compare_caches(hosts: str, znode_count: int) -> list[Metric]:
 def make_interference_metrics(
     idle: ReadLatency, busy: ReadLatency, cache_results: dict[str, ReadLatency]
 ) -> list[Metric]:
-    """Return the other client's latency metrics. The time spent in slow reads is averaged per load of the tree."""
+    """Return the other client's latency metrics.
+
+    The mirror loads the tree `REPETITIONS` times, so the time spent in slow reads is divided by that number.
+    """
     metrics = [
         Metric("another client's read, p99, idle", idle.p99, "ms"),
         Metric("  while the mirror reads, p50", busy.p50, "ms", idle.p50, "idle"),

@@ -1,6 +1,7 @@
-"""Measure the load time and memory of the mirror and of the whole bridge process with a million znodes.
+"""Measure the load time and memory usage for a tree with a million znodes.
 
-The three servers need about 5 GB, and creating the znodes takes a minute.
+Both are measured for the mirror alone and for the whole bridge process. The three servers need about 5 GB of memory,
+and creating the znodes takes a minute.
 """
 
 from __future__ import annotations
@@ -24,12 +25,12 @@ from tests.support.ensemble import RunningEnsemble, wait_for
 ZNODE_COUNT = 1_000_000
 SERVER_HEAP_MB = 1_800
 
-# The free memory that the servers and the readers need together.
+# The total memory needed by the servers and by the processes that load the tree.
 REQUIRED_MEMORY_GB = 7.0
 
 
 def measure_bridge(ensemble: RunningEnsemble, directory: Path, load_seconds: float) -> list[Metric]:
-    """Measure the time until the bridge is live, its memory then, and its peak memory after a reconnection."""
+    """Measure the bridge's startup time, its memory usage after startup, and its peak memory usage during a reload."""
     start = time.monotonic()
     log_path = directory / "bridge.log"
     with log_path.open("wb") as log:
@@ -51,7 +52,7 @@ def measure_bridge(ensemble: RunningEnsemble, directory: Path, load_seconds: flo
         wait_for("the bridge is live", lambda: b": live on" in log_path.read_bytes(), 60)
         startup_seconds = time.monotonic() - start
         resident_mb = read_memory_mb(process.pid, "VmRSS")
-        # Killing the bridge's server makes it reload everything while it still serves the old tree.
+        # Kill the server that the bridge is connected to. The bridge then loads a new tree while serving the old one.
         server_address = log_path.read_text().partition(": live on ")[2].partition(",")[0]
         port = int(server_address.rpartition(":")[2])
         server = next(str(n) for n, ports in enumerate(ensemble.plan.ports, 1) if ports.client == port)

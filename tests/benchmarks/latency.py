@@ -1,10 +1,10 @@
 """Measure the latency from a commit to a WebSocket client, with kazoo's DataWatch as the baseline.
 
-A writer process sets a znode to increasing numbers and records when ZooKeeper acknowledges each. A WebSocket client
-(through the bridge, the hub and Daphne) and a DataWatch (connected directly) record when they receive it. All
-timestamps come from the monotonic clock. A value that arrives before the writer's acknowledgement has a latency of 0.
+A writer process sets a znode to increasing numbers and records when ZooKeeper acknowledges each write. Two readers
+record when each number arrives: a WebSocket client of Zooscope, and a DataWatch that connects directly to ZooKeeper.
+All timestamps come from the monotonic clock. If a number arrives before its write is acknowledged, its latency is 0.
 
-One bridge uses watches, and the other uses the leader's transaction stream.
+The benchmark measures two Zooscope instances. One uses watches, and the other follows the leader's transaction stream.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ WARMUP_CHANGES = 20
 
 
 def run_writer(hosts: str) -> None:
-    """Set the znode to 0, 1, 2 and so on, and print each number with the time of its acknowledgement."""
+    """Set the znode to 0, 1, 2 and so on, and print each number with the time of its acknowledgment."""
     client = KazooClient(hosts)
     client.start()
     for n in range(CHANGE_COUNT):
@@ -58,7 +58,7 @@ def start_subprocess(role: str, hosts: str) -> subprocess.Popen[str]:
 
 
 async def record_arrivals(stack: Stack, hosts: str, transactions: bool) -> tuple[dict[int, float], str]:
-    """Run the writer, and return the arrival time of each number and the writer's output."""
+    """Run the writer. Return the time at which each number reached the WebSocket client, and the writer's output."""
     async with LiveClient(stack, "status", TOPIC) as client:
         status = {"state": "live", **({"transactions": True} if transactions else {})}
         await client.until("live", lambda: status.items() <= client.values.get("status", {}).items(), 40)
@@ -123,7 +123,7 @@ def make_metrics(
     latencies = compute_latencies_ms(arrival_times)
     baseline = compute_latencies_ms(watch_times)
     assert len(latencies) > (CHANGE_COUNT - WARMUP_CHANGES) * 0.9, (
-        f"only {len(latencies)} of {CHANGE_COUNT - WARMUP_CHANGES} changes arrived in separate frames"
+        f"over 90% of the {CHANGE_COUNT - WARMUP_CHANGES} changes must arrive in separate frames, got {len(latencies)}"
     )
     return [
         Metric(

@@ -15,7 +15,7 @@ from zkbridge.lab import java
 
 
 def describe_machine() -> dict[str, str | int | float]:
-    # The load is read first because the commands below raise it.
+    # Read the load average first, because the commands below increase it.
     load = os.getloadavg()[0]
     return {
         "cores": os.cpu_count() or 0,

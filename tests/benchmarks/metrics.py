@@ -19,8 +19,8 @@ RESULTS_DIRECTORY = Path(__file__).parent / "results"
 class Metric:
     """A value measured in one round. Metrics of different rounds are matched by name.
 
-    Durations and rates depend on the machine, so their target is a ratio to a baseline. Without a meaningful baseline,
-    they have no target. A metric has at most one target.
+    A metric has at most one target: ``max_ratio``, ``min_ratio`` or ``limit``. Durations and rates depend on the
+    machine, so their target is a ratio to a baseline. If there is no meaningful baseline, they have no target.
 
     Attributes:
         baseline: The value to compare with: another implementation's result in the same round, or a configured timeout.

@@ -1,7 +1,9 @@
 """Measure how long 800 signed-in users take to open one page each.
 
-The first test opens only the WebSockets. Its baseline is the same number of plain Channels processes, which load the
-user and check one permission per connection. The second test also makes the HTTP requests of a page load.
+The first measurement opens only the WebSockets. The baseline is a plain Django Channels application with the same
+number of processes. For each connection, the baseline loads the user and checks one permission.
+
+The second measurement also makes the HTTP requests that a browser makes when it loads a page.
 """
 
 from __future__ import annotations
@@ -27,7 +29,7 @@ from zkbridge.protocol.frames import Result
 from zkbridge.protocol.recording import Overview
 
 USER_COUNT = 800
-# The requests of a page load, apart from the WebSocket and cached files.
+# The paths that a browser requests when it loads a page. The WebSocket and cached files are not included.
 PAGE_LOAD_PATHS = ("/", "/api/recording/overview?parts=145")
 
 OVERVIEW = msgspec.to_builtins(Overview(first=0, last=1, parts=[0] * 145, gaps=[], marks=[]))
@@ -43,7 +45,7 @@ class WebProcesses:
             wait_for("the web process listens", lambda process=process: process.net_connections("tcp"))
 
     def wait_for_bridge(self) -> None:
-        """Wait until every process is connected to the bridge. They retry every few seconds."""
+        """Wait until all web processes are connected to the bridge. They try to connect every few seconds."""
 
         def is_bridge_up(origin: str) -> bool:
             with urlopen(f"{origin}/readyz", timeout=10) as response:
@@ -52,11 +54,11 @@ class WebProcesses:
         wait_for("all web processes are connected to the bridge", lambda: all(map(is_bridge_up, self._origins)))
 
     def connect_clients(self, cookies: list[str], preload_paths: Sequence[str] = ()) -> tuple[float, float]:
-        """Return the seconds until all clients are connected, and the server's CPU milliseconds per client."""
+        """Connect one client per cookie. Return the duration in seconds and the server's CPU time per client in ms."""
         pool = ClientPool(get_send_latency, [], preload_paths)
         initial_cpu_seconds = self._get_cpu_seconds()
         seconds = pool.open(self._origins, cookies, len(cookies))
-        assert not pool.count_closed(), f"{pool.count_closed()} clients were disconnected"
+        assert not pool.count_closed(), f"all clients must stay connected, but {pool.count_closed()} were disconnected"
         return seconds, (self._get_cpu_seconds() - initial_cpu_seconds) / len(cookies) * 1000
 
     def _get_cpu_seconds(self) -> float:

@@ -1,6 +1,6 @@
-"""Measure the bridge's CPU usage with many web processes, through Redis and through direct connections.
+"""Compare the bridge's CPU usage when it updates many web processes through Redis and over direct connections.
 
-This process acts as the bridge. A subprocess holds the connections of all web processes.
+This process acts as the bridge. A single subprocess simulates all the web processes by opening one connection for each.
 """
 
 from __future__ import annotations
@@ -88,7 +88,7 @@ async def measure_cpu_fraction(redis_url: str) -> float:
             server.wake()
             delta_count = int(await asyncio.wait_for(subscribers.stdout.readline(), 60))
             expected_count = WEB_PROCESS_COUNT * len(TOPICS) * number
-            assert delta_count > 0.8 * expected_count, f"only {delta_count} of {expected_count} frames arrived"
+            assert delta_count > 0.8 * expected_count, f"expected about {expected_count} deltas, got {delta_count}"
         finally:
             if subscribers.returncode is None:
                 subscribers.kill()
@@ -98,7 +98,10 @@ async def measure_cpu_fraction(redis_url: str) -> float:
 
 
 async def run_subscribers(socket: str, redis_url: str) -> None:
-    """Simulate the web processes. Print 'ready' once all are subscribed, and the number of deltas at the end."""
+    """Simulate the web processes.
+
+    Print 'ready' once all of them have subscribed. After the last update, print the number of deltas received.
+    """
     logging.disable()
     delta_count = 0
     finished_count = 0

@@ -1,4 +1,4 @@
-"""Measure the throughput of the lab's relay and the latency that it adds."""
+"""Measure the throughput and the added latency of the relay, the TCP proxy that injects network faults in the lab."""
 
 from __future__ import annotations
 
@@ -61,6 +61,7 @@ async def measure_round(port: int, address: str) -> list[Metric]:
 
 
 async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    """Echo the short messages of the latency measurement, and discard the bulk data of the throughput measurement."""
     while data := await reader.read(CHUNK_BYTES):
         if len(data) == len(ECHO_MESSAGE):
             writer.write(data)
@@ -68,7 +69,7 @@ async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> No
 
 
 async def measure_round_trips(host: str, port: int) -> list[float]:
-    """Return the durations of sequential round trips in seconds."""
+    """Make round trips one after another, and return the duration of each in seconds."""
     reader, writer = await asyncio.open_connection(host, port)
     times = []
     for _ in range(ROUND_TRIP_COUNT):

@@ -1,7 +1,7 @@
-"""Run each part of the benchmarks for several rounds and report progress.
+"""Run each benchmark for several rounds and report progress.
 
-A part is a generator function that sets up what it needs and yields the metrics of one round per iteration. It cleans
-up when it is closed, which also happens on Ctrl-C and SIGTERM.
+A benchmark, called a "part" here, is a generator function. It performs its setup and then yields a list of metrics for
+each round. It cleans up when the runner closes the generator, which the runner also does on Ctrl-C and SIGTERM.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ def main(parts: dict[str, Part]) -> None:
 
 
 def run_parts(parts: dict[str, Part], runs: int, summaries: list[Summary], failures: dict[str, str]) -> bool:
-    """Add each part's results to ``summaries`` and its error to ``failures``. Return whether it was interrupted."""
+    """Run the parts, adding results to ``summaries`` and errors to ``failures``. Return True if interrupted."""
     start = time.monotonic()
     for part_number, (name, part) in enumerate(parts.items(), 1):
         rounds: list[Sequence[Metric]] = []

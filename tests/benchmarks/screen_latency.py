@@ -1,4 +1,4 @@
-"""Measure the latency from a write until the browser has painted the znode's new version in the tree.
+"""Measure the time from a write until the browser has painted the znode's new version number in the tree view.
 
 The clock starts before the request is sent, so the latency includes the commit. The browser runs on the same machine,
 and both sides use the system clock.
@@ -24,7 +24,7 @@ WARMUP_CHANGES = 20
 # This is not a multiple of the browser's frame interval, so the writes arrive at all points of a frame.
 PAUSE_SECONDS = 0.157
 
-# Records the time at which each version in the row's text, such as "1 B, v12", was first painted.
+# This script records when each version number is first painted. The row shows the version in text such as "1 B, v12".
 RECORD_PAINTS_SCRIPT = """(row) => {
   const paintTimes = (window.paintTimes = {});
   new MutationObserver(() => {
@@ -65,7 +65,7 @@ def run_rounds() -> Rounds:
 
 
 def measure_latencies_ms(page: Page, client: KazooClient) -> list[float]:
-    """Return the time from each write until its version, or a later one, was painted."""
+    """Return the time from each write until the browser painted that version of the znode or a later one."""
     page.wait_for_selector("#app[data-connection-state='LIVE']")
     page.locator(".tree-rows .row", has_text=PATH).evaluate(RECORD_PAINTS_SCRIPT)
     write_times_ms = {}

@@ -1,8 +1,10 @@
 """Measure how fast the browser shows a parent with 100,000 children, and how smoothly the list scrolls.
 
-The ensemble, bridge, web process and Chromium are real. Chromium has no GPU and shares the cores with them, so an empty
-page is scrolled as the baseline. The measurements are repeated with 1,000 changes per second under the same parent.
-Most set data, and some create or delete a child near the visible rows.
+The benchmark uses a real ensemble, bridge, web process and Chromium. Chromium has no GPU and competes with the other
+processes for CPU time, so the results are compared with scrolling an empty page.
+
+The measurements are repeated while a writer makes 1,000 changes per second under the same parent. Most of these changes
+set data, and the rest create or delete a child near the visible rows.
 """
 
 from __future__ import annotations
@@ -35,7 +37,8 @@ BATCH_INTERVAL_SECONDS = 0.02
 # The writer changes only the children at the start of the list.
 CHANGING_CHILD_COUNT = 2_000
 
-# Distance in pixels and speed in pixels per second: a slow wheel, a fast wheel and a dragged scroll bar.
+# Each value is (distance in pixels, speed in pixels per second). The three speeds simulate slow and fast scrolling with
+# the mouse wheel, and dragging the scroll bar.
 SPEEDS = {"1,000 px/s": (3_000, 1_000), "4,000 px/s": (10_000, 4_000), "20,000 px/s": (40_000, 20_000)}
 
 # The speeds at which a user can still read or skim the rows.
@@ -119,7 +122,7 @@ def measure_reexpand_ms(page: Page) -> float:
 
 
 def measure_scrolling(page: Page, empty_page: Page, speed: str, *, is_busy: bool) -> list[Metric]:
-    """Scroll the empty page and then the list down from the top."""
+    """Scroll down from the top, first on the empty page and then in the list of children."""
     results = []
     for tab in (empty_page, page):
         tab.bring_to_front()
@@ -155,14 +158,14 @@ def write_load(hosts: str) -> Iterator[None]:
     writer = subprocess.Popen([sys.executable, "-m", "tests.benchmarks.scrolling", hosts], cwd=ROOT)
     try:
         yield
-        assert writer.poll() is None, "the writer exited early"
+        assert writer.poll() is None, "the writer must run until the measurement ends"
     finally:
         writer.kill()
         writer.wait()
 
 
 def build_change(number: int) -> ZooKeeperRequest:
-    """Of every ten changes, eight set data, one creates a child and one deletes it."""
+    """Return a write request. Of every ten requests, eight set data, one creates a child and one deletes that child."""
     path = f"/wide/n{number * 7 % CHANGING_CHILD_COUNT:06}"
     if number % 10 == 8:
         return CreateRequest(f"{path}-new", b"", OPEN_ACL)
@@ -174,7 +177,7 @@ def build_change(number: int) -> ZooKeeperRequest:
 async def write_changes(address: str) -> None:
     """Write for up to two minutes, with one request and one transaction per change.
 
-    A `KazooClient` would take a quarter of a core from the browser that is being measured.
+    This function avoids `KazooClient`, which would use a quarter of a core and slow down the browser being measured.
     """
     errors: list[int] = []
 

@@ -1,7 +1,9 @@
-"""Measure searches in a million znodes against a plain loop, and their effect on the latency of other topics.
+"""Measure how long it takes to search a million znodes, and how much a search delays updates to other topics.
 
-The tree is built in memory, in the mirror's format. Frames go through the bridge's real server and a Unix socket to a
-reader process. Both use the monotonic clock, so a frame's age is the latency from change to frame.
+The baseline for search times is a plain loop over the same tree. The tree is built in memory, in the mirror's format.
+
+To measure the delay, the bridge's real server sends timestamped updates over a Unix socket to a reader process. Both
+processes use the monotonic clock, so the reader can compute how long each update took to arrive.
 """
 
 from __future__ import annotations
@@ -43,7 +45,7 @@ QUERIES = {
     "data, regex": ("data", "regex", r'10\.0\.9\d\.\d+", "port": 8700}'),
 }
 
-# The glob in `QUERIES`, for the plain loop.
+# The glob in `QUERIES`, translated into a regular expression for the plain loop.
 GLOB_AS_REGEX = r"^/many/(?:.*/)?w[^/]rker-[^/]*77$"
 
 
@@ -114,8 +116,8 @@ def time_search(tree: Tree, field: str, mode: str, query: str) -> tuple[float, f
     """Run one search to completion.
 
     Returns:
-        The seconds until the first hit, the total seconds including pauses, the seconds of the longest step, and the
-            result.
+        The time until the first hit, the total time including the pauses between steps, the duration of the longest
+        step, and the search result. All times are in seconds.
     """
     searches = SearchTopics(TimestampSource(), tree, 1_024, lambda: None)
     topic = parse_topic(f"search?in={field}&mode={mode}&limit=1000&q={quote(query, safe='')}")
@@ -197,7 +199,8 @@ async def measure_stream_latency(tree: Tree, is_searching: bool) -> tuple[float,
         async def publish_changes() -> None:
             due = time.monotonic()
             while True:
-                # The interval exceeds the minimum frame interval of 40 ms, and avoids lockstep with the search steps.
+                # The server sends at most one frame every 40 ms, so the interval must be longer than that.
+                # The uneven value keeps the updates from staying in phase with the search steps.
                 due += 0.043
                 await asyncio.sleep(max(0.0, due - time.monotonic()))
                 source.sent = due

@@ -1,4 +1,7 @@
-"""Measure the memory cost of clients that stop reading, and their effect on others, with the real timeouts."""
+"""Measure how much memory stalled WebSocket clients cost, and how much they delay other clients.
+
+A stalled client is one that has stopped reading. The benchmark uses the production timeouts.
+"""
 
 from __future__ import annotations
 
@@ -18,11 +21,11 @@ from zkbridge.protocol.frames import Delta, Snapshot
 
 STALLED_COUNT = 20
 TOPICS = ("status", "changes")
-# Each client is sent 400 kB per second.
+# With this padding in every frame, the server sends 400 kB per second to each client.
 PADDING = "x" * 10_000
 
 FRAME_INTERVAL_SECONDS = 0.05
-# After this time, the server has stopped sending to a stalled client.
+# By this time, the buffers of a stalled client are full, and the server has stopped sending to that client.
 BUFFER_FILL_SECONDS = 6.0
 
 RECEIVE_BUFFER_BYTES = 4_096
@@ -99,13 +102,13 @@ async def send_frames(bridge: FakeBridge) -> None:
 
 
 def get_latencies_ms(client: LiveClient, first: int, last: int) -> list[float]:
-    """Return the latency of each delta in a range of the client's frames."""
+    """Return the latency of each delta (incremental update) in ``client.frames[first:last]``."""
     pairs = zip(client.arrival_times[first:last], client.frames[first:last], strict=True)
     return [(arrival - frame["patch"]["sent"]) * 1000 for arrival, frame in pairs if frame["type"] == "delta"]
 
 
 def open_stalled_client(stack: Stack) -> RawClient:
-    """Open a client that stops reading after its initial snapshots."""
+    """Open a client that stops reading once it has received the initial value of each topic."""
     client = RawClient(stack.origin, stack.cookie, receive_buffer_bytes=RECEIVE_BUFFER_BYTES)
     client.socket.settimeout(20)
     snapshot_count = 0

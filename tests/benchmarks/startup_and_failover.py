@@ -1,4 +1,7 @@
-"""Measure in Chromium how long the dashboard takes to go live and to show a new leader."""
+"""Measure how long the dashboard takes to show live data at startup, and to show the new leader after a failover.
+
+The page runs in Chromium. The leader is one of the demo's client processes (*nodes*), not a ZooKeeper server.
+"""
 
 from __future__ import annotations
 
@@ -13,12 +16,12 @@ from tests.benchmarks.runner import Rounds
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS
 from tests.support.cli import Command
 
-# The settings of the lab's nodes and servers.
+# The session timeout of the demo's nodes, and the tickTime of its servers.
 SESSION_TIMEOUT_SECONDS = 4.0
 TICK_SECONDS = 1.0
 
 LEADER_SELECTOR = "#app[data-connection-state='LIVE'] .node.is-leader"
-# Stops or kills the displayed leader, and returns the milliseconds until the page shows another one.
+# Stops or kills the displayed leader, and returns the number of milliseconds until the page shows a new leader.
 FAILOVER_SCRIPT = """async ([action, timeoutMs]) => {
   const label = () => document.querySelector(".node.is-leader [role=button]")?.getAttribute("aria-label") ?? "";
   const oldLeader = label().split(",")[0];

@@ -111,7 +111,7 @@ def measure_round(stack: Stack, api: ApiClient, directory: Path) -> list[Metric]
 
 
 def measure_filtered_delete(ensemble: RunningEnsemble, api: ApiClient) -> list[Metric]:
-    """Delete the children of one parent by filter, then create them again and delete them recursively."""
+    """Compare the time to delete a znode's children with a filtered delete and with a recursive delete."""
 
     def create_children() -> None:
         with ensemble.client(20.0) as client:

@@ -1,11 +1,11 @@
-"""Measure the transaction stream from the leader.
+"""Measure the cost and reliability of streaming transactions from the leader to Zooscope's learner.
 
 The metrics are:
 
 - The number of transactions lost at the highest write rate.
 - The CPU usage of the learner.
-- How long a snapshot blocks the event loop.
-- How long other clients wait while the leader replays a minute of its log.
+- How long the learner blocks the event loop while it receives a snapshot.
+- How long other clients wait while the leader replays a minute of its transaction log to the learner.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ def count_writes(learner: LearnerHarness) -> int:
 
 
 async def measure_replay(ensemble: RunningEnsemble, client: KazooClient, learner: LearnerHarness) -> float:
-    """Return the longest write in milliseconds while the learner catches up on a minute of transactions."""
+    """Return the highest write latency, in milliseconds, while the learner catches up on a minute of transactions."""
 
     def write_while_disconnected() -> None:
         for _ in range(ABSENCE_SECONDS * CHANGES_PER_SECOND // MAX_IN_FLIGHT):

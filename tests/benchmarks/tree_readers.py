@@ -1,4 +1,7 @@
-"""Tree readers that `initial_load` runs in separate processes. Each prints its result as a line of JSON."""
+"""Three ways to read the whole znode tree, which the `initial_load` benchmark compares.
+
+Each reader runs in a separate process and prints its result as a line of JSON.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ TIMEOUT_SECONDS = 150.0
 
 
 def print_result(start: float, end: float, **fields: Any) -> None:
-    """Print the fields of a `ReadResult`."""
+    """Print the result as JSON, in the format of `initial_load.ReadResult`."""
     print(json.dumps(fields | {"start": start, "end": end, "resident_mb": get_resident_mb()}), flush=True)
 
 
@@ -95,7 +98,7 @@ async def read_with_bare_loop(hosts: str) -> None:
 
 
 async def read_with_mirror(hosts: str) -> None:
-    """Time the mirror from connecting until it has the whole tree and its watch is set."""
+    """Measure how long Zooscope's tree mirror takes to connect, read the whole tree and set its watch."""
     reply_sizes = [0]
     deserialize = MultiRead.deserialize
 
@@ -123,7 +126,7 @@ async def read_with_mirror(hosts: str) -> None:
 
 
 def read_with_tree_cache(hosts: str) -> None:
-    """Time kazoo's TreeCache until it is initialized or the timeout expires."""
+    """Measure how long kazoo's TreeCache takes to initialize. Give up after `TIMEOUT_SECONDS`."""
     client = KazooClient(hosts, timeout=20.0)
     client.start()
     end_times: list[float] = []

@@ -40,7 +40,7 @@ def generate_large_znodes(parent: str, count: int, size_bytes: int) -> Iterator[
 
 
 def create_znodes(client: KazooClient, znodes: Iterable[tuple[str, bytes]], batch_size: int = BATCH_SIZE) -> int:
-    """Create the znodes in pipelined transactions of ``batch_size``, and return their number."""
+    """Create the znodes in pipelined transactions of ``batch_size`` znodes each. Return the number of znodes."""
     created_count = 0
     in_flight = deque[Any]()
 
@@ -79,7 +79,7 @@ def delete_subtree(client: KazooClient, root: str) -> None:
         for path in child_paths:
             transaction.delete(path)
         if any(isinstance(result, Exception) for result in transaction.commit()):
-            # One of them has children, so nothing was deleted.
+            # At least one znode in the batch has children, so the whole transaction failed.
             for path in child_paths:
                 delete_subtree(client, path)
     client.delete(root)

@@ -1,8 +1,12 @@
 """Measure the frame latency and the CPU usage of one web process with many clients.
 
-The fan-out test uses a fake bridge that sends a timestamped frame every 50 ms through the real hub, Daphne and sockets.
-Its baseline is `channels_broadcast_baseline`. The write load test adds a real bridge and a ZooKeeper server with 1,000
-changes per second. Only the fan-out test runs with 1,000 clients.
+In the fan-out test, a fake bridge sends a timestamped frame every 50 ms, and a real web process forwards it to the
+clients. The baseline for this test is `channels_broadcast_baseline`.
+
+The write load test uses a real bridge and a ZooKeeper server that receives 1,000 changes per second. The writer also
+stores the current time in one znode, called the *probe*, so that clients can measure the latency of a write.
+
+Both tests run with 200 clients. The fan-out test also runs with 1,000 clients.
 """
 
 from __future__ import annotations
@@ -43,7 +47,7 @@ PROBE_TOPIC = "znode?path=%2Fviewers%2Fprobe"
 
 
 class PoolResult(msgspec.Struct):
-    """The output of `websocket_clients`, plus the connection time and the server's CPU time."""
+    """The output of `websocket_clients`, plus the time taken to connect and the server's CPU time."""
 
     latencies_ms: dict[str, list[float]]
     closed_count: int
@@ -81,7 +85,7 @@ def run_client_pool(
             after = process.cpu_times()
         finally:
             pool_process.kill()
-    assert output, f"{count} clients could not connect"
+    assert output, f"all {count} clients must be able to connect"
     result = msgspec.json.decode(output, type=PoolResult)
     result.connect_seconds = float(connect_line.split()[1])
     result.server_cpu_seconds = after.user + after.system - before.user - before.system
@@ -111,7 +115,7 @@ async def run_with_bridge(stack: Stack, count: int) -> PoolResult:
 
 
 async def send_frames(bridge: FakeBridge, web_processes: int = 1) -> None:
-    """Send a snapshot once all web processes have subscribed, and then a delta every 50 ms."""
+    """Wait until all web processes have subscribed, send the topic's full value, and then send a delta every 50 ms."""
     await until("the web processes have subscribed", lambda: bridge.subscribed.count("status") >= web_processes, 60)
     await bridge.send(Snapshot("status", 1, 1, {"fill": PADDING}))
     seq = 1
@@ -130,8 +134,8 @@ def make_timestamped_delta(seq: int) -> Delta:
 def create_user_cookies(stack: Stack, count: int) -> list[str]:
     """Create ``count`` signed-in users and return their cookies.
 
-    Users who open the invite link from one address at the same time share a connection limit, so many of their
-    connections would be rejected.
+    The invite link is not suitable for this. Users who open it from one address at the same time share a connection
+    limit, so many of their connections would be rejected.
     """
     command = [sys.executable, "-m", "tests.benchmarks.create_users", str(count)]
     output = subprocess.run(command, cwd=ROOT, env=stack.environment, stdout=subprocess.PIPE, check=True).stdout
@@ -184,7 +188,7 @@ def measure_under_write_load(count: int) -> PoolResult:
             for arrival in times
         ]
         assert len(result.latencies_ms["frame"]) > 0.8 * len(result.latencies_ms["written"]), (
-            "the tap received different frames"
+            "the tap and the clients must receive mostly the same probe values"
         )
         return result
 
@@ -192,8 +196,8 @@ def measure_under_write_load(count: int) -> PoolResult:
 class BridgeTap:
     """A second connection to the bridge that records when each probe value is sent.
 
-    The bridge computes each frame once and sends it to all hubs together, so these times also apply to the web process,
-    apart from the time it takes to write a frame.
+    The bridge computes each frame once and sends it to all connections together. The web process therefore receives the
+    frame at almost the same time as this connection does.
     """
 
     def __init__(self, path: str) -> None:
@@ -242,7 +246,7 @@ def write_changes(hosts: str) -> None:
 def collect_fan_out_metrics(count: int) -> list[Metric]:
     result = measure_fan_out(count)
     expected_frames = count * FRAMES_PER_SECOND * DURATION_SECONDS
-    # With more clients, the baseline falls behind and never catches up.
+    # With more than CLIENT_COUNT clients, the baseline falls behind and never catches up.
     baseline = measure_baseline(count) if count <= CLIENT_COUNT else None
 
     def make_metric(
@@ -282,7 +286,8 @@ def collect_write_load_metrics(count: int) -> list[Metric]:
     return [
         Metric(f"{prefix}, frame p50", result.get_latency_ms("frame", 0.5), "ms"),
         Metric(f"{prefix}, frame p99", result.get_latency_ms("frame", 0.99), "ms"),
-        # For the newest change in each frame. This includes waiting for the mirror's next batch and for the next frame.
+        # This latency is measured for the newest change in each frame. It includes the time spent waiting for the
+        # mirror's next batch and for the next frame.
         Metric(f"{prefix}, watch event to client p50", result.get_latency_ms("received", 0.5), "ms"),
         Metric(f"{prefix}, watch event to client p99", result.get_latency_ms("received", 0.99), "ms"),
         Metric(f"{prefix}, write to client p50", result.get_latency_ms("written", 0.5), "ms"),

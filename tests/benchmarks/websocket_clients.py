@@ -1,7 +1,13 @@
-"""Minimal WebSocket clients on plain sockets and epoll, so that measurements reflect the server's cost.
+"""Minimal WebSocket clients for benchmarks.
 
-Like the browser, each client acknowledges every 16 frames and every 500 ms. As a script, this module prints 'open' with
-the seconds that connecting took, 'counting' after the warmup, and then the results as a line of JSON.
+The clients use plain sockets and epoll, so that their own overhead does not distort the measurements. Like the browser,
+each client sends an acknowledgment after 16 frames or 500 ms, whichever comes first.
+
+When run as a script, this module prints three lines:
+
+1. 'open', followed by the number of seconds that it took to connect all clients.
+2. 'counting', when the warmup is over.
+3. The results, as JSON.
 """
 
 from __future__ import annotations
@@ -38,7 +44,7 @@ OPCODE_PING = 9
 
 
 def get_send_latency(payload: bytes) -> tuple[str, float] | None:
-    """Return "sent" and the seconds since the monotonic timestamp in the frame, or None if it has none."""
+    """Return ``("sent", latency in seconds)``, or None if the frame has no "sent" timestamp."""
     offset = payload.rfind(b'"sent":"')
     if offset < 0:
         return None
@@ -47,14 +53,14 @@ def get_send_latency(payload: bytes) -> tuple[str, float] | None:
 
 
 def get_change_latency(payload: bytes) -> tuple[str, float] | None:
-    """Return the kind and the latency in seconds of a change, or None for other frames.
+    """Return ``(kind, latency in seconds)`` for a frame that reports a change, or None for any other frame.
 
-    The kind "received" is measured from the time when the bridge observed the frame's newest change. The kind "written"
-    is measured from the timestamp that the writer stored in the probe znode.
+    A "received" latency starts when the bridge observed the newest change in the frame. A "written" latency starts when
+    the benchmark wrote to the *probe znode*, whose data is the time of that write.
     """
     if b'"topic":"changes' in payload[:60]:
         offset = payload.rfind(b'"at":')
-        if offset < 0:  # The snapshot is empty.
+        if offset < 0:  # The frame contains no changes.
             return None
         end = min(position for delimiter in b",}" if (position := payload.find(delimiter, offset)) > 0)
         observed_ms = float(payload[offset + len(b'"at":') : end])
@@ -64,7 +70,7 @@ def get_change_latency(payload: bytes) -> tuple[str, float] | None:
 
 
 def get_probe_value(payload: bytes) -> str:
-    """Return the timestamp that a delta sets as the probe znode's data, or '' for other frames."""
+    """Return the probe znode's new data (a timestamp) from a delta frame, or '' for any other frame."""
     offset = payload.find(b'"data":"')
     if offset < 0 or b'"delta"' not in payload[:20]:
         return ""
@@ -107,7 +113,7 @@ class RawClient:
         self.socket.sendall(self._requests.pop(0).encode())
 
     def send_text(self, text: bytes) -> None:
-        """Send a text frame. The mask is zero, so the payload needs no transformation."""
+        """Send a text frame. The masking key is zero, so masking leaves the payload unchanged."""
         self.socket.send(struct.pack("!BBI", 0x81, 0x80 | len(text), 0) + text)
 
     def read(self, topics: list[str]) -> list[bytes]:
@@ -154,7 +160,7 @@ class RawClient:
         return frames
 
     def acknowledge(self, now: float) -> None:
-        """Send an acknowledgement if one is due."""
+        """Send an acknowledgment if one is due."""
         unacked_count = self.received_count - self.acked_count
         is_interval_over = now - self.last_ack_time >= ACK_INTERVAL_SECONDS
         if unacked_count >= ACK_INTERVAL_FRAMES or (is_interval_over and unacked_count > 0):
@@ -187,7 +193,7 @@ class ClientPool:
         self._subscribed_count = 0
 
     def open(self, origins: list[str], cookies: list[str], count: int) -> float:
-        """Connect ``count`` clients, rotating through the origins and cookies, and return the seconds it took."""
+        """Connect ``count`` clients, cycling through the origins and cookies. Return the duration in seconds."""
         start = time.monotonic()
         while sum(client.received_count > 0 for client in self._clients.values()) < count:
             pending_count = sum(client.received_count == 0 for client in self._clients.values())

@@ -1,6 +1,7 @@
-"""Measure how long the bridge takes to build and update one page of the ``children`` topic for 100,000 children.
+"""Measure how long the bridge takes to build and update one page of the child list of a znode with 100,000 children.
 
-All durations are CPU time, so other load on the machine has little effect.
+Browsers receive such a page by subscribing to the ``children`` topic. A "frame" is one message with the page or with an
+update to it. All durations are CPU time, so other load on the machine has little effect.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from zkbridge.znodes.children_topic import ORDERS
 
 CHILD_COUNT = 100_000
 REPETITIONS = 300
-# The sort orders in which every change of this benchmark affects the subscribed page.
+# Updates are measured only for these sort orders, because in these orders every change affects the subscribed page.
 UPDATED_ORDERS = ("name", "newest")
 
 # The number of changes that one frame covers at 1,000 changes per second.
@@ -31,7 +32,7 @@ START_MS = 1_795_440_000_000.0
 
 
 class BridgeHarness:
-    """A tree, a change log, the cluster state and one hub's subscriptions, connected as in the bridge."""
+    """The bridge's tree, change log and features, with one subscription to a page in the middle of the child list."""
 
     def __init__(self, order: str) -> None:
         self.tree = Tree()
@@ -63,7 +64,10 @@ class BridgeHarness:
         return (time.process_time() - start) * 1000
 
     def apply_changes(self, count: int, number: int) -> float:
-        """Apply ``count`` creates, writes and deletes, and return the milliseconds it takes to build the frame."""
+        """Apply ``count`` changes, and return the milliseconds it takes to process them and build the next frame.
+
+        The changes are a mix of creates, writes and deletes. ``number`` is the index of this batch of changes.
+        """
         self.now += FRAME_INTERVAL_MS
         entries = []
         for n in range(number * count, number * count + count):

@@ -1,4 +1,7 @@
-"""Measure the lab workload's throughput with five nodes, three servers and tasks that take no time."""
+"""Measure the throughput of the demo lab's task workload.
+
+The benchmark uses three ZooKeeper servers and five client processes (*nodes*). The tasks themselves do no work.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,10 @@ def run_rounds() -> Rounds:
 
 
 async def run_workload(ensemble: RunningEnsemble, home: Path) -> float:
-    """Return the seconds until the last result is mirrored, and check that no task violated a guarantee."""
+    """Run the workload, and return the number of seconds until Zooscope has seen the last result.
+
+    Also assert that no task violated the workload's guarantees.
+    """
     async with workload_lab(ensemble, home, NODE_COUNT) as lab:
         start = time.monotonic()
         await lab.commands.start(StartWorkload(tasks=TASK_COUNT, work=0))

@@ -9,7 +9,8 @@ from tests.browser.page import Page
 
 AXE_PATH = ROOT / "static/node_modules/axe-core/axe.min.js"
 CONTRAST_ONLY_OPTIONS = {"runOnly": ["color-contrast"]}
-# This axe rule requires a label to repeat every digit drawn in a node or row. `CHECK_LABELS_SCRIPT` replaces it.
+# This axe rule is too strict: it requires the label of a diagram element or tree row to repeat every digit that the
+# element displays. `CHECK_LABELS_SCRIPT` checks the labels instead.
 DISABLED_RULES = {"label-content-name-mismatch": {"enabled": False}}
 RUN_AXE_SCRIPT = """async ([selector, options]) => {
     // Wait for transitions, because an element that is fading in does not have its final contrast.
@@ -19,7 +20,8 @@ RUN_AXE_SCRIPT = """async ([selector, options]) => {
     return violations.filter(({impact}) => impact === 'serious' || impact === 'critical')
         .map(({id, nodes}) => [id, ...nodes.map((item) => item.html.slice(0, 200) + item.failureSummary)].join(' '));
 }"""
-# Voice control users say what they see, so a label must start with the visible name or contain the button's text.
+# Users of voice control activate an element by saying its visible text. An aria-label must therefore start with the
+# element's visible name or, if the element shows no complete name, contain every word of its text.
 CHECK_LABELS_SCRIPT = """() => {
     const words = (text) => text.toLowerCase().match(/[\\p{L}\\p{N}_-]{2,}/gu) ?? [];
     const textOf = (element) => element.nodeType === Node.TEXT_NODE

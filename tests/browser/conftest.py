@@ -1,4 +1,7 @@
-"""Fixtures that share one demo and one Chromium. A test fails if any of its pages reports an error."""
+"""Fixtures for the browser tests, which share one ``zooscope demo`` instance and one Chromium process.
+
+A test fails if any page that it opened reports an error.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ CHROMIUM_ARGS = [
 ]
 DESKTOP_VIEWPORT: ViewportSize = {"width": 1600, "height": 900}
 
-# ``make test-deployment`` sets this, to run the tests against `tests.browser.ha_deployment`.
+# ``make test-deployment`` sets HA_DEPLOYMENT to run the tests against `tests.browser.ha_deployment`.
 USE_HA_DEPLOYMENT = os.environ.get("HA_DEPLOYMENT") == "1"
 
 if USE_HA_DEPLOYMENT:
@@ -80,14 +83,17 @@ def lab_reset(running_demo: Demo) -> LabReset:
 
 @pytest.fixture(scope="module")
 def demo(running_demo: Demo, lab_reset: LabReset) -> Demo:
-    """The shared demo, after the znodes that other test modules created have been deleted."""
+    """Delete the znodes that earlier test modules created, and return the shared demo."""
     lab_reset.delete_new_znodes()
     return running_demo
 
 
 @pytest.fixture(autouse=True)
 def prepare_demo(request: pytest.FixtureRequest) -> None:
-    """Restore the servers and nodes before each test. In the high-availability deployment, restart a process too."""
+    """Restore the demo's ZooKeeper servers and client processes before each test.
+
+    In the high-availability deployment, also restart one of the deployment's processes to exercise failover.
+    """
     if "demo" in request.fixturenames:
         request.getfixturevalue("lab_reset").restore_processes()
         if USE_HA_DEPLOYMENT:
@@ -96,7 +102,7 @@ def prepare_demo(request: pytest.FixtureRequest) -> None:
 
 @pytest.fixture
 def ready_deployment(prepare_demo: None, request: pytest.FixtureRequest) -> None:
-    """Wait for the process that `prepare_demo` has restarted, so that it does not distort a latency measurement."""
+    """Wait until the process that `prepare_demo` restarted is ready, so that its startup does not affect timings."""
     if USE_HA_DEPLOYMENT:
         request.getfixturevalue("demo").wait_until_ready()
 
@@ -104,7 +110,7 @@ def ready_deployment(prepare_demo: None, request: pytest.FixtureRequest) -> None
 @pytest.fixture(scope="package")
 def chromium() -> Iterator[Browser]:
     with sync_playwright() as playwright:
-        # Tabs share a renderer, because starting one per tab takes longer than most tests.
+        # All tabs share one renderer process, because starting a renderer takes longer than most tests.
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*CHROMIUM_ARGS, "--process-per-site"])
         yield browser
         browser.close()
@@ -133,7 +139,7 @@ def sign_in(chromium: Browser, link: str, base: str) -> StorageState:
 
 @pytest.fixture(scope="package")
 def contexts() -> dict[str, BrowserContext]:
-    """Maps context options, as JSON, to an idle browser context.
+    """Return a cache of idle browser contexts, keyed by their JSON-encoded options.
 
     Contexts are reused, because creating one takes as long as a short test.
     """

@@ -1,4 +1,4 @@
-"""A demo that is started through the command line."""
+"""Start and control the ``zooscope demo`` instance that the browser tests use."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ from zkbridge.launcher.readiness import free_ports
 
 
 class Demo(ManagedService):
-    """``manage.py demo`` with its run directory under ``home``.
+    """A ``manage.py demo`` process whose run directory is under ``home``.
 
-    It is served under a path prefix, so that the tests detect any URL that ignores the prefix.
+    The demo is served under a path prefix, so that the tests detect any URL that ignores the prefix.
     """
 
     def __init__(self, home: Path, node_count: int) -> None:
@@ -39,7 +39,7 @@ class Demo(ManagedService):
         self.operator_link, self.viewer_link = self._command.link("Operator"), self._command.link("Viewers")
 
     def stop(self) -> None:
-        """Send SIGINT. Kill any remaining processes, even if the shutdown fails."""
+        """Stop the demo with SIGINT, and then kill any of its processes that are still running."""
         try:
             self._command.finish(signal.SIGINT, 15)
         finally:

@@ -1,7 +1,10 @@
 """Regenerate the images in docs/images from the running product.
 
-Usage: ``python -m tests.browser.docs_images [cluster] [failover]``. Without arguments, it generates both groups.
-Elements are located by structure rather than by label where possible, so that rewording the UI does not break it.
+Usage: ``python -m tests.browser.docs_images [cluster] [failover]``. "cluster" generates the screenshots, and
+"failover" generates the animation. Without arguments, the script generates both.
+
+Where possible, elements are located by structure rather than by label, so that rewording the UI does not break the
+script.
 """
 
 from __future__ import annotations
@@ -32,13 +35,13 @@ from tests.support.ensemble import RunningEnsemble
 IMAGES = ROOT / "docs/images"
 VIEWPORT: ViewportSize = {"width": 1440, "height": 810}
 
-# Pauses that affect only how the images look.
+# These pauses affect only how the images look.
 SETTLE_MS = 1500
-WARM_UP_MS = 45_000  # Lets the charts and the timeline collect data.
+WARM_UP_MS = 45_000  # The time for the charts and the timeline to collect data.
 
 MIN_FRAME_SECONDS = 0.15
 LAST_FRAME_MS = 3000
-PALETTE_SAMPLE_FRAMES = 4  # Deriving the palette from all frames takes minutes.
+PALETTE_SAMPLE_FRAMES = 4  # Only a few frames are sampled, because deriving the palette from all frames takes minutes.
 
 # The animation shows only the summary, diagram and timeline, so that it is legible at half the width of the README.
 CENTER_COLUMN_BOX = """() => {
@@ -60,7 +63,7 @@ def decode(png: bytes) -> Image.Image:
 
 
 def reduce_colors(image: Image.Image) -> Image.Image:
-    """Convert to a 256-color palette, which makes a screenshot about a third of the size."""
+    """Convert to a 256-color palette, which reduces a screenshot to about a third of its file size."""
     return image.quantize(method=Image.Quantize.MAXCOVERAGE, kmeans=1, dither=Image.Dither.NONE)
 
 
@@ -164,7 +167,7 @@ def capture_znodes(page: Page, cluster: SampleCluster, directory: Path) -> None:
 
 
 def capture_cluster(browser: Browser, directory: Path) -> None:
-    """Capture ``zooscope serve`` on three real servers that hold sample data."""
+    """Take screenshots of ``zooscope serve`` while it monitors three real servers that hold sample data."""
     with (
         RunningEnsemble(directory / "ensemble", 3) as ensemble,
         SampleCluster(ensemble.hosts) as cluster,
@@ -213,7 +216,7 @@ def save_animation(name: str, frames: list[tuple[float, bytes]], box: tuple[int,
 
 
 def capture_failover(browser: Browser, directory: Path) -> None:
-    """Record the demo while its leader node is killed and the successor takes over."""
+    """Record an animation of the demo in which the elected client process is killed and its successor takes over."""
     with Demo(directory, node_count=5) as demo:
         page = sign_in(browser, demo.operator_link, demo.base_url)
         page.wait_until("all nodes have joined", lambda: len(page.nodes_in_state("alive", "leader")) == demo.node_count)

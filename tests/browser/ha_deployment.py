@@ -1,6 +1,7 @@
 """A high-availability deployment of the demo on one machine.
 
-It consists of nginx with TLS and a path prefix, three web processes, two bridges, PostgreSQL and an OIDC provider.
+It consists of nginx, three web processes, two bridges, PostgreSQL and an OIDC provider. nginx terminates TLS and serves
+Zooscope under a path prefix.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ from zkbridge.launcher.readiness import free_ports
 
 KILL_INTERVAL_SECONDS = 1.0
 
-# A starting process uses a whole core, and an idle one a few percent.
+# A process uses a whole core while it starts, but only a few percent of a core when it is idle.
 MAX_IDLE_CPU_SHARE = 0.25
 CPU_SAMPLE_SECONDS = 0.5
 
@@ -40,7 +41,7 @@ PROCESS_NAMES = (*WEB_NAMES, *BRIDGE_NAMES)
 
 
 class HaDeployment(Demo):
-    """The deployment. ``base_url`` points to nginx; the demo's own bridge and web process are not used."""
+    """A demo that is served through nginx at ``base_url``. The demo's own bridge and web process are not used."""
 
     def __init__(self, home: Path, nodes: int) -> None:
         super().__init__(home, nodes)
@@ -110,7 +111,8 @@ class HaDeployment(Demo):
         """Restart the named processes in turn while the block runs.
 
         Yields:
-            A function that returns whether each of them has been killed. It raises the error of a failed restart.
+            A function that returns whether every named process has been killed at least once. If a restart has failed,
+            the function raises that error.
         """
         killed_names: set[str] = set()
         finished = threading.Event()
@@ -158,7 +160,7 @@ class _Processes(TwoBridges):
         self.environment.pop("ZOOSCOPE_ORIGINS")
 
     def launch_named_bridge(self, name: str) -> None:
-        """Start a bridge or, unlike the base class, a web process."""
+        """Start the named process. This override accepts the names of web processes as well as bridges."""
         if name in BRIDGE_NAMES:
             super().launch_named_bridge(name)
         else:

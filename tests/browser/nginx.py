@@ -1,4 +1,4 @@
-"""Runs nginx with the example configuration from docs/deploy."""
+"""Run nginx with the example configuration from docs/deploy."""
 
 from __future__ import annotations
 
@@ -30,9 +30,10 @@ http {{
 
 
 class Nginx:
-    """A reverse proxy for web processes. One of its ports passes the path prefix on, and the other strips it.
+    """A reverse proxy in front of one or more web processes.
 
-    ``replacements`` maps text in the example configuration to its replacement, as a user would edit the file.
+    The proxy listens on two ports. One port forwards the URL path unchanged, and the other strips the path prefix.
+    ``replacements`` maps text in the example configuration to new text, which simulates a user's edits to the file.
     """
 
     def __init__(
@@ -62,7 +63,7 @@ class Nginx:
         user = "root" if os.getuid() == 0 else "nobody"
         (directory / "conf").write_text(CONFIG_TEMPLATE.format(directory=directory, user=user, servers=servers))
         program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
-        assert program, "Debian's package nginx is not installed: .ci/need nginx"
+        assert program, "nginx is not installed; on Debian, run: .ci/need nginx"
         self.log = directory / "log"
         command = [program, "-p", str(directory), "-c", str(directory / "conf"), "-e", str(self.log)]
         self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL)

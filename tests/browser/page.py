@@ -1,4 +1,4 @@
-"""A page object for the dashboard."""
+"""A Playwright page object for the dashboard. A "node" is a client process of the demo lab."""
 
 from __future__ import annotations
 
@@ -47,8 +47,8 @@ class Page:
 
     Attributes:
         errors: Console errors, unexpected dialogs, and URLs outside ``base_url``. Any entry fails the test.
-        expected_errors: Substrings of console messages that the test provokes, such as an HTTP status. A native dialog
-            whose type is listed here is accepted.
+        expected_errors: Substrings of console messages that the test provokes, such as an HTTP status. The set can also
+            contain types of native dialogs, such as "confirm". Those dialogs are accepted automatically.
     """
 
     def __init__(self, context: BrowserContext, base_url: str) -> None:
@@ -68,7 +68,7 @@ class Page:
         if message.type not in ("error", "warning"):
             return
         url = message.location["url"]
-        # The UI fetches details of the znodes that it shows, which the test may have deleted by then.
+        # The UI may request the details of a znode that the test has just deleted.
         is_deleted_znode = "404" in message.text and re.search(r"/api/\w+\?path=", url)
         if (
             not is_deleted_znode
@@ -107,12 +107,12 @@ class Page:
         return str(self.tab.evaluate("key => localStorage.getItem(key)", key))
 
     def request(self, method: str, path: str, body: object = None) -> Response:
-        """Send a request as the front end would. An error status is returned instead of being recorded."""
+        """Send a request as the front end would. An error response is returned, not added to ``errors``."""
         self._urls_requested_by_test.add(self.base_url + path)
         return Response(*self.tab.evaluate(FETCH_SCRIPT, [self.base_url + path, method, self.csrf_token, body]))
 
     def reset_context(self, state: StorageState) -> None:
-        """Close the context's tabs and restore its initial localStorage, so that another test can reuse it."""
+        """Prepare the browser context for the next test: restore its initial localStorage and close its tabs."""
         initial_storage = {
             item["name"]: item["value"] for origin in state["origins"] for item in origin["localStorage"]
         }
@@ -142,7 +142,7 @@ class Page:
         return self.tab.get_by_role("button", name=name, exact=exact)
 
     def wait_until(self, description: str, condition: Callable[[], Any], timeout: float = 15) -> Any:
-        """Poll ``condition`` and return its first true result. The page keeps running in between."""
+        """Poll ``condition`` and return its first true result. Browser events are processed between polls."""
         deadline = time.monotonic() + timeout * TIMEOUT_SCALE
         while not (result := condition()):
             assert time.monotonic() < deadline, (

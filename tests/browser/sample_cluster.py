@@ -1,7 +1,7 @@
-"""Sample data for the documentation images.
+"""Sample data for browser tests and for the screenshots in the documentation.
 
-The applications are simulated: each member is a real ZooKeeper session that writes the znodes that the application
-would write. No Kafka, Solr or other application runs.
+Applications such as Kafka and Solr are only simulated. Each member of an application is a real ZooKeeper session, which
+writes the same znodes as the real application would.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ class SampleCluster(ManagedService):
             client.close()
 
     def put(self, path: str, value: object = b"", owner: str | None = None) -> None:
-        """Create or update a znode. With ``owner``, create it as an ephemeral znode of that member's session."""
+        """Create or update a znode. If ``owner`` names a member, a new znode is ephemeral and owned by that member."""
         client = self._session(owner or "admin")
         if client.exists(path):
             client.set(path, encode(value))

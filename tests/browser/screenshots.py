@@ -1,7 +1,7 @@
 """Take screenshots of the UI in its main states: ``python -m tests.browser.screenshots [directory]``.
 
-The states come from a running demo and from an ensemble with simulated applications. Each is captured at 1600x900,
-1440x900 and 390x844, in both themes.
+The states come from a running demo and from an ensemble with simulated applications. Each state is captured at
+1600x900, 1440x900 and 390x844, in both the light and the dark theme.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ class ScreenshotTabs:
 
 
 def capture_demo_states(tabs: ScreenshotTabs, demo: Demo) -> None:
-    """Capture the demo, from healthy to quorum loss."""
+    """Capture the demo in a series of states, starting with a healthy ensemble and ending with a quorum loss."""
     page = tabs.page
     page.wait_until("all nodes have joined", lambda: len(page.nodes_in_state("alive", "leader")) == demo.node_count)
     tabs.capture("1-live")
@@ -119,7 +119,7 @@ def capture_demo_states(tabs: ScreenshotTabs, demo: Demo) -> None:
 
 
 def capture_findings(tabs: ScreenshotTabs, demo: Demo) -> None:
-    """Capture the Health page and the banner while a child list exceeds its limit."""
+    """Capture the Health page and the banner while a znode's list of children is too large."""
     with demo.zookeeper() as client:
         client.create("/providers")
         create_znodes(client, [(f"/providers/{number:0200}", b"") for number in range(5_500)])
@@ -147,8 +147,9 @@ class SimulatedApplications:
     def put(self, title: str, layout: Layout) -> None:
         """Write an application's znodes.
 
-        ``layout`` maps each path to its owner and data. A positive owner is the number of the session that owns an
-        ephemeral znode, 0 means a persistent znode, and a negative owner deletes the znode.
+        ``layout`` maps each path to a tuple of owner and data. If the owner is positive, the znode is ephemeral and
+        belongs to the session with that number. If the owner is 0, the znode is persistent. If the owner is negative,
+        the znode is deleted.
         """
         for path, (owner, data) in layout.items():
             client = self._session(title if owner > 0 else "", max(owner, 0))
@@ -160,7 +161,7 @@ class SimulatedApplications:
                 client.set(path, data)
 
     def fail_over(self, case: Case) -> None:
-        """Close the session of the application's first process, and write the znodes of the state after that."""
+        """Close the session of the application's first process, and write the znodes that result from the failover."""
         self._session(case.title, A).stop()
         self.put(case.title, case.after)
 
@@ -173,7 +174,7 @@ class SimulatedApplications:
 def capture_applications(browser: Browser, demo: Demo, lab_page: Page, directory: Path) -> None:
     """Capture the overview of an external ensemble, from an empty tree to a hundred applications.
 
-    ``lab_page`` is a tab on the demo, which is used to kill servers.
+    ``lab_page`` is a browser tab that shows the demo. This function uses the tab to kill servers.
     """
     with demo.zookeeper() as client:
         client.ensure_path("/production")

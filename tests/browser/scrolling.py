@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 from playwright.sync_api import Page as Tab
 
-# Resolves to the milliseconds from the pointer press until the child rows are painted.
+# Returns a promise for the time, in milliseconds, between the next pointer press and the painting of the child rows.
 MEASURE_EXPAND_SCRIPT = """([name, timeoutMs]) => new Promise((resolve, reject) => {
   let start = 0;
   addEventListener("pointerdown", (event) => { start = event.timeStamp; }, { capture: true, once: true });
@@ -32,8 +32,8 @@ RECORD_FRAMES_SCRIPT = """(selector) => {
     const number = Number(/^n([0-9]{6})$/.exec(name)?.[1] ?? -1);
     return { level: row.getAttribute("aria-level"), name, position, number };
   };
-  // Names must ascend, and positions must be consecutive. So must the numbers in names such as "n000042", because
-  // those children are never deleted.
+  // Names must be in ascending order, and positions must be consecutive. Children with names such as "n000042" are
+  // never deleted, so the numbers in their names must be consecutive too.
   const isOrdered = (rows) => {
     let position = null, name = null, number = -1;
     for (const row of rows) {
@@ -76,7 +76,8 @@ RECORD_FRAMES_SCRIPT = """(selector) => {
   requestAnimationFrame(recordFrame);
 }"""
 
-# The browser scrolls before the page renders, so on a busy machine the last step is drawn after the gesture ends.
+# Waits until the scroll position stops changing. On a busy machine, rendering lags behind scrolling, so the final
+# position may be drawn after the gesture has ended.
 WAIT_FOR_SCROLL_END_SCRIPT = """(selector) => new Promise((resolve) => {
   const list = document.querySelector(selector);
   let top = list.scrollTop, since = null, frames = 0;
@@ -89,7 +90,7 @@ WAIT_FOR_SCROLL_END_SCRIPT = """(selector) => new Promise((resolve) => {
   requestAnimationFrame(poll);
 })"""
 
-# A baseline page that scrolls equally far but renders no rows.
+# A baseline page whose list is as tall as the real list but contains no rows.
 EMPTY_LIST_HTML = """<!doctype html><body style="margin: 0">
 <div class="tree-rows" style="height: 700px; overflow-y: auto">
 <div style="height: 2800000px"></div></div>"""
@@ -101,7 +102,8 @@ class ScrollRecording(msgspec.Struct):
     Attributes:
         at: The timestamp of each frame, in milliseconds.
         top: The scroll position in each frame, in pixels.
-        first_numbers: The number in the name of the first fully visible child in each frame, or None while rows load.
+        first_numbers: For each frame, the number in the name of the first fully visible child (42 for "n000042"), or
+            None if rows are still loading.
         waiting: The number of frames with a visible row that has not loaded yet.
         uncovered: The number of frames in which part of the viewport has no row.
         disordered: The number of frames with a missing, duplicated or misplaced row.

@@ -1,4 +1,4 @@
-"""Helpers that read and control the servers in the diagram."""
+"""Helpers that inspect and control ZooKeeper servers through the dashboard's diagram."""
 
 from __future__ import annotations
 

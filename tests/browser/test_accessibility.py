@@ -30,8 +30,9 @@ CONTENT_SELECTOR = ".node .diagram-button, .row[aria-label], h1:not(.visually-hi
 STATIC_PAGES = ["/tokens", "/audit"]
 
 
-# Returns the focused element's HTML ('' for the document) and whether the focus is visible: as an outline on the
-# element or a close ancestor, or as a highlighted stroke in an SVG.
+# Returns the focused element's HTML ('' if nothing has the focus) and whether the element has a visible focus
+# indicator. The indicator can be an outline on the element, its parent, its grandparent or an active descendant.
+# In an SVG, the indicator can also be a stroke in the accent color.
 INSPECT_FOCUS_SCRIPT = """() => {
     const focused = document.activeElement;
     if (!focused || focused === document.body) return ['', true];
@@ -177,6 +178,7 @@ def test_dialog_is_accessible_and_traps_and_restores_focus(operator: Page, open_
         assert page.tab.evaluate(is_focus_trapped), page.tab.evaluate("document.activeElement.outerHTML.slice(0, 200)")
     page.tab.keyboard.press("Escape")
     expect(dialog).to_have_count(0)
-    # These two dialogs have no element to return the focus to: one opens from a menu that closes, the other by a key.
+    # Two dialogs have no element to return the focus to. The delete dialog is opened from a menu that then closes, and
+    # the shortcuts dialog is opened with a key press.
     if open_dialog not in (open_delete_dialog, open_shortcuts_dialog):
         assert page.tab.evaluate("document.activeElement !== document.body")

@@ -1,4 +1,7 @@
-"""Swagger UI at /api/docs. The page fixture fails on any CSP violation or request to another host."""
+"""Browser test for the Swagger UI at /api/docs.
+
+The page fixture fails the test if the page violates the Content Security Policy or sends a request to another host.
+"""
 
 from __future__ import annotations
 

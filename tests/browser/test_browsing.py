@@ -80,7 +80,7 @@ def test_inspector_shows_live_data_and_stat(operator: Page, demo: Demo) -> None:
 
 
 @pytest.mark.thorough
-def test_inspector_shows_data_larger_than_one_frame(operator: Page, demo: Demo) -> None:
+def test_inspector_shows_data_that_does_not_fit_in_a_websocket_frame(operator: Page, demo: Demo) -> None:
     operator.open()
     with demo.zookeeper() as client:
         client.create("/long", b"0123456789abcde\n" * 12_800)
@@ -151,7 +151,7 @@ def test_copy_link_works_without_clipboard_api(operator: Page) -> None:
 
 
 @pytest.mark.thorough
-def test_name_takes_priority_in_narrow_row(operator: Page, demo: Demo) -> None:
+def test_name_takes_priority_over_details_in_narrow_row(operator: Page, demo: Demo) -> None:
     operator.open()
     long_name = "name-of-28-characters-or-so-"
     longer_name = "x" * 100
@@ -251,7 +251,7 @@ def test_node_actions_are_reachable_by_keyboard(operator: Page) -> None:
         if tab.evaluate("!!document.activeElement.closest('.slot-diagram .node')"):
             break
     focused_label_script = "document.activeElement.getAttribute('aria-label') ?? ''"
-    assert tab.evaluate("!!document.activeElement.closest('.slot-diagram .node')"), "no node can be reached by Tab"
+    assert tab.evaluate("!!document.activeElement.closest('.slot-diagram .node')"), "the Tab key must reach a node"
     for _ in range(12):
         if tab.evaluate(focused_label_script).startswith(f"{name},"):
             break
@@ -267,7 +267,7 @@ def test_node_actions_are_reachable_by_keyboard(operator: Page) -> None:
     expect(dialog).to_contain_text(f"Kill {name}?")
     tab.keyboard.press("Escape")
     expect(dialog).to_have_count(0)
-    assert tab.evaluate(focused_label_script) == f"Kill {name}", "the focus did not return to the button"
+    assert tab.evaluate(focused_label_script) == f"Kill {name}", "the focus must return to the button"
     assert name in operator.nodes_in_state("alive")
 
 
@@ -285,7 +285,9 @@ def test_tree_supports_keyboard_navigation(operator: Page) -> None:
     operator.tab.keyboard.press("ArrowLeft")
     operator.tab.keyboard.press("ArrowLeft")
     expect(operator.row("/election")).to_have_attribute("aria-expanded", "false")
-    assert operator.find(".connection").get_attribute("data-state") == "live", "type-ahead triggered a global shortcut"
+    assert operator.find(".connection").get_attribute("data-state") == "live", (
+        "type-ahead must not trigger a global shortcut"
+    )
 
 
 @pytest.mark.thorough

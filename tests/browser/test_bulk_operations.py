@@ -1,4 +1,4 @@
-"""Filtered deletes, and directory uploads and downloads, by keyboard."""
+"""Test deleting znodes by filter, uploading a directory, and downloading a zip file, using only the keyboard."""
 
 from __future__ import annotations
 
@@ -126,7 +126,7 @@ def test_upload_directory_and_download_zip(operator: Page, client: KazooClient, 
     assert read_zip(download.value.path().read_bytes()) == {**files, "lang/": b""}
 
 
-def test_upload_rejects_traversal_and_previews_compressed_zip(
+def test_upload_rejects_path_traversal_and_previews_valid_zip(
     operator: Page, client: KazooClient, tmp_path: Path
 ) -> None:
     client.create(f"{ROOT_PATH}/file", b"old value")

@@ -1,4 +1,4 @@
-"""Changing znodes by mouse and keyboard, and the permissions that this requires."""
+"""Test creating, editing and deleting znodes in the browser, and the permissions that these actions require."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def dialog(page: Page) -> Locator:
 
 
 def choose_action(page: Page, item: str) -> None:
-    """Choose an item from the inspected znode's action menu."""
+    """Choose an item from the Actions menu of the znode that is open in the inspector."""
     page.button("Actions", exact=True).click()
     page.tab.get_by_role("menuitem", name=re.compile(f"^\\s*{re.escape(item)}")).click()
 
@@ -87,7 +87,7 @@ def test_create_and_delete_znode_by_keyboard(operator: Page, demo: Demo) -> None
     dialog(operator).get_by_label("Data", exact=True).fill('{"made": "by hand"}')
     dialog(operator).get_by_label("Name", exact=True).press("Enter")
     expect(operator.find(".inspector .znode-name")).to_contain_text("c_0000000000")
-    # The UI does not know that the znode exists until its data arrives.
+    # Wait for the znode's data, because the UI does not know that the znode exists until the data arrives.
     expect(operator.find(".inspector .code")).to_contain_text("by hand")
     expect(dialog(operator)).to_have_count(0)
     with demo.zookeeper() as client:
@@ -168,12 +168,13 @@ def test_acl_is_described_and_editable(operator: Page, demo: Demo) -> None:
 def test_bulk_delete_removes_selected_znodes(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
         for name in "abc":
-            # These names sort first, so they do not move when the rows of znodes deleted by other tests disappear.
+            # These names sort first, so their rows do not shift when the UI removes znodes that other tests deleted.
             client.create(f"{ROOT_PATH}/0-{name}")
         operator.open(znode_url(ROOT_PATH))
         operator.row(ROOT_PATH).locator("[data-expander]").click()
         operator.row("0-a").click()
-        operator.row("0-b").click(modifiers=["Control"])  # The inspected znode is not added to the selection.
+        # Ctrl-click selects only 0-b. It does not add 0-a, which is open in the inspector, to the selection.
+        operator.row("0-b").click(modifiers=["Control"])
         expect(operator.find(".bulk-actions")).to_contain_text("1 selected")
         operator.row("0-a").click()
         operator.row("0-c").click(modifiers=["Shift"])
@@ -207,7 +208,7 @@ def test_bulk_delete_does_not_exceed_confirmed_count(operator: Page, demo: Demo)
         delete_button = dialog(operator).get_by_role("button", name="Delete 54 znodes")
         expect(delete_button).to_be_disabled()
         dialog(operator).get_by_label("Confirmation").fill("delete 54")
-        # Typing the confirmation fixes the count, so one more znode makes /1-b exceed its limit.
+        # The counts are frozen once the confirmation is typed. This new znode makes 1-b exceed its confirmed count.
         client.create(f"{ROOT_PATH}/1-b/late")
         delete_button.click()
         expect(dialog(operator)).to_contain_text("2 of 3 done; 1 failed.")
@@ -280,7 +281,8 @@ def test_canceled_job_reports_its_progress(operator: Page, demo: Demo) -> None:
             ((f"{ROOT_PATH}/lots{suffix}", b"") for suffix in ("", *(f"/{number:05}" for number in range(count)))),
         )
         operator.open(znode_url(f"{ROOT_PATH}/lots"))
-        # Wait for the bridge to catch up. It refuses to count while it lags by seconds, as on a busy machine.
+        # Wait for the bridge to catch up with the writes. The bridge refuses to count znodes while it is several
+        # seconds behind, which can happen on a busy machine.
         expect(operator.find(".inspector .znode-pane")).to_contain_text(
             "20,000 children", timeout=20_000 * TIMEOUT_SCALE
         )
@@ -365,7 +367,7 @@ def test_long_hostile_name_is_escaped_and_fits_every_dialog(operator: Page, demo
         expect(dialog(operator)).to_be_visible()
         operator.tab.wait_for_timeout(50)
         overflows_script = "(element) => element.scrollWidth > element.clientWidth"
-        assert not dialog(operator).evaluate(overflows_script), f"{item} is wider than a phone"
+        assert not dialog(operator).evaluate(overflows_script), f"the {item} dialog must fit a phone screen"
         assert operator.find("#app img, #app script, dialog img").count() == 0
         operator.tab.keyboard.press("Escape")
         expect(dialog(operator)).to_have_count(0)

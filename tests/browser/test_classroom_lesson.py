@@ -1,4 +1,4 @@
-"""A complete classroom lesson with ten participants, starting from the QR code."""
+"""Test a complete classroom lesson, in which ten students follow a QR code to join a leader election."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def test_full_lesson_with_ten_participants(lecturer: Page, open_page: OpenPage, 
         Participant(open_page(None, PHONE_VIEWPORT, has_touch=True), link) for _ in range(PARTICIPANT_COUNT)
     ]
     assert all(participant.tab.url == f"{lecturer.base_url}/phone" for participant in participants), (
-        "the secret is still in the URL"
+        "the link's secret must be removed from the URL after joining"
     )
     assert len({participant.name for participant in participants}) == PARTICIPANT_COUNT
     expect(lecturer.find(".projector-sidebar")).to_contain_text(f"{PARTICIPANT_COUNT} phones in line")
@@ -121,7 +121,7 @@ def test_full_lesson_with_ten_participants(lecturer: Page, open_page: OpenPage, 
     third.expect_text("You were right")
     lecturer.find(".question-panel").get_by_role("button", name="Close").click()
 
-    # A participant in the middle leaves. The leader is unchanged, and the next participant watches a new predecessor.
+    # A participant in the middle of the line leaves. Its successor watches a new predecessor, and the leader stays.
     third.press("Leave")
     fourth.expect_text("Your watch fired")
     fourth.expect_text(f"You watch your predecessor, {second.name}")

@@ -1,4 +1,4 @@
-"""Classroom polls: participants join by phone and vote, and the projector view shows the results."""
+"""Test classroom polls, in which participants vote on their phones and the projector view shows the results."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_poll_shows_votes_and_correct_answer(operator: Page, open_page: OpenPage
     expect(successor.find(".phone-result")).to_contain_text("You were right.")
     expect(operator.find(".question-panel header")).to_contain_text("2 of 3 answered correctly.")
     expect(operator.find(".question-panel .is-correct")).to_contain_text("The next lowest number")
-    assert operator.tab.evaluate(DIAGRAM_FITS_SCRIPT), "the diagram overflows"
+    assert operator.tab.evaluate(DIAGRAM_FITS_SCRIPT), "the diagram must fit without scrolling"
     operator.find(".question-panel").get_by_role("button", name="Close").click()
     expect(operator.find(".question-panel")).to_have_count(0)
 
@@ -94,7 +94,7 @@ def test_participant_can_stop_and_resume_following_lecturer(operator: Page, open
 
 
 @pytest.mark.thorough
-def test_scenario_polls_class_before_continuing(operator: Page, open_page: OpenPage, demo: Demo) -> None:
+def test_scenario_waits_for_the_class_to_vote(operator: Page, open_page: OpenPage, demo: Demo) -> None:
     operator.open("/lab")
     page, _ = join_class(open_page, demo)
     run_button = operator.button("Run: Kill a node in the middle")

@@ -1,4 +1,4 @@
-"""A post-mortem with ``zooscope datadir open``: who deleted this znode, and what did it contain?"""
+"""Test a post-mortem with ``zooscope datadir open``: find out who deleted a znode and what it contained."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.support.post_mortem import DELETED_VALUE, open_directory, write_incid
 
 
 @pytest.mark.thorough
-def test_find_who_deleted_a_znode_and_its_value(chromium: Browser, tmp_path: Path) -> None:
+def test_history_shows_deleting_session_and_last_value_of_znode(chromium: Browser, tmp_path: Path) -> None:
     incident = write_incident(tmp_path / "server")
     (incident.directory / incident.middle_log).unlink()
     last_zxid = incident.checkpoints["end"].znodes["/app/config"][1].mzxid

@@ -26,7 +26,7 @@ def client(demo: Demo) -> Iterator[KazooClient]:
 
 
 def open_editor(page: Page, path: str, button_label: str = "Edit") -> Locator:
-    """Open the editor. The browser logs any Content-Security-Policy violation, which fails the test."""
+    """Open the editor and return its dialog. A Content-Security-Policy violation logs an error and fails the test."""
     page.open(znode_url(path))
     page.find(".inspector .znode-edit", button_label).click()
     dialog = page.find("dialog.edit")

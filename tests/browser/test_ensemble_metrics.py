@@ -1,4 +1,4 @@
-"""The Servers page: metrics, elections and malformed server responses."""
+"""Test how the Servers page shows metrics, leader elections and malformed server responses."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def test_election_duration_is_reported_by_new_leader(operator: Page) -> None:
     expect(operator.find(".leader-term")).to_have_count(initial_term_count + 1)
     new_term = operator.find(".leader-term").first
     expect(new_term).to_contain_text(re.compile(r"\d m?s\s+without\s+a\s+leader"))
-    # The next poll of the new leader returns when its term began and how long the election took.
+    # When Zooscope next polls the new leader, it learns the start time of the term and the duration of the election.
     expect(new_term).to_contain_text("the leader reported", timeout=20_000 * TIMEOUT_SCALE)
     expect(operator.find(".leader-term").nth(1)).to_contain_text("Ended: its process was killed.")
     expect(operator.find(".quorum-facts")).to_contain_text(re.compile(r"Last election\s*\d"))

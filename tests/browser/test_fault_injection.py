@@ -1,4 +1,7 @@
-"""Fault injection in the lab. The times that the UI shows are checked against the nodes' own logs."""
+"""Test fault injection in the lab, including network partitions and paused or killed processes.
+
+The times shown in the UI are checked against the logs of the lab's nodes (client processes).
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ FAULT_REQUESTS: dict[str, dict[str, Any]] = {
     "kill": {"path": "nodes/{}/kill"},
 }
 
-# Subscribes to a topic and resolves to its snapshot.
+# Subscribes to a topic and returns a promise for the topic's current value.
 FETCH_SNAPSHOT_SCRIPT = """([base, topic]) => new Promise((resolve, reject) => {
     const socket = new WebSocket(base.replace('http', 'ws') + '/live');
     socket.onopen = () => socket.send(JSON.stringify({op: 'subscribe', topic}));
@@ -45,7 +48,7 @@ FETCH_SNAPSHOT_SCRIPT = """([base, topic]) => new Promise((resolve, reject) => {
 
 
 class Lab:
-    """Inject faults through an operator's tab, and read the process logs."""
+    """Inject faults through an operator's browser tab, and read the process logs."""
 
     def __init__(self, page: Page, demo: Demo) -> None:
         self.page = page
@@ -88,7 +91,10 @@ class Lab:
         return dict(sorted(candidates.items(), key=lambda item: item[1]["position"]))
 
     def wait_for_candidates(self, count: int) -> list[str]:
-        """Wait until ``count`` candidates are connected and acknowledge the leader. Return their names in order."""
+        """Wait until at least ``count`` candidates exist and all of them are connected and acknowledge the leader.
+
+        Return their names in election order.
+        """
 
         def is_settled() -> bool:
             nodes = self.nodes()
@@ -153,10 +159,10 @@ def test_outages_shorter_than_session_timeout_preserve_sessions(lab: Lab) -> Non
     lab.wait_for_candidates(len(initial_nodes))
     final_nodes = lab.nodes()
     for name in candidates:
-        assert final_nodes[name]["session"] == initial_nodes[name]["session"], f"{name} lost its session"
-        assert final_nodes[name]["znode"] == initial_nodes[name]["znode"], f"{name} lost its znode"
+        assert final_nodes[name]["session"] == initial_nodes[name]["session"], f"{name} must keep its session"
+        assert final_nodes[name]["znode"] == initial_nodes[name]["znode"], f"{name} must keep its znode"
         assert not lab.records(name, "lost", since_ms)
-    assert not any(lab.records(name, "elected", since_ms) for name in candidates), "a new leader was elected"
+    assert not any(lab.records(name, "elected", since_ms) for name in candidates), "the leader must not change"
 
 
 @pytest.mark.thorough
@@ -290,7 +296,8 @@ def add_ten_nodes(lab: Lab) -> None:
 def test_session_expiry_times_match_node_logs(lab: Lab) -> None:
     """Inject a different fault into every second node, starting with the leader.
 
-    Each successor logs when its watch fires, which is the reference for the times in the UI.
+    The next candidate in line watches the affected node, and logs the time at which its watch fires. The times in the
+    UI are compared with that time.
     """
     add_ten_nodes(lab)
     candidates = lab.wait_for_candidates(10)
@@ -304,7 +311,8 @@ def test_session_expiry_times_match_node_logs(lab: Lab) -> None:
         successor = candidates[candidates.index(node) + 1]
         fired_ms = lab.wait_for_log_record(successor, "fired", since_ms)
         expired_ms = lab.wait_for_timeline_event(node, "expired", since_ms)
-        # The successor's server or threads can delay its watch, so the UI may be early but must not be late.
+        # The successor may receive the watch event late, because of delays on its server or in its own threads.
+        # The time in the UI may therefore be earlier than the logged time, but must not be later.
         lag_ms = expired_ms - fired_ms
         assert lag_ms <= TOLERANCE_MS, f"{node} ({faults_by_node[node]}): shown {lag_ms:+.0f} ms after the watch fired"
         changes = lab.fetch_snapshot("changes?limit=1000")["changes"].values()

@@ -1,4 +1,4 @@
-"""The Health page, the banner for critical findings, and findings in the inspector."""
+"""Test how health findings appear on the Health page, in the banner, and in the znode pane."""
 
 from __future__ import annotations
 

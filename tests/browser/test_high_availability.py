@@ -1,4 +1,4 @@
-"""Users keep working in the high-availability deployment while its processes are killed.
+"""Test that users can keep working while the processes of the high-availability deployment are being killed.
 
 ``make test-deployment`` also runs the other browser tests against this deployment.
 """
@@ -29,7 +29,7 @@ pytestmark = [
     pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE),
 ]
 
-# The next bridge may itself have just been restarted, and must then load the tree first.
+# The bridge that takes over may have just been restarted. In that case, it must load the tree before it can serve.
 FAILOVER_TIMEOUT_MS = 15_000 * TIMEOUT_SCALE
 
 ERROR_TONES = ':is([data-tone="problem"], [data-tone="unknown"])'
@@ -100,15 +100,16 @@ def submit_form(page: Page, form: Locator, button: str) -> bool:
 
 
 def try_task(page: Page, task: Callable[[], bool]) -> bool:
-    """Run a task that begins by loading the page. Return False if a killed process visibly interrupted it.
+    """Run a task that begins by loading the page, and return its result.
 
-    nginx cannot retry a response that it has begun to send, so part of the page may fail to load. The UI may also
-    report that a request failed. A user would then reload and start over. Any other failure is raised.
+    Killing a process can interrupt the task in two ways that a user would notice. Part of the page may fail to load,
+    because nginx cannot retry a response that it has begun to send, or the UI may report a failed request. Return
+    False in both cases, because a user would simply reload and start over. Any other exception is propagated.
     """
     failed_downloads: list[str] = []
 
     def record_failure(request: Request) -> None:
-        # A navigation aborts the requests of the previous page.
+        # Ignore aborted requests, because every navigation aborts the requests of the previous page.
         if request.resource_type in ("document", "script", "stylesheet") and request.failure != "net::ERR_ABORTED":
             failed_downloads.append(request.url)
 
@@ -134,10 +135,13 @@ def retry_until_applied(
         try:
             reported_success = try_task(page, task)
         except PlaywrightTimeoutError:
-            # A change with an unknown outcome can take effect after the check. The UI then no longer offers it.
+            # The previous attempt may have taken effect after is_applied() was called. The UI then no longer offers the
+            # action, so the retry times out.
             if not is_applied():
                 raise
-    assert not reported_success or is_applied(), f"{description}: the UI reported a false success"
+    assert not reported_success or is_applied(), (
+        f"{description}: the UI must not report success unless the change was applied"
+    )
 
 
 def read_latest_data(client: KazooClient, name: str) -> bytes | None:
@@ -189,7 +193,7 @@ def test_tasks_complete_while_processes_are_killed_continuously(chromium: Browse
         ann.wait_until("the run or an error is shown", lambda: scenario_run.count() or error_toast.count(), 30)
         return scenario_run.count() > 0
 
-    # A scenario ends with the bridge that runs it, so only the web processes are killed in the meantime.
+    # Killing a bridge would abort its scenario, so kill only the web processes while the scenario runs.
     with deployment.restarting_processes(WEB_NAMES):
         retry_until_applied(ann, "start a scenario", start_scenario, scenario_run.count)
         expect(scenario_run).to_have_attribute("data-state", "passed", timeout=60_000 * TIMEOUT_SCALE)

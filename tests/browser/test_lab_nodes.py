@@ -1,4 +1,4 @@
-"""Actions on lab nodes, and how the UI reports their effects."""
+"""Tests for adding, stopping, killing and pausing nodes (the lab's client processes) from the UI."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ FAILOVER_TIMEOUT_MS = 15_000 * TIMEOUT_SCALE
 
 @pytest.fixture
 def operator(open_page: OpenPage, operator_state: StorageState) -> Page:
-    """An operator's tab with animations enabled, as most users have it."""
+    """An operator's tab with animations enabled, which is the setting that most users have."""
     return open_page(operator_state, reduced_motion="no-preference")
 
 
@@ -57,8 +57,8 @@ def test_successor_leads_within_500_ms_of_stop(operator: Page) -> None:
     operator.wait_until("the old leader is shown as dead", lambda: old_leader in operator.nodes_in_state("dead"))
 
 
-# Sets ``window.failoverSeconds`` to a promise of the time from the confirmation click until another node is drawn as
-# the leader. Nothing polls in the meantime, because that would take CPU time from the page.
+# This script measures the time from the click on the confirmation button until another node is drawn as the leader. It
+# stores a promise of the result in ``window.failoverSeconds``. It avoids polling, which would slow down the page.
 MEASURE_FAILOVER_SCRIPT = """timeoutMs => {
     const leader = () => document.querySelector('.node.is-leader .diagram-button')
         ?.getAttribute('aria-label').split(',')[0] ?? '';
@@ -115,7 +115,7 @@ def test_successor_leads_after_session_of_killed_leader_expires(operator: Page, 
 @pytest.mark.skip_in_ha_deployment("a restarted bridge has too few events")
 def test_summary_steps_backward_and_forward(operator: Page, lab_reset: LabReset) -> None:
     operator.open()
-    # Create enough events to step through. Each round starts a node, and the reset stops it again.
+    # Create enough events to step through by repeatedly starting a node and resetting the lab, which stops that node.
     for _ in range(2):
         operator.add_node()
         lab_reset.restore_processes()
@@ -135,7 +135,7 @@ def test_summary_steps_backward_and_forward(operator: Page, lab_reset: LabReset)
     operator.button("Next event").click()
     operator.wait_until("the next summary is shown", lambda: operator.headline() == older)
     operator.tab.keyboard.press("]")
-    # The headline cannot be compared, because the newest summary may have grown in the meantime.
+    # Do not compare the headline with `newest`, because text may have been added to that summary in the meantime.
     operator.wait_until("the newest summary is shown", lambda: not operator.find(".back-to-live").count())
     assert oldest != newest
 

@@ -1,4 +1,4 @@
-"""What remains available after every server has been killed, and after Zooscope restarts during that outage."""
+"""Test that the last known state stays available during a total outage, even if Zooscope restarts."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ from zkbridge.launcher.readiness import free_ports
 
 pytestmark = [pytest.mark.thorough, pytest.mark.timeout(300 * TIMEOUT_SCALE)]
 
-# Maps each cluster's name to its options. All use the same ensemble: "watch" in watch mode, "stream" with the
-# transaction stream, and "bare" without a history.
+# The options of each cluster. All three clusters connect to the same ensemble. "watch" uses watches, "stream" uses the
+# transaction stream, and "bare" records no history.
 CLUSTERS = {"watch": "", "stream": 'learner = "plain"', "bare": "history_size_mb = 0"}
 CLUSTER_CONFIG = """
 [clusters.{name}]
@@ -40,14 +40,14 @@ redacted = ["/app/redacted"]
 LARGE_VALUE = b"line of text\n" * 400 + b"needle"
 # The content of the hidden, redacted and unreadable znodes. No response may contain it.
 CANARY = "s3cr3t"
-GUARDED_ACL = [make_acl("world", "anyone", read=True)]
+READ_ONLY_ACL = [make_acl("world", "anyone", read=True)]
 
 ExportLinesByPath = dict[str, dict[str, Any]]
 
 
 @contextmanager
 def serve(chromium: Browser, home: Path, port: int, hosts: str) -> Iterator[Page]:
-    """Run ``zooscope serve``, and yield an operator's tab. A run on the same port reuses the stored history."""
+    """Run ``zooscope serve``, and yield an operator's tab. Runs with the same ``home`` and port share their history."""
     config = home / "zooscope.toml"
     config.write_text(
         "".join(CLUSTER_CONFIG.format(name=name, hosts=hosts, options=options) for name, options in CLUSTERS.items())
@@ -91,12 +91,15 @@ def run_job(page: Page, url: str, body: object) -> dict[str, Any]:
 
 
 def populate(page: Page, ensemble: RunningEnsemble) -> float:
-    """Write the znodes, wait until they are recorded, and return a time before the last change."""
+    """Create the test znodes, wait until they are recorded, and then modify two of them.
+
+    Return a timestamp between the creation and the modification.
+    """
     with ensemble.client(20) as client:
         client.create("/app/config", b"first", makepath=True)
         client.create("/app/large", LARGE_VALUE)
         client.create("/app/large/child", b"child")
-        client.create("/app/guarded", b"guarded", acl=GUARDED_ACL)
+        client.create("/app/guarded", b"guarded", acl=READ_ONLY_ACL)
         for path in ("/app/hidden", "/app/redacted", "/app/locked", f"/app/locked/{CANARY}"):
             client.create(path, CANARY.encode())
 
@@ -111,14 +114,14 @@ def populate(page: Page, ensemble: RunningEnsemble) -> float:
         client.set_acls("/app/locked", [make_digest_acl("bob", "password", all=True)])
         client.set("/app/config", b"second")
     for cluster in CLUSTERS:
-        # Counting waits for the mirror, and rereads the ACLs.
+        # This endpoint waits for the mirror to catch up and rereads the ACLs.
         url = f"/c/{cluster}/api/subtree?path=/app"
         page.wait_until("the ACL is noticed", lambda: get(page, url).get("unreadable"))  # noqa: B023
     return earlier_ms
 
 
 def kill_all(page: Page, ensemble: RunningEnsemble) -> str:
-    """Kill the servers once Zooscope has polled their last zxid, and return that zxid."""
+    """Wait until Zooscope shows the latest zxid, kill all servers, and return that zxid."""
     page.open("/servers")
 
     def read_settled_zxid() -> str:
@@ -134,7 +137,7 @@ def kill_all(page: Page, ensemble: RunningEnsemble) -> str:
 
 
 def check_browser(page: Page, zxid: str) -> str:
-    """Browse, search and export in a new page load, by keyboard. Return the export of /app."""
+    """Reload the UI, and use the keyboard to browse, search and export. Return the export of /app."""
     page.tab.goto(page.base_url + "/servers")
     expect(page.find(".server-last-seen")).to_contain_text([f"last seen zxid {zxid} at "] * 3)
     page.tab.goto(page.base_url + znode_url("/app/large"))
@@ -261,10 +264,10 @@ def check_imports(page: Page, ensemble: RunningEnsemble, exports: dict[str, str]
 
         assert run_job(page, "/api/jobs/import?path=/complete", exports["stream"])["state"] == "done"
         assert client.get("/complete/large")[0] == LARGE_VALUE
-        assert client.get_acls("/complete/guarded")[0] == GUARDED_ACL
+        assert client.get_acls("/complete/guarded")[0] == READ_ONLY_ACL
 
 
-def test_last_known_state_is_available_with_every_server_killed(chromium: Browser, tmp_path: Path) -> None:
+def test_last_known_state_is_available_after_every_server_is_killed(chromium: Browser, tmp_path: Path) -> None:
     home = tmp_path / "home"
     home.mkdir()
     with RunningEnsemble(tmp_path / "ensemble", 3) as ensemble:

@@ -1,4 +1,4 @@
-"""Phone layout of the overview and the server-rendered pages."""
+"""Tests for the layout of the overview and the server-rendered pages on a phone screen."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from tests.browser.demo import Demo
 
 PHONE_VIEWPORT = {"width": 390, "height": 844}
 
-# Authenticates with an API token and no cookies, as a script would.
+# Creates a znode, authenticating with an API token instead of cookies.
 CREATE_ZNODE_SCRIPT = """async ([url, token]) => (await fetch(url, {
     method: 'POST',
     credentials: 'omit',
@@ -18,7 +18,7 @@ CREATE_ZNODE_SCRIPT = """async ([url, token]) => (await fetch(url, {
     body: JSON.stringify({path: '/pages', kind: 'ephemeral'}),
 })).status"""
 
-# Returns the cell contents that intrude into the label column.
+# Returns the HTML of the elements that overlap the label on the left side of their table cell.
 FIND_LABEL_OVERLAPS_SCRIPT = """() => [...document.querySelectorAll('td[data-label] *')]
     .filter((element) =>
         element.getBoundingClientRect().left < element.closest('td').getBoundingClientRect().left + 100)
@@ -44,7 +44,8 @@ def test_table_values_do_not_overlap_labels_on_phone(
     page.find(".pages-form button[type=submit]").click()
     token = page.find("#secret").inner_text()
     assert page.tab.evaluate(CREATE_ZNODE_SCRIPT, [f"{demo.base_url}/api/znodes", token]) == 201
-    # Test cells with several parts: an expired token has a word and a time, and an audit entry has a user and a token.
+    # Test cells that contain several items. The cell of an expired token contains the word "expired" and a time, and
+    # the cell of an audit entry contains a user and a token.
     page.tab.evaluate("""() => document.querySelector('[data-label=Expires]').prepend('expired ')""")
     assert page.tab.evaluate(FIND_LABEL_OVERLAPS_SCRIPT) == []
     page.tab.goto(demo.base_url + "/audit")

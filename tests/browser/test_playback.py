@@ -1,4 +1,4 @@
-"""Time travel: replaying a leader failover."""
+"""Test that a leader failover can be played back with the time travel controls."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def test_failover_can_be_replayed_and_shared_by_link(operator: Page, viewer: Pag
         page.expected_errors.add("503")
     operator.open()
     leader = operator.wait_until("a node is the leader", operator.leader)
-    # The test later rewinds to two seconds before the kill, so the leader must have been running for that long.
+    # Let the leader run for a while, because the test later rewinds to two seconds before the kill.
     operator.tab.wait_for_timeout(3_000)
     operator.run_action(operator.node(leader), "Kill", confirm=True)
     operator.wait_until("another node is the leader", lambda: operator.leader() not in ("", leader))
@@ -47,7 +47,7 @@ def test_failover_can_be_replayed_and_shared_by_link(operator: Page, viewer: Pag
     viewer.wait_until("the viewer sees the same leader", lambda: viewer.leader() == leader)
 
     operator.tab.keyboard.press("Space")
-    # On a busy machine, the recording lags by a few seconds and playback waits for it.
+    # On a busy machine, playback may have to wait a few seconds for the recording to catch up.
     operator.wait_until("playback reaches the failover", lambda: operator.leader() == successor, 60)
     expect(app).to_have_attribute("data-past", "true")
     operator.tab.keyboard.press("Escape")

@@ -1,4 +1,7 @@
-"""Cookies are not isolated by port. Another server on the same host receives them, but cannot write with them."""
+"""Test that Zooscope's cookies alone do not authorize writes.
+
+Browsers do not isolate cookies by port, so any other server on the same host receives them.
+"""
 
 from __future__ import annotations
 
@@ -84,7 +87,7 @@ def test_cookies_leaked_to_another_port_do_not_authorize_writes(
             send_request(operator, other_server.cookies, path, body, content_type, token)[0]
             for token in candidate_tokens
         } == {403}, path
-    # A cross-origin logout from the other page must fail too, so the session still works with the real token.
+    # A cross-origin logout must fail too. To verify this, check that the session still works with the real CSRF token.
     post_script = "url => fetch(url, {method: 'POST', mode: 'no-cors', credentials: 'include'})"
     tab.evaluate(post_script, f"{operator.base_url}/logout")
     for path, (body, content_type) in write_requests.items():

@@ -1,4 +1,4 @@
-"""The UI reports and recovers from a crash of the bridge or the web process."""
+"""Test that the UI reports a crash of the bridge or the web process, and then recovers."""
 
 from __future__ import annotations
 

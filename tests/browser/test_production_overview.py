@@ -1,4 +1,7 @@
-"""The overview of an ensemble without a lab, and the status of all clusters, from a healthy state to an outage."""
+"""Browser test for the overview page and the cluster list in production mode (``zooscope serve``).
+
+The test starts with a healthy ensemble and causes failures until the quorum is lost.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ zookeeper = "{hosts}"
 zookeeper = "127.0.0.1:1"
 """
 
-# Detecting a failure, and filling two 10-second buckets of a chart, take longer than a render.
+# The timeout for slow steps, such as detecting a server failure or collecting two 10-second data points for a chart.
 SLOW_TIMEOUT_MS = 40_000 * TIMEOUT_SCALE
 
 
@@ -91,7 +94,7 @@ def check_healthy_cluster(page: Page, servers: RunningEnsemble, sample: SampleCl
     assert find_accessibility_violations(page) == []
 
 
-def check_links_by_keyboard(page: Page) -> None:
+def check_keyboard_navigation(page: Page) -> None:
     press_enter(page, ".recent-events button", "Diff")
     expect(page.find(".inspector .history-lines").first).to_contain_text("4321")
     page.tab.keyboard.press("Escape")
@@ -100,7 +103,7 @@ def check_links_by_keyboard(page: Page) -> None:
     page.tab.keyboard.press("Escape")
     press_enter(page, "button", "Change log")
     expect(page.find(".overview-log tr", "log_pointer").first).to_be_visible()
-    page.tab.keyboard.press("Enter")  # The button has kept the focus.
+    page.tab.keyboard.press("Enter")  # The "Change log" button still has the focus.
     for tile, name in (("Writes", "usage"), ("Sessions", "sessions"), ("Average latency", "servers")):
         press_enter(page, ".tile", tile)
         expect(page.find("#app")).to_have_attribute("data-page", name)
@@ -112,7 +115,7 @@ def test_overview_reports_application_server_and_quorum_failures(
 ) -> None:
     page.open()
     check_healthy_cluster(page, servers, sample)
-    check_links_by_keyboard(page)
+    check_keyboard_navigation(page)
     healthy_at_ms = int(time.time() * 1000)
 
     banner = page.find(".status-banner")

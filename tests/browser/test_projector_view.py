@@ -1,4 +1,4 @@
-"""The projector view and small windows: text size, layout, the Space key and timeline lanes."""
+"""Tests for text size, layout, the Space key and timeline lanes in the projector view and in small windows."""
 
 from __future__ import annotations
 
@@ -28,7 +28,8 @@ TICK_FONT_SIZES_SCRIPT = """() => [...document.querySelectorAll('.axis .tick-lab
 # Describes the timeline's lanes:
 #   none: whether the whole timeline is hidden.
 #   all: the number of lanes.
-#   seen, hidden: the names of the lanes that are fully visible, and of those that are out of view.
+#   seen: the names of the lanes that are fully visible.
+#   hidden: the names of the lanes that are out of view.
 #   more: the text of the label that lists the hidden lanes.
 #   covers: whether that label covers a lane.
 INSPECT_LANES_SCRIPT = """() => {
@@ -50,9 +51,9 @@ CONTENT_FITS_SCRIPT = """parent => [...parent.querySelectorAll('*')].every((chil
 
 
 def are_lanes_legible(lanes: dict[str, Any]) -> bool:
-    """Check that no lane is clipped or covered, hidden lanes are listed, and the ensemble's lane is visible.
+    """Return True if no lane is clipped or covered, hidden lanes are listed, and the ensemble's lane is visible.
 
-    A timeline that is hidden entirely also passes.
+    Also return True if the whole timeline is hidden.
     """
     if lanes["none"]:
         return True
@@ -106,7 +107,9 @@ def test_projector_and_shortcut_buttons_are_available_on_small_screen(
 
 
 @pytest.mark.thorough
-def test_inspector_does_not_cover_diagram_and_stays_closed(open_page: OpenPage, operator_state: StorageState) -> None:
+def test_inspector_does_not_cover_diagram_and_stays_closed_after_escape(
+    open_page: OpenPage, operator_state: StorageState
+) -> None:
     page = open_page(operator_state, viewport=PROJECTOR_VIEWPORT).open()
     inspector = page.find(".inspector")
     page.node(page.any_follower()).click()
@@ -124,7 +127,7 @@ def test_inspector_does_not_cover_diagram_and_stays_closed(open_page: OpenPage, 
 
 
 @pytest.mark.thorough
-def test_space_pauses_after_click_but_activates_keyboard_focused_button(operator: Page) -> None:
+def test_space_toggles_pause_unless_a_button_was_focused_with_the_keyboard(operator: Page) -> None:
     operator.open()
     theme_button = operator.button("Light or dark mode")
     theme_button.click()
@@ -158,8 +161,8 @@ def test_timeline_lanes_are_not_clipped_and_hidden_lanes_are_listed(operator: Pa
             f"the lanes are legible at {height} px",
             lambda: are_lanes_legible(operator.tab.evaluate(INSPECT_LANES_SCRIPT)),
         )
-        assert height < 720 or operator.tab.evaluate(DIAGRAM_FITS_SCRIPT), f"the diagram overflows at {height} px"
-    assert not operator.tab.evaluate(INSPECT_LANES_SCRIPT)["none"], "the timeline is hidden at a normal window height"
+        assert height < 720 or operator.tab.evaluate(DIAGRAM_FITS_SCRIPT), f"the diagram must fit at {height} px"
+    assert not operator.tab.evaluate(INSPECT_LANES_SCRIPT)["none"], "the timeline must be visible in a tall window"
 
 
 @pytest.mark.thorough

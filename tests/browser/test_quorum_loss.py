@@ -1,4 +1,4 @@
-"""Losing and regaining the quorum by killing and starting servers in the UI."""
+"""Test that the UI reports quorum loss and recovery when an operator kills servers and starts them again."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Dynamic reconfiguration through the Lab page and the Reconfigure dialog."""
+"""Test dynamic reconfiguration of the ensemble from the Lab page and from the Reconfigure dialog."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def test_add_and_remove_server(operator: Page, demo: Demo) -> None:
     expect(operator.find(".lab-toolbar", "one is starting and will join")).to_be_visible()
     toast = operator.find(".toasts, .toast").first
     expect(toast).to_contain_text("4 voters, quorum of 3", timeout=40_000 * TIMEOUT_SCALE)
-    # The ensemble had two followers, so the new server is the third.
+    # The ensemble already had two followers, so the new server is the third follower.
     extra_followers = operator.wait_until(
         "the new server is a follower",
         lambda: [label for label in member_labels(operator) if "follower" in label][2:],

@@ -1,4 +1,4 @@
-"""Zooscope behind nginx, configured as in docs/deploy: TLS, another host name, and a path prefix."""
+"""Test Zooscope behind nginx, configured as in docs/deploy with TLS, a different host name and a path prefix."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ CHROOT = "/behind"
 
 @pytest.fixture
 def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
-    """Run ``serve`` behind nginx, and yield its login links and the origin that strips the path prefix."""
+    """Run ``zooscope serve`` behind nginx. Yield the login links and the origin where nginx strips the path prefix."""
     with demo.zookeeper() as client:
         client.ensure_path(CHROOT)
     (port,) = free_ports(1)

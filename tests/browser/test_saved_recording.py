@@ -40,7 +40,7 @@ def test_saved_recording_plays_offline(operator: Page, chromium: Browser, tmp_pa
         offline_page.tab.goto((tmp_path / "lesson.html").as_uri())
         offline_page.wait_for_status("Recording")
         time_field = offline_page.tab.get_by_label("Go to a time")
-        expect(time_field).to_have_value(saved_time)  # The file opens at the time shown when it was saved.
+        expect(time_field).to_have_value(saved_time)  # Playback starts at the time that was selected when saving.
         time_field.fill(time_before_kill)
         time_field.press("Enter")
         offline_page.wait_until("the old leader is shown", lambda: offline_page.leader() == leader)

@@ -1,4 +1,4 @@
-"""Running scenarios from the Lab page: live progress, results and cleanup."""
+"""Browser tests for running scenarios (scripted demonstrations) from the Lab page."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_scenario_steps_are_visible_without_scrolling(operator: Page) -> None:
     operator.button("Run: Kill the leader").click()
     steps = operator.find(".run-details", "Kill the leader").locator(".run-steps > li")
     expect(steps.first).to_be_in_viewport()
-    assert operator.tab.evaluate("document.documentElement.scrollTop") == 0, "the top bar is scrolled out of view"
+    assert operator.tab.evaluate("document.documentElement.scrollTop") == 0, "the page must not scroll"
     operator.tab.keyboard.press("c")
     expect(operator.find(".slot-summary .headline")).to_be_in_viewport(ratio=1)
     operator.button("All steps").click()
@@ -54,7 +54,7 @@ def test_scenario_steps_are_visible_without_scrolling(operator: Page) -> None:
 
 
 def test_scenario_reports_each_step_and_cleans_up(operator: Page, viewer: Page, demo: Demo) -> None:
-    # Open the diagram first, because it shows the expiring session only briefly.
+    # Open the viewer's diagram before the scenario starts, because the expiring session is visible only briefly.
     viewer.open()
     operator.open("/lab")
     wait_until_runnable(operator)
@@ -89,7 +89,7 @@ def test_scenario_reports_each_step_and_cleans_up(operator: Page, viewer: Page, 
 
 @pytest.mark.thorough
 def test_end_state_is_retained_until_reset(operator: Page, viewer: Page, demo: Demo) -> None:
-    """Keeping the end state leaves time for discussion, with a headline about the scenario rather than the cleanup."""
+    """By default, the lab is not reset right after a scenario, so that a class has time to discuss the result."""
     viewer.open("/znodes")
     operator.open("/lab")
     wait_until_runnable(operator)

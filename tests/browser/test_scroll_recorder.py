@@ -1,4 +1,4 @@
-"""The frame recorder in `tests.browser.scrolling` detects rendering defects."""
+"""Test that the scroll recorder in `tests.browser.scrolling` detects rendering defects."""
 
 from __future__ import annotations
 

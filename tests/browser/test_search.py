@@ -51,7 +51,7 @@ def test_search_finds_and_selects_znode(viewer: Page) -> None:
 
 @pytest.mark.thorough
 def test_data_match_is_scrolled_into_view(viewer: Page, demo: Demo) -> None:
-    """The match is beyond the cached prefix of the data, in JSON that the UI pretty-prints."""
+    """The match lies beyond the first 1,024 bytes, which are all that is cached. The UI also reformats the JSON."""
     rows = ", ".join(f'"row {number}"' for number in range(9_000))
     with demo.zookeeper() as client:
         client.create("/haystack/long", f'{{"rows": [{rows}], "needle":{{"size":7}}}}'.encode())

@@ -1,4 +1,4 @@
-"""Charts on the Servers page, and alerts with their badge."""
+"""Test the charts on the Servers page, the list of alerts, and the badge that counts the alerts."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ COUNT_COLORS_SCRIPT = """(canvas) => {
 }"""
 
 
-def test_charts_are_readable_by_mouse_keyboard_and_table(operator: Page) -> None:
+def test_chart_values_can_be_read_with_the_mouse_with_the_keyboard_and_in_a_table(operator: Page) -> None:
     operator.open("/servers")
     charts = operator.find(".charts")
     expect(charts.locator(".chart canvas").first).to_be_visible()
     for kind in ("rate", "latency", "lag", "connections"):
-        # Latency requires two polls of each server's totals, 5 s apart.
+        # The latency chart appears only after each server's counters have been polled twice, 5 s apart.
         expect(charts.locator(f".chart[data-kind={kind}] canvas")).to_have_count(1, timeout=20_000 * TIMEOUT_SCALE)
     latency = charts.locator(".chart[data-kind=latency]")
-    # A server that has handled no requests has no latency.
+    # Accept any server in the label, because a server that has handled no requests has no latency value.
     label_pattern = re.compile(r"Latency, ms, 5 s average: server \d [\d.]+ now")
     expect(latency.locator(".chart-canvas")).to_have_attribute("aria-label", label_pattern)
     operator.expected_errors.add("willReadFrequently")
@@ -50,7 +50,7 @@ def test_charts_are_readable_by_mouse_keyboard_and_table(operator: Page) -> None
     assert box is not None
     overlay.hover(position={"x": box["width"] - 20, "y": 20})
     expect(operator.find(".charts-cursor-time")).to_have_text(re.compile(r"^at \d\d:\d\d:\d\d$"))
-    # The legend lists three servers, and those that earlier tests have added and removed.
+    # The legend lists at least three servers. It also includes any server that an earlier test added and removed.
     expect(connections.locator(".chart-legend span").nth(2)).to_be_visible()
     operator.tab.mouse.move(5, 5)
     expect(operator.find(".charts-cursor-time")).to_be_empty()
@@ -65,7 +65,7 @@ def test_charts_are_readable_by_mouse_keyboard_and_table(operator: Page) -> None
     row = charts.locator("tbody tr", has_text=re.compile("^\\s*Connections"))
     expect(row.locator("td").first).to_have_text(re.compile(r"^\d+$"))
     charts.locator(".charts-ranges label", has_text="24 h").click()
-    # Whether there are enough points to draw depends on the age of the shared demo.
+    # Accept a chart or the placeholder, because the shared demo may not have run long enough to fill a chart.
     day_charts = charts.get_by_role("group", name="Charts for the last 24 hours")
     expect(day_charts.or_(charts.get_by_text("Collecting")).first).to_be_visible()
     charts.locator(".charts-ranges label", has_text="10 min").click()
@@ -99,5 +99,5 @@ def test_server_down_alert_fires_and_resolves(operator: Page, viewer: Page) -> N
     operator.wait_until("the server is a follower again", lambda: server_roles(operator)[number] == "follower", 40)
     expect(operator.find(".slot-diagram")).to_contain_text("can lose 1")
     expect(viewer.find(".alert-badge")).to_have_count(0, timeout=40_000 * TIMEOUT_SCALE)
-    # The badge omits a recovering alert, which resolves only after its rule's `clear_for`.
+    # The badge disappears as soon as the server recovers, but the alert resolves only after the `clear_for` delay.
     expect(viewer.find(".alerts-resolved")).to_contain_text(f"Server {number} is down", timeout=20_000 * TIMEOUT_SCALE)

@@ -1,4 +1,4 @@
-"""The charts and the configuration on the Servers page and in the REST API, compared with ``mntr`` and ``conf``."""
+"""Test that the metrics and settings on the Servers page and in the REST API match ``mntr`` and ``conf``."""
 
 from __future__ import annotations
 
@@ -30,7 +30,8 @@ zookeeper = "{restricted}"
 
 CONNECTION_COUNT = 8
 WRITE_COUNT = 300
-# A rate is displayed from one poll to the next, so its integral is exact only if the polls are evenly spaced.
+# Each rate is displayed until the next poll. The sum of the displayed rates therefore equals the true count only if the
+# polls are evenly spaced.
 RATE_TOLERANCE = 0.35
 
 
@@ -42,7 +43,7 @@ def ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningEnsemb
 
 @pytest.fixture(scope="module")
 def page(chromium: Browser, ensemble: RunningEnsemble, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Page]:
-    """An operator's tab. The server of the cluster ``restricted`` has ZooKeeper's default whitelist."""
+    """An operator's tab for two clusters. The ``restricted`` cluster uses ZooKeeper's default command whitelist."""
     home: Path = tmp_path_factory.mktemp("home")
     settings: dict[str, Any] = {"4lw.commands.whitelist": "srvr"}
     with RunningEnsemble(tmp_path_factory.mktemp("restricted"), 1, **settings) as restricted:
@@ -67,9 +68,9 @@ def read_mntr(ensemble: RunningEnsemble) -> dict[str, float]:
 
 
 def read_series(page: Page, since_ms: float) -> dict[str, list[float]]:
-    """Return the mean of each second since ``since_ms``, by the kind of series.
+    """Return a dict that maps each kind of series to its per-second means since ``since_ms``.
 
-    A busy machine can skip a second. The previous value is repeated for such a second.
+    On a busy machine, some seconds may have no data point. These seconds are filled with the previous value.
     """
     means_by_kind: dict[str, list[float]] = {}
     for series in page.request("GET", "/api/ensemble/metrics").value["series"]:
@@ -134,7 +135,7 @@ def test_configuration_matches_conf(page: Page, ensemble: RunningEnsemble) -> No
     assert server["metrics"]["source"] == "mntr" and server["status"]["zxid"]
 
 
-def test_missing_values_name_the_command_to_whitelist(page: Page) -> None:
+def test_page_names_the_command_to_whitelist_if_values_are_missing(page: Page) -> None:
     page.open("/c/restricted/servers")
     for section, command in ((".charts", "mntr"), (".configuration", "conf")):
         expect(page.find(section)).to_contain_text(

@@ -44,7 +44,7 @@ def test_sessions_are_listed_with_roles_and_timeouts(operator: Page, demo: Demo)
 
     page.wait_until("the timeout ring animates", has_ring_animated)
     page.button("Disconnected").click()
-    # The session of a process that an earlier test killed is listed until 8 s after it has expired.
+    # An earlier test may have killed a process. Its session stays listed for 8 s after expiring.
     expect(page.find(".sessions-empty")).to_have_text("All sessions are connected.", timeout=30_000)
     page.tab.get_by_role("group", name="Session filter").get_by_role("button", name="All").click()
     name = leader_row.locator(".sessions-name").inner_text()
@@ -110,7 +110,7 @@ def test_watches_are_fetched_only_on_request(operator: Page, demo: Demo) -> None
         return [text.split("\n")[0].rpartition("/")[2] for text in page.find(".watch-list li").all_inner_texts()]
 
     def shows_watch_chain() -> bool:
-        """Compare the list with the election, and refresh it if a node has joined since it was fetched."""
+        """Return whether the watch list matches the election. If not, refresh the list: a node may have joined."""
         with demo.zookeeper() as client:
             client.sync("/election")
             candidates[:] = sorted(client.get_children("/election"), key=lambda name: int(name[-10:]))

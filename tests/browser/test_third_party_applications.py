@@ -1,4 +1,4 @@
-"""The overview of an external ensemble: the application list, application details and failovers."""
+"""Test the overview page for an external ensemble: the application list, application details and failovers."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def test_overview_shows_patroni_failover(page: Page, connect: ClientFactory) -> 
     for name in ("pg2", "pg3"):
         members[name].create(f"/legacy/sync/{name}", ephemeral=True, makepath=True)
 
-    # The list names the leader of a recognized application, and claims no leader for an unrecognized one.
+    # The list names the leader of a recognized application, but shows no leader for an unrecognized one.
     orders = application_row(page, "orders-db")
     legacy = application_row(page, "/legacy/sync")
     expect(orders.locator(".application-leader")).to_have_text("Leader: pg1")
@@ -89,7 +89,7 @@ def test_overview_shows_patroni_failover(page: Page, connect: ClientFactory) -> 
     expect(legacy.locator(".application-leader")).to_have_text("Leader: –")
     expect(page.find(".tile", "Quorum")).to_contain_text("tolerates 1 failure")
 
-    # The details open by keyboard, and their URL survives a reload.
+    # The details pane can be opened with the keyboard, and stays open after a reload.
     orders.focus()
     page.tab.keyboard.press("Enter")
     pane = page.find(".application-pane")
@@ -126,7 +126,8 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
         broker.create(f"/kafka/brokers/ids/{number}", b"{}", ephemeral=True, makepath=True)
     client = brokers[1]
     client.create("/kafka/controller", to_json(brokerid=1), ephemeral=True)
-    for topic, count in (("audit", 2), ("orders", 150)):  # The larger assignment exceeds the mirror's preview.
+    # The replica assignment of "orders" is too large for the bridge to cache in full, so it must be fetched on demand.
+    for topic, count in (("audit", 2), ("orders", 150)):
         path = f"/kafka/brokers/topics/{topic}"
         client.create(path, to_json(partitions={number: [1, 2] for number in range(count)}), makepath=True)
         transaction = client.transaction()
@@ -139,7 +140,7 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
     rows = page.find(".row-table tbody tr")
     keyboard = page.tab.keyboard
 
-    # A partition with a problem moves to the top of the table, and the application's status reports it too.
+    # A partition with a problem moves to the top of the table, and the application's status mentions the problem.
     application_row(page, "kafka").click()
     expect(page.find(".table-pagination")).to_contain_text("1\u201350 of 152")
     client.set(state_path, to_json(leader=1, isr=[1]))
@@ -147,7 +148,7 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
     expect(page.find(".application-page .explanation")).to_contain_text("1 partition is under-replicated.")
     assert find_accessibility_violations(page) == []
 
-    # The filter, the order and the page survive a reload.
+    # The filter, the sort order and the page number survive a reload.
     page.find(".filter-field input").fill("topic:orders")
     expect(page.find(".table-pagination")).to_contain_text("of 150")
     page.button("Partition", exact=True).press("Enter")
@@ -156,7 +157,7 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
     page.tab.reload()
     expect(rows.first.locator("th")).to_have_text("50")
 
-    # The keyboard opens a row's znode, and closes it.
+    # A row's znode can be opened and closed with the keyboard.
     page.find(".row-table thead button").last.focus()
     for key in ("Tab", "ArrowDown", "Enter"):
         keyboard.press(key)
@@ -165,7 +166,7 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
     keyboard.press("Escape")
     expect(page.find(".inspector")).to_be_hidden()
 
-    # On a phone, the rows are cards. A topic's partition count links to its partitions.
+    # On a phone, the rows are displayed as cards. A Kafka topic's partition count links to the list of its partitions.
     page.tab.set_viewport_size({"width": 390, "height": 844})
     page.button("Topics").click()
     rows.filter(has_text="audit").locator("[data-label=Partitions] a").click()
@@ -175,7 +176,7 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
     assert page.tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert find_accessibility_violations(page) == []
 
-    # A topic's rows are withheld as soon as it becomes unreadable, although no watch reports the changed ACL.
+    # A Kafka topic's details are withheld as soon as its znode becomes unreadable, although ACL changes fire no watch.
     client.set_acls("/kafka/brokers/topics/audit", [make_acl("world", "anyone", admin=True)])
     response = page.request("GET", "/api/applications/table?path=/kafka&filter=audit").value
     assert [(row["state"], row["cells"]) for row in response["rows"]] == [("unknown", {"topic": "audit"})]
@@ -212,7 +213,7 @@ def test_long_names_fit_one_line_and_stay_distinguishable(page: Page, connect: C
         assert scroll_width <= client_width
 
 
-def test_overview_lists_recent_changes_without_applications(page: Page, connect: ClientFactory) -> None:
+def test_overview_lists_recent_changes_when_there_are_no_applications(page: Page, connect: ClientFactory) -> None:
     client = connect()
     for name in client.get_children("/"):
         client.delete(f"/{name}", recursive=True)

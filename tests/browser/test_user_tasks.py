@@ -103,7 +103,7 @@ def test_add_promote_and_deactivate_user(admin: Page, open_page: OpenPage) -> No
 
 @pytest.mark.thorough
 def test_revoke_login_link(admin: Page, demo: Demo, open_page: OpenPage) -> None:
-    """Revoke an unused link, because other tests are signed in through the used ones."""
+    """The test revokes an unused link, because other tests depend on the sessions that the used links created."""
     demo.manage("links")
     admin.tab.goto(f"{admin.base_url}/users")
     unused_links = admin.tab.get_by_role("row", name=re.compile("single use"))
@@ -176,7 +176,7 @@ def test_restore_deleted_subtree_from_export(operator: Page, client: KazooClient
 
 
 def test_concurrent_edits_are_merged(operator: Page, client: KazooClient) -> None:
-    """The merged value is saved only after the user has reviewed it, and it stays on one line."""
+    """The merged value is saved only after the user has reviewed it. The saved JSON keeps its single-line format."""
     path = f"{ROOT_PATH}/limits"
     value = {"orders": 100, "owner": "shop", "region": "north", "timeout": 30}
 
@@ -200,7 +200,7 @@ def test_concurrent_edits_are_merged(operator: Page, client: KazooClient) -> Non
     user.press("ControlOrMeta+s")
     expect(dialog).to_contain_text("Version 1 changed line 2. Those changes are merged.")
     expect(dialog.locator(".cm-merge-b")).to_contain_text('"orders": 250')
-    assert client.get(path)[0] == encode_config(orders=250), "the merge was saved without review"
+    assert client.get(path)[0] == encode_config(orders=250), "the merged value must not be saved before it is reviewed"
     user.press("ControlOrMeta+s")
     expect(dialog).to_have_count(0)
     assert client.get(path)[0] == encode_config(orders=250, timeout=300)
@@ -237,7 +237,11 @@ def test_rolling_restart_restarts_all_servers(admin: Page) -> None:
 
 @pytest.fixture
 def protected_znodes(demo: Demo) -> Iterator[None]:
-    """Create /pay, which anyone can read and eve can write, with one child private to eve and one to root."""
+    """Create /pay and two private children.
+
+    Anyone can read /pay, and the user eve can also write to it. Only eve can access /pay/eve, and only the user root
+    can access /pay/root.
+    """
     with demo.zookeeper() as client:
         client.add_auth("digest", "root:secret")
         root = make_digest_acl("root", "secret", all=True)
@@ -269,7 +273,7 @@ def test_verify_acl_by_viewing_as_another_identity(operator: Page, protected_zno
     user.press("Escape")
     expect(dialog).to_have_count(0)
     assert user.steps == 8
-    # The page remembers the password until it is closed.
+    # The password is remembered until the page is closed.
     user = StepCounter(operator)
     user.choose_action("View as another identity")
     expect(dialog).to_contain_text("Viewing as eve")
@@ -289,7 +293,7 @@ def test_verify_acl_by_viewing_as_another_identity(operator: Page, protected_zno
 
 
 def test_ui_and_api_search_find_the_same_znodes(operator: Page, client: KazooClient) -> None:
-    """One match is beyond the cached prefix of the data."""
+    """Zooscope caches only the start of each znode's data. One match lies beyond that, so it needs a full search."""
     client.create(f"{ROOT_PATH}/mailhost", b"")
     client.create(f"{ROOT_PATH}/shop", b"smtp = mailhost:25")
     client.create(f"{ROOT_PATH}/report", b"# all about reports\n" * 100 + b"smtp = mailhost:25")
@@ -399,7 +403,7 @@ allow_changes = true
 
 @pytest.fixture
 def multi_cluster_page(demo: Demo, client: KazooClient, chromium: Browser, tmp_path: Path) -> Iterator[Page]:
-    """An operator's tab on a server with two clusters: ``test`` is writable, and ``prod`` is read-only."""
+    """An operator's tab on a Zooscope instance with two clusters: ``test`` is writable, and ``prod`` is read-only."""
     for name in ("prod/app/jobs", "test"):
         client.ensure_path(f"{ROOT_PATH}/{name}")
     config = tmp_path / "zooscope.toml"

@@ -1,4 +1,4 @@
-"""A znode with thousands of children expands quickly and scrolls without gaps, even while they change."""
+"""Test that a list of thousands of children expands quickly and scrolls without gaps, even while it is changing."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from tests.support.ensemble import TIMEOUT_SCALE
 CHILD_COUNT = 3_000
 ROW_HEIGHT_PX = 28
 
-# The page adjusts the scroll offset for rows that were inserted or removed above the viewport, which does not move the
-# visible rows. This sums the adjustments, to separate them from the distance scrolled.
+# When rows are inserted or removed above the viewport, the page adjusts scrollTop to keep the visible rows in place.
+# This script sums those adjustments, so that a test can subtract them to get the distance that the user scrolled.
 TRACK_ADJUSTMENTS_SCRIPT = """(list) => {
   const { get, set } = Object.getOwnPropertyDescriptor(Element.prototype, "scrollTop");
   list.adjustmentPx = 0;
@@ -107,7 +107,8 @@ def test_list_scrolls_without_gaps_while_children_change(tree_page: Page, demo: 
             writer.join()
     assert frames.uncovered == frames.disordered == 0
     assert scroller.evaluate("(list) => list.scrollTop - list.adjustmentPx") == pytest.approx(10_000, abs=100)
-    # The list never moves backward, except that two rows can slide in to replace removed ones at the top edge.
+    # The list must not jump backward. A step back of up to two rows is allowed, because earlier rows can move into view
+    # when rows at the top of the viewport are removed.
     steps = [after - before for before, after in pairwise(frames.first_numbers) if before and after]
     assert min(steps, default=0) >= -2, frames.first_numbers
 

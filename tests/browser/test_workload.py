@@ -1,4 +1,4 @@
-"""The master-worker workload: started on the Lab page and shown in the diagram."""
+"""Test starting the master-worker workload on the Lab page and following its progress in the diagram."""
 
 from __future__ import annotations
 

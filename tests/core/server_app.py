@@ -1,4 +1,7 @@
-"""A minimal ASGI application that ``test_server.py`` runs in `dashboard.server`, with shortened limits."""
+"""A minimal ASGI application for ``test_server.py``.
+
+Running this module serves the application with `dashboard.server`, using short timeouts and a low connection limit.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The threads that run the database queries of requests: reuse, isolation and connection cleanup."""
+"""Test the threads that run database queries for HTTP requests: reuse, isolation and connection cleanup."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ async def test_busy_thread_of_an_abandoned_request_is_not_reused(middleware: Dat
         released.set()
 
 
-async def test_connections_are_released_after_each_call_even_after_the_request(
+async def test_connections_are_released_after_view_queries_and_background_job_queries(
     middleware: DatabaseThreadMiddleware, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     events: list[str] = []

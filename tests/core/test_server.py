@@ -1,4 +1,7 @@
-"""Tests for the connection limits of `dashboard.server`. Some use a real daphne, and others a simulated clock."""
+"""Tests for the timeouts and connection limits of `dashboard.server`.
+
+Some tests run a real daphne server. The others use a fake transport and a simulated clock.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ from tests.core import server_app
 from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from zkbridge.launcher.readiness import free_ports
 
-# More than the kernel's socket buffers can hold, and much less than the tests send or request.
+# This limit is larger than the kernel's socket buffers, but much smaller than the bodies that the tests transfer.
 MAX_BUFFERED_BYTES = 30_000_000
 HUGE_BODY_BYTES = 200_000_000
 
@@ -50,8 +53,8 @@ OVERRIDES = {
 def test_overrides_match_the_library(subclass: type) -> None:
     """Detect library upgrades that break our subclasses.
 
-    If the library renamed a method, our override would silently stop being called. If it added a method, one of ours
-    with the same name would shadow it.
+    If the library renamed a method, our override would silently stop being called. If the library added a method with
+    the same name as one of ours, we would override that method by accident.
     """
     base = subclass.__base__
     overrides = {name for name in vars(subclass) if not name.startswith("__") and hasattr(base, name)}
@@ -185,7 +188,7 @@ def test_idle_connections_do_not_lock_out_new_ones(port: int) -> None:
 
 
 def test_application_error_ends_the_response(port: int) -> None:
-    """Unmodified daphne leaves the connection open after an error, and then stops cleaning up applications."""
+    """After an application error, stock daphne leaves the connection open and stops cleaning up ASGI applications."""
     for _ in range(2):
         with pytest.raises((IncompleteRead, ConnectionResetError)):
             request(port, "/fail-late")
@@ -201,7 +204,7 @@ def test_application_can_close_a_websocket_with_any_code(port: int, code: int) -
         assert websocket.close_code == code
 
 
-def test_shutdown_closes_websockets_with_service_restart(tmp_path: Path) -> None:
+def test_shutdown_closes_websockets_with_the_service_restart_code(tmp_path: Path) -> None:
     with run_server(tmp_path) as (port, process), connect_websocket(f"ws://127.0.0.1:{port}/") as websocket:
         process.terminate()
         with pytest.raises(ConnectionClosed):
@@ -268,7 +271,9 @@ async def test_large_body_must_arrive_at_the_minimum_rate(
     client = FakeClient(factory)
     client.send(f"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: {100 * MIN_BYTES_PER_SECOND}\r\n\r\n".encode())
     assert client.transport.producerState == "paused"
-    assert client.send(b"", after_seconds=10 * REQUEST_GRACE_SECONDS), "waiting for the application is not counted"
+    assert client.send(b"", after_seconds=10 * REQUEST_GRACE_SECONDS), (
+        "time spent waiting for the application must not count toward the timeout"
+    )
 
     async def count_bytes() -> int:
         return sum([len(chunk) async for chunk in client.channel.requests[0].body])
@@ -295,7 +300,7 @@ async def test_rejected_body_is_discarded_for_a_limited_time(factory: HTTPFactor
 
 
 @pytest.mark.parametrize("headers", ["", "Connection: close\r\n"], ids=["keep-alive", "close"])
-async def test_unread_response_times_out_according_to_its_size(factory: HTTPFactory, headers: str) -> None:
+async def test_timeout_for_an_unread_response_depends_on_its_size(factory: HTTPFactory, headers: str) -> None:
     client = FakeClient(factory)
     client.send(f"GET / HTTP/1.1\r\nHost: a\r\n{headers}\r\n".encode())
     body = b"x" * 100 * MIN_BYTES_PER_SECOND
@@ -309,7 +314,7 @@ async def test_unread_response_times_out_according_to_its_size(factory: HTTPFact
     assert client.transport.disconnected
 
 
-def test_flood_evicts_only_connections_from_its_own_address(factory: HTTPFactory) -> None:
+def test_connection_flood_does_not_evict_clients_at_other_addresses(factory: HTTPFactory) -> None:
     bystander = FakeClient(factory)
     flood = [FakeClient(factory, "192.0.2.2") for _ in range(30)]
     assert bystander.send(b"GET /")

@@ -1,4 +1,7 @@
-"""Run ``zooscope datadir`` on small handmade directories. tests/integration/datadir compares it with real servers."""
+"""Test ``zooscope datadir`` on small synthetic data directories.
+
+The tests in tests/integration/datadir compare the command's results with the behavior of real servers.
+"""
 
 from __future__ import annotations
 
@@ -200,7 +203,7 @@ def test_decompression_bomb_stops_at_the_memory_limit(run: Run, tmp_path: Path) 
     assert result.status == 2 and "raise --max-memory-mb" in result.error
 
 
-def test_recovery_stops_at_a_gap_and_lists_what_follows(run: Run, tmp_path: Path) -> None:
+def test_recovery_stops_at_a_gap_and_lists_the_omitted_transactions(run: Run, tmp_path: Path) -> None:
     files = {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1, 2), "log.5": encode_log(5, 6)}
     data_dir = write_data_dir(tmp_path / "data", files)
     result = run("recover", data_dir, "--output", tmp_path / "new")
@@ -218,7 +221,10 @@ def test_recovery_stops_at_a_gap_and_lists_what_follows(run: Run, tmp_path: Path
 def test_recovery_to_a_point_within_a_fuzzy_snapshot_requires_an_older_snapshot(
     end_zxid: int | None, run: Run, tmp_path: Path
 ) -> None:
-    """The snapshot lacks /n2, as if a later transaction had deleted it without leaving a zxid."""
+    """The snapshot lacks /n2, as if /n2 had been deleted while the snapshot was being written.
+
+    No zxid in the snapshot reveals that it already includes this later transaction.
+    """
     files = {"snapshot.2": encode_snapshot(end_zxid=end_zxid), "log.2": encode_log(2, 3, 4, 5, 6)}
     data_dir = write_data_dir(tmp_path / "data", files)
     os.utime(list_files(data_dir, "snapshot")[0], (0, START_TIME_MS / 1000 + 4.5))
@@ -256,7 +262,7 @@ def test_recovery_applies_oversized_session_close_but_stops_at_oversized_data(ru
     assert list_recovered(tmp_path / "end") == []
 
 
-def test_output_starts_in_a_new_epoch_and_is_not_overwritten(run: Run, tmp_path: Path) -> None:
+def test_recovery_starts_a_new_epoch_and_refuses_to_overwrite_existing_data(run: Run, tmp_path: Path) -> None:
     files = {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1), "acceptedEpoch": b"6"}
     data_dir = write_data_dir(tmp_path / "data", files)
     for name, options, epoch in (("next", (), 7), ("chosen", ("--min-epoch", "9"), 9)):
@@ -271,8 +277,8 @@ def encode_session(zxid: int, digest: int) -> bytes:
     return encode_record(zxid, CREATE_SESSION, struct.pack("!iiq", 6_000, 2, digest))
 
 
-def test_missing_end_of_an_epoch_is_found_within_one_log(run: Run, tmp_path: Path) -> None:
-    """A follower appends to the same log after it has received a snapshot, which is missing here."""
+def test_gap_at_the_end_of_an_epoch_is_detected_within_a_single_log(run: Run, tmp_path: Path) -> None:
+    """A follower keeps appending to the same log after it receives a snapshot. Here, that snapshot has been lost."""
     log = encode_log(1) + encode_session(NEXT_EPOCH + 1, digest=123) + encode_create(NEXT_EPOCH + 2, "/late")
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "log.1": log})
     result = run("check", data_dir, "--format", "json")
@@ -282,7 +288,7 @@ def test_missing_end_of_an_epoch_is_found_within_one_log(run: Run, tmp_path: Pat
 
 
 @pytest.mark.parametrize(("highest_zxid", "status"), [(1, 0), (2, 2)], ids=["complete logs", "incomplete logs"])
-def test_recovery_to_a_time_after_the_logs_fails_if_a_leader_snapshot_has_later_changes(
+def test_recovery_past_the_end_of_the_logs_fails_if_a_snapshot_shows_missing_transactions(
     highest_zxid: int, status: int, run: Run, tmp_path: Path
 ) -> None:
     leader_snapshot = encode_snapshot(encode_znode("/n1", zxid=highest_zxid), end_zxid=0)
@@ -311,9 +317,10 @@ def test_damage_that_can_hide_transactions_stops_recovery(
 
 
 @pytest.mark.parametrize("is_same_epoch", [True, False], ids=["next zxid", "next epoch with a digest"])
-def test_damage_that_the_snapshot_covers_does_not_stop_recovery(is_same_epoch: bool, run: Run, tmp_path: Path) -> None:
+def test_log_damage_before_the_snapshot_does_not_stop_recovery(is_same_epoch: bool, run: Run, tmp_path: Path) -> None:
     zxid = 4 if is_same_epoch else NEXT_EPOCH + 1
-    digest = zlib.crc32(bytes(60)) + zlib.crc32(b"/zookeeper" + bytes(60))  # Two znodes whose Stat has only zeros.
+    # The digest of a tree that has only the root and /zookeeper, both with an all-zero Stat.
+    digest = zlib.crc32(bytes(60)) + zlib.crc32(b"/zookeeper" + bytes(60))
     files = {
         "snapshot.3": encode_snapshot(end_zxid=3),
         "log.1": encode_log(1) + b"\xff" * 999,
@@ -323,14 +330,14 @@ def test_damage_that_the_snapshot_covers_does_not_stop_recovery(is_same_epoch: b
     assert f"at zxid {zxid:#x} " in output and "Left out Nothing" in output
 
 
-def test_best_copy_is_not_one_with_a_digest_mismatch(run: Run, tmp_path: Path) -> None:
+def test_directory_with_a_digest_mismatch_is_not_chosen_as_the_best_copy(run: Run, tmp_path: Path) -> None:
     logs = {"diverged": encode_log(1) + encode_session(2, digest=123), "good": encode_log(1)}
     paths = [write_data_dir(tmp_path / name, {"snapshot.0": EMPTY_SNAPSHOT, "log.1": logs[name]}) for name in logs]
     result = run("check", *paths, "--format", "json")
     assert (result.codes, json.loads(result.output)["best"]) == (["digest-mismatch"], str(tmp_path / "good"))
 
 
-def test_unusable_output_is_rejected(run: Run, tmp_path: Path) -> None:
+def test_invalid_output_directory_is_rejected(run: Run, tmp_path: Path) -> None:
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT})
     log_dir = write_data_dir(tmp_path / "logs", {"log.1": encode_log(1)})
     (tmp_path / "link").symlink_to(log_dir)

@@ -28,8 +28,8 @@ def test_open_is_rejected_if_shared_authentication_is_configured(
         prepare(tmp_path)
 
 
-def test_run_directory_is_not_created_inside_the_input(tmp_path: Path) -> None:
-    """The home directory of ZooKeeper's user is often its dataDir."""
+def test_run_directory_is_not_created_inside_the_data_directory(tmp_path: Path) -> None:
+    """The default ZOOSCOPE_HOME is in the user's home directory. For the zookeeper user, that is often the dataDir."""
     with override_settings(HOME=tmp_path / ".local/share/zooscope"), pytest.raises(ConfigError, match="ZOOSCOPE_HOME"):
         prepare(tmp_path)
 

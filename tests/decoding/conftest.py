@@ -1,4 +1,4 @@
-"""Fixtures that install plugins the standard way: as a distribution with entry points on ``sys.path``."""
+"""Fixtures for the decoding service and for installing decoder plugins."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ InstallPlugins = Callable[..., None]
 
 @pytest.fixture
 def install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> InstallPlugins:
-    """Return a function that installs a plugin distribution.
+    """Return a function that installs a plugin by adding a distribution with entry points to ``sys.path``.
 
-    The function takes the source code of a module, and entry points as keyword arguments: ``name="attribute"``.
+    The function takes the source code of a module. Each keyword argument declares an entry point: ``name="attribute"``.
     """
 
     def install(code: str, **entry_points: str) -> None:

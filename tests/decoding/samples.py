@@ -1,4 +1,4 @@
-"""A sample value for each supported format."""
+"""Sample znode data in each format that Zooscope can decode."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ JAVA_SNAPPY = (
 
 
 def java() -> bytes:
-    """The output of java.io.ObjectOutputStream for ``new com.example.Node("worker-3", 8080)``."""
+    """Return the output of java.io.ObjectOutputStream for ``new com.example.Node("worker-3", 8080)``."""
 
     def utf(text: str) -> bytes:
         return struct.pack(">H", len(text)) + text.encode()
@@ -33,7 +33,7 @@ def java() -> bytes:
     return b"\xac\xed\x00\x05\x73" + descriptor + struct.pack(">i", 8080) + b"\x74" + utf("worker-3")
 
 
-# Values as HBase, Flink and Storm write them.
+# Znode data in the formats that HBase, Flink and Storm write.
 
 _SERVER = b"\x0a\x03hm1\x10\x80\x7d\x18\xc8\x01"
 HBASE = b"\xff\0\0\0\x14master:16000ABCDEFGHPBUF\x0a" + bytes([len(_SERVER)]) + _SERVER + b"\x10\0"
@@ -43,7 +43,8 @@ STORM = gzip.compress(
 )
 
 
-# Maps each sample's name to (data, expected layers, a substring of the expected text).
+# Maps each sample's name to (data, expected layers, a substring of the decoded text). The layers are the nested
+# encodings of the data, starting with the outermost.
 SAMPLES: dict[str, tuple[bytes, list[str], str]] = {
     "json": (PLAIN, ["json"], '  "name": "worker-3",\n  "ports": [\n    8080,'),
     "json numbers": (b"[1.10, 1e3, 12345678901234567890123]", ["json"], "1.10,\n  1e3,\n  12345678901234567890123"),

@@ -30,7 +30,7 @@ from tests.decoding.samples import SAMPLES
 
 TIMEOUT_SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
 
-# The CPU time limit for one hostile input. It is about five times what an idle machine needs.
+# The CPU time limit for one hostile input. It is about five times the time needed on an idle machine.
 MAX_BOMB_CPU_SECONDS = 1.0
 
 
@@ -95,7 +95,10 @@ def billion_laughs() -> bytes:
 
 
 def java_superclass_chain() -> bytes:
-    """Return a stream with a very long superclass chain, built from references so that it is not nested."""
+    """Return a Java serialization stream with a very long superclass chain.
+
+    Each class refers to its superclass with a back reference, so the stream has no deep nesting.
+    """
 
     def descriptor(n: int) -> bytes:
         name = f"C{n}".encode()
@@ -106,7 +109,7 @@ def java_superclass_chain() -> bytes:
 
 
 BOMB_SIZE = 200_000
-# Inputs that maximize time, depth or output. Each name has the form "DECODER: description".
+# Inputs designed to maximize decoding time, nesting depth or output size. Each key has the form "DECODER: description".
 BOMBS = {
     "gzip: zeros": gzip.compress(bytes(100 * BOMB_SIZE)),
     "gzip: three nested layers": gzip.compress(gzip.compress(gzip.compress(bytes(100 * BOMB_SIZE)))),

@@ -1,4 +1,4 @@
-"""Test the decoding and guessing of text encodings other than UTF-8."""
+"""Test how text in encodings other than UTF-8 is decoded, and how its encoding is guessed."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_chosen_encoding_combines_with_other_layers(encoding: Encoding) -> None:
 
 
 @pytest.mark.parametrize("encoding", ENCODINGS, ids=lambda item: item.name)
-def test_guess_is_suggested_but_not_applied(encoding: Encoding) -> None:
+def test_guessed_encoding_is_suggested_but_not_applied(encoding: Encoding) -> None:
     result = decode(encoding.encode(TEXTS[encoding.name]))
     assert result.decoder == "raw" and result.text is None
     assert result.guess is None or result.guess.name in TEXTS

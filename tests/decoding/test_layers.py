@@ -62,12 +62,12 @@ def test_raw_decoder_is_always_available() -> None:
         assert "raw" in [choice.name for choice in result.choices]
 
 
-def test_explicit_decoder_applies_inside_compression() -> None:
+def test_explicit_decoder_is_applied_after_decompression() -> None:
     result = decode(gzip.compress(gzip.compress(msgpack.packb({"a": 1}))), "msgpack")
     assert layer_names(result) == ["gzip", "gzip", "msgpack"] and result.text == '{\n  "a": 1\n}'
 
 
-def test_explicit_decoder_is_followed_by_detection() -> None:
+def test_format_detection_continues_after_explicit_decoder() -> None:
     assert layer_names(decode(base64.b64encode(GZIP), "base64")) == ["base64", "gzip", "json"]
 
 
@@ -87,7 +87,7 @@ def test_syntax_errors_report_line_and_column() -> None:
     assert "line 2, column 3" in decode(b"a: 1\n b: 2\n", "yaml").warning
 
 
-def test_unknown_decoder_name_warns() -> None:
+def test_unknown_decoder_name_causes_a_warning() -> None:
     assert decode(b"x", "cobol").warning == "Unknown decoder."
 
 
@@ -99,7 +99,7 @@ def test_decoding_stops_at_the_layer_limit() -> None:
     assert layer_names(result) == ["base64"] * 4 + ["text"] and "limit of 4 layers" in result.warning
 
 
-def test_trailing_bytes_after_gzip_warn() -> None:
+def test_trailing_bytes_after_gzip_cause_a_warning() -> None:
     assert "Trailing bytes after the gzip data" in decode(GZIP + b"tail", "gzip").warning
 
 
@@ -130,7 +130,7 @@ def test_cheap_only_never_runs_expensive_decoders() -> None:
 
 
 class FakeDecoder:
-    """A decoder that returns or raises whatever it is given."""
+    """A decoder whose methods return ``confidence`` and ``output``. If a value is an exception, it is raised."""
 
     name = label = "broken"
     is_cheap = True

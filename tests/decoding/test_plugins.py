@@ -1,4 +1,4 @@
-"""Decoder plugins: discovery, isolation in workers, and error reporting."""
+"""Tests for discovering decoder plugins, isolating them in worker processes, and reporting their errors."""
 
 from __future__ import annotations
 
@@ -137,7 +137,9 @@ async def test_plugin_is_discovered_and_used(install: InstallPlugins, decoders: 
     assert layer_names(await decoders.decode(PLAIN, "/a")) == ["json"]
 
 
-async def test_plugin_value_error_is_shown(install: InstallPlugins, decoders: DecodingService) -> None:
+async def test_value_error_from_plugin_is_shown_as_a_warning(
+    install: InstallPlugins, decoders: DecodingService
+) -> None:
     install(WORKING_PLUGINS, team="Numbers")
     result = await decoders.decode(b"TEAM", "/a", "team")
     assert result.text == "TEAM" and result.warning == "Cannot decode as the team's numbers. Expected 6 bytes."
@@ -160,7 +162,7 @@ async def test_plugins_are_listed_with_their_load_errors(install: InstallPlugins
 
 
 @pytest.mark.parametrize("broken", ["Hangs", "Sleeps", "Dies", "Exits", "HangsInInit"])
-async def test_hanging_or_crashing_plugin_is_named_and_quarantined(
+async def test_hanging_or_crashing_plugin_is_reported_and_quarantined(
     install: InstallPlugins, short_timeout_service: DecodingService, broken: str
 ) -> None:
     install(BROKEN_PLUGINS, bad=broken)
@@ -170,7 +172,7 @@ async def test_hanging_or_crashing_plugin_is_named_and_quarantined(
         "The decoder bad timed out after 1 s.",
         "The decoder bad crashed its worker process.",
     )
-    # The plugin is now quarantined.
+    # The plugin is now quarantined, which means that it is skipped unless the caller chooses it explicitly.
     result = await short_timeout_service.decode(PLAIN, "/a")
     assert layer_names(result) == ["json"] and result.warning == ""
     await short_timeout_service.stop()
@@ -190,7 +192,7 @@ async def test_quarantined_plugin_runs_if_chosen_explicitly(
     ("broken", "error_type"),
     [("ExhaustsMemory", "MemoryError"), ("Raises", "KeyError"), ("ReturnsWrongType", "TypeError")],
 )
-async def test_failing_plugin_is_named_with_the_error_type(
+async def test_warning_names_the_failing_plugin_and_the_error_type(
     install: InstallPlugins, short_timeout_service: DecodingService, broken: str, error_type: str
 ) -> None:
     install(BROKEN_PLUGINS, bad=broken)

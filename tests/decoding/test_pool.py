@@ -1,4 +1,4 @@
-"""The worker pool: reuse, fairness, and cleanup."""
+"""Test the pool of worker processes that decode znode data: reuse, fairness and cleanup."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ async def test_requests_beyond_the_quota_are_rejected(decoders: DecodingService)
 
 
 async def test_small_values_take_priority_over_large_ones(decoders: DecodingService) -> None:
-    """Fairness per user is not enough, because a viewer who signs in twenty times counts as twenty users."""
+    """Per-user quotas cannot keep large values from filling the pool, because each sign-in counts as a new viewer."""
     large = b"".join(b"k%d: [a, b]\n" % n for n in range(4_000))
     await decoders.decode(GZIP, "/a")
     tasks = [asyncio.create_task(decoders.decode(large, "/a", "yaml", Claimant(f"again-{n}"))) for n in range(20)]

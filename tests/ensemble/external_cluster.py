@@ -11,7 +11,7 @@ PORTS = {"1": 23181, "2": 23182, "3": 23183}
 
 
 class ExternalCluster(SimulatedCluster):
-    """A cluster outside the lab, whose polled servers are listed in ``members``."""
+    """A simulated cluster that is not part of the demo lab. ``members`` holds the servers that `poll` probes."""
 
     def __init__(self, **options: bool) -> None:
         super().__init__(lab=False, **options)
@@ -19,7 +19,10 @@ class ExternalCluster(SimulatedCluster):
         self.times_out = False  # Whether unresponsive servers time out instead of refusing connections.
 
     def poll(self, epoch: int = 10, **modes: str) -> None:
-        """Report a round of probes with modes such as ``s1="leader"``. Servers without a mode do not respond."""
+        """Simulate one probe of each server.
+
+        ``modes`` gives the mode that each server reports, for example ``s1="leader"``. Omitted servers do not respond.
+        """
         failure_reason = "no response within 1 s" if self.times_out else "connection refused"
         probes = []
         for server_id, member in self.members.items():

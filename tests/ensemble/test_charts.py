@@ -85,7 +85,7 @@ def test_charts_include_server_metrics_and_the_change_rate() -> None:
     assert "average" not in {line.kind for line in cluster.charts().lines}
 
 
-def test_counters_become_rates_and_a_reset_or_a_missing_report_leaves_a_gap() -> None:
+def test_counters_are_charted_as_rates_with_gaps_for_resets_and_missing_reports() -> None:
     cluster = ExternalCluster()
 
     def report_and_sample(seconds: int, requests: int, connections: int, fsyncs: MetricSummary) -> dict[str, str]:
@@ -153,7 +153,7 @@ def test_one_second_spike_survives_downsampling() -> None:
 
 
 @pytest.mark.parametrize(("servers", "max_bytes"), [(3, 200), (7, 400)])
-def test_update_per_second_is_small(servers: int, max_bytes: int) -> None:
+def test_each_chart_update_is_small(servers: int, max_bytes: int) -> None:
     cluster = MeasuredCluster(servers)
     for _ in range(605):
         cluster.advance_one_second()
@@ -164,20 +164,20 @@ def test_update_per_second_is_small(servers: int, max_bytes: int) -> None:
         cluster.advance_one_second()
         value = msgspec.to_builtins(cluster.charts())
         patch = create_patch(before, value)
-        assert len(patch["rows"]) == 2 and set(patch) == {"rows"}, "one row is added and one is removed"
+        assert len(patch["rows"]) == 2 and set(patch) == {"rows"}, "a patch must only add one row and remove one row"
         sent_bytes += len(msgspec.json.encode(Delta("charts?span=10m", 1, 100_000, patch)))
         before = value
     assert sent_bytes / 20 < max_bytes
-    assert len(msgspec.json.encode(before)) < 600 * max_bytes, "the snapshot is too large"
+    assert len(msgspec.json.encode(before)) < 600 * max_bytes, "the full value of the topic must stay small"
 
 
-def test_long_span_changes_only_when_a_bucket_closes() -> None:
+def test_24_hour_chart_is_updated_only_when_a_time_bucket_ends() -> None:
     cluster = MeasuredCluster(3)
-    stamps = set()
+    change_counters = set()
     for _ in range(120):
         cluster.advance_one_second()
-        stamps.add(cluster.topics.stamp(parse_topic("charts?span=24h")))
-    assert len(stamps) <= 3
+        change_counters.add(cluster.topics.stamp(parse_topic("charts?span=24h")))
+    assert len(change_counters) <= 3
 
 
 def test_unknown_span_is_rejected() -> None:

@@ -1,4 +1,8 @@
-"""What is reported about the quorum when some servers cannot be polled."""
+"""Tests for how Zooscope infers the state of the quorum when it cannot poll some of the servers.
+
+When the leader does not respond, a "commit test" checks whether the followers can still commit a transaction. Until
+Zooscope has read the ensemble's configuration, it uses each server's address as a "provisional ID".
+"""
 
 from __future__ import annotations
 
@@ -101,12 +105,12 @@ def test_charts_have_no_series_for_provisional_ids() -> None:
 
 
 def stop_leader(cluster: ExternalCluster) -> None:
-    """Make the leader unresponsive, before its followers notice."""
+    """Make the leader stop responding while the other servers still report that they are followers."""
     cluster.poll_for(3, **UP)
     cluster.poll_for(1, s1="follower", s3="follower")
 
 
-def test_failed_commit_test_reports_a_stopped_leader_as_lost() -> None:
+def test_stopped_leader_is_reported_as_lost_if_the_commit_test_fails() -> None:
     cluster = ExternalCluster()
     stop_leader(cluster)
     stopped_at = cluster.now
@@ -137,7 +141,7 @@ def test_failed_commit_test_reports_a_stopped_leader_as_lost() -> None:
     assert "the quorum was restored after 9.0 s" in summary
 
 
-def test_passed_commit_test_keeps_an_unreachable_leader() -> None:
+def test_unreachable_leader_is_still_reported_as_leader_if_commit_tests_pass() -> None:
     cluster = ExternalCluster()
     stop_leader(cluster)
     cluster.inputs.commit_test.send(True, cluster.now)
@@ -167,8 +171,8 @@ def test_quorum_loss_names_all_unresponsive_servers() -> None:
 
 
 @pytest.mark.parametrize("up", [("s1",), ("s1", "s2", "s3")])
-def test_serving_observer_proves_a_leader(up: tuple[str, ...]) -> None:
-    """The connect string names only observers. Zooscope cannot read the configuration, so it treats them as voters."""
+def test_serving_observer_proves_that_a_leader_exists(up: tuple[str, ...]) -> None:
+    """The connect string lists only observers. Without the configuration, Zooscope assumes that they are voters."""
     cluster = ExternalCluster()
     cluster.members = {
         server_id: Member(server_id, "127.0.0.1", port, has_final_id=False) for server_id, port in PORTS.items()
@@ -180,7 +184,7 @@ def test_serving_observer_proves_a_leader(up: tuple[str, ...]) -> None:
     assert cluster.value("status").state == "stale" and "no quorum" not in cluster.displayed_text()
 
 
-def test_writable_session_proves_a_leader_even_if_servers_report_none() -> None:
+def test_writable_session_proves_that_a_leader_exists_even_if_servers_report_none() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(20, s1="looking", s2="looking")
     assert cluster.ensemble.quorum.has_quorum

@@ -1,4 +1,8 @@
-"""The ensemble's leader terms, with lower and upper bounds for the gaps between them."""
+"""Test the history of the ensemble's leaders.
+
+A "term" is the period during which one server leads in one epoch. A "gap" is the time without a leader between two
+terms. The servers are probed in periodic rounds, so usually only a lower and an upper bound of a gap are known.
+"""
 
 from __future__ import annotations
 
@@ -89,7 +93,7 @@ def test_term_continues_after_one_missed_probe() -> None:
     assert (term.until, term.reason) == (None, "")
 
 
-def test_process_exit_dates_the_end_of_the_term() -> None:
+def test_gap_is_measured_from_the_exit_of_the_leader_process() -> None:
     rounds = (
         ProbeRounds()
         .with_leader("2", 5)
@@ -116,7 +120,7 @@ def make_report(
     return ServerMetricsReport(server_id, at, "mntr", leading_since=leading_since, elections=elections, outages=outages)
 
 
-def test_leader_metrics_make_the_term_exact() -> None:
+def test_leader_metrics_provide_the_exact_start_of_the_term() -> None:
     rounds = ProbeRounds().with_leader("2", 5)
     rounds.history.add_details(make_report("3", rounds.now, None, MetricSummary(2, 700.0), MetricSummary(1, 500.0)))
     rounds.without_leader("its process was killed", exited_at=2_100.0).with_leader("3", 6)
@@ -172,7 +176,9 @@ def test_arbitrary_rounds_yield_consistent_and_bounded_terms(history: list[tuple
             rounds.with_leader(server_id, epoch, after_ms=after_ms)
     terms = rounds.terms
     assert len(terms) <= MAX_LEADER_TERMS
-    assert [term.epoch for term in terms] == sorted({term.epoch for term in terms}), "one term per epoch"
+    assert [term.epoch for term in terms] == sorted({term.epoch for term in terms}), (
+        "the epochs must be strictly increasing"
+    )
     for term, following in zip(terms, terms[1:], strict=False):
         assert term.until is not None and term.since <= term.until <= following.since
         assert following.gap_low is not None and following.gap_high is not None

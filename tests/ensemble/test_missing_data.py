@@ -1,4 +1,4 @@
-"""Missing data is reported as missing, not as a fact about the cluster."""
+"""Test that Zooscope does not draw conclusions about a cluster from missing data."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The rates of Zooscope's own load on the ensemble."""
+"""Tests for measuring the load that Zooscope puts on the ensemble, in requests and bytes per second."""
 
 from __future__ import annotations
 

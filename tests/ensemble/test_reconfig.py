@@ -1,4 +1,4 @@
-"""Parsing, validating and previewing membership changes."""
+"""Tests for parsing, validating and previewing changes to an ensemble's membership (dynamic reconfiguration)."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ THREE_VOTERS = configuration(*["participant"] * 3)
 ALL_UP = ensemble(s1="following", s2="leading", s3="following")
 
 
-def rejection(config: DynamicConfig, **fields: Any) -> tuple[str, str]:
+def get_rejection(config: DynamicConfig, **fields: Any) -> tuple[str, str]:
     with pytest.raises(InvalidChangeError) as raised:
         plan_change(config, Reconfigure(**fields))
     assert raised.value.problem.hint
@@ -131,15 +131,15 @@ def test_change_lists_joining_and_leaving_servers() -> None:
     ],
 )
 def test_invalid_change_is_rejected_with_a_reason(fields: dict[str, Any], code: str, expected_message: str) -> None:
-    actual_code, message = rejection(THREE_VOTERS, **fields)
+    actual_code, message = get_rejection(THREE_VOTERS, **fields)
     assert actual_code == code and expected_message in message, message
 
 
 def test_unsupported_configurations_are_rejected() -> None:
     grouped = configuration(*["participant"] * 3, extra_lines="group.1=1:2:3\nweight.1=1")
-    assert rejection(grouped, remove=["1"])[0] == "unsupported"
-    assert "standalone mode" in rejection(parse_config(""), remove=["1"])[1]
-    assert "client port" in rejection(parse_config("server.1=a:1:2\nserver.2=b:1:2"), roles={"1": "observer"})[1]
+    assert get_rejection(grouped, remove=["1"])[0] == "unsupported"
+    assert "standalone mode" in get_rejection(parse_config(""), remove=["1"])[1]
+    assert "client port" in get_rejection(parse_config("server.1=a:1:2\nserver.2=b:1:2"), roles={"1": "observer"})[1]
 
 
 def test_empty_request_previews_the_current_state() -> None:
@@ -178,7 +178,7 @@ def test_unsynced_joining_server_is_rejected_unless_forced(probe: JoiningServer,
     assert preview_change(change, two_up, {"4": probe}, force=True).refused.code == "would-lose-quorum"  # type: ignore[union-attr]
 
 
-def test_observer_does_not_count_before_its_promotion() -> None:
+def test_observer_does_not_count_toward_the_quorum_until_promoted() -> None:
     config = configuration("participant", "observer")
     preview = preview_change(
         plan_change(config, Reconfigure(roles={"2": "participant"})), ensemble(s1="leading", s2="observing"), {}

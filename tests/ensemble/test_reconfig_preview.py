@@ -18,7 +18,7 @@ from zkbridge.zookeeper.session import Session
 
 
 class SingleServerCommands(ReconfigCommands):
-    """Commands for a fixed configuration with one server."""
+    """Reconfiguration commands that always read the same single-server configuration."""
 
     def __init__(self) -> None:
         client = CommandClient(
@@ -30,7 +30,10 @@ class SingleServerCommands(ReconfigCommands):
         return parse_config("server.1=10.0.0.1:1:2:participant;3\nversion=100000000")
 
     async def preview_port(self, port: int) -> tuple[str, float]:
-        """Preview adding a server at ``port``. Return its status with the port masked, and the elapsed time."""
+        """Preview adding a server at ``port``, and return the server's status message and the elapsed seconds.
+
+        The port number in the message is replaced with "PORT", so that messages can be compared.
+        """
         started = time.monotonic()
         preview = await self.preview(Reconfigure(add=[ServerSpec("2", "127.0.0.1", 1, 2, port)]))
         return preview.member_status["2"].message.replace(str(port), "PORT"), time.monotonic() - started
@@ -64,7 +67,7 @@ async def test_preview_does_not_distinguish_open_from_closed_ports() -> None:
         results = dict(zip(ports, await asyncio.gather(*map(commands.preview_port, ports.values())), strict=True))
     assert len({message for message, _ in results.values()}) == 1, results
     assert min(duration for _, duration in results.values()) >= FAILED_PROBE_DELAY_SECONDS, (
-        "timing reveals the port state"
+        "the response time must not reveal whether a port is open"
     )
 
 

@@ -66,7 +66,9 @@ def test_restart_waits_while_another_server_is_not_serving() -> None:
 
 
 @pytest.mark.parametrize(("uptime_ms", "state"), [(3_600_000, "pending"), (None, "pending"), (500, "restarted")])
-def test_probe_timeouts_are_a_restart_only_if_the_uptime_confirms_it(uptime_ms: int | None, state: str) -> None:
+def test_server_that_timed_out_counts_as_restarted_only_if_its_uptime_was_reset(
+    uptime_ms: int | None, state: str
+) -> None:
     cluster = ExternalCluster()
     cluster.times_out = True
     cluster.poll_for(1, **UP)
@@ -89,7 +91,7 @@ def test_alerts_are_suppressed_unless_the_server_stays_down() -> None:
     assert [alert.rule for alert in cluster.value("alerts").firing.values()] == ["server-down"]
 
 
-def test_start_requires_all_servers_and_a_spare_voter_unless_forced() -> None:
+def test_rolling_restart_requires_all_servers_to_be_up_and_force_for_a_single_voter() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.modes = {"1": "standalone"}
     with pytest.raises(CommandError, match="only one voter"):

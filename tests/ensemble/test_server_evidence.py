@@ -1,4 +1,4 @@
-"""The state of each server, and the alerts that follow from it."""
+"""Test how each server's state is inferred from probes and leader reports, and which alerts fire as a result."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def test_server_that_was_never_reached_is_unknown_and_raises_no_alert() -> None:
     assert "can lose none" not in cluster.displayed_text()
 
 
-def test_failure_of_the_only_tunnel_does_not_mark_its_server_down() -> None:
+def test_losing_contact_with_the_only_reachable_server_does_not_mark_it_down() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(3, s1="follower")
     cluster.set_session_state("stale")
@@ -39,7 +39,7 @@ def test_failure_of_the_only_tunnel_does_not_mark_its_server_down() -> None:
     assert list(cluster.value("alerts").firing) == ["stale:"]
 
 
-def test_voter_that_never_rejoins_alerts_after_30_seconds() -> None:
+def test_alert_fires_when_a_voter_stays_outside_the_quorum_for_30_seconds() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(29, **UP | {"s3": "looking"})
     assert cluster.alert_messages == []
@@ -49,7 +49,7 @@ def test_voter_that_never_rejoins_alerts_after_30_seconds() -> None:
     assert cluster.alert_messages == []
 
 
-def test_server_that_resets_connections_is_not_down_but_alerts_if_it_lasts() -> None:
+def test_persistent_connection_resets_raise_an_alert_without_marking_the_server_down() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(2, **UP)
     for second in range(32):
@@ -102,7 +102,7 @@ def test_leader_that_serves_no_clients_is_recognized_across_a_failover() -> None
     assert terms == [("2", 10), ("3", 11)]
 
 
-def test_leader_that_stepped_down_is_not_mistaken_for_one_that_serves_no_clients() -> None:
+def test_former_leader_is_not_mistaken_for_a_leader_that_serves_no_clients() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(2, **UP)
     cluster.poll_for(10, **UP | {"s2": "looking"})
@@ -141,7 +141,7 @@ def test_separate_installations_raise_a_critical_alert_and_a_status_problem() ->
     assert "other:2181" in cluster.value("status").problem.message
 
 
-def test_start_of_a_role_is_exact_only_if_the_change_was_seen() -> None:
+def test_role_start_time_is_exact_only_if_the_role_change_was_observed() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(2, **UP)
     cluster.poll_for(1, 11, s1="leader", s2="follower", s3="follower")

@@ -1,4 +1,4 @@
-"""The ``servers`` topic, and hierarchical quorums in the ``ensemble`` topic."""
+"""Test the ``servers`` topic, and test how the ``ensemble`` topic reports hierarchical quorums."""
 
 from __future__ import annotations
 
@@ -77,10 +77,10 @@ def test_metrics_of_a_down_server_are_discarded() -> None:
     assert servers(cluster).details.keys() == {"1", "3"}
     cluster.probe(s2="follower")
     cluster.advance(25_000)
-    assert servers(cluster).details["2"].watches is None, "the report is too old"
+    assert servers(cluster).details["2"].watches is None, "outdated metrics must not be shown"
 
 
-def test_election_gap_is_measured_from_the_kill() -> None:
+def test_time_without_a_leader_is_measured_from_when_the_leader_was_killed() -> None:
     cluster = SimulatedCluster()
     cluster.probe()
     cluster.inputs.server_metrics.send(
@@ -158,7 +158,7 @@ def test_loss_of_a_hierarchical_quorum_is_reported() -> None:
     assert (summary.status, summary.verdict) == ("3 of 5 up", "no quorum")
 
 
-def test_server_that_denies_srvr_is_unknown_and_causes_no_quorum_loss() -> None:
+def test_server_that_denies_srvr_has_unknown_role_and_does_not_count_as_down() -> None:
     ensemble_state = EnsembleState(0)
     mute = Probe(Member("3", "h", 1), 0.0, "mute", "it does not allow srvr: add srvr to its 4lw.commands.whitelist")
     ensemble_state.add_probes(

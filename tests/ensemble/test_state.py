@@ -28,7 +28,7 @@ QUORUM_MESSAGES = [
 
 
 @pytest.mark.parametrize(("voters", "up", "message"), QUORUM_MESSAGES)
-def test_quorum_message(voters: int, up: int, message: str) -> None:
+def test_quorum_message_states_how_many_servers_are_needed_and_can_be_lost(voters: int, up: int, message: str) -> None:
     assert (
         compute_quorum(QuorumRule(map(str, range(voters))), list(map(str, range(up))), has_leader=True).message
         == message
@@ -73,7 +73,7 @@ def test_quorum_is_unknown_until_a_server_responds() -> None:
     lane = [(span.kind, span.start) for span in cluster.timeline.spans.values() if span.lane == "ensemble"]
     assert ("alive", cluster.now) in lane
     cluster.probe(s1="")
-    assert cluster.ensemble.answered, "an earlier response still counts"
+    assert cluster.ensemble.answered, "the flag must stay set once any server has responded"
 
 
 def test_majority_without_a_leader_does_not_count_as_a_quorum() -> None:
@@ -81,7 +81,7 @@ def test_majority_without_a_leader_does_not_count_as_a_quorum() -> None:
     assert (quorum.has_quorum, quorum.message) == (False, "needs 2 of 3, but has no leader")
 
 
-def test_follower_proves_a_leader() -> None:
+def test_follower_implies_that_a_leader_exists() -> None:
     ensemble_state = EnsembleState(0)
     ensemble_state.add_probes((probe("1", "follower"),), 0.0)
     assert ensemble_state.quorum_lost_at is None
@@ -90,7 +90,7 @@ def test_follower_proves_a_leader() -> None:
     assert ensemble_state.quorum().message == "follows a leader that Zooscope does not know"
 
 
-def test_followers_prove_a_leader_that_does_not_respond() -> None:
+def test_followers_imply_a_quorum_even_if_the_leader_does_not_respond() -> None:
     ensemble_state = EnsembleState(0)
     ensemble_state.add_probes((probe("1", "looking"), probe("2", "looking"), probe("3", "looking")), 0.0)
     ensemble_state.add_probes((probe("1", "follower"), probe("2", ""), probe("3", "follower")), 0.0)
@@ -106,7 +106,7 @@ def test_followers_prove_a_leader_that_does_not_respond() -> None:
 
 
 def test_stale_leader_is_ignored_while_its_successor_is_unresponsive() -> None:
-    """A frozen leader resumes and claims to lead, in the same round in which the new leader's probe times out."""
+    """The old leader resumes after a pause and still claims to lead. At the same time, the new leader times out."""
     ensemble_state = EnsembleState(1000)
     ensemble_state.add_probes(
         (probe("1", "", at=0), probe("2", "leader", 6 << 32), probe("3", "follower", 6 << 32)), 0.0
@@ -177,18 +177,24 @@ def lag_after_election(*follower_zxids: int, leader_zxid: int = 6 << 32) -> list
 def test_follower_with_the_last_zxid_of_the_previous_epoch_is_in_sync() -> None:
     last = (5 << 32) + 9
     assert lag_after_election(last, last) == [0, 0]
-    assert lag_after_election(last, last - 1) == [0, None], "it may still follow the old leader"
-    assert lag_after_election(last, leader_zxid=(6 << 32) + 4) == [4], "it lacks all of the new epoch"
-    assert lag_after_election(last + 1) == [None], "no other server confirms that this zxid is the last"
+    assert lag_after_election(last, last - 1) == [0, None], (
+        "lag must be unknown if the follower may still follow the old leader"
+    )
+    assert lag_after_election(last, leader_zxid=(6 << 32) + 4) == [4], (
+        "lag must include every transaction of the new epoch"
+    )
+    assert lag_after_election(last + 1) == [None], "lag must be unknown unless another server reports the same zxid"
     assert lag_after_election(last + 1, last + 1) == [0, 0]
     ensemble_state = EnsembleState(0)
     ensemble_state.add_probes(
         (probe("1", "leader", 1 << 32), probe("2", "follower", 0), probe("3", "observer", 0, voter=False)), 0.0
     )
-    assert [server.lag for server in ensemble_state.value(0.0).servers.values()] == [None, 0, 0], "a fresh ensemble"
+    assert [server.lag for server in ensemble_state.value(0.0).servers.values()] == [None, 0, 0], (
+        "a new ensemble must have no lag"
+    )
 
 
-def test_outdated_probe_makes_a_server_unknown() -> None:
+def test_server_role_is_unknown_if_the_last_probe_is_too_old() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.inputs.tick.send(cluster.now + 6_000)
     cluster.now += 6_000
@@ -197,7 +203,7 @@ def test_outdated_probe_makes_a_server_unknown() -> None:
     assert cluster.ensemble.servers["1"].reason.startswith("not polled for ")
 
 
-def test_since_is_the_start_of_the_current_role() -> None:
+def test_server_reports_when_its_current_role_began() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     changed_at = cluster.now
     cluster.probe(s3="")

@@ -1,4 +1,4 @@
-"""Downsampling, gaps and retention of time series."""
+"""Tests for downsampling time series into buckets, including gaps and retention."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def add_samples(ring: BucketRing, samples: Iterable[tuple[float, dict[SeriesKey,
 def test_bucket_keeps_minimum_mean_and_maximum() -> None:
     ring = BucketRing(1_000, 10)
     add_samples(ring, [(5_000, {RATE: 1}), (5_300, {RATE: 2}), (5_900, {RATE: 99})])
-    assert ring.rows() == {}, "the bucket is still open"
+    assert ring.rows() == {}, "a bucket must not produce a row until its interval has ended"
     ring.tick(6_000)
     assert ring.rows() == {"5": "1/34/99"} and ring.lines == (RATE,)
 
@@ -67,7 +67,7 @@ def test_persisted_rows_are_restored_with_a_gap() -> None:
     assert new_ring.lines == (LATENCY_1, LATENCY_2, RATE)
 
 
-def test_non_finite_values_are_ignored_and_series_are_bounded() -> None:
+def test_non_finite_values_are_ignored_and_the_number_of_series_is_limited() -> None:
     ring = BucketRing(1_000, 10)
     add_samples(ring, [(1_000, {RATE: float("nan"), LATENCY_1: float("inf")}), (2_000, {})])
     assert ring.rows() == {}

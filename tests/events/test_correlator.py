@@ -1,4 +1,4 @@
-"""The summary does not depend on the order of observations, and arbitrary input never breaks it."""
+"""Test that the event summary is independent of the order of observations and is well formed for any input."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def summarize_shuffled_failover(order: random.Random) -> str:
     expired_at = cluster.now
     entries = cluster.expire("node-1", at=expired_at + 4, notify=False)
     by_source: dict[str, list[Callable[[], None]]] = {
-        # The records of each process stay in order.
+        # Observations from the same source are delivered in order.
         "node-2": [
             lambda: cluster.report("node-2", "fired", path=cluster.candidates["node-1"], at=expired_at + 2),
             lambda: cluster.report("node-2", "elected", path=cluster.candidates["node-2"], at=expired_at + 6),
@@ -86,7 +86,7 @@ def test_stop_summary_is_independent_of_arrival_order(order: random.Random) -> N
     )
 
 
-def test_initial_entry_closes_once_the_mirror_is_live() -> None:
+def test_initial_summary_entry_is_closed_once_the_mirror_is_live() -> None:
     cluster = SimulatedCluster(live=False)
     cluster.probe()
     assert cluster.summary_entries[0].open
@@ -99,7 +99,7 @@ def test_initial_entry_closes_once_the_mirror_is_live() -> None:
     assert cluster.summary[0].startswith("node-1 leads /election (1); it is the only candidate.")
 
 
-def test_initial_entry_includes_a_registry_of_persistent_services() -> None:
+def test_initial_summary_entry_includes_a_service_registry_of_persistent_znodes() -> None:
     cluster = SimulatedCluster(lab=False, live=False)
     cluster.put("/base/db/one", b'{"name":"db","id":"one","address":"10.0.0.9","port":5432}', notify=False)
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
@@ -133,7 +133,7 @@ def test_headline_is_self_contained_when_two_servers_are_lost() -> None:
 
 @pytest.mark.parametrize(("role", "phrase"), [("follower", "was seen following"), ("observer", "was seen serving")])
 def test_server_recovery_is_reported_after_a_looking_phase(role: str, phrase: str) -> None:
-    """The recovery must replace the headline that says that the server stopped responding."""
+    """Once the server recovers, the headline must no longer say that it stopped responding."""
     cluster = SimulatedCluster(lab=False)
     cluster.probe(s3=role)
     cluster.advance(10_000).probe(s3="")

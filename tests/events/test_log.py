@@ -1,4 +1,7 @@
-"""The event log links causes to effects, and the timeline is derived from it."""
+"""Test how the event log links causes to effects, and how the timeline is built from the log.
+
+The timeline has one *lane* (row) for each process. A *span* is a period in which a process was in one state.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +46,7 @@ def test_causes_cannot_form_a_cycle() -> None:
     assert (first.cause, second.cause) == (second, None)
 
 
-def test_span_end_follows_a_backdated_event() -> None:
+def test_backdating_an_event_also_moves_the_end_of_its_span() -> None:
     fixture = TimelineFixture()
     log = fixture.log
     log.add(ev.MemberJoined(1.0, "node-a", "/group/x", "/group"))
@@ -55,7 +58,7 @@ def test_span_end_follows_a_backdated_event() -> None:
     assert spans == {"alive": (1.0, 2.0), "unresponsive": (2.0, 10.0)}
 
 
-def test_delta_is_measured_from_the_start_of_a_burst() -> None:
+def test_time_delta_is_measured_from_the_first_event_of_a_burst() -> None:
     fixture = TimelineFixture()
     for at in (1000.0, 1030.0, 1070.0, 2000.0):
         fixture.log.add(ev.ZnodeChanged(at, path="/x"))

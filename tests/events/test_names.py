@@ -1,4 +1,4 @@
-"""A client has the same display name in all topics."""
+"""Test that a ZooKeeper client has the same display name in all topics."""
 
 from __future__ import annotations
 

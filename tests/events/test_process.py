@@ -1,4 +1,7 @@
-"""All topics agree on the state of a process."""
+"""Tests that every topic (a value that browsers subscribe to) reports the same state for a process.
+
+A process is either a ZooKeeper server or a node, which is a client process of the demo lab.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ from zkbridge.events.names import ClientNames
     [
         ("kill", {"signal": 9}, "kill -9", "killed"),
         ("", {"signal": 9}, "kill -9", "killed"),
-        ("stop", {"code": 1}, "stopped", "stopped"),  # After a stop request, even a failed shutdown is "stopped".
+        ("stop", {"code": 1}, "stopped", "stopped"),  # A requested stop counts as "stopped" despite the exit code.
         ("", {"code": 143}, "stopped", "stopped"),
         ("", {"code": 1}, "exit code 1", "exited"),
         ("pause", {"signal": 11}, "signal 11", "exited"),
@@ -40,7 +43,7 @@ def test_all_topics_agree_on_how_a_process_exited(
     )
 
 
-def test_dismissing_a_paused_node_does_not_repeat_the_pause() -> None:
+def test_dismissing_a_paused_node_does_not_report_the_pause_again() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     cluster.report("node-2", "requested", action="node.pause", actor="ada")
     cluster.report("node-2", "exited", signal=9)
@@ -49,7 +52,7 @@ def test_dismissing_a_paused_node_does_not_repeat_the_pause() -> None:
     assert sum(text.count("was paused") for text in cluster.summary) == 1 and "node-2" not in cluster.value("lab").ended
 
 
-def test_node_records_can_precede_the_supervisor_record() -> None:
+def test_node_can_report_its_connection_before_the_supervisor_reports_the_spawn() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     for pid in (50, 51):
         cluster.report("node-2", "starting", pid=pid)

@@ -1,4 +1,4 @@
-"""Rendered records declare the znodes that they are derived from."""
+"""Test that summary entries, timeline records and groups list their sources: the znodes they are derived from."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from zkbridge.protocol.base import Sources
 BROKER = "/kafka/brokers/ids/1"
 
 
-def test_lab_records_declare_paths_and_no_data() -> None:
+def test_sources_of_lab_records_include_paths_but_no_data() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     cluster.put("/config")
     cluster.advance(4_000)
@@ -18,7 +18,7 @@ def test_lab_records_declare_paths_and_no_data() -> None:
     assert all(record.sources and not record.sources.data for record in timeline.events.values())
 
 
-def test_member_name_declares_the_znode_it_was_read_from() -> None:
+def test_records_that_name_a_member_list_its_znode_as_a_source() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/kafka/controller_epoch", b"1")
     cluster.put("/kafka/brokers/topics")

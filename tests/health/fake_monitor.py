@@ -1,4 +1,4 @@
-"""A monitor whose results a test sets directly."""
+"""A fake health monitor that returns the findings that a test gives it."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ def make_finding(path: str = "/app/big", severity: Severity = "critical", value:
 
 
 def make_session_finding(path: str) -> Finding:
-    """Return a finding that names ``path`` only in its message."""
+    """Return a finding whose subject is a session and whose message mentions ``path``."""
     return OWNER.build_finding("critical", "0x1", f"It owns {path}.", sources=Sources([path]))
 
 
 class FakeMonitor:
-    """Replace the real monitors. Return ``results``, or raise if that is None."""
+    """A monitor that installs itself in place of all real monitors. Set ``results`` to None to make it raise."""
 
     def __init__(self, features: Features, *findings: Finding) -> None:
         self.results: list[CheckResult] | None = None

@@ -16,7 +16,10 @@ QUIET = FaultCounters(MetricSummary(100, 100), 5, MetricSummary(100, 20), 2, 0, 
 
 
 class SimulatedServers(SimulatedCluster):
-    """Healthy servers, of which the first leads. Change their state, then call `run`."""
+    """An ensemble that starts out healthy, with server 1 as the leader.
+
+    Tests change the state of the servers, and then call `run` to pass that state to the health checks.
+    """
 
     def __init__(self, size: int = 3) -> None:
         super().__init__(lab=False, now=TABLE_DATE.timestamp() * 1000)
@@ -62,7 +65,7 @@ class SimulatedServers(SimulatedCluster):
         return finding
 
     def outcome(self, check: str) -> str:
-        """Return the severity of the check's only finding, or else 'passed' or 'skipped'."""
+        """Return the severity of the check's single finding. If there is no finding, return 'passed' or 'skipped'."""
         if self._list_findings(check):
             return self.find(check).severity
         return "skipped" if self.skip_reason(check) else "passed"

@@ -1,4 +1,4 @@
-"""Summarizing world-writable znodes, and recognizing credentials."""
+"""Test the ACL health checks, which report world-writable znodes and world-readable credentials."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from zkbridge.model.znode import Znode
 from zkbridge.protocol.editing import AclEntry
 
 
-def test_only_entries_for_everyone_are_public() -> None:
+def test_only_acl_entries_that_match_everyone_count_as_public() -> None:
     acl = [AclEntry("digest", "bob:x", "cdrwa"), AclEntry("world", "anyone", "r"), AclEntry("ip", "0.0.0.0/0", "w")]
     assert get_public_permissions(acl) == "rw"
 
@@ -47,7 +47,7 @@ def test_suggested_commands_keep_zooscope_access_and_skip_the_config_znode(path:
     assert finding.snippet.splitlines()[1:] == ["addauth digest ZOOSCOPE_USER:PASSWORD", *commands]
 
 
-def test_findings_are_limited_and_state_the_total() -> None:
+def test_findings_are_capped_and_mention_the_total_count() -> None:
     summary = AclSummary()
     for number in range(100):
         summary.add_permissions(f"/app{number}", "w")

@@ -58,7 +58,7 @@ Findings: 2 critical, 1 warning, 0 info.
 Checks: 1 passed, 1 skipped."""
 
 
-def test_text_is_wrapped_and_starts_with_the_most_severe() -> None:
+def test_text_is_wrapped_and_starts_with_the_most_severe_finding() -> None:
     assert format_text(build_report(RESULTS, {}, {}), now_ms=0, width=40) == EXPECTED_TEXT
 
 
@@ -67,7 +67,7 @@ def test_text_escapes_invisible_characters_in_a_path() -> None:
     assert "  /a\\u202eb\n" in format_text(build_report([result], {}, {}), now_ms=0, width=40)
 
 
-def test_json_lists_the_most_severe_first() -> None:
+def test_json_lists_the_most_severe_findings_first() -> None:
     report = json.loads(format_json(build_report(RESULTS, {}, {})))
     assert [finding["subject"] for finding in report["findings"]] == ["/a", "/b", "2"]
     assert report["skipped"] == [{"check": "files", "title": "Files", "reason": "Allow mntr."}]

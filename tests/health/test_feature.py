@@ -1,4 +1,4 @@
-"""`HealthFeature`: the topics, visibility and silences."""
+"""Test `HealthFeature`: the topics that it publishes, which findings it hides, and how findings are silenced."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def silence(cluster: SimulatedCluster, duration_seconds: int = 60) -> Silence:
     return cluster.features.health.silence(SilenceFinding(FINDING.id, "Planned", duration_seconds, "ada"), cluster.now)
 
 
-def test_check_with_findings_or_missing_input_has_not_passed(cluster: SimulatedCluster) -> None:
+def test_check_is_not_listed_as_passed_if_it_has_findings_or_was_skipped(cluster: SimulatedCluster) -> None:
     monitor = FakeMonitor(cluster.features, FINDING)
     health = cluster.advance(1_000).value("health")
     assert list(health.findings) == [FINDING.id]
@@ -65,12 +65,13 @@ def test_unchanged_results_do_not_invalidate_the_topics(cluster: SimulatedCluste
     FakeMonitor(cluster.features, FINDING, OPEN_ACL.build_finding("warning", "/app", "It is open."))
     cluster.advance(1_000)
     topics = [parse_topic(key) for key in ("health", "security", "finding?id=x")]
+    # A topic's stamp is a counter that increases whenever the topic's value may have changed.
     stamps = list(map(cluster.topics.stamp, topics))
     cluster.advance(5_000)
     assert list(map(cluster.topics.stamp, topics)) == stamps
 
 
-def test_trend_covers_the_last_hour_and_ends_with_its_finding() -> None:
+def test_trend_covers_the_last_hour_and_is_discarded_when_the_finding_resolves() -> None:
     history = FindingHistory()
     for now_ms in range(0, 7_200_001, TREND_INTERVAL_MS // 2):
         history.update([CheckResult(SIZE, [make_finding(value=now_ms)])], now_ms)
@@ -97,7 +98,9 @@ def test_failing_monitor_is_skipped_and_keeps_its_findings(
     assert caplog.text.count("The health checks of FakeMonitor failed") == 1
 
 
-def test_security_finding_is_at_most_a_warning_and_only_in_its_own_topic(cluster: SimulatedCluster) -> None:
+def test_security_finding_is_at_most_a_warning_and_appears_only_in_the_security_topic(
+    cluster: SimulatedCluster,
+) -> None:
     finding = OPEN_ACL.build_finding("critical", "/app", "It is open.", measurement=Measurement(7, "count"))
     FakeMonitor(cluster.features, finding)
     cluster.advance(10_000)
@@ -138,7 +141,7 @@ def test_critical_finding_appears_in_the_terminal_status_but_not_in_the_headline
     assert terminal.update(cluster.value("status"), 2) == healthy_line
 
 
-def test_silence_needs_a_finding_and_lasts_until_it_expires_or_is_removed(cluster: SimulatedCluster) -> None:
+def test_silence_requires_an_existing_finding_and_lasts_until_expiry_or_removal(cluster: SimulatedCluster) -> None:
     with pytest.raises(CommandError, match="does not exist"):
         silence(cluster)
     FakeMonitor(cluster.features, FINDING)
@@ -151,7 +154,7 @@ def test_silence_needs_a_finding_and_lasts_until_it_expires_or_is_removed(cluste
     assert cluster.value("health").critical_findings
 
 
-def test_silenced_warning_is_not_silenced_once_it_is_critical(cluster: SimulatedCluster) -> None:
+def test_silence_stops_applying_when_a_warning_becomes_critical(cluster: SimulatedCluster) -> None:
     monitor = FakeMonitor(cluster.features, make_finding(severity="warning"))
     silence(cluster.advance(1_000))
     assert cluster.value("health").findings[FINDING.id].silence

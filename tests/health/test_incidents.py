@@ -1,4 +1,4 @@
-"""Incidents and their possible causes."""
+"""Test the detection of incidents (quorum loss and bursts of session expiries) and their possible causes."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ def servers() -> SimulatedServers:
 
 
 def report_oversized_session(servers: SimulatedServers) -> None:
-    """Report an oversized session to the incident log once, as if the session ended right afterward."""
+    """Report a session whose closeSession transaction would exceed the size limit.
+
+    The incident log receives the finding only once, as if the session had ended right afterward.
+    """
     size = Measurement(2_500_000, "bytes", 2_097_150)
     finding = SESSION_CLOSE_SIZE.build_finding(
         "critical", "0x7", "It is 2.4 MiB.", measurement=size, sources=Sources(["/app"])
@@ -44,7 +47,7 @@ def list_causes(servers: SimulatedServers) -> list[str]:
     return [cause.check for cause in incident.possible_causes]
 
 
-def test_closed_oversized_session_is_the_first_cause(servers: SimulatedServers) -> None:
+def test_end_of_an_oversized_session_is_listed_as_the_first_cause(servers: SimulatedServers) -> None:
     report_oversized_session(servers)
     servers.set_faults("2", pauses=MetricSummary(102, 3_040))
     servers.run()
@@ -102,7 +105,7 @@ def test_oversized_session_does_not_explain_expiries(servers: SimulatedServers) 
     assert list_causes(servers) == []
 
 
-def test_old_and_unreadable_evidence_is_left_out(servers: SimulatedServers) -> None:
+def test_causes_exclude_old_findings_and_findings_about_unreadable_znodes(servers: SimulatedServers) -> None:
     servers.set_faults("2", pauses=MetricSummary(102, 3_040))
     servers.run(2, LOOKBACK_MS + 1)
     report_oversized_session(servers)
@@ -121,7 +124,7 @@ def test_election_is_not_an_incident(servers: SimulatedServers) -> None:
     assert servers.health.incidents == []
 
 
-def test_pause_that_is_reported_after_the_expiries_becomes_a_cause(servers: SimulatedServers) -> None:
+def test_jvm_pause_is_added_as_a_cause_even_if_reported_after_the_expiries(servers: SimulatedServers) -> None:
     expiries = [Transaction(session, servers.now, session, closes_session=True, is_expiry=True) for session in range(6)]
     servers.inputs.transactions.send(expiries, "", servers.now)
     servers.set_faults("1", expired_sessions=6)
@@ -136,7 +139,8 @@ def test_steady_expiries_do_not_hide_a_burst(servers: SimulatedServers) -> None:
     for minute in range(1, 15):
         servers.set_faults("1", expired_sessions=6 * minute)
         servers.run(1, 61_000)
-    assert len(servers.health.incidents) == 1  # The first minute counted as a burst, as there was no baseline yet.
+    # The expiries in the first minute counted as a burst, because the usual rate was not known yet.
+    assert len(servers.health.incidents) == 1
     servers.set_faults("1", expired_sessions=200)
     servers.run(1, FOLLOW_UP_MS)
     assert len(servers.health.incidents) == 2

@@ -1,4 +1,7 @@
-"""The finding that remains after a session has ended past the limit."""
+"""Test the health finding for a session whose closeSession transaction exceeds ``jute.maxbuffer``.
+
+The finding must remain after the session ends, because the transaction can prevent a server from restarting.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +48,7 @@ def test_finding_and_alert_remain_until_every_server_has_restarted() -> None:
     assert servers.outcome(CHECK) == "passed"
 
 
-def test_session_that_has_shrunk_ends_without_a_finding() -> None:
+def test_no_finding_remains_if_the_session_drops_below_the_limit_before_ending() -> None:
     servers = start_with_oversized_session()
     delete(servers, PATHS[:20])
     servers.run(2, SETTLE_MS)
@@ -54,7 +57,9 @@ def test_session_that_has_shrunk_ends_without_a_finding() -> None:
 
 
 @pytest.mark.parametrize("ends_while_running", [True, False])
-async def test_finding_survives_a_restart_until_the_limit_covers_it(tmp_path: Path, ends_while_running: bool) -> None:
+async def test_finding_survives_a_zooscope_restart_and_clears_when_the_limit_is_raised(
+    tmp_path: Path, ends_while_running: bool
+) -> None:
     async def synchronize(servers: SimulatedServers) -> None:
         database = Database(HistoryConfig(str(tmp_path), 1 << 30), servers.features.context.hidden)
         records = RecordStore(database, lambda: servers.now)

@@ -1,4 +1,7 @@
-"""The replica comparison reports diverged copies of a znode, but not the effects of concurrent writes."""
+"""Tests for detecting replica divergence, in which servers hold different copies of a znode.
+
+Each znode is read from every server in three rounds, so that a concurrent write is not mistaken for divergence.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +52,7 @@ def test_stable_difference_is_described(diverged: Znode | None, expected: str) -
 
 def test_concurrent_writes_are_never_reported_as_a_difference() -> None:
     history = [None, ZNODE, UPDATED, replace(UPDATED, aversion=1), None, replace(ZNODE, czxid=7, mzxid=7), None]
-    # The reads of one round happen in any order, but after all reads of the previous round.
+    # Within a round, the servers can be read in any order. A round starts only after the previous round has finished.
     for read_states in combinations_with_replacement(history, 6):
         rounds = [read_states[start : start + 2] for start in (0, 2, 4)]
         for orders in product(("12", "21"), repeat=3):
@@ -57,12 +60,12 @@ def test_concurrent_writes_are_never_reported_as_a_difference() -> None:
             assert not describe_difference(*copies)
 
 
-def test_missing_znode_is_found_while_its_data_keeps_changing() -> None:
+def test_znode_missing_on_one_server_is_reported_despite_concurrent_writes() -> None:
     rounds = [{"1": replace(ZNODE, mzxid=zxid, version=zxid), "2": None} for zxid in (2, 3, 4)]
     assert describe_difference(*rounds) == "The znode exists on server 1, but not on server 2."
 
 
-def test_znodes_that_servers_write_themselves_are_not_compared() -> None:
+def test_znodes_written_locally_by_each_server_are_not_compared() -> None:
     assert not is_replicated("/zookeeper/config")
     assert not is_replicated("/zookeeper/quota/app/zookeeper_stats")
     assert is_replicated("/zookeeper/quota/app/zookeeper_limits")

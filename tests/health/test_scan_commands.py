@@ -1,4 +1,4 @@
-"""Starting, limiting and canceling scans."""
+"""Test how ACL and replica scans are started, throttled and canceled."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ REPLICAS = ScanRequest("replicas")
 
 
 class Harness:
-    """Scan commands whose scans read one znode and then wait for ``outcome``."""
+    """Run `ScanCommands` with fake scans. Each scan reports one znode as read, and then waits for ``outcome``."""
 
     def __init__(self) -> None:
         self.now_ms = 0.0
@@ -45,7 +45,7 @@ class Harness:
         return self.scans[request.scan]
 
 
-async def test_only_one_scan_runs_until_it_is_canceled() -> None:
+async def test_running_scan_blocks_other_scans_until_it_is_canceled() -> None:
     harness = Harness()
     assert await harness.commands.start(ACLS) == Scan("running", 0, znodes_expected=2)
     with pytest.raises(CommandError, match="The ACL scan is running"):
@@ -76,7 +76,7 @@ async def test_failed_scan_reports_its_problem(error: Exception, message: str) -
     assert scan.problem is not None and message in scan.problem.message
 
 
-async def test_scan_requires_a_current_tree() -> None:
+async def test_scan_is_refused_while_zooscope_is_disconnected() -> None:
     harness = Harness()
     harness.context.session = SessionStatus("stale", 0)
     with pytest.raises(CommandError, match="disconnected or still reading"):

@@ -1,4 +1,4 @@
-"""The checks that are based on probes and server metrics."""
+"""Tests for the health checks that are based on server status and server metrics."""
 
 from __future__ import annotations
 
@@ -110,7 +110,7 @@ def test_first_poll_reports_totals_since_the_server_started() -> None:
     assert {servers.outcome(check) for check in METRIC_CHECKS} == {"passed"}
 
 
-def test_counter_is_counted_from_zero_after_server_restart(servers: SimulatedServers) -> None:
+def test_counter_increase_is_measured_from_zero_after_server_restart(servers: SimulatedServers) -> None:
     servers.set_faults("1", rejected_connections=50)
     servers.run()
     servers.set_report("1", faults=FaultCounters(rejected_connections=2))
@@ -200,7 +200,9 @@ def test_certificate_severity_depends_on_time_left(
         (5, "5", "info", "passed"),
     ],
 )
-def test_fault_tolerance_and_voter_count(size: int, down: str, tolerance: str, voters: str) -> None:
+def test_fault_tolerance_and_even_voters_checks_depend_on_ensemble_size(
+    size: int, down: str, tolerance: str, voters: str
+) -> None:
     servers = SimulatedServers(size)
     servers.run()
     servers.stop(*down)
@@ -226,7 +228,7 @@ def test_lost_quorum_is_critical_after_grace_period(servers: SimulatedServers) -
     assert sum("quorum" in alert.message for alert in servers.value("alerts").firing.values()) == 1
 
 
-def test_quorum_lost_before_startup_is_critical_without_grace_period() -> None:
+def test_quorum_loss_at_startup_is_critical_without_grace_period() -> None:
     servers = SimulatedServers()
     servers.lose_quorum()
     servers.run()
@@ -262,7 +264,7 @@ def test_mismatch_findings_list_the_value_on_each_server(servers: SimulatedServe
         ("3.9.4.7.3.1", "passed", "warning"),
         ("3.10.0", "passed", "passed"),
         ("3.11.0", "skipped", "skipped"),
-        ("", "skipped", "skipped"),  # ClickHouse Keeper.
+        ("", "skipped", "skipped"),  # ClickHouse Keeper has no ZooKeeper version.
     ],
 )
 def test_end_of_life_and_vulnerability_checks_by_version(version: str, end_of_life: str, vulnerabilities: str) -> None:
@@ -290,7 +292,7 @@ def test_session_churn_finding_names_the_client_host() -> None:
 
 
 @pytest.mark.parametrize("cause", ["down", "no mntr"])
-def test_restored_alert_resolves_only_with_data_from_its_server(cause: str) -> None:
+def test_restored_alert_keeps_firing_while_its_server_provides_no_metrics(cause: str) -> None:
     servers = SimulatedServers()
     monitor = servers.features.alerts.monitor
     monitor.set_rules({"health": DEFAULT_RULES["health"]}, None, servers.now)
@@ -306,7 +308,7 @@ def test_restored_alert_resolves_only_with_data_from_its_server(cause: str) -> N
 
 
 @pytest.mark.parametrize(("mode", "outcome"), [("follower", "skipped"), ("standalone", "passed")])
-def test_checks_are_skipped_if_other_servers_may_exist(mode: str, outcome: str) -> None:
+def test_checks_are_skipped_if_ensemble_may_have_undiscovered_servers(mode: str, outcome: str) -> None:
     servers = SimulatedServers(1)
     servers.set_probe("1", mode=mode, member=replace(servers.probes["1"].member, has_final_id=False))
     servers.set_report("1", settings=ServerSettings(0, {"tickTime": 2_000}))

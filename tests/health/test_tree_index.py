@@ -40,8 +40,8 @@ def with_parents(tree: Tree, states: dict[str, Znode | None]) -> dict[str, Znode
     return {path: Znode() for path in with_ancestors(states) if path not in tree} | states
 
 
-def read_after_gap(tree: Tree, states: dict[str, Znode | None]) -> FreshTree:
-    """Return the tree that the mirror would read after it missed the changes in ``states``."""
+def read_tree_after_missed_changes(tree: Tree, states: dict[str, Znode | None]) -> FreshTree:
+    """Return a copy of ``tree`` with ``states`` applied, as the bridge would read it after missing those changes."""
     server = Tree()
     server.apply(dict(tree.walk()))
     server.apply(with_parents(server, states))
@@ -102,9 +102,9 @@ def test_totals_stay_correct_if_the_tree_changes_during_a_scan(
             if kind == "change":
                 tree.apply(with_parents(tree, states))
             elif kind == "resync":
-                tree.replace(read_after_gap(tree, states), 1, 1)
+                tree.replace(read_tree_after_missed_changes(tree, states), 1, 1)
             elif kind == "reload":
-                tree.adopt(read_after_gap(tree, states), 1, 1)
+                tree.adopt(read_tree_after_missed_changes(tree, states), 1, 1)
             else:
                 UnlistedNames(tree, lambda acl: True, lambda revocation: None).prune(map(parent_of, states))
             for _ in range(step_count):

@@ -1,4 +1,4 @@
-"""The checks that need only the mirrored tree."""
+"""Tests for the health checks that need only the mirrored tree."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ class Cluster:
         return {finding.subject: finding.severity for finding in self.find(check)}
 
     def run(self, minutes: Iterable[int], change: Callable[[int], object]) -> set[str]:
-        """Call ``change`` every two minutes. Return every path that was reported as growing."""
+        """Call ``change`` once every two simulated minutes. Return every path that was reported as growing."""
         reported: set[str] = set()
         for minute in minutes:
             if minute % 2 == 0:
@@ -67,7 +67,7 @@ def make_paths(prefix: str, count: int) -> list[str]:
     return [f"{prefix}{number:04}" for number in range(count)]
 
 
-def test_data_size_does_not_flap_near_a_threshold() -> None:
+def test_data_size_finding_does_not_flap_near_a_threshold() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     severities = []
     for size in (7_400, 7_500, 7_400, 9_500, 9_400, 9_000, 7_100, 7_400):
@@ -126,7 +126,7 @@ def test_very_long_path_is_reported_under_an_ancestor() -> None:
     assert first.message.startswith("`/app/…` holds") and len(repr(first)) < 2_000
 
 
-def test_growing_child_list_has_an_estimate() -> None:
+def test_child_list_finding_estimates_when_the_limit_will_be_reached() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     cluster.run(range(78), lambda minute: cluster.put(*make_paths(f"/a/{minute:02}", 20)))
     (finding,) = cluster.find("child-list-size")
@@ -142,7 +142,9 @@ def test_growing_child_list_has_an_estimate() -> None:
         (ServerLimits(10_000, close_session_txn=False), {}),
     ],
 )
-def test_session_close_size_follows_the_configuration(limits: ServerLimits, severities: dict[str, str]) -> None:
+def test_session_close_size_severity_depends_on_the_server_limits(
+    limits: ServerLimits, severities: dict[str, str]
+) -> None:
     cluster = Cluster(limits=limits, chroot="/é")
     cluster.put(*make_paths("/" + "x" * 88, 100), owner=7)
     assert cluster.get_severities("session-close-size") == severities
@@ -190,7 +192,7 @@ def test_quota_reports_the_most_urgent_limit(limits: bytes, severity: str, text:
 
 
 @pytest.mark.parametrize("data", [b"", b"count=1,byt", b"junk" * 4], ids=["redacted", "truncated", "malformed"])
-def test_quota_is_skipped_without_its_limits(data: bytes) -> None:
+def test_quota_check_is_skipped_if_the_limits_cannot_be_read(data: bytes) -> None:
     cluster = Cluster()
     cluster.put("/a", "/zookeeper/quota/a/zookeeper_limits", data=data, data_length=16)
     result = cluster.evaluate()["quota"]
@@ -233,7 +235,7 @@ def test_findings_remain_during_an_outage_and_a_scan(monkeypatch: pytest.MonkeyP
     assert not cluster.find("znode-data-size")
 
 
-def test_growth_names_the_most_specific_path_and_resolves() -> None:
+def test_growth_finding_names_the_most_specific_path_and_later_resolves() -> None:
     cluster = Cluster()
 
     def leak(minute: int) -> None:
@@ -250,7 +252,7 @@ def test_growth_names_the_most_specific_path_and_resolves() -> None:
 
 
 @pytest.mark.parametrize("is_ephemeral", [True, False], ids=["ephemeral", "transaction stream"])
-def test_growth_names_the_writer(is_ephemeral: bool) -> None:
+def test_growth_finding_names_the_writer(is_ephemeral: bool) -> None:
     cluster = Cluster(chroot="/app")
 
     def leak(minute: int) -> None:
@@ -264,7 +266,7 @@ def test_growth_names_the_writer(is_ephemeral: bool) -> None:
     assert "created by gateway (session 0x7)" in cluster.find("subtree-growth")[0].message
 
 
-def test_bulk_load_is_not_growth() -> None:
+def test_bulk_load_is_not_reported_as_growth() -> None:
     cluster = Cluster()
 
     def load(minute: int) -> None:
@@ -274,7 +276,7 @@ def test_bulk_load_is_not_growth() -> None:
     assert not cluster.run(range(70), load)
 
 
-def test_steady_queue_is_not_growth() -> None:
+def test_steady_queue_is_not_reported_as_growth() -> None:
     cluster = Cluster()
 
     def produce_and_consume(minute: int) -> None:

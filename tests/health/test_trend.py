@@ -1,4 +1,4 @@
-"""Steady growth and the estimate of the time left."""
+"""Tests for detecting steady growth and forecasting when a value will reach its limit."""
 
 from collections.abc import Iterable
 
@@ -24,7 +24,7 @@ def test_linear_growth_predicts_when_the_limit_is_reached() -> None:
     assert trend.estimate_limit_reached_at(1e12) is None
 
 
-def test_growth_is_detected_under_fluctuations() -> None:
+def test_growth_is_detected_despite_fluctuations() -> None:
     trend = sample_every_minute(10 * minute + 500 * (minute % 4) for minute in range(60))
     assert trend.growth_per_ms == pytest.approx(10 / MINUTE_MS)
 
@@ -45,7 +45,7 @@ def test_no_estimate_without_steady_growth(values: Iterable[float]) -> None:
     assert sample_every_minute(values).estimate_limit_reached_at(10_000) is None
 
 
-def test_estimate_changes_only_with_a_new_sample() -> None:
+def test_value_added_too_soon_after_the_last_sample_does_not_change_the_estimate() -> None:
     trend = sample_every_minute(range(20))
     trend.add(19 * MINUTE_MS + 1_000, 90)
     assert trend.estimate_limit_reached_at(100) == 100 * MINUTE_MS

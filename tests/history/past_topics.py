@@ -1,4 +1,4 @@
-"""A helper that builds topics for a point in time from recorded changes."""
+"""A helper that uses recorded changes to reconstruct the value of a topic at a past time."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Helpers that build change stores and their rows."""
+"""Helpers for history tests that open a `ChangeStore` and build rows for it."""
 
 from __future__ import annotations
 

@@ -89,7 +89,7 @@ def test_growth_is_reported_in_bytes_for_any_range(store: ChangeStore) -> None:
     assert read_growth(NOW + 150) == {"/": 4_000 - entry_bytes, "/log": 4_000 - entry_bytes, "/old": 0}
 
 
-def test_sessions_report_their_writes_and_expiry(store: ChangeStore) -> None:
+def test_session_query_reports_writes_and_expiry(store: ChangeStore) -> None:
     rows = [
         row(1, "created", "/members/a", 7),
         row(2, "data", "/app", 7, writes=3),
@@ -106,7 +106,9 @@ def test_sessions_report_their_writes_and_expiry(store: ChangeStore) -> None:
     result = store.read_sessions(ReadSessions())
     assert [item.session for item in result.sessions] == [7, 8, 6]
     session = result.sessions[0]
-    assert (session.writes, session.created, session.deleted) == (4, 1, 0), "deleted ephemerals are not writes"
+    assert (session.writes, session.created, session.deleted) == (4, 1, 0), (
+        "ephemerals that are deleted when a session ends must not count as writes"
+    )
     assert (session.opened_ms, session.closed_ms, session.expired, session.client) == (NOW, NOW + 9, True, "10.0.0.7:5")
     assert (result.writes, result.unattributed_writes) == (6, 1)
     assert store.read(ReadChanges("/", recursive=True)).clients == {7: "10.0.0.7:5"}
@@ -144,7 +146,7 @@ def test_diff_reports_net_changes_between_two_times(store: ChangeStore) -> None:
     assert read_diff("/a", 20, 20) == []
 
 
-def test_diff_reports_a_gap_only_if_it_contains_the_start_or_end_time(store: ChangeStore) -> None:
+def test_diff_reports_only_gaps_that_contain_the_start_or_end_time(store: ChangeStore) -> None:
     start = Row(0, GAP_NUMBER, NOW, "gap")
     gap = Row(5, GAP_NUMBER, NOW + 50, "gap", since_ms=NOW + 5)
     store.append([start, row(1, "created", "/a"), gap, row(60, "data", "/a")], NOW)

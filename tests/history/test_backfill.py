@@ -1,4 +1,7 @@
-"""Backfilling the initial tree (the baseline): which values are stored, and why others are missing."""
+"""Test the backfill, which stores the data of the znodes that existed when history recording began (the baseline).
+
+The tests check which values are stored, and which reason is recorded for each value that is not.
+"""
 
 from __future__ import annotations
 

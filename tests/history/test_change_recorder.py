@@ -1,4 +1,4 @@
-"""`ChangeRecorder` together with its history process."""
+"""Tests for `ChangeRecorder` that run a real history process."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ async def wait_until(predicate: Callable[[], object]) -> None:
 
 
 class Harness:
-    """A running recorder. The harness also acts as its mirror and its transaction stream."""
+    """Runs a recorder, and stands in for the recorder's mirror and transaction stream."""
 
     def __init__(self, directory: Path) -> None:
         self.problems: list[Problem | None] = []
@@ -107,7 +107,7 @@ async def test_buffered_changes_are_written_at_shutdown(tmp_path: Path) -> None:
     assert ("b", b"new", "ann") in await harness.read_changes()
     sessions = (await harness.recorder.read_sessions(ReadSessions())).sessions
     assert [(item.session, item.name, item.writes) for item in sessions] == [(8, "Zooscope", 1)], (
-        "the session belongs to Zooscope, not to the user"
+        "the session must be attributed to Zooscope, not to the user"
     )
     past = await harness.recorder.read_subtree(ReadSubtree("/", (3, 0)))
     assert [(item.path, item.data, item.kind) for item in past.znodes][1:] == [
@@ -181,7 +181,11 @@ async def test_recording_resumes_after_the_disk_was_full(tmp_path: Path, monkeyp
 
 
 async def test_overwritten_write_is_not_recorded_with_the_value_of_the_next_write(tmp_path: Path) -> None:
-    """Before ZooKeeper 3.9, an overwritten write has only an upper bound for its zxid, often the next write's zxid."""
+    """Watch events have no zxid before ZooKeeper 3.9.
+
+    If a value is overwritten before Zooscope reads it, Zooscope knows only an upper bound for the zxid of that write.
+    This bound is often the zxid of the next write.
+    """
     harness = Harness(tmp_path)
     await wait_until(harness.is_complete)
     harness.tree.apply({"/a": Znode(1, 3, version=2, data_length=1, data=b"2")})
@@ -192,7 +196,7 @@ async def test_overwritten_write_is_not_recorded_with_the_value_of_the_next_writ
     assert [(row.version, row.data, row.missing) for row in rows] == [(1, None, "overwritten"), (2, b"2", "")]
 
 
-async def test_stream_replaces_rows_from_watches(tmp_path: Path) -> None:
+async def test_transaction_stream_replaces_rows_recorded_in_watch_mode(tmp_path: Path) -> None:
     """In watch mode, the recorder misses a value and its author. The stream supplies both when it reconnects."""
 
     def write(zxid: int, data: bytes, version: int) -> Transaction:
@@ -218,7 +222,7 @@ async def test_stream_replaces_rows_from_watches(tmp_path: Path) -> None:
 
 
 async def test_stream_replay_removes_a_gap(tmp_path: Path) -> None:
-    """The replay fills a gap that was recorded in watch mode, even if the bridge has restarted in between."""
+    """Replayed transactions fill a gap that was recorded in watch mode, even if the bridge has restarted since."""
 
     async def count_gaps() -> int:
         rows = (await harness.recorder.read(ReadChanges("/", recursive=True, include_gaps=True))).rows
@@ -236,7 +240,7 @@ async def test_stream_replay_removes_a_gap(tmp_path: Path) -> None:
     harness.now += 1_000
     write = Write("data", "/a", 1, b"new")
     harness.recorder.on_transactions([Transaction(2, 5.0, 7, (write,))], "", lambda acl: True)
-    assert await count_gaps() == 1, "the history starts with a gap"
+    assert await count_gaps() == 1, "the history must contain only its initial gap"
     disconnect_stream()
     await wait_until(harness.is_complete)
     assert await count_gaps() == 2
@@ -275,11 +279,11 @@ def test_process_exits_if_bridge_dies_with_unread_responses(tmp_path: Path) -> N
             [sys.executable, "-m", "zkbridge.history.process"], stdin=child_socket, stdout=child_socket
         )
         bridge_socket.sendall(ipc.encode(Setup(str(tmp_path / "kept"), 1 << 30, 30)))
-        assert select.select([bridge_socket], [], [], 30 * TIMEOUT_SCALE)[0], "the process did not respond"
+        assert select.select([bridge_socket], [], [], 30 * TIMEOUT_SCALE)[0], "the history process must respond"
     assert process.wait(30 * TIMEOUT_SCALE) == 0
 
 
-async def test_rows_are_stored_and_latest_value_is_refetched_if_values_are_dropped_under_load(
+async def test_overloaded_recorder_drops_values_but_keeps_rows_and_refetches_the_latest_value(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(change_recorder, "MAX_PENDING_VALUE_BYTES", 1_500)

@@ -1,4 +1,8 @@
-"""`ChangeStore`: reads, reconciliation and retention."""
+"""Test reads, reconciliation and retention in `ChangeStore`.
+
+In this module, a *snapshot* is the bridge's copy of the current tree, not a ZooKeeper snapshot file. To *reconcile* is
+to compare the history with a snapshot and record the changes that the history missed.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +39,7 @@ def store(tmp_path: Path) -> Iterator[ChangeStore]:
 
 
 class RandomTree:
-    """A model tree that changes at random."""
+    """An in-memory tree that makes random changes and serves as the reference for the store's contents."""
 
     def __init__(self, seed: int) -> None:
         self.random = random.Random(seed)
@@ -85,7 +89,7 @@ def test_random_history_replays_to_the_current_tree_despite_gaps(
     for _ in range(10):
         rows = [model.change() for _ in range(model.random.randrange(1, 12))]
         if model.random.random() < 0.3:
-            model.reconcile(store)  # These changes were missed.
+            model.reconcile(store)  # Simulate a gap: the store sees only the resulting tree.
         else:
             store.append(rows, NOW + model.zxid)
             observed += rows
@@ -121,7 +125,7 @@ def test_pagination_skips_no_rows(store: ChangeStore) -> None:
     assert before + last == rows[-14:]
 
 
-def test_deletions_can_be_filtered_by_path_text(store: ChangeStore) -> None:
+def test_deletions_can_be_filtered_by_path_substring(store: ChangeStore) -> None:
     store.append([row(1, "created", "/app/Orders"), row(2, "deleted", "/app/Orders"), row(3, "deleted", "/other")], NOW)
     result = store.read(ReadChanges("/", recursive=True, kind="deleted", text="p/order")).rows
     assert [(change.zxid, change.kind) for change in result] == [(2, "deleted")]
@@ -154,7 +158,7 @@ def test_reconciled_deletion_has_the_time_range_of_the_gap(store: ChangeStore) -
 
 
 def test_reconcile_does_not_double_count_observed_writes(store: ChangeStore) -> None:
-    """The snapshot includes a write whose event arrives later, coalesced with a write that the snapshot lacks."""
+    """The snapshot has version 5 of /a. One observed change covers versions 5 and 6, so the two overlap."""
     store.append([row(1, "created", "/a", b"0", version=0), row(2, "data", "/a", b"1", version=1)], NOW)
     store.append([row(9, "data", "/a", b"6", version=6, writes=2), row(7, "created", "/b", b"", version=0)], 0)
     store.stage_snapshot(SnapshotChunk({"/a": pack(Znode(1, 7, version=5)), "/b": pack(Znode(7, 7))}))
@@ -181,7 +185,7 @@ def test_reconcile_detects_an_ensemble_restored_from_backup(store: ChangeStore) 
     assert [change.zxid for change in store.read(ReadChanges("/a")).rows] == [5]
 
 
-def test_age_retention_keeps_the_last_state_of_each_znode(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_expiring_old_rows_keeps_the_last_state_of_each_znode(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(change_store, "SORT_THRESHOLD_ROWS", 1)
     now = [NOW]
     store = ChangeStore(tmp_path, 1 << 30, 30, lambda: now[0] / 1000)
@@ -260,7 +264,7 @@ def test_read_reports_znodes_that_ended_up_unreadable(store: ChangeStore) -> Non
 
 
 def read_subtree(store: ChangeStore, path: str, zxid: int, number: int = 0, limit: int = 2) -> dict[str, bytes | None]:
-    """Read all pages of the subtree as it was before a change."""
+    """Read all pages of the subtree as it was just before the change that ``zxid`` and ``number`` identify."""
     result: dict[str, bytes | None] = {}
     page = PastSubtree([], (zxid, number), True)
     while page.has_more:
@@ -299,7 +303,9 @@ def test_read_subtree_rewinds_to_before_a_recursive_delete(store: ChangeStore) -
     expected = {"/a": b"/a", "/a/b": b"last", "/a/b/c": b"/a/b/c"}
     assert read_subtree(store, "/a", 20_003) == read_subtree(store, "/a", 20_003, 1) == expected
     assert read_subtree(store, "/a/b", 20_003) == {"/a/b": b"last", "/a/b/c": b"/a/b/c"}
-    assert read_subtree(store, "/a", 20_000)["/a/b"] == b"/a/b", "only deletions are rewound"
+    assert read_subtree(store, "/a", 20_000)["/a/b"] == b"/a/b", (
+        "a read must be rewound only if it starts at a deletion"
+    )
     assert read_subtree(store, "/a", 20_004) == {}
 
 
@@ -334,7 +340,9 @@ def test_resume_info_lists_existing_containers_and_ttl_znodes(store: ChangeStore
         row(7, "created", "/again", znode_kind="persistent"),
     ]
     store.append(rows, NOW)
-    assert store.resume_info == ResumeInfo(end=(7, NOW)), "there is no position to resume from"
+    assert store.resume_info == ResumeInfo(end=(7, NOW)), (
+        "no resume position must be reported until one has been stored"
+    )
     store.append([], NOW, resume_state=b"7")
     assert store.resume_info == ResumeInfo(b"7", {"/c": CONTAINER_OWNER, "/t": TTL_OWNER | 500}, end=(7, NOW))
 
@@ -371,7 +379,7 @@ def test_fill_metadata_sets_only_unknown_acls_and_kinds(store: ChangeStore) -> N
     assert store.read_subtree(ReadSubtree("/gone", (2, 0))).znodes[0].acl == ""
 
 
-def test_builtin_znodes_are_not_listed_as_changes_in_1970(store: ChangeStore) -> None:
+def test_builtin_znodes_with_zero_timestamps_are_not_listed_as_changes(store: ChangeStore) -> None:
     znodes = {"/": Znode(), "/zookeeper": Znode(), "/app": Znode(1, 1, 0, NOW, NOW)}
     store.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}))
     store.reconcile(Reconcile(1, NOW + 1))

@@ -1,4 +1,8 @@
-"""`FrameRecorder`: which values are recorded, how often, and when there is a gap."""
+"""Test which values `FrameRecorder` records, how often it records them, and when it reports a gap.
+
+A *segment* is a sequence of recorded frames that starts with the full value of every topic. A *protected* znode is one
+that Zooscope cannot read because of its ACL.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +58,7 @@ class Harness:
         await self.recorder._flush()
 
     async def wait_for_status(self, has_problem: bool) -> None:
-        """Advance the clock until the recorder reports a problem, or its recovery."""
+        """Advance the clock until the recorder reports a problem. If ``has_problem`` is false, wait for recovery."""
         async with asyncio.timeout(20 * TIMEOUT_SCALE):
             while not self.problems or (self.problems[-1] is None) is has_problem:
                 self.cluster.advance(100)
@@ -80,7 +84,7 @@ async def test_segment_starts_with_full_values_and_continues_with_patches(tmp_pa
     assert last["patch"]["nodes"]["node-1"]["state"] == "unresponsive" and last["at"] == int(harness.cluster.now)
 
 
-async def test_suspension_is_recorded_as_a_gap(tmp_path: Path) -> None:
+async def test_process_suspension_is_recorded_as_a_gap(tmp_path: Path) -> None:
     harness = Harness(tmp_path, SimulatedCluster().start_nodes(1))
     await harness.advance(0)
     begin = harness.cluster.now
@@ -139,7 +143,7 @@ async def test_disabled_recorder_reports_that_it_is_disabled(tmp_path: Path) -> 
 
 
 async def test_recording_waits_for_the_first_connection(tmp_path: Path) -> None:
-    """Regression test: the first second of playback showed no running nodes."""
+    """If recording started earlier, the first second of playback would show no running lab nodes."""
     harness = Harness(tmp_path, SimulatedCluster(live=False))
     task = asyncio.create_task(harness.recorder.run())
     await asyncio.sleep(0.2)
@@ -215,7 +219,7 @@ async def test_unusable_directory_is_reported_and_retried(tmp_path: Path, monkey
     await asyncio.wait([task])
 
 
-async def test_earlier_event_is_withheld_after_its_parent_becomes_unreadable(tmp_path: Path) -> None:
+async def test_recorded_event_is_withheld_after_the_parent_znode_becomes_unreadable(tmp_path: Path) -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/private")
     cluster.advance(10_000)
@@ -232,7 +236,7 @@ async def test_earlier_event_is_withheld_after_its_parent_becomes_unreadable(tmp
     assert "secret-name" not in repr(await harness.frames(before))
 
 
-async def test_recorded_findings_are_withheld_after_their_parent_becomes_unreadable(tmp_path: Path) -> None:
+async def test_recorded_findings_are_withheld_after_the_parent_znode_becomes_unreadable(tmp_path: Path) -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/private/secret-name", notify=False)
     open_acl = OPEN_ACL.build_finding("warning", "/", "It is open.")
@@ -271,7 +275,7 @@ async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_
     await harness.advance(1_000)
     frames = await harness.frames(before)
     assert {frame["topic"] for frame in frames} >= set(RECORDED_TOPICS)
-    assert "public-label" in repr(frames), "other applications can still be played back"
+    assert "public-label" in repr(frames), "other applications must remain available for playback"
     assert "secret-label" not in repr(frames)
     assert "lock-0" not in repr(frames)
     await harness.advance(1_000)

@@ -1,4 +1,7 @@
-"""`FrameStore` under restarts, clock changes and a full disk."""
+"""Test how `FrameStore`, which stores the time travel recording, handles restarts, clock changes and a full disk.
+
+The recording consists of segments. Each segment starts with the full values of all topics, and is appended in chunks.
+"""
 
 from __future__ import annotations
 
@@ -105,9 +108,7 @@ def test_expired_segments_are_deleted(store: FrameStore) -> None:
     assert read_segment(store, 0)["begin"] == NOW + 20 * DAY_MS
 
 
-def test_append_fails_until_a_new_segment_starts_if_database_was_replaced(
-    store: FrameStore, database: Database
-) -> None:
+def test_replaced_database_rejects_appends_until_a_new_segment_starts(store: FrameStore, database: Database) -> None:
     store.append([Chunk(10, 20, frame(10), is_first=True)])
     with database.transaction() as connection:
         connection.executescript("DELETE FROM segments; DELETE FROM chunks")
@@ -141,6 +142,6 @@ def test_full_disk_leaves_a_gap_and_readable_segments(store: FrameStore, databas
     assert read_segment(store, 15)["end"] == 20
     connection.execute(f"PRAGMA max_page_count = {pages + 100}").fetchone()
     store.append([Chunk(10, 35, frame(31))])
-    assert read_segment(store, 33)["end"] == 20, "patches are useless after a lost chunk"
+    assert read_segment(store, 33)["end"] == 20, "a segment must not be extended after one of its chunks was lost"
     store.append([Chunk(40, 50, frame(40), is_first=True, is_contiguous=True)])
     assert read_segment(store, 33)["gap"] and store.overview(ReadOverview(0, 100), 100).gaps == [(20, 40)]

@@ -1,4 +1,4 @@
-"""The history store and its process with large values, and with queries that fail."""
+"""Tests for how the history store handles large values, and for how the history process handles failed requests."""
 
 from __future__ import annotations
 
@@ -102,12 +102,14 @@ def test_retention_expires_values_in_the_order_they_were_replaced(tmp_path: Path
     store.close()
 
 
-def test_free_blocks_of_the_row_file_count_toward_the_budget(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_free_blocks_in_the_database_file_count_toward_the_size_limit(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     budget_bytes = 12_000_000
     store = open_store(tmp_path, budget_bytes)
     generator = random.Random(1)
     store.append([row(zxid, "data", "/small", generator.randbytes(250)) for zxid in range(1, 15_000)], NOW)
-    # Pretend that these rows have expired: no block is in use, but the file does not shrink.
+    # Simulate the expiry of these rows. The database reports that no blocks are in use, but its file keeps its size.
     monkeypatch.setattr(store_module, "_SELECT_USED_BYTES", "SELECT 0")
     store.append([row(zxid, "data", "/large", make_value(zxid)) for zxid in range(20_000, 20_010)], NOW)
     store.run_maintenance()
@@ -128,7 +130,7 @@ def test_expired_and_redacted_values_are_erased_from_disk(tmp_path: Path) -> Non
     assert [value in contents for value in (expired, redacted, current)] == [False, False, True]
 
 
-def test_sweep_keeps_values_added_after_it_began(tmp_path: Path) -> None:
+def test_sweep_does_not_delete_values_that_are_added_while_it_runs(tmp_path: Path) -> None:
     values = ValueStore(tmp_path)
     digests = values.add([make_value(seed, 1_000) for seed in range(3)])
     values.begin_sweep()

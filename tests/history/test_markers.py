@@ -1,4 +1,4 @@
-"""Markers for the time travel bar."""
+"""Tests for the markers that show important events on the time travel bar."""
 
 from __future__ import annotations
 

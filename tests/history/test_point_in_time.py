@@ -1,4 +1,4 @@
-"""``history.topic``: past topic values, filtered by the current ACLs."""
+"""Tests for the ``history.topic`` call, which returns a topic's past value, filtered by the current ACLs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Hiding or redacting a path removes its bytes from the history's files."""
+"""Test that hiding or redacting a path purges its recorded data from the history files."""
 
 from __future__ import annotations
 
@@ -23,7 +23,9 @@ UNRESTRICTED = "open4c7d20e8b6a19f"
     [("hidden", {UNRESTRICTED}), ("redacted", {UNRESTRICTED, NAME})],
     ids=["hidden", "redacted"],
 )
-def test_restricting_a_path_later_removes_its_bytes(tmp_path: Path, rule: str, expected_markers: set[str]) -> None:
+def test_hiding_or_redacting_a_path_purges_its_recorded_data(
+    tmp_path: Path, rule: str, expected_markers: set[str]
+) -> None:
     markers = {NAME, SMALL_VALUE, LARGE_VALUE, LABEL, UNRESTRICTED}
     store = ChangeStore(tmp_path, 1 << 30, 30)
     store.open()

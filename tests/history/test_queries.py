@@ -25,7 +25,7 @@ def row(zxid: int, name: str, **fields: Any) -> Row:
 class Harness:
     """Run the history commands against a fake recorder that returns ``rows``.
 
-    ``is_live`` controls whether ACLs can be rechecked.
+    If ``is_live`` is false, ZooKeeper is simulated as unavailable, so the current ACLs cannot be checked.
     """
 
     def __init__(self, *rows: Row, protected_until: dict[str, int] | None = None, is_live: bool = True) -> None:

@@ -1,4 +1,8 @@
-"""The command ``recording.tree``: its frames match those of ``history.topic``, and contain only public data."""
+"""Tests for the ``recording.tree`` command, which exports the history of the tree for playback.
+
+The export is a sequence of frames. Each frame sets or patches a topic, which is a value that browsers subscribe to.
+Replaying the frames must give the same values as the ``history.topic`` command. Only world-readable data is exported.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +36,8 @@ OPEN_ACL_JSON = msgspec.json.encode(OPEN_ACL).decode()
 class Exporter(PastTopics):
     """Run ``recording.tree`` against a real `ChangeStore`.
 
-    On the fake server, every znode has the open ACL unless it is in ``acls`` or ``deleted``.
+    The command reads the current ACLs from a fake server. Each znode has the open ACL unless ``acls`` overrides it.
+    The server reports the paths in ``deleted`` as missing.
     """
 
     def __init__(self, directory: Path) -> None:
@@ -91,7 +96,7 @@ def replay_frames(frames: list[Any], time_ms: int) -> dict[str, Any]:
 
 
 def generate_changes(seed: int) -> list[Row]:
-    """Return one random change per second, to an election and to other znodes."""
+    """Return up to one random change per second, affecting both election candidates and ordinary znodes."""
     rng = random.Random(seed)
     versions = {"/": 0, "/e": 0}
     rows = [row(10, "created", "/", acl=OPEN_ACL_JSON), row(11, "created", "/e", acl=OPEN_ACL_JSON)]
@@ -140,7 +145,7 @@ async def test_exported_frames_match_past_topics(tmp_path: Path, seed: int) -> N
 
 
 async def test_export_omits_znodes_that_are_not_world_readable(tmp_path: Path) -> None:
-    """If a znode's ACL was never known, its value is omitted, and its name is exported only if its parent is public."""
+    """The data of a znode with an unknown ACL is omitted. Its name is exported only if the parent is world-readable."""
     exporter = Exporter(tmp_path)
     private_acl = [AclEntry("ip", "10.0.0.1", "r")]
     private = msgspec.json.encode(private_acl).decode()
@@ -214,9 +219,10 @@ async def test_data_is_excluded_if_an_acl_change_may_have_been_missed(tmp_path: 
         pytest.param([0, 1], 1, 300, False, id="first changed before a restart"),
     ],
 )
-async def test_watch_mode_exports_subtree_if_acl_is_unchanged_since_baseline(
+async def test_watch_mode_exports_subtree_only_if_acl_is_unchanged_since_baseline(
     tmp_path: Path, recorded_aversions: list[int], current_aversion: int, since_ms: int, is_exported: bool
 ) -> None:
+    """The baseline is the copy of the tree that was recorded when the history began."""
     exporter = Exporter(tmp_path)
     for number, aversion in enumerate(recorded_aversions, 1):
         znodes = {"/": Znode(), "/app": Znode(aversion=aversion), "/app/config": Znode(data=b"public", data_length=6)}

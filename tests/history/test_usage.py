@@ -1,4 +1,4 @@
-"""``usage.read``, with and without a history."""
+"""Tests for the ``usage.read`` call, which reports the size of each subtree and the number of writes to it."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ async def test_usage_reports_size_and_writes_per_subtree(monkeypatch: pytest.Mon
     assert usage.root.znodes == 3_003 and usage.root.writes == 900
 
 
-async def test_sizes_are_reported_without_a_history() -> None:
+async def test_sizes_are_reported_if_the_history_is_disabled() -> None:
     usage = await make_commands(FakeRecorder(is_enabled=False)).read(ReadUsage())
     assert usage.problem is not None and usage.since is None
     assert usage.root.writes is None and usage.root.bytes > 1_000_000
@@ -113,4 +113,6 @@ async def test_usage_omits_hidden_znodes() -> None:
     ).read(ReadUsage())
     subtrees = {subtree.path: subtree for subtree in usage.subtrees}
     assert "/hidden/a" not in subtrees
-    assert subtrees["/jobs"].children_created is None, "cversion would reveal hidden children"
+    assert subtrees["/jobs"].children_created is None, (
+        "the count must be omitted, because it would reveal hidden children"
+    )

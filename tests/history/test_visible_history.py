@@ -1,4 +1,4 @@
-"""The history withholds what Zooscope's credentials can no longer read."""
+"""Test that history queries omit information about znodes that Zooscope is no longer allowed to read."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ async def test_responses_omit_protected_names_acls_and_session_labels(
     assert not [marker for marker in ("secret-name", "secret-label", "secret-acl") if marker in answer]
 
 
-async def test_dropped_rows_do_not_shorten_a_page(history: VisibleHistory) -> None:
+async def test_page_is_full_even_if_some_rows_are_withheld(history: VisibleHistory) -> None:
     rows = (await history.read(messages.ReadChanges("/", recursive=True, limit=4))).rows
     assert [(change.zxid, change.author) for change in rows] == [(1, ""), (2, ""), (4, ""), (5, "ann")]
 

@@ -17,21 +17,24 @@ Factory = Callable[..., RunningEnsemble]
 
 @pytest.fixture(scope="session")
 def shared_ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningEnsemble]:
-    """Three servers that all tests share and must leave running. Prefer `ensemble`, which also clears the tree."""
+    """A three-server ensemble that all tests share. Tests must not stop its servers.
+
+    Prefer the `ensemble` fixture, which also clears the tree.
+    """
     with RunningEnsemble(tmp_path_factory.mktemp("ensemble"), 3) as running:
         yield running
 
 
 @pytest.fixture
 def ensemble(shared_ensemble: RunningEnsemble) -> RunningEnsemble:
-    """The shared three servers, with an empty tree."""
+    """The shared ensemble, with an empty tree."""
     shared_ensemble.clear()
     return shared_ensemble
 
 
 @pytest.fixture
 def make_ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Factory]:
-    """Return a factory for ensembles that the test may disrupt. It takes the size and any zoo.cfg settings."""
+    """A factory for ensembles that the test may disrupt. Call it with the number of servers and zoo.cfg settings."""
     ensembles: list[RunningEnsemble] = []
 
     def make(size: int, **settings: str) -> RunningEnsemble:
@@ -54,7 +57,10 @@ def stack(ensemble: RunningEnsemble) -> Iterator[Stack]:
 
 @pytest.fixture
 def nodes(ensemble: RunningEnsemble, tmp_path: Path) -> Iterator[Nodes]:
-    """A launcher of lab nodes on the shared ensemble. The nodes are killed after the test."""
+    """A launcher for nodes (the demo lab's client processes) that use the shared ensemble.
+
+    The nodes are killed after the test.
+    """
     started = Nodes(ensemble.hosts, tmp_path)
     yield started
     started.stop()

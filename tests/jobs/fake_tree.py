@@ -1,4 +1,4 @@
-"""An in-memory znode tree that answers subtree calls like a bridge."""
+"""An in-memory znode tree that answers the ``subtree.*`` calls that jobs normally send to the bridge."""
 
 from __future__ import annotations
 
@@ -47,9 +47,10 @@ def _split_path(path: str) -> list[str]:
 
 
 class FakeTree:
-    """A fake of the hub that jobs call, backed by an in-memory tree.
+    """A fake hub that is backed by an in-memory tree. The real hub forwards calls from jobs to the bridge.
 
-    Tests simulate concurrent clients with ``before_batch``, and faults with ``loses_result`` and ``is_denied``.
+    Tests can set ``before_batch`` to simulate a concurrent client, ``loses_result`` to lose the reply to a batch of
+    writes, and ``is_denied`` to simulate an ACL that denies an operation.
     """
 
     def __init__(self, *paths: str, page_size: int = 4) -> None:
@@ -59,7 +60,7 @@ class FakeTree:
         }
         self.zxid = 1
         self.page_size = page_size
-        # Used only by tests that run jobs without the web process.
+        # The result of `can_export`. It matters only to tests that run jobs without the web process.
         self.allows_export = True
         self.max_data_bytes = 1_000_000
         self.batches: list[tuple[list[Operation], bool]] = []
@@ -193,14 +194,14 @@ class FakeTree:
         ops = request.ops
         self.batches.append((list(ops), request.atomic))
         self.before_batch(list(ops))
-        snapshot = {path: msgspec.structs.replace(node) for path, node in self.nodes.items()}
+        original_nodes = {path: msgspec.structs.replace(node) for path, node in self.nodes.items()}
         failed = [
             OperationFailure(index, problem) for index, op in enumerate(ops) if (problem := self._apply_operation(op))
         ]
         if request.atomic and sum(len(op.data or b"") for op in ops) > self.max_data_bytes:
             failed = [OperationFailure(0, Problem("too-large", "host:2181 would reject it."))]
         if request.atomic and failed:
-            self.nodes = snapshot
+            self.nodes = original_nodes
             return BatchResult(0, failed=failed[:1])
         if self.loses_result(list(ops)):
             raise CallError(Problem("unknown", "The connection to the cluster was lost."))

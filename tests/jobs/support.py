@@ -63,7 +63,7 @@ def make_import(tree: FakeTree, content: bytes, destination: str, *, dry_run: bo
 
 
 def make_zip(files: Mapping[Any, bytes], compression: int = zipfile.ZIP_DEFLATED) -> bytes:
-    """Zip files by name or `ZipInfo`. A name that ends with "/" is a directory."""
+    """Build a ZIP archive. Each key of ``files`` is a name or a `ZipInfo`. A name that ends with "/" is a directory."""
     output = io.BytesIO()
     with zipfile.ZipFile(output, "w", compression) as archive:
         for name, data in files.items():

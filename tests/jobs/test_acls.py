@@ -1,4 +1,4 @@
-"""Recursive ACL changes."""
+"""Tests for the job that changes the ACLs of a subtree recursively."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Copy jobs, including conflicts, cancellation and lost results."""
+"""Tests for copy jobs, including conflicts, cancellation, and batches of writes whose reply is lost."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ async def test_ephemerals_are_skipped_or_made_persistent() -> None:
     assert tree.nodes["/kept/live"].kind == "persistent" and tree.nodes["/kept/live"].data == b"1"
 
 
-async def test_conflicts_fail_or_are_skipped_or_overwritten() -> None:
+async def test_existing_option_controls_how_conflicts_are_handled() -> None:
     tree = FakeTree(*SMALL_TREE)
     await make_copy(tree).run()
     tree.set("/copy/e", b"mine")
@@ -142,7 +142,7 @@ async def test_copy_rejects_overlong_destination_path() -> None:
     assert tree.batches == [] and (await make_copy(tree, "/" + "c" * 900).run()).state == "done"
 
 
-async def test_copy_reports_lost_batch_and_can_be_resumed() -> None:
+async def test_copy_reports_lost_reply_and_can_be_resumed() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.loses_result = lambda ops: len(tree.batches) == 2
     job = make_copy(tree)
@@ -156,7 +156,7 @@ async def test_copy_reports_lost_batch_and_can_be_resumed() -> None:
 
 
 @pytest.mark.parametrize("reconnects", [True, False])
-async def test_temporary_acl_entries_are_removed_or_reported_after_lost_batch(reconnects: bool) -> None:
+async def test_temporary_acl_entries_are_removed_or_reported_after_lost_reply(reconnects: bool) -> None:
     tree = FakeTree(*SMALL_TREE)
     for path in ("/a", "/a/b"):
         tree.nodes[path].acl = READ_ONLY

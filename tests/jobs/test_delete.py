@@ -1,4 +1,4 @@
-"""Recursive deletes, including concurrent changes, cancellation and lost results."""
+"""Test the recursive delete job, including concurrent changes, cancellation and batches whose reply is lost."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import SMALL_TREE, failure_code, make_context
 
 
-async def test_recursive_delete_removes_only_the_subtree_leaves_first() -> None:
+async def test_recursive_delete_proceeds_bottom_up_and_keeps_other_subtrees() -> None:
     tree = FakeTree(*SMALL_TREE)
     outcome = await Deletion(make_context(tree), "/a", 8).run()
     assert outcome == Outcome("done", "Deleted all 8 znodes.")
@@ -68,7 +68,7 @@ async def test_canceled_delete_reports_progress() -> None:
     assert job.format_progress() == "Deleted 4 of 8 znodes" and len(tree.list_subtree("/a")) == 4
 
 
-async def test_lost_batch_ends_delete_with_known_progress() -> None:
+async def test_lost_batch_result_stops_the_delete_and_reports_confirmed_progress() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.loses_result = lambda ops: len(tree.batches) == 3
     job = Deletion(make_context(tree), "/a", 8)
@@ -78,7 +78,7 @@ async def test_lost_batch_ends_delete_with_known_progress() -> None:
     assert await job.describe_current_state() == "/a now has 2 znodes, including itself."
 
 
-async def test_denied_znode_remains_with_its_ancestors() -> None:
+async def test_znode_that_cannot_be_deleted_is_kept_with_its_ancestors() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.is_denied = lambda op: op.path == "/a/b/d"
     job = Deletion(make_context(tree), "/a", 8)

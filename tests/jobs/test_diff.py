@@ -82,10 +82,10 @@ def test_history_diff_does_not_treat_unknown_values_as_changes() -> None:
         return classify_change(znode, replace(znode, **changes))
 
     assert classify_change(None, znode) == ("created", []) and classify_change(znode, None) == ("deleted", [])
-    assert classify(mzxid=6) == ("", []), "rewriting the same data is not a change"
+    assert classify(mzxid=6) == ("", []), "rewriting the same data must not count as a change"
     assert classify(mzxid=6, data=b"2") == ("changed", ["data"])
     assert classify(mzxid=6, data=None, acl=None, unreadable=True) == ("changed", ["written"])
-    assert classify(data=None, acl=None, unreadable=True) == ("", []), "an unreadable znode that was not written"
+    assert classify(data=None, acl=None, unreadable=True) == ("", []), "becoming unreadable must not count as a change"
     assert classify(acl=list(UNKNOWN_ACL)) == ("", []) and classify(acl=READ_ONLY) == ("changed", ["acl"])
 
 

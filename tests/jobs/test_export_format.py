@@ -15,7 +15,7 @@ from dashboard.jobs.subtree import ZnodeItem, join_path, relative_path, sort_key
 from zkbridge.protocol.editing import MAX_DATA_BYTES, AclEntry
 
 HEADER = Header("export", FORMAT_VERSION, "/app", "tested", "2026-01-02T03:04:05Z", "0x1")
-aces = st.builds(
+acl_entries = st.builds(
     AclEntry,
     st.sampled_from(["world", "digest", "ip"]),
     st.text(max_size=8),
@@ -36,7 +36,7 @@ def items(draw: st.DrawFn, path: str) -> ZnodeItem:
         else draw(st.none() | st.binary(max_size=30) | st.text(max_size=20).map(lambda text: text.encode()))
     )
     ttl = draw(st.integers(1, (1 << 40) - 1)) if kind == "ttl" else 0
-    acl = draw(st.none() | st.lists(aces, min_size=1, max_size=3))
+    acl = draw(st.none() | st.lists(acl_entries, min_size=1, max_size=3))
     return ZnodeItem(path, kind, ttl, data, acl, unreadable, "0x1f" if kind == "ephemeral" else "")  # type: ignore[arg-type]
 
 
@@ -70,7 +70,7 @@ def get_error(text: bytes) -> str:
 @given(subtrees())
 def test_export_round_trips(subtree: list[ZnodeItem]) -> None:
     text = encode(subtree)
-    assert text.count(b"\n") == len(subtree) + 2, "one line per znode, plus the header and the trailer"
+    assert text.count(b"\n") == len(subtree) + 2, "expected one line per znode, plus a header and a trailer"
     reader = ExportReader(split_lines(text))
     assert reader.header == HEADER
     assert list(reader) == subtree

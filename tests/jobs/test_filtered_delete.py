@@ -29,7 +29,7 @@ class ApprovedJob:
         self.run = FilteredDeletion(self.context, "/q", delete_filter, approved).run
 
 
-async def run_dry(tree: FakeTree, glob: str = "*", **criteria: Any) -> ApprovedJob:
+async def perform_dry_run(tree: FakeTree, glob: str = "*", **criteria: Any) -> ApprovedJob:
     delete_filter = DeleteFilter(compile_name_pattern(glob, "glob"), **criteria)
     outcome = await FilteredDeletion(make_context(tree), "/q", delete_filter, None).run()
     assert tree.batches == []
@@ -54,7 +54,7 @@ def ago(seconds: int) -> int:
 
 async def test_pattern_matches_whole_names_of_children() -> None:
     tree = make_tree("lock-1", "lock-2", "lock-3", "a-lock-4", "dir/lock-5")
-    job = await run_dry(tree, "lock-*")
+    job = await perform_dry_run(tree, "lock-*")
     assert job.dry_run.message == (
         "3 znodes would be deleted. History is disabled. Do not rely on it to restore the data or the ACLs. "
         "Nothing was changed."
@@ -65,16 +65,16 @@ async def test_pattern_matches_whole_names_of_children() -> None:
     assert list_remaining(tree) == ["a-lock-4", "dir", "dir/lock-5"]
 
 
-async def test_keeps_most_recently_created_under_each_parent() -> None:
+async def test_keep_newest_applies_to_each_parent_separately() -> None:
     tree = make_tree("a/3", "a/1", "a/4", "a/2", "b/1", "c/2", "c/1", "c/0")
-    await (await run_dry(tree, depth=2, keep_newest=2)).run()
+    await (await perform_dry_run(tree, depth=2, keep_newest=2)).run()
     assert list_remaining(tree) == ["a", "a/2", "a/4", "b", "b/1", "c", "c/0", "c/1"]
 
 
-async def test_recent_znodes_count_toward_keep_newest() -> None:
+async def test_znodes_below_the_age_limit_count_toward_keep_newest() -> None:
     tree = make_tree("1", "2", "3")
     tree.add("/q/4", mtime_ms=ago(10))
-    job = await run_dry(tree, older_than_seconds=60, keep_newest=2)
+    job = await perform_dry_run(tree, older_than_seconds=60, keep_newest=2)
     assert job.dry_run.report["counts"] == {"delete": 2, "keep": 2, "skip": 0}
     await job.run()
     assert list_remaining(tree) == ["3", "4"]
@@ -83,14 +83,14 @@ async def test_recent_znodes_count_toward_keep_newest() -> None:
 async def test_age_is_measured_from_the_last_write_in_the_subtree() -> None:
     tree = make_tree("old/child")
     tree.add("/q/active/child", mtime_ms=ago(10))
-    await (await run_dry(tree, older_than_seconds=60, recursive=True)).run()
+    await (await perform_dry_run(tree, older_than_seconds=60, recursive=True)).run()
     assert list_remaining(tree) == ["active", "active/child"]
 
 
-async def test_age_is_measured_from_the_dry_run(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_age_is_evaluated_at_the_time_of_the_dry_run(monkeypatch: pytest.MonkeyPatch) -> None:
     tree = make_tree("old")
     tree.add("/q/a-recent", mtime_ms=ago(10))
-    job = await run_dry(tree, older_than_seconds=600)
+    job = await perform_dry_run(tree, older_than_seconds=600)
     later = time.time() + 3_600
     monkeypatch.setattr(time, "time", lambda: later)
     await job.run()
@@ -113,14 +113,14 @@ async def test_skips_whole_subtree_unless_every_znode_qualifies(options: dict[st
     tree.add("/q/secret/b", unreadable=True)
     skipped = {**skipped, "secret": "unreadable"}
     expected = [path for path in list_remaining(tree) if path.partition("/")[0] in skipped]
-    job = await run_dry(tree, **options)
+    job = await perform_dry_run(tree, **options)
     assert list_skipped(job.dry_run) == list_skipped(await job.run()) == skipped
     assert list_remaining(tree) == expected
 
 
 async def test_skips_what_changed_or_appeared_after_the_dry_run() -> None:
     tree = make_tree("deleted", "grown", "recreated", "same", "shrunk/a", "written", "written-below/a")
-    job = await run_dry(tree, recursive=True)
+    job = await perform_dry_run(tree, recursive=True)
     await job.context.client.apply(
         [Operation("delete", f"/q/{path}") for path in ("deleted", "recreated", "shrunk/a")], atomic=True
     )
@@ -136,7 +136,7 @@ async def test_skips_what_changed_or_appeared_after_the_dry_run() -> None:
 
 async def test_znodes_created_after_the_dry_run_do_not_count_toward_keep_newest() -> None:
     tree = make_tree("1", "2", "3")
-    job = await run_dry(tree, keep_newest=2)
+    job = await perform_dry_run(tree, keep_newest=2)
     tree.add("/q/0")
     tree.add("/q/4")
     assert (await job.run()).state == "done"
@@ -146,16 +146,16 @@ async def test_znodes_created_after_the_dry_run_do_not_count_toward_keep_newest(
 async def test_never_deletes_more_than_the_dry_run_counted() -> None:
     tree = make_tree("a")
     tree.add("/q/b", unreadable=True)
-    job = await run_dry(tree)
+    job = await perform_dry_run(tree)
     tree.nodes["/q/b"].unreadable = False
     outcome = await job.run()
     assert outcome.problem and outcome.problem.code == "too-many"
     assert "b" in list_remaining(tree)
 
 
-async def test_version_conflict_keeps_only_the_affected_matches() -> None:
+async def test_version_conflict_skips_only_the_subtrees_that_changed() -> None:
     tree = make_tree("a", "b", "c/child", "d")
-    job = await run_dry(tree, recursive=True)
+    job = await perform_dry_run(tree, recursive=True)
 
     def write_concurrently(ops: list[Operation]) -> None:
         for path in {op.path for op in ops} & {"/q/b", "/q/c"}:
@@ -168,7 +168,7 @@ async def test_version_conflict_keeps_only_the_affected_matches() -> None:
 
 async def test_canceled_job_reports_what_it_deleted() -> None:
     tree = make_tree(*"abcde")
-    job = await run_dry(tree)
+    job = await perform_dry_run(tree)
     tree.before_batch = lambda ops: setattr(job.context, "canceling", True)
     outcome = await job.run()
     assert (outcome.state, outcome.message) == ("canceled", "Deleted 2 of 5 znodes before the job was canceled.")
@@ -178,7 +178,7 @@ async def test_canceled_job_reports_what_it_deleted() -> None:
 
 async def test_denied_delete_fails_the_job() -> None:
     tree = make_tree(*"abcd")
-    job = await run_dry(tree)
+    job = await perform_dry_run(tree)
     tree.is_denied = lambda op: op.path == "/q/b"
     outcome = await job.run()
     assert outcome.problem and outcome.problem.code == "acl-denied"
@@ -187,7 +187,7 @@ async def test_denied_delete_fails_the_job() -> None:
 
 async def test_batch_with_lost_result_is_not_retried() -> None:
     tree = make_tree(*"abcd")
-    job = await run_dry(tree)
+    job = await perform_dry_run(tree)
     tree.loses_result = lambda ops: True
     with pytest.raises(ResultLostError):
         await job.run()
@@ -195,7 +195,7 @@ async def test_batch_with_lost_result_is_not_retried() -> None:
 
 
 def test_patterns_do_not_backtrack() -> None:
-    """With a backtracking engine, neither match would finish."""
+    """A backtracking regex engine would take practically forever to match either pattern against this name."""
     name = b"a" * 5_000 + b"!"
     assert not compile_name_pattern("(a+)+", "regex").fullmatch(name)
     assert not compile_name_pattern("*a" * 50, "glob").fullmatch(name)
@@ -203,24 +203,24 @@ def test_patterns_do_not_backtrack() -> None:
         compile_name_pattern(r"(a)\1", "regex")
 
 
-async def test_znodes_created_in_one_transaction_are_ordered_by_number() -> None:
+async def test_znodes_created_in_one_transaction_are_ordered_by_the_number_in_their_name() -> None:
     tree = FakeTree("/q")
     for name in ("v8", "v9", "v10"):
         tree.add(f"/q/{name}", czxid=2)
-    await (await run_dry(tree, keep_newest=1)).run()
+    await (await perform_dry_run(tree, keep_newest=1)).run()
     assert list_remaining(tree) == ["v10"]
 
 
 async def test_dry_run_is_invalid_after_the_zxid_has_decreased() -> None:
     tree = make_tree("a", "b", "c")
-    job = await run_dry(tree)
+    job = await perform_dry_run(tree)
     tree.nodes = make_tree("unseen").nodes
     tree.zxid = 3
     assert await failure_code(job.run()) == "invalid-state"
     assert tree.batches == []
 
 
-async def test_descendants_are_not_restorable_if_the_history_lacks_their_ancestors_value(
+async def test_subtree_is_not_restorable_if_the_history_lacks_the_data_of_its_root(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     tree = make_tree("a/child", "b/child")
@@ -230,5 +230,5 @@ async def test_descendants_are_not_restorable_if_the_history_lacks_their_ancesto
             yield [replace(item, unreadable=item.path == "a") for item in items], page
 
     monkeypatch.setattr(BridgeClient, "iterate_past_pages", iterate_past_pages)
-    job = await run_dry(tree, recursive=True)
+    job = await perform_dry_run(tree, recursive=True)
     assert job.dry_run.report["restorable"] == {"data": 2, "acls": 2}

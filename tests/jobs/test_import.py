@@ -1,4 +1,4 @@
-"""Import jobs."""
+"""Tests for the job that imports an exported subtree."""
 
 from __future__ import annotations
 

@@ -68,7 +68,7 @@ async def test_concurrent_write_fails_the_move_and_is_preserved(move_mode: str) 
         assert tree.list_subtree("/a") == ["/a", "/a/e"]
 
 
-async def test_znode_whose_acl_changes_after_verification_remains(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_znode_is_not_deleted_if_its_acl_changes_after_verification(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", 0)
     tree = FakeTree(*SMALL_TREE)
 
@@ -82,7 +82,7 @@ async def test_znode_whose_acl_changes_after_verification_remains(monkeypatch: p
     assert tree.list_subtree("/a") == ["/a", "/a/b", "/a/b/c"]
 
 
-async def test_concurrently_created_znode_remains(move_mode: str) -> None:
+async def test_concurrently_created_znode_is_not_deleted(move_mode: str) -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.before_batch = lambda ops: tree.add("/a/b/new") if any(op.action == "delete" for op in ops) else None
     assert await failure_code(make_move(tree).run()) in ("wrong-version", "not-empty")

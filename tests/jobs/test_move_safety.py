@@ -1,4 +1,7 @@
-"""A move never loses data: a znode without an identical copy at the destination remains at the source."""
+"""Test that moving a subtree never loses data.
+
+A znode must remain at the source unless an identical copy exists at the destination.
+"""
 
 from __future__ import annotations
 
@@ -85,7 +88,7 @@ def test_move_never_loses_data(
             destination_path = "/to" + path.removeprefix("/from")
             assert is_at_source or has_identical_copy(tree, destination_path, original, transfer_rules), path
         elif path not in tree.nodes:
-            raise AssertionError(f"{path} was deleted but is not in the source subtree")
+            raise AssertionError(f"{path} is outside the source subtree and must not be deleted")
         elif transfer_rules.existing != "overwrite":
             assert tree.nodes[path].data == original.data, path
     remaining_paths = tree.list_subtree("/from")
@@ -98,7 +101,7 @@ def test_move_never_loses_data(
         assert set(remaining_paths) == {path for path in before if path.startswith("/from")}
 
 
-async def test_skipped_conflict_remains_at_source() -> None:
+async def test_znode_remains_at_source_if_it_is_skipped_because_of_a_conflict() -> None:
     tree = FakeTree("/from/db", "/from/web")
     tree.add("/from/db/host", b"db1")
     tree.add("/to/db/host", b"other")

@@ -127,11 +127,11 @@ async def test_import_skips_zookeeper_subtree() -> None:
         (json.dumps([zoonavigator_node("/a", "", zoonavigator_node("/a/.."))]).encode(), "invalid znode path"),
     ],
 )
-async def test_invalid_foreign_file_is_rejected_with_reason(text: bytes, message: str) -> None:
+async def test_invalid_third_party_export_is_rejected_with_a_reason(text: bytes, message: str) -> None:
     assert message in await get_import_error(text)
 
 
-async def test_foreign_files_have_size_limits(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_third_party_exports_have_size_limits(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(other_formats, "MAX_FILE_BYTES", 100)
     for text, line in ((ZKUI, 2), (ZOONAVIGATOR, 1)):
         assert (await get_import_error(text)).endswith(
@@ -164,7 +164,7 @@ def build_nested_tree(levels: int) -> Any:
     ids=["deep path", "many deep paths", "extremely deep path", "long name", "deep JSON", "gzipped deep path"],
 )
 async def test_small_file_cannot_exhaust_memory(text: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each ancestor of a deep znode has its own path, so one 8 kB path implies 16 MB of paths."""
+    """An import also creates each znode's ancestors. The ancestors of one deep 8 kB path can total 16 MB of paths."""
     monkeypatch.setattr(other_formats, "MAX_PATH_CHARACTERS", 1_000_000)
     uncompressed_size = len(gzip.decompress(text) if text.startswith(b"\x1f") else text)
     tracemalloc.start()
@@ -176,7 +176,7 @@ async def test_small_file_cannot_exhaust_memory(text: bytes, monkeypatch: pytest
 
 
 async def test_file_is_parsed_in_bounded_batches(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A long ACL compresses to a few bytes, but takes several times its length in memory once parsed."""
+    """A long ACL compresses to a few bytes, but the parsed ACL is several times larger than the uncompressed text."""
     monkeypatch.setattr(sources, "BATCH_BYTES", 50_000)
     acl = b",".join([b'{"scheme":"ip","id":"::1","perms":"r"}'] * 600)
     text = HEADER + b"".join(b'{"path":"%03d","acl":[%s]}\n' % (number, acl) for number in range(60)) + TRAILER % 61

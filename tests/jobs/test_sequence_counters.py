@@ -28,7 +28,7 @@ def list_resets(outcome: Outcome) -> list[tuple[Any, ...]]:
 
 
 @pytest.mark.parametrize("job", ["dry run", "copy", "move", "import"])
-async def test_job_names_the_affected_parent(job: str) -> None:
+async def test_warning_names_the_parent_whose_counter_is_reset(job: str) -> None:
     tree = add_queue(FakeTree("/a/q-plain/x"), "/a/q", range(47, 50), 50)
     if job == "move":
         outcome = await Move(make_context(tree), "/a", "/copy", TransferRules()).run()
@@ -67,7 +67,7 @@ async def test_copy_of_one_child_uses_the_counter_of_the_existing_parent(counter
     assert list_resets(await make_copy(tree, "/q", dry_run=True).run()) == expected
 
 
-async def test_list_of_resets_is_limited_and_starts_with_those_that_break_the_order() -> None:
+async def test_truncated_report_lists_order_breaking_resets_first() -> None:
     tree = FakeTree()
     for number in range(30):
         add_queue(tree, f"/a/drained-{number}", (), 5)

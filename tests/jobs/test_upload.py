@@ -1,4 +1,7 @@
-"""Directory downloads and uploads. tests/integration/real/test_solr_config.py compares the mapping with Solr's."""
+"""Tests for downloading a subtree as a zip file and for uploading a zip file to a subtree.
+
+tests/integration/real/test_solr_config.py checks that Zooscope maps files to znodes in the same way as Solr.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +41,7 @@ async def upload(tree: FakeTree, content: bytes, root: str = "/c", directory: st
 
 
 async def approve(tree: FakeTree, content: bytes) -> DryRun:
-    """Do a dry run that deletes extra znodes, and return it for use as the ``approved`` argument."""
+    """Do a dry run with ``delete_extra``, and return the value to pass as ``approved`` in the real upload."""
     report = (await upload(tree, content, delete_extra=True, dry_run=True)).report
     assert tree.batches == []
     return DryRun(int(report["zxid"], 16), 0, report["counts"]["delete"])
@@ -92,7 +95,7 @@ async def test_upload_ignores_dot_files_and_keeps_data_of_directories() -> None:
     assert outcome.message == "Wrote 3 of 3 znodes to /c. 3 dot files were ignored."
 
 
-async def test_delete_extra_skips_what_changed_after_the_dry_run() -> None:
+async def test_delete_extra_keeps_znodes_that_changed_after_the_dry_run() -> None:
     tree = FakeTree("/c/file", "/c/old/.dot", "/c/old/child", "/c/written")
     content = make_zip({"file": b"new"})
     approved = await approve(tree, content)
@@ -113,7 +116,7 @@ async def test_upload_does_not_overwrite_a_change_made_after_the_dry_run() -> No
 
 
 @pytest.mark.parametrize("directory", ["", "conf"])
-async def test_delete_extra_keeps_what_the_download_omitted(directory: str) -> None:
+async def test_delete_extra_keeps_znodes_that_were_omitted_from_the_download(directory: str) -> None:
     tree = FakeTree("/c/conf/file")
     tree.add("/c/conf/key: b", b"secret", unreadable=True)
     content = await download(tree)
@@ -163,7 +166,7 @@ async def test_upload_fails_before_writing_if_it_would_delete_more_than_the_dry_
     assert tree.batches == []
 
 
-async def test_directory_conflicts_with_ephemeral_znode() -> None:
+async def test_upload_fails_if_a_directory_maps_to_an_ephemeral_znode() -> None:
     tree = FakeTree()
     tree.add("/c/live", kind="ephemeral", owner=SESSION)
     assert await failure_code(upload(tree, make_zip({"live/child": b""}))) == "exists"
@@ -197,7 +200,7 @@ async def test_inheriting_password_digests_requires_export_permission(root: str)
 
 
 def zip_with(name: str | zipfile.ZipInfo, data: bytes = b"x") -> bytes:
-    """Build a zip in which valid files come before the given one."""
+    """Build a zip that contains three valid files, followed by the given file."""
     return make_zip({**dict.fromkeys("abc", b"valid"), name: data})
 
 

@@ -1,4 +1,8 @@
-"""Tests of the bridge's lab commands: validation, quorum protection and recording."""
+"""Tests for the commands that control the demo lab, such as killing a process or partitioning the network.
+
+The bridge validates each command and records it in the process log. It refuses a command that would cause a loss of
+quorum, unless ``force`` is set.
+"""
 
 from __future__ import annotations
 
@@ -117,7 +121,7 @@ class FakeLabClient:
 
 
 class FakeServerCommands:
-    """Record the request and log the operation."""
+    """A stand-in for the commands that add, remove and wipe servers."""
 
     def __init__(self, actions_log: list[Any]) -> None:
         self.actions_log = actions_log
@@ -196,7 +200,7 @@ async def test_add_node_accepts_a_variant(harness: CommandHarness) -> None:
     assert (await harness.expect_problem("node.add", variant=1)).code == "bad-request"
 
 
-async def test_add_nodes_warns_if_fewer_started(harness: CommandHarness) -> None:
+async def test_add_nodes_warns_if_fewer_nodes_start_than_requested(harness: CommandHarness) -> None:
     harness.lab.ids = ["node-6", "node-7"]
     assert (await harness.call("node.add", count=2)).value == {"id": "node-6", "ids": ["node-6", "node-7"]}
     value = (await harness.call("node.add", count=10)).value
@@ -206,7 +210,7 @@ async def test_add_nodes_warns_if_fewer_started(harness: CommandHarness) -> None
 
 
 @pytest.mark.parametrize("action", ["stop", "kill", "pause"])
-async def test_server_fault_needs_force_to_lose_quorum(harness: CommandHarness, action: str) -> None:
+async def test_server_fault_that_would_lose_quorum_requires_force(harness: CommandHarness, action: str) -> None:
     assert (await harness.call(f"server.{action}", id="3", seconds=20)).problem is None
     assert harness.actions_log[-1] == ("server-3", SIGNALS[action], 20)
     problem = await harness.expect_problem(f"server.{action}", id="2")
@@ -301,9 +305,11 @@ async def test_kill_needs_force_if_another_server_is_down(harness: CommandHarnes
     assert harness.actions_log[-1] == ("server-2", "KILL")
 
 
-async def test_partition_needs_force_to_lose_quorum(harness: CommandHarness) -> None:
+async def test_partition_that_would_lose_quorum_requires_force(harness: CommandHarness) -> None:
     isolate_leader = {"from": "server-1", "to": "ensemble"}
-    assert (await harness.call("link.cut", **isolate_leader)).value == {"fault": "f1"}, "the other two are a quorum"
+    assert (await harness.call("link.cut", **isolate_leader)).value == {"fault": "f1"}, (
+        "the partition must be allowed, because the other two servers form a quorum"
+    )
     harness.cluster_state.servers = [make_server("1", "leading"), make_server("2"), make_server("3", "down", "killed")]
     for link in (
         isolate_leader,
@@ -321,18 +327,22 @@ async def test_partition_needs_force_to_lose_quorum(harness: CommandHarness) -> 
     for link in ({"from": "server-2", "to": "server-3"}, {"from": "node-1", "to": "ensemble"}):
         assert (await harness.call("link.cut", **link)).value == {"fault": "f1"}
     harness.cluster_state.servers[1] = make_server("2", "down", "killed")
-    assert (await harness.call("link.cut", **isolate_leader)).value == {"fault": "f1"}, "the quorum is already lost"
+    assert (await harness.call("link.cut", **isolate_leader)).value == {"fault": "f1"}, (
+        "force must not be required when the quorum is already lost"
+    )
     assert (await harness.expect_problem("link.heal", **isolate_leader, force=True)).code == "bad-request"
 
 
 async def test_kill_needs_force_if_another_server_is_partitioned(harness: CommandHarness) -> None:
-    """Probes notice a partition only seconds later, so the check must use the active faults."""
+    """Probes take several seconds to detect a partition, so the quorum check must also consider the injected faults."""
     harness.cluster_state.partitions = [("server-3", "server-1"), ("server-3", "server-2")]
     problem = await harness.expect_problem("server.kill", id="2")
     assert problem.code == "would-lose-quorum"
     assert "only 1 of 3 servers would be up and connected to each other" in problem.message
     assert harness.actions_log == []
-    assert (await harness.call("server.kill", id="3")).problem is None, "server 3 is not part of the quorum"
+    assert (await harness.call("server.kill", id="3")).problem is None, (
+        "killing the partitioned server must not require force"
+    )
 
 
 async def test_exited_node_can_be_restarted(harness: CommandHarness) -> None:
@@ -357,7 +367,7 @@ async def test_servers_can_be_added_and_removed(harness: CommandHarness) -> None
     assert (await harness.expect_problem("server.remove", id="3", force=True)).code == "bad-request"
 
 
-async def test_wipe_needs_force_to_lose_quorum(harness: CommandHarness) -> None:
+async def test_wipe_that_would_lose_quorum_requires_force(harness: CommandHarness) -> None:
     harness.cluster_state.servers[2] = make_server("3", "down", "killed")
     assert (await harness.expect_problem("server.wipe", id="2")).code == "would-lose-quorum"
     assert harness.actions_log == []
@@ -369,7 +379,7 @@ async def test_wipe_needs_force_to_lose_quorum(harness: CommandHarness) -> None:
     assert (await harness.expect_problem("server.wipe", id="2", seconds=5)).code == "bad-request"
 
 
-async def test_recent_kill_counts_before_probes_notice(harness: CommandHarness) -> None:
+async def test_recently_killed_server_is_assumed_down_before_probes_confirm_it(harness: CommandHarness) -> None:
     assert (await harness.call("server.kill", id="3")).problem is None
     assert (await harness.expect_problem("server.kill", id="2")).code == "would-lose-quorum"
     harness.now += ASSUME_DOWN_MS

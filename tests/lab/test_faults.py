@@ -1,4 +1,8 @@
-"""Tests of fault injection, healing and expiry, with a fake supervisor and network."""
+"""Test the demo lab's fault injection with a fake supervisor and a fake network.
+
+The faults are network partitions, slow links, and paused or stopped processes. A fault ends when a user heals it or
+when its time limit expires. A "node" is a client process of the lab.
+"""
 
 from __future__ import annotations
 
@@ -86,7 +90,7 @@ async def supervisor() -> FakeSupervisor:
 
 
 async def wait_for_expiry(supervisor: FakeSupervisor) -> None:
-    """Wait until all faults have expired, and check that they lasted for the minimum duration of one second."""
+    """Wait until all faults have expired, and check that they did not end before their one-second time limit."""
     started_at = time.monotonic()
 
     async def is_healed() -> bool:
@@ -194,7 +198,7 @@ async def test_pause_expires(supervisor: FakeSupervisor) -> None:
     ]
 
 
-async def test_stopped_server_restarts_on_expiry(supervisor: FakeSupervisor) -> None:
+async def test_stopped_server_restarts_when_the_fault_expires(supervisor: FakeSupervisor) -> None:
     supervisor.faults.on_shut_down("server-2", "server.stop", seconds=1, actor="ann")
     supervisor.running.discard("server-2")
     supervisor.faults.on_exited("server-2")
@@ -205,12 +209,12 @@ async def test_stopped_server_restarts_on_expiry(supervisor: FakeSupervisor) -> 
     assert supervisor.faults.active[0].until_ms is None
 
 
-async def test_expired_stop_restarts_the_server_once_it_has_exited(supervisor: FakeSupervisor) -> None:
+async def test_restart_waits_for_the_server_to_exit_if_the_fault_expires_first(supervisor: FakeSupervisor) -> None:
     supervisor.faults.on_shut_down("server-2", "server.stop", seconds=1, actor="ann")
     (fault,) = supervisor.faults.active
     supervisor.faults._on_expired(fault)
     await asyncio.sleep(0)
-    assert supervisor.faults.active == [fault], "the process has not exited yet"
+    assert supervisor.faults.active == [fault], "the fault must stay active until the process has exited"
     supervisor.running.discard("server-2")
     supervisor.faults.on_exited("server-2")
     await asyncio.sleep(0)
@@ -234,7 +238,7 @@ async def test_failed_restart_is_retried(supervisor: FakeSupervisor, monkeypatch
 
 
 async def test_latest_process_fault_replaces_the_previous_one(supervisor: FakeSupervisor) -> None:
-    """The first pause is replaced, so that its expiry cannot resume a process that is still shown as paused."""
+    """If the first pause were kept, its expiry would resume a process that the second pause still shows as paused."""
     supervisor.faults.on_paused("node-1", seconds=30, actor="ann")
     supervisor.faults.on_paused("node-1", seconds=60, actor="bob")
     supervisor.faults.on_shut_down("server-2", "server.stop", seconds=None, actor="ann")
@@ -245,7 +249,7 @@ async def test_latest_process_fault_replaces_the_previous_one(supervisor: FakeSu
     ]
 
 
-async def test_invalid_fault_keeps_the_previous_one(supervisor: FakeSupervisor) -> None:
+async def test_invalid_fault_does_not_replace_the_previous_one(supervisor: FakeSupervisor) -> None:
     supervisor.faults.on_paused("node-1", seconds=30, actor="ann")
     with pytest.raises(CommandError, match="seconds"):
         supervisor.faults.on_paused("node-1", seconds=0, actor="bob")
@@ -312,7 +316,7 @@ async def test_duration_out_of_range_is_rejected(supervisor: FakeSupervisor, sec
         await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=seconds, actor="ann")
 
 
-async def test_only_expiring_kinds_get_a_default_duration(supervisor: FakeSupervisor) -> None:
+async def test_only_some_kinds_of_fault_expire_by_default(supervisor: FakeSupervisor) -> None:
     await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=None, actor="ann")
     await supervisor.faults.slow("node-1", ENSEMBLE, both=True, seconds=None, actor="ann", state=LinkState(latency=100))
     supervisor.faults.on_paused("node-1", seconds=None, actor="ann")

@@ -1,4 +1,7 @@
-"""Tests of the ``lab`` topic: exited nodes and quorum warnings."""
+"""Tests for the ``lab`` topic, which lists exited nodes and warns if a network partition would break the quorum.
+
+A "node" is a client process of the demo lab.
+"""
 
 from __future__ import annotations
 
@@ -68,12 +71,13 @@ def test_each_partition_that_would_lose_quorum_has_a_warning() -> None:
     pairs = ["server-1>ensemble", "server-1>server-2", "server-2>ensemble", "server-2>server-1"]
     assert cluster.value("lab").quorum_warnings == dict.fromkeys(pairs, QUORUM_WARNING)
     cluster.probe(s1="", s2="", s3="")
-    assert cluster.value("lab").quorum_warnings == {}, "the quorum is already lost"
+    assert cluster.value("lab").quorum_warnings == {}, "there must be no warnings once the quorum is already lost"
 
 
 def test_warnings_account_for_existing_partitions() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     fault = {"fault": "f1", "action": "link.cut", "actor": "ann", "to": "server-2", "until": cluster.now + 60_000}
     cluster.report("server-3", "fault", **fault)
-    # The link between servers 2 and 3 is down, so every quorum needs server 1. Either of the others can be lost.
+    # The link between servers 2 and 3 is down, so every quorum needs server 1.
+    # Isolating server 2 or server 3 would still leave a quorum.
     assert list(cluster.value("lab").quorum_warnings) == ["server-1>ensemble"]

@@ -22,7 +22,7 @@ def touch(path: Path) -> None:
     path.touch()
 
 
-def test_debian_package_is_found_and_needs_servlet_api(environ: dict[str, str], tmp_path: Path) -> None:
+def test_debian_package_is_usable_only_if_servlet_api_is_installed(environ: dict[str, str], tmp_path: Path) -> None:
     touch(tmp_path / "debian/zookeeper.jar")
     with pytest.raises(java.JavaMissingError, match=r"servlet-api\.jar is not"):
         java.find(environ)

@@ -1,4 +1,4 @@
-"""Tests of how the leader announces itself to workers."""
+"""Test how the lab node (client process) that wins the election announces itself to the other nodes, its workers."""
 
 import http.client
 from collections.abc import Iterator
@@ -47,7 +47,7 @@ def test_malformed_announcement_is_rejected(listener: LeaderListener, announceme
     connection.close()
 
 
-def test_announcement_needs_a_signature_for_that_worker(announcements: list[str]) -> None:
+def test_announcement_must_be_signed_for_the_receiving_worker(announcements: list[str]) -> None:
     listener = LeaderListener(announcements.append, "secret")
     listener.start(0.01)
     try:

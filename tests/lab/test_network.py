@@ -1,4 +1,8 @@
-"""Tests of how `Network` updates the relay's configuration (the plan), and how it handles relay failures."""
+"""Tests of how `Network` updates the relay's configuration and handles relay failures.
+
+The *relay* is the proxy that forwards the lab's connections, and its configuration is called the *plan*. A *node* is
+one of the lab's client processes.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +61,7 @@ async def relay(tmp_path: Path) -> AsyncIterator[FakeRelay]:
 
 
 async def test_nodes_that_failed_to_be_added_are_dropped_from_later_plans(relay: FakeRelay) -> None:
-    """Nodes that could not be added are dropped from the plan, so that they do not make every later reload fail."""
+    """If these nodes stayed in the plan, every later reload would fail."""
     relay.failing_node = "node-2"
     await relay.network.add_nodes([1])
     with pytest.raises(RelayError, match="cannot listen"):

@@ -1,4 +1,4 @@
-"""Tests of participant nicknames."""
+"""Test how nicknames are assigned to classroom participants."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests of the classroom poll: who can vote when, and what is published."""
+"""Tests of the classroom poll: who may vote, when voting is open, and what is published."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def get_question(poll: Poll) -> Question:
     return question
 
 
-def test_votes_can_change_until_closing_and_the_answer_is_revealed_later() -> None:
+def test_votes_can_be_changed_until_voting_closes_and_the_answer_is_revealed_separately() -> None:
     poll = Poll()
     poll.ask(AskQuestion("Who is the next leader?", ["The newest", "The next lowest number"]))
     question_id = get_question(poll).id

@@ -1,4 +1,8 @@
-"""Tests of the relay, run in this process between a client and a server that the test controls."""
+"""Tests for the relay, a TCP proxy that injects network faults such as partitions and latency into the demo lab.
+
+The relay runs in the test process, between a client and a server that the test controls. To "heal" a link means to
+remove its faults. A "node" is a client process of the lab.
+"""
 
 from __future__ import annotations
 
@@ -176,14 +180,14 @@ async def test_new_connection_waits_while_either_direction_is_partitioned(
     server = await harness.accept_connection()
     await server.expect(b"hello")
     await asyncio.sleep(SILENCE_SECONDS)
-    assert harness.accepted.empty(), "the abandoned connection never reaches the server"
+    assert harness.accepted.empty(), "the abandoned connection must not reach the server"
 
 
 @pytest.mark.parametrize("upstream", [None, LinkState(latency=60)])
 async def test_data_is_delivered_if_the_client_closes_immediately(
     harness: RelayHarness, upstream: LinkState | None
 ) -> None:
-    """In an election, the server with the lower ID connects and closes at once, so that its peer connects back."""
+    """In an election, a server with a lower ID opens a short-lived connection to prompt its peer to connect back."""
     await harness.set_links(upstream)
     for _ in range(20):
         client = await harness.connect()
@@ -195,7 +199,9 @@ async def test_data_is_delivered_if_the_client_closes_immediately(
 
 
 @pytest.mark.parametrize("is_cut_in_between", [False, True])
-async def test_heal_completes_a_slow_handshake_immediately(harness: RelayHarness, is_cut_in_between: bool) -> None:
+async def test_healing_a_link_completes_a_slow_handshake_immediately(
+    harness: RelayHarness, is_cut_in_between: bool
+) -> None:
     await harness.set_links(LinkState(latency=60_000))
     client = await harness.connect()
     client.send(b"hello")
@@ -241,7 +247,7 @@ async def test_latency_is_added_each_way(harness: RelayHarness) -> None:
     assert 0.119 <= upstream < 0.19 * TIMEOUT_SCALE and 0.179 <= round_trip < 0.29 * TIMEOUT_SCALE
 
 
-async def test_heal_releases_delayed_data(harness: RelayHarness) -> None:
+async def test_healing_a_link_releases_delayed_data(harness: RelayHarness) -> None:
     client, server = await harness.connect_pair()
     await harness.set_links(LinkState(latency=60_000))
     client.send(b"soon")
@@ -274,13 +280,13 @@ async def test_packet_loss_delays_data_without_dropping_it(
 
 
 async def test_buffers_are_bounded(harness: RelayHarness) -> None:
-    """Backpressure keeps the data with the sender during a partition."""
+    """During a partition, the relay applies backpressure to the sender instead of buffering all of its data."""
     client, server = await harness.connect_pair()
     await harness.set_links(PARTITIONED)
     client.writer.transport.set_write_buffer_limits(0)
     client.send(b"y" * 64_000_000)
     await asyncio.sleep(0.2)
-    assert client.writer.transport.get_write_buffer_size() > 40_000_000, "most of the data is still with the sender"
+    assert client.writer.transport.get_write_buffer_size() > 40_000_000, "the sender must still hold most of the data"
     (connection,) = harness.relay.connections
     assert connection.upstream._buffered_bytes <= 2 * MAX_BUFFERED_BYTES
     await harness.set_links()
@@ -335,7 +341,7 @@ def test_election_handshake_is_rewritten_to_the_relay_address(version: int) -> N
     )
 
 
-def test_other_data_is_not_rewritten() -> None:
+def test_data_other_than_an_election_handshake_is_not_rewritten() -> None:
     for data in (
         b"GET / HTTP/1.1\r\nHost: here",
         build_handshake(7, "127.0.0.1:1"),

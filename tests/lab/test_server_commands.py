@@ -23,7 +23,7 @@ QUORUM = Quorum(3, 2, 3, 1, True, "")
 
 
 class FakeLab:
-    """Stand in for the reconfiguration commands, the supervisor and the process log, and record their ``steps``."""
+    """A fake of the reconfiguration commands, the supervisor and the process log. It records actions in ``steps``."""
 
     def __init__(self, config: str = THREE_SERVERS) -> None:
         self.config = config
@@ -112,7 +112,9 @@ async def test_operation_waits_for_the_bridge_to_reconnect(monkeypatch: pytest.M
 
 
 @pytest.mark.parametrize("state", ["", "exited"])
-async def test_add_rolls_back_if_the_server_does_not_follow(state: str, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_add_rolls_back_if_the_server_does_not_become_a_follower(
+    state: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(server_commands, "SERVER_START_TIMEOUT_SECONDS", 0.05)
     lab = FakeLab()
     lab.probe_results = [JoiningServer(reason="connection refused at its client port 2004")]
@@ -185,7 +187,7 @@ async def test_wipe_reports_whether_the_server_recovers(recovers: bool, monkeypa
     assert lab.steps[:2] == ["wipe server-3", "server-3 wiped"]
 
 
-async def test_wipe_refuses_the_only_voter() -> None:
+async def test_wiping_the_only_voter_is_refused() -> None:
     lab = FakeLab(THREE_SERVERS.splitlines()[0] + "\n")
     problem = await expect_problem(lambda: lab.server_commands.wipe("1", lambda: lab.wipe_server("server-1")))
     assert problem.code == "would-lose-quorum" and "would lose all data" in problem.message and lab.steps == []

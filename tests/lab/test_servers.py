@@ -1,4 +1,4 @@
-"""Tests of ensemble plans and zoo.cfg."""
+"""Tests for the ports, zoo.cfg files and command lines of the demo lab's ZooKeeper servers."""
 
 from pathlib import Path
 
@@ -70,7 +70,7 @@ def test_tick_time_allows_a_four_second_session_timeout(tmp_path: Path) -> None:
     assert 2 * tick <= 4_000 <= 20 * tick
 
 
-def test_command_refers_to_the_written_files(tmp_path: Path) -> None:
+def test_server_command_uses_the_generated_config_files(tmp_path: Path) -> None:
     ensemble = plan_ensemble(tmp_path / "with space", 3)
     ensemble.write()
     for number in (1, 2, 3):

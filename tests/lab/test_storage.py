@@ -1,4 +1,4 @@
-"""Tests of the fenced storage, its writer, and the node variants."""
+"""Tests for the lab's storage service, which enforces fencing tokens, and for the lab's election recipe variants."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_writes_with_an_older_token_are_rejected(tokens: list[int]) -> None:
         highest = max(highest, token)
 
 
-def test_elections_are_independent_and_limited() -> None:
+def test_tokens_are_tracked_per_election_for_a_limited_number_of_elections() -> None:
     storage = Storage(lambda record: None)
     assert storage.write(encode_write(9))[0] == 200
     assert storage.write(encode_write(3, election="/election_herd"))[0] == 200
@@ -76,10 +76,10 @@ def running_storage() -> Iterator[tuple[Storage, str]]:
     server.server_close()
 
 
-def test_work_unit_in_progress_writes_and_is_rejected(
+def test_late_write_from_a_replaced_leader_is_rejected(
     running_storage: tuple[Storage, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """This simulates a pause: the leader is replaced between the start of a unit and its write."""
+    """Simulate a paused leader that is replaced after it starts a unit of work but before it writes the result."""
     storage, address = running_storage
     monkeypatch.setattr(node, "WORK_UNIT_SECONDS", 0.05)
     rejections: list[tuple[Token, str]] = []
@@ -94,20 +94,20 @@ def test_work_unit_in_progress_writes_and_is_rejected(
     storage.write(encode_write(7, "node-2"))
     old_leader.start_writing("/election/c_1", "0x5")
     assert old_leader.is_writing_as("/election/c_1") and not old_leader.is_writing_as("/election/c_2")
-    old_leader.stop_writing()  # The work unit has already started, so it still writes.
+    old_leader.stop_writing()  # The work unit has already started, so its write is still sent.
     assert rejected.wait(10 * TIMEOUT_SCALE)
     assert rejections == [(("/election/c_1", "0x5"), "0x7")]
     assert storage.values["/election"].actor == "node-2" and not old_leader.is_writing_as("/election/c_1")
 
 
-def test_unreachable_storage_is_not_a_rejection() -> None:
+def test_connection_failure_is_not_treated_as_a_rejected_write() -> None:
     assert (
         StorageWriter("127.0.0.1:1", "node-1", "/election", lambda token, newer_token: None)._write(("/e/c_1", "0x1"))
         == ""
     )
 
 
-def test_chain_watches_the_predecessor_and_herd_the_leader() -> None:
+def test_chain_variant_watches_the_predecessor_and_herd_variant_watches_the_leader() -> None:
     assert [CHAIN.get_watched_position(position) for position in (1, 2, 5)] == [0, 1, 4]
     assert [HERD.get_watched_position(position) for position in (1, 2, 5)] == [0, 0, 0]
 

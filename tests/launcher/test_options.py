@@ -13,7 +13,7 @@ from zkbridge.launcher.terminal import Terminal
 
 
 @pytest.mark.parametrize("text", ["2", "-3", "three", "3.0", "٣", "999999999", "3 5"])
-def test_invalid_value_error_names_its_source(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_error_names_the_flag_or_variable_that_has_an_invalid_value(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(options.OptionError, match=f"^--servers must be one of 1, 3, 5, 7, not '{text}'"):
         options.read_integer("--servers", text, ENSEMBLE_SIZES, 3)
     monkeypatch.setenv("ZOOSCOPE_SERVERS", text)
@@ -21,15 +21,17 @@ def test_invalid_value_error_names_its_source(text: str, monkeypatch: pytest.Mon
         options.read_integer("--servers", "", ENSEMBLE_SIZES, 3)
 
 
-def test_kubernetes_service_variable_is_explained(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_error_explains_a_port_variable_injected_by_kubernetes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ZOOSCOPE_PORT", "tcp://10.0.0.1:80")
     with pytest.raises(options.OptionError, match="from 1 to 65535.*enableServiceLinks"):
         options.read_integer("--port", "", options.PORT_RANGE, 8000)
 
 
 @pytest.mark.parametrize(("flag", "variable", "expected"), [("", "", 3), ("", " 5 ", 5), ("7", "5", 7), ("7", "x", 7)])
-def test_flag_overrides_variable(flag: str, variable: str, expected: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("SERVERS", "1")  # Unprefixed variables are ignored.
+def test_flag_overrides_environment_variable(
+    flag: str, variable: str, expected: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("SERVERS", "1")  # A variable without the ZOOSCOPE_ prefix must be ignored.
     monkeypatch.setenv("ZOOSCOPE_SERVERS", variable)
     assert options.read_integer("--servers", flag, ENSEMBLE_SIZES, 3) == expected
 
@@ -53,7 +55,7 @@ def test_busy_port_is_reported_and_the_next_one_is_used() -> None:
 
 
 @pytest.mark.parametrize("host", ["192.0.2.1", "no-such-host.invalid", "2001:db8::1"])
-def test_foreign_host_is_rejected(host: str) -> None:
+def test_listening_on_a_non_local_address_is_rejected(host: str) -> None:
     with pytest.raises(site.StartupError, match=f"Cannot listen on '{host}'"):
         site.listen(host, 8000, Terminal(io.StringIO()))
 

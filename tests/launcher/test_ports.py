@@ -31,7 +31,7 @@ def test_next_free_port_is_used_if_the_requested_one_is_busy(busy_port: int) -> 
         assert not readiness.is_free("127.0.0.1", listener.getsockname()[1])
 
 
-def test_error_names_the_busy_port(busy_port: int) -> None:
+def test_error_message_includes_the_busy_port(busy_port: int) -> None:
     with pytest.raises(readiness.NoFreePortError, match=f"{busy_port}"):
         readiness.listen_from("127.0.0.1", busy_port, allow_next_port=False)
 
@@ -48,7 +48,7 @@ ALLOCATE_SCRIPT = "from zkbridge.launcher import readiness; print(*readiness.fre
 
 
 def test_concurrent_processes_get_disjoint_ports() -> None:
-    """Ports are reserved across processes, so that a lab cannot take a port that another lab is about to use."""
+    """Reservations apply across processes, so that one demo cannot take a port that another demo is about to use."""
     processes = [
         subprocess.Popen(
             [sys.executable, "-c", ALLOCATE_SCRIPT],
@@ -74,7 +74,7 @@ def random_port_range(count: int) -> range:
 
 
 def test_ports_are_reused_only_when_the_range_is_exhausted() -> None:
-    """An allocated port without a listener may belong to a killed server, which needs it in order to restart."""
+    """An allocated port may be unused only because its server was killed. That server needs the port to restart."""
     port_range = random_port_range(31)
     pool = readiness.PortPool(port_range)
     allocated = [port for _ in range(5) for port in pool.allocate(6)]

@@ -1,4 +1,4 @@
-"""Tests of following the process log."""
+"""Tests for reading and watching the process log, a JSON Lines file to which Zooscope's processes append records."""
 
 import asyncio
 from pathlib import Path
@@ -31,7 +31,7 @@ async def test_watcher_is_notified_of_each_write(tmp_path: Path) -> None:
             await asyncio.wait_for(notifications.get(), 5)
         await asyncio.sleep(0.05)
         assert notifications.empty()
-    writer.write(record)  # This must not block, although the FIFO has lost its reader.
+    writer.write(record)  # This must not block, even though nobody reads the notification FIFO anymore.
 
 
 def test_reader_tolerates_a_missing_file(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""Tests of run directories and of cleaning up abandoned ones."""
+"""Test the run directory that each Zooscope instance creates, and the cleanup of abandoned run directories."""
 
 import os
 import socket
@@ -27,7 +27,7 @@ def test_start_time_is_stable_and_empty_after_exit() -> None:
     finally:
         process.kill()
     os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
-    assert read_start_time(process.pid) == "", "a zombie counts as exited"
+    assert read_start_time(process.pid) == "", "a zombie process must count as exited"
     process.wait()
     assert read_start_time(process.pid) == ""
 
@@ -52,7 +52,7 @@ def test_process_is_alive_after_its_main_thread_exits() -> None:
             assert time.monotonic() < deadline
             time.sleep(0.01)
         assert not is_free("127.0.0.1", port)
-        assert read_start_time(process.pid), "another thread is still running"
+        assert read_start_time(process.pid), "the process must count as alive while any of its threads is running"
     finally:
         process.kill()
     os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
@@ -142,7 +142,7 @@ def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> N
     (second.web / "secret-key").write_text("second key")
     assert run_dir.find_web_dirs(tmp_path) == ([first.web, second.web], True)
     first.remove()
-    assert run_dir.find_web_dirs(tmp_path) == ([second.web], True), "only the live run is listed"
+    assert run_dir.find_web_dirs(tmp_path) == ([second.web], True), "only the running instance should be listed"
     second.remove()
     assert run_dir.find_web_dirs(tmp_path) == ([tmp_path / "kept-8000/web", tmp_path / "kept-8001/web"], False)
     third, killed = run_dir.create(tmp_path, "serve")

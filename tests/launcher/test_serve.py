@@ -1,4 +1,4 @@
-"""Tests of which status updates ``zooscope serve`` prints."""
+"""Tests for the filter that decides which status updates ``zooscope serve`` prints."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def test_each_state_change_is_reported_once() -> None:
     assert get_reported_states(["live"] * 100 + ["stale", "live"]) == ["live", "stale", "live"]
 
 
-def test_bulk_load_is_reported_as_one_episode() -> None:
+def test_state_flapping_during_a_bulk_load_is_reported_once() -> None:
     bulk_load = ["live"] + ["catching-up", "live", "live"] * 50
     assert get_reported_states(bulk_load) == ["live", "catching-up"]
     assert get_reported_states(bulk_load + ["live"] * int(RECOVERY_HOLD_SECONDS)) == ["live", "catching-up", "live"]

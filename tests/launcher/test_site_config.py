@@ -1,4 +1,4 @@
-"""Tests of the configuration and the secrets that a site passes to its processes."""
+"""Test the configuration and the secrets that the launcher passes to the processes that it starts."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ CLUSTER_B = Cluster(
 )
 
 
-def test_config_round_trips_and_is_private(tmp_path: Path) -> None:
+def test_config_file_round_trips_and_is_readable_only_by_its_owner(tmp_path: Path) -> None:
     bridges = plan_bridges((CLUSTER_A, CLUSTER_B), Path("/run"))
     path = write_config(tmp_path, bridges)
     assert stat.S_IMODE(path.stat().st_mode) == 0o600 and list(tmp_path.iterdir()) == [path]
@@ -40,7 +40,7 @@ def test_config_round_trips_and_is_private(tmp_path: Path) -> None:
     assert set(json.loads(path.read_text())) == {"clusters"}
 
 
-def test_bridges_get_names_sockets_and_secrets() -> None:
+def test_each_bridge_gets_its_own_name_socket_and_secrets() -> None:
     (only_bridge,) = plan_bridges((CLUSTER_A,), Path("/run"))
     assert (only_bridge.program, only_bridge.cluster.socket, only_bridge.secrets) == (
         "bridge",

@@ -1,4 +1,4 @@
-"""Tests of following and formatting the bridge's status."""
+"""Tests for subscribing to the bridge's status and formatting it."""
 
 import asyncio
 from pathlib import Path
@@ -38,7 +38,7 @@ async def test_follow_status_applies_deltas_and_reconnects(tmp_path: Path) -> No
     async with unix_serve(handle_connection, path):
         assert (await first).state == "connecting"
         assert await anext(statuses) == Status("live", 1.0, "demo", 1, znodes=3)
-        assert (await anext(statuses)).state == "connecting", "it resubscribes after the socket closes"
+        assert (await anext(statuses)).state == "connecting", "follow_status() must resubscribe after a disconnection"
     assert requests == [{"op": "subscribe", "topic": "status"}] * 2
     await statuses.aclose()
 

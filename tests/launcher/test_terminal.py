@@ -16,5 +16,5 @@ def test_closed_terminal_is_detected() -> None:
         assert terminal.is_closed()
 
 
-def test_non_terminal_output_is_never_closed() -> None:
+def test_non_terminal_output_is_not_reported_as_closed() -> None:
     assert not Terminal(io.StringIO()).is_closed()

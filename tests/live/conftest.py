@@ -1,4 +1,4 @@
-"""Fixtures that provide a fake bridge and a hub that connects to it."""
+"""Fixtures for a fake bridge and for a `Hub`, which relays the bridge's updates to browsers."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from zkbridge.protocol.clusters import Cluster
 
 @pytest.fixture
 def socket_path() -> Iterator[Path]:
-    """A path in a directory of mode 0700, short enough for a Unix socket."""
+    """A path that is short enough for a Unix socket. Its parent directory has mode 0700."""
     with tempfile.TemporaryDirectory(prefix="zs") as directory:
         yield Path(directory) / "bridge.sock"
 

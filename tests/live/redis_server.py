@@ -13,7 +13,7 @@ class RedisServer:
 
     def __init__(self) -> None:
         program = shutil.which("redis-server")
-        assert program, "Debian's package redis-server is not installed: .ci/need redis"
+        assert program, "redis-server must be installed; run '.ci/need redis' to install it"
         (port,) = free_ports(1)
         self.address = f"redis://127.0.0.1:{port}"
         self.command = [program, "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no"]

@@ -1,4 +1,4 @@
-"""An in-process WebSocket client for the live consumer, and a helper that signs it in."""
+"""An in-process WebSocket client for the /live endpoint, and a helper that creates a signed-in user."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class LiveSocket(WebsocketCommunicator):
         super().__init__(app, path, headers)
 
     async def receive_frame(self, *frame_types: str) -> dict[str, Any]:
-        """Return the next frame of one of these types. By default, skip only heartbeats."""
+        """Return the next frame whose type is in ``frame_types``. By default, accept any frame but a heartbeat."""
         while True:
             frame: dict[str, Any] = msgspec.json.decode(await self.receive_from(5))
             if frame["type"] in frame_types or not frame_types and frame["type"] != "heartbeat":

@@ -94,7 +94,7 @@ class FakeBridge:
 
 
 class FakeBrowser:
-    """A browser that applies snapshots and deltas. It sends no acknowledgements, so tests call `Hub.ack` for it."""
+    """A browser that applies snapshots and deltas. It sends no acknowledgments, so tests must call `Hub.ack`."""
 
     def __init__(self) -> None:
         self.frames: list[dict[str, Any]] = []

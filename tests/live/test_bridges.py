@@ -1,4 +1,7 @@
-"""Tests for remote bridges: mutual TLS, failover, and limits across web processes."""
+"""Test remote bridges: mutual TLS, failover, and limits that apply across web processes.
+
+A `Hub` manages a web process's connections to the bridges, so each hub in these tests represents one web process.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +50,7 @@ def issue_credentials(authority: CertificateAuthority, name: str = "host", **opt
 
 
 def make_cluster(bridges: Bridges, *ports: int) -> Cluster:
-    """Return a web process's configuration for bridges on these ports."""
+    """Return the cluster configuration for a web process that connects to bridges on ``ports``."""
     addresses = tuple(f"127.0.0.1:{port}" for port in ports)
     return Cluster("here", bridges=Bridges(bridges.ca, bridges.certificate, bridges.key, addresses=addresses))
 
@@ -144,7 +147,10 @@ async def test_all_hubs_choose_the_bridge_that_has_been_responsive_longest(
 async def test_new_bridge_does_not_take_over_despite_clock_skew(
     directory: Path, authority: CertificateAuthority
 ) -> None:
-    """The new bridge's clock makes it look older. It must not be chosen, because it may be in a crash loop."""
+    """The new bridge's clock is behind, so it appears to have been running longer than the first bridge.
+
+    The hub must still prefer the first bridge, because a bridge that has just started may be in a crash loop.
+    """
     ports = free_ports(2)
     bridges = issue_credentials(authority)
     first = await start_bridge(directory, "first", bridges, ports[0])
@@ -155,7 +161,7 @@ async def test_new_bridge_does_not_take_over_despite_clock_skew(
     await until("both bridges are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
     assert hub.run_id == "first"
     await first.close()
-    await until("the second one is used", lambda: hub.run_id == "second")
+    await until("the second bridge is used", lambda: hub.run_id == "second")
     await hub.stop()
     await second.close()
 
@@ -181,7 +187,7 @@ async def test_standby_bridge_failure_is_reported(
     admin.connection.role = "admin"
     for browser in (admin, viewer):
         hub.join(browser.connection)
-    await until("both are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
+    await until("both bridges are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
     await servers[1].close()
     await until("one bridge is down", lambda: [*hub.get_bridge_addresses().values()] == ["up", "down"])
     _, address = hub.get_bridge_addresses()
@@ -196,7 +202,7 @@ async def test_standby_bridge_failure_is_reported(
 async def test_hub_skips_bridges_that_accept_connections_but_hang(
     directory: Path, authority: CertificateAuthority
 ) -> None:
-    """Once only hanging bridges remain, the hub must report the bridge state as down."""
+    """After the only responsive bridge stops, the hub must report its bridge state as down."""
     ports = free_ports(3)
     bridges = issue_credentials(authority)
 
@@ -231,7 +237,7 @@ async def test_client_without_valid_certificate_is_rejected(
     web_message: str,
     bridge_message: str,
 ) -> None:
-    """The rejected side receives no data, and the reason is logged."""
+    """The client receives no data from the bridge, and the reason for the rejection is logged."""
     server_module._log_rejection.cache_clear()
     (port,) = free_ports(1)
     server = await start_bridge(directory, "run", issue_credentials(authority), port)
@@ -262,7 +268,7 @@ async def test_client_without_valid_certificate_is_rejected(
 async def test_unfinished_handshakes_do_not_lock_out_web_process(
     directory: Path, authority: CertificateAuthority
 ) -> None:
-    """The bridge closes the oldest unfinished handshakes, even though all come from the same address."""
+    """The bridge closes the oldest unfinished handshakes, even if all connections come from the same address."""
     (port,) = free_ports(1)
     bridges = issue_credentials(authority)
     server = await start_bridge(directory, "run", bridges, port)
@@ -283,7 +289,7 @@ async def test_unfinished_handshakes_do_not_lock_out_web_process(
         if time.monotonic() - start_time < server_module.HANDSHAKE_TIMEOUT_SECONDS:
             assert count_closed() == 20 and all(reader.at_eof() for reader, _ in idle_clients[:20])
         hubs[1].start()
-        await until("another one is connected", lambda: hubs[1].get_bridge_state() == "up")
+        await until("a second web process is connected", lambda: hubs[1].get_bridge_state() == "up")
         assert hubs[0].get_bridge_state() == "up"
     finally:
         for _, writer in idle_clients:
@@ -351,7 +357,7 @@ async def test_viewer_count_includes_all_web_processes(directory: Path, authorit
 
     await until("all browsers report three viewers", lambda: get_viewer_counts() == {3})
     await hubs[1].stop()
-    await until("two are left", lambda: browsers[0].get_frames("heartbeat")[-1]["viewers"] == 2)
+    await until("two viewers remain", lambda: browsers[0].get_frames("heartbeat")[-1]["viewers"] == 2)
     await hubs[0].stop()
     await server.close()
 
@@ -375,7 +381,11 @@ async def test_user_quota_applies_across_web_processes(directory: Path, authorit
             hub.subscribe(browsers[0].connection, f"search?q={number}")
     ann = open_browser(hubs[0], "ann")
     half = MAX_USER_CONNECTIONS // 2
-    await until("half of them are closed", lambda: [hub.browser_count for hub in hubs] == [half + 1, half, 0], 2.5)
+    await until(
+        "half of the greedy user's connections are closed",
+        lambda: [hub.browser_count for hub in hubs] == [half + 1, half, 0],
+        2.5,
+    )
     assert {len(browsers[0].connection.topics) for browsers in greedy} == {MAX_USER_SEARCHES // 2}
     assert {browser.close_code for browsers in greedy for browser in browsers[:half]} == {None}
     with pytest.raises(CapacityError):

@@ -35,7 +35,7 @@ SECOND_CLUSTER = Cluster("two", title="Two", protected=("/kafka",))
 
 
 class TwoClusters:
-    """Two clusters, each with a bridge, and the application that shows them."""
+    """An ASGI application that serves two clusters, each of which has a fake bridge."""
 
     def __init__(self, directory: Path) -> None:
         self.bridges = [FakeBridge(directory / f"{cluster.name}.sock") for cluster in (FIRST_CLUSTER, SECOND_CLUSTER)]
@@ -104,7 +104,7 @@ async def test_status_topic_stays_subscribed_without_browsers(site: TwoClusters)
     site.hubs[0].leave(browser.connection)
 
 
-async def test_single_cluster_sends_no_switcher_data(hub: Hub, bridge: FakeBridge) -> None:
+async def test_cluster_switcher_data_is_omitted_if_there_is_only_one_cluster(hub: Hub, bridge: FakeBridge) -> None:
     browser = FakeBrowser()
     hub.join(browser.connection)
     await until("a heartbeat arrives", lambda: browser.get_frames("heartbeat"))
@@ -172,7 +172,7 @@ async def test_request_url_selects_cluster(site: TwoClusters) -> None:
 
 
 @pytest.mark.usefixtures("database")
-async def test_proxy_can_strip_or_keep_prefix(site: TwoClusters, settings: Any) -> None:
+async def test_reverse_proxy_can_strip_or_keep_the_url_prefix(site: TwoClusters, settings: Any) -> None:
     settings.PREFIX = "/zoo"
     cookie = await sign_in()
     app = create_application(
@@ -222,7 +222,9 @@ async def test_readiness_check_omits_private_clusters(site: TwoClusters) -> None
     assert msgspec.json.decode((await get(app, "/readyz"))[1])["bridges"] == {"one": "up"}
 
 
-async def test_bridge_that_accepts_but_never_responds_is_unresponsive(socket_path: Path) -> None:
+async def test_bridge_is_reported_as_unresponsive_if_it_accepts_a_connection_but_sends_nothing(
+    socket_path: Path,
+) -> None:
     hub = Hub(Cluster("here", title="here", socket=str(socket_path)))
     async with await asyncio.start_unix_server(lambda reader, writer: None, str(socket_path)):
         assert await hub.wait_for_bridge_state(0.1) == "unresponsive"

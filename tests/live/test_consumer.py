@@ -51,7 +51,7 @@ async def test_revoking_read_access_closes_socket(live_socket: LiveSocket) -> No
     assert await live_socket.receive_close_code() == CLOSE_FORBIDDEN
 
 
-async def test_security_topic_is_denied_without_permission_and_canceled_when_it_is_revoked(
+async def test_security_topic_is_delivered_only_while_the_user_has_permission(
     live_socket: LiveSocket, bridge: FakeBridge
 ) -> None:
     async def expect_denial() -> None:
@@ -157,7 +157,7 @@ async def test_foreign_origin_is_rejected_before_joining_the_hub(hub: Hub, origi
     ],
 )
 def test_origin_with_other_port_must_match_host_header(origin: str, host: str, is_allowed: bool) -> None:
-    """The port can differ from the allowed origin's, because an SSH tunnel or a port mapping changes it."""
+    """The port can differ from the allowed origin's, because an SSH tunnel or a port mapping can change it."""
     assert is_allowed_origin(origin, host, [ORIGIN]) is is_allowed
 
 
@@ -271,8 +271,8 @@ async def test_deleting_session_closes_socket(live_socket: LiveSocket, hub: Hub)
     assert not hub._browsers
 
 
-async def test_sign_out_immediately_closes_only_that_sessions_sockets(hub: Hub, bridge: FakeBridge) -> None:
-    """The sockets close although their clients send nothing, and long before their periodic reauthorization."""
+async def test_sign_out_closes_only_the_sockets_of_that_session(hub: Hub, bridge: FakeBridge) -> None:
+    """The sockets must close immediately, without waiting for a client message or the periodic reauthorization."""
     app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], DecodingService())
     cookie = await sign_in()
     other = await sign_in("bob")

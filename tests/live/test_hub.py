@@ -1,4 +1,8 @@
-"""Tests for the hub, with a fake bridge on a real Unix socket: fan-out, backpressure, reconnection and calls."""
+"""Test the hub's fan-out, backpressure, reconnection and calls, using a fake bridge on a real Unix socket.
+
+The hub is the part of a web process that relays "topics" (values that browsers subscribe to) from the bridge. A
+"snapshot" is a frame with the complete value of a topic, and a "delta" is a frame with a change to that value.
+"""
 
 from __future__ import annotations
 
@@ -154,7 +158,7 @@ async def test_browser_that_stays_behind_is_closed(bridge: FakeBridge, hub: Hub)
     await until("the browser is closed", lambda: browser.close_code == CLOSE_TOO_SLOW)
 
 
-async def test_unresponsive_browser_is_closed_on_idle_topic(bridge: FakeBridge, hub: Hub) -> None:
+async def test_unresponsive_browser_is_closed_even_if_its_topics_are_idle(bridge: FakeBridge, hub: Hub) -> None:
     responsive = FakeBrowser()
     unresponsive = FakeBrowser()
     await subscribe_to_status(bridge, hub, unresponsive)
@@ -180,7 +184,7 @@ async def test_frames_keep_their_order_while_sending_blocks() -> None:
     await until("all frames arrive", lambda: [frame["at"] for frame in browser.frames] == [0, 1, 2, 3, 4, 5])
 
 
-async def test_invalid_acknowledgement_is_rejected(bridge: FakeBridge, hub: Hub) -> None:
+async def test_invalid_acknowledgment_is_rejected(bridge: FakeBridge, hub: Hub) -> None:
     browser = FakeBrowser()
     await subscribe_to_status(bridge, hub, browser)
     for n in (-1, 10_000):
@@ -205,7 +209,7 @@ async def test_browser_is_notified_of_bridge_outage_and_resynchronized(bridge: F
     await until("the bridge is up again", lambda: "bridge" not in browser.get_frames("heartbeat")[-1])
 
 
-async def test_values_of_previous_run_are_discarded_on_hello(bridge: FakeBridge, hub: Hub) -> None:
+async def test_cached_values_are_discarded_when_the_bridge_restarts(bridge: FakeBridge, hub: Hub) -> None:
     browser = FakeBrowser()
     await subscribe_to_status(bridge, hub, browser, {"state": "live"})
     await bridge.stop()
@@ -261,7 +265,7 @@ async def test_first_browser_sees_no_false_outage_at_startup(bridge: FakeBridge,
     assert "bridge" not in browser.get_frames("heartbeat")[0]
 
 
-async def test_bridge_without_heartbeats_is_unresponsive(bridge: FakeBridge, hub: Hub) -> None:
+async def test_bridge_is_reported_as_unresponsive_if_its_heartbeats_stop(bridge: FakeBridge, hub: Hub) -> None:
     browser = FakeBrowser()
     await subscribe_to_status(bridge, hub, browser)
     bridge.sends_heartbeats = False
@@ -392,7 +396,7 @@ async def test_blocked_browsers_do_not_delay_fan_out_to_300_browsers(bridge: Fak
     await until("all browsers are counted", lambda: first.get_frames("heartbeat")[-1]["viewers"] == 300)
 
 
-async def test_searches_are_limited_per_user_and_closed_immediately(bridge: FakeBridge, hub: Hub) -> None:
+async def test_searches_are_limited_per_user_and_have_no_grace_period(bridge: FakeBridge, hub: Hub) -> None:
     browser = FakeBrowser()
     other = FakeBrowser()
     await wait_until_up(hub)
@@ -423,9 +427,7 @@ async def test_fetch_topics_returns_values_and_unsubscribes_later(bridge: FakeBr
     await until("the hub unsubscribes", lambda: {"status", "ensemble"} <= set(bridge.unsubscribed))
 
 
-async def test_fetch_topics_returns_partial_result_on_timeout_and_empty_result_if_down(
-    bridge: FakeBridge, hub: Hub
-) -> None:
+async def test_fetch_topics_omits_missing_values_on_timeout_or_bridge_outage(bridge: FakeBridge, hub: Hub) -> None:
     await wait_until_up(hub)
     fetch_task = asyncio.create_task(hub.fetch_topics(("status", "ensemble"), 0.5))
     await until("the bridge receives the subscription", lambda: "status" in bridge.subscribed)
@@ -453,7 +455,10 @@ async def test_frames_and_calls_are_counted(bridge: FakeBridge, hub: Hub) -> Non
 
 
 async def test_greedy_user_cannot_exhaust_topics(bridge: FakeBridge, hub: Hub) -> None:
-    """Topics without parameters are always served. At capacity, other topics evict one of the greediest user's."""
+    """When the hub is full, a new topic evicts a topic of the user who has the most topics open.
+
+    Topics without parameters, such as ``status``, need no slot and are always served.
+    """
     hub._topic_slots = FairPool(100, max_per_user=100)
     await wait_until_up(hub)
     greedy = [FakeBrowser() for _ in range(3)]
@@ -491,7 +496,7 @@ async def test_unused_topics_are_evicted_for_new_ones(bridge: FakeBridge, hub: H
         hub.subscribe(browser.connection, "znode?path=%2Ftoo-many")
 
 
-async def test_user_with_most_connections_is_evicted_at_capacity(bridge: FakeBridge, hub: Hub) -> None:
+async def test_user_with_the_most_connections_loses_one_when_the_hub_is_full(bridge: FakeBridge, hub: Hub) -> None:
     hub._browser_slots = FairPool(4, max_per_user=4)
     await wait_until_up(hub)
     greedy = [FakeBrowser() for _ in range(3)]
@@ -505,7 +510,7 @@ async def test_user_with_most_connections_is_evicted_at_capacity(bridge: FakeBri
 
 
 async def test_one_user_cannot_occupy_all_call_slots(bridge: FakeBridge, hub: Hub) -> None:
-    """The user's excess calls wait in the hub's queue, while other users' calls still run."""
+    """Calls beyond a user's limit wait in the hub's queue, while the calls of other users still run."""
     bridge.handle_call = lambda call: Result(call.id, {}) if call.actor != "greedy" else None
     await wait_until_up(hub)
     call_tasks = [asyncio.create_task(hub.call("znode.read", {}, "greedy")) for _ in range(90)]

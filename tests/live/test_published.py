@@ -1,4 +1,4 @@
-"""Topics that a bridge publishes once for all web processes, through a real Redis."""
+"""Test that the bridge publishes each topic update once to a real Redis server, and all web processes receive it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ pytestmark = pytest.mark.thorough
 
 
 class RedisDeployment:
-    """A bridge, and hubs that receive its topics through Redis."""
+    """A bridge and several hubs that receive its topics through Redis. Each `Hub` stands in for a web process."""
 
     def __init__(self, directory: Path, redis: str, hub_count: int) -> None:
         self.source = FakeTopicSource()
@@ -45,7 +45,7 @@ class RedisDeployment:
         return Result(call.id, {})
 
     async def open(self) -> list[FakeBrowser]:
-        """Start the bridge, and return one browser per hub that is subscribed to the status topic."""
+        """Start the bridge, and return one browser for each hub. Each browser is subscribed to the status topic."""
         await self.server.open()
         browsers = [FakeBrowser() for _ in self.hubs]
         for hub, browser in zip(self.hubs, browsers, strict=True):
@@ -64,7 +64,7 @@ class RedisDeployment:
 
     @property
     def redis_hub_count(self) -> int:
-        """The number of hubs that receive the topic through Redis."""
+        """The number of hubs that receive the status topic through Redis."""
         return sum(
             hub._bridge._redis_subscriber is not None and hub._bridge._redis_subscriber.has_snapshot("status")
             for hub in self.hubs
@@ -132,7 +132,10 @@ async def test_hubs_fall_back_to_bridge_while_redis_is_down(deployment: RedisDep
 
 
 def count_published_deltas(deployment: RedisDeployment, drop: bool = False) -> list[int]:
-    """Return a one-item list that counts published deltas. With ``drop``, they never reach Redis."""
+    """Start counting the deltas that the bridge publishes, and return a list whose only item is the running count.
+
+    If ``drop`` is true, the deltas are discarded instead of being sent to Redis.
+    """
     channel = deployment.server.channel
     counter = [0]
     assert channel is not None

@@ -1,4 +1,7 @@
-"""Test fair sharing of limited capacity: no user can lock out others, even with many logins or from their address."""
+"""Test quotas and fair scheduling.
+
+No user may lock out others, even by signing in many times or by connecting from the same IP address as the others.
+"""
 
 from __future__ import annotations
 
@@ -88,7 +91,7 @@ def test_trim_evicts_slots_above_lowered_user_limit() -> None:
     assert pool.trim() == [] and pool.acquire("more", ann) is None
 
 
-def test_greedy_login_is_evicted_in_favor_of_another_login_with_the_same_name() -> None:
+def test_greedy_login_is_evicted_in_favor_of_another_login_that_shares_its_quota() -> None:
     pool = FairPool[str](1_000, max_per_user=400)
     greedy, student = (Claimant("viewer-0a1b2c", LOCAL_ADDRESS, login=name) for name in ("greedy", "student"))
     fill(pool, greedy, slots_each=400)
@@ -155,7 +158,7 @@ async def test_full_queue_admits_other_users_and_drops_canceled_tickets() -> Non
 
 
 def create_viewers(count: int, start_seconds: float, per_second: float) -> list[Claimant]:
-    """Return the claimants of viewers who open the invite link from one address at a constant rate."""
+    """Return a `Claimant` for each of ``count`` viewers who sign in from one address at a constant rate."""
     return [
         viewers.get_quota_identity(viewers.generate_name(LOCAL_ADDRESS, start_seconds + n / per_second), LOCAL_ADDRESS)
         for n in range(count)
@@ -163,7 +166,7 @@ def create_viewers(count: int, start_seconds: float, per_second: float) -> list[
 
 
 def test_repeated_logins_do_not_evict_the_topics_of_students_at_the_same_address() -> None:
-    """The repeated logins request more topics than the pool allows. Each student needs two topics."""
+    """One client signs in 2,000 times and fills the pool. Each of 300 students must still get two topics."""
     pool = FairPool[tuple[str, int, int]](4_000, max_per_user=400)
     repeat_logins = create_viewers(2_000, 0, 100)
     students = create_viewers(300, 60, 10)
@@ -178,7 +181,7 @@ def test_repeated_logins_do_not_evict_the_topics_of_students_at_the_same_address
 
 
 async def test_repeated_logins_do_not_starve_student_in_queue() -> None:
-    """One client sends a request with each of its 2,000 sessions, and the queue holds 1,000."""
+    """One client signs in 2,000 times and sends one request per login. The queue has room for only 1,000 requests."""
     queue = FairQueue(24, 1_000)
     tickets: list[Ticket] = []
     for claimant in create_viewers(2_000, 0, 100):
@@ -190,4 +193,6 @@ async def test_repeated_logins_do_not_starve_student_in_queue() -> None:
         next(iter(queue._running)).release()
         released_count += 1
     assert released_count < 250
-    assert any(ticket.admitted.done() and ticket.admitted.exception() for ticket in tickets), "no ticket was evicted"
+    assert any(ticket.admitted.done() and ticket.admitted.exception() for ticket in tickets), (
+        "at least one request from the repeated logins must be evicted"
+    )

@@ -1,4 +1,4 @@
-"""A web process uses a bridge only if that bridge enforces the web process's hidden and redacted paths."""
+"""Test that a web process uses a bridge only if the bridge hides and redacts the configured paths."""
 
 from __future__ import annotations
 

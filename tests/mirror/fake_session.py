@@ -67,7 +67,7 @@ class FakeSession(Session):
         return [*data, *children]
 
     def read_error(self, path: str) -> int:
-        """Return ZooKeeper's error code for reading ``path``, or 0."""
+        """Return ZooKeeper's error code for reading ``path``, or 0 if the read would succeed."""
         if path not in self.states:
             return NO_NODE
         return NO_AUTH if path in self.unreadable else 0
@@ -76,7 +76,7 @@ class FakeSession(Session):
         return [name_of(child) for child in self.states if child != path and parent_of(child) == path]
 
     def reply(self, max_count: int = 1_000) -> None:
-        """Answer the pending requests in order."""
+        """Answer up to ``max_count`` pending requests, in order."""
         while self.sent and max_count:
             request, callback = self.sent.pop(0)
             max_count -= 1
@@ -101,7 +101,7 @@ class FakeSession(Session):
     def toggle(self, path: str) -> None:
         """Make one valid change to a znode, and deliver the event.
 
-        A missing znode is created, a znode with children is written to, and a leaf is deleted. Nothing happens if the
+        Create the znode if it is missing, update it if it has children, and delete it otherwise. Do nothing if its
         parent is missing.
         """
         if parent_of(path) not in self.states:

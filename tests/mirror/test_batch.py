@@ -1,4 +1,4 @@
-"""Splitting a batch into requests of limited size."""
+"""Tests for splitting a batch of znode reads into requests of limited size."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Mirror.catch_up` waits for every change that happened before the call."""
+"""Test that `Mirror.catch_up` waits until the in-memory tree reflects every change that was made before the call."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from zkbridge.zookeeper.session import ZooKeeperError
 
 
 async def start_catch_up(mirror: Mirror, session: FakeSession) -> asyncio.Task[None]:
-    """Start a catch-up, and wait until its sync has been sent."""
+    """Run `Mirror.catch_up` in a task, and wait until it has sent its sync request."""
     task = asyncio.create_task(mirror.catch_up())
     await wait_for_requests(session)
     return task
@@ -31,20 +31,20 @@ def live_mirror() -> tuple[FakeSession, Tree, Mirror]:
     return session, tree, mirror
 
 
-async def test_catch_up_waits_for_events_before_sync_reply() -> None:
+async def test_catch_up_processes_events_that_arrive_before_the_sync_reply() -> None:
     session, tree, mirror = live_mirror()
     event = session.put("/a", Znode(czxid=2, mzxid=2))
     task = await start_catch_up(mirror, session)
     session.deliver(event)
     session.reply(1)
     await wait_for_requests(session)
-    assert not task.done() and tree.get("/a") is None, "the sync was answered, but the reread was not"
+    assert not task.done() and tree.get("/a") is None, "catch_up must wait until the changed znode has been reread"
     session.reply()
     await asyncio.wait_for(task, 5)
     assert tree.get("/a") is not None
 
 
-async def test_catch_up_waits_for_running_batch_and_later_events() -> None:
+async def test_catch_up_waits_for_pending_reads_and_later_events() -> None:
     session, tree, mirror = live_mirror()
     session.deliver(session.put("/a", Znode(czxid=2, mzxid=2)))
     await wait_for_requests(session)

@@ -1,4 +1,4 @@
-"""The change log's numbering, limits and last-change index."""
+"""Test how the change log numbers its entries, limits its size, and tracks the last change to each path."""
 
 from __future__ import annotations
 
@@ -41,12 +41,14 @@ def test_entry_is_converted_to_wire_format() -> None:
     assert ChangeLog().append(ChangeEntry("deleted", "/a", 1.0)).zxid == ""
 
 
-def test_last_change_tracks_children_and_drops_deleted_paths() -> None:
+def test_last_change_index_tracks_children_and_drops_deleted_paths() -> None:
     log = ChangeLog()
     log.append(ChangeEntry("created", "/a", 1.0))
     assert log.get_last_change("/a") == (1.0, "created")
     log.append(ChangeEntry("created", "/a/b", 2.0))
-    assert log.get_last_change("/a") == (1.0, "created"), "an immediate first child does not replace the creation"
+    assert log.get_last_change("/a") == (1.0, "created"), (
+        "a child added right after its parent was created must not count as the parent's last change"
+    )
     log.append(ChangeEntry("deleted", "/a/b", 5_000.0))
     assert log.get_last_change("/a") == (5_000.0, "children")
     assert log.get_last_change("/a/b") is None

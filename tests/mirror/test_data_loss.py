@@ -1,4 +1,4 @@
-"""Distinguishing data loss from changes that clients can make."""
+"""Test that data loss, such as a restore from backup, is distinguished from ordinary changes by clients."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from zkbridge.model.znode import Znode
 ZNODE = Znode(czxid=10, mzxid=20, pzxid=10, ctime=1_000, mtime=2_000, version=3)
 
 
-def loss_message(old: Znode | None, new: Znode | None, parent_pzxid: int = 30, path: str = "/p/a") -> str:
+def get_loss_message(old: Znode | None, new: Znode | None, parent_pzxid: int = 30, path: str = "/p/a") -> str:
     problem = detect_data_loss([Difference(path, old, new)], {"/p": Znode(pzxid=parent_pzxid)}.get)
     return "" if problem is None else problem.message
 
@@ -28,7 +28,7 @@ def loss_message(old: Znode | None, new: Znode | None, parent_pzxid: int = 30, p
     ],
 )
 def test_older_or_different_znode_is_data_loss(new: dict[str, int], expected: str) -> None:
-    assert expected in loss_message(ZNODE, msgspec.structs.replace(ZNODE, **new))
+    assert expected in get_loss_message(ZNODE, msgspec.structs.replace(ZNODE, **new))
 
 
 @pytest.mark.parametrize(
@@ -42,19 +42,21 @@ def test_older_or_different_znode_is_data_loss(new: dict[str, int], expected: st
     ],
 )
 def test_client_changes_are_not_data_loss(new: dict[str, int]) -> None:
-    assert loss_message(ZNODE, msgspec.structs.replace(ZNODE, **new)) == ""
-    assert loss_message(None, ZNODE) == ""
+    assert get_loss_message(ZNODE, msgspec.structs.replace(ZNODE, **new)) == ""
+    assert get_loss_message(None, ZNODE) == ""
 
 
 def test_missing_znode_is_data_loss_unless_parent_pzxid_is_newer() -> None:
-    assert loss_message(ZNODE, None, parent_pzxid=11) == ""
-    assert "missing, with no evidence of a deletion" in loss_message(ZNODE, None, parent_pzxid=9)
-    assert loss_message(ZNODE, None, path="/elsewhere/a") == "", "the missing parent is checked instead"
+    assert get_loss_message(ZNODE, None, parent_pzxid=11) == ""
+    assert "missing, with no evidence of a deletion" in get_loss_message(ZNODE, None, parent_pzxid=9)
+    assert get_loss_message(ZNODE, None, path="/elsewhere/a") == "", (
+        "if the parent is also missing, the child must not be reported"
+    )
 
 
 def test_system_znodes_are_ignored() -> None:
-    assert loss_message(ZNODE, msgspec.structs.replace(ZNODE, mtime=9), path="/zookeeper/config") == ""
-    assert loss_message(ZNODE, msgspec.structs.replace(ZNODE, mtime=9), path="/zookeepers") != ""
+    assert get_loss_message(ZNODE, msgspec.structs.replace(ZNODE, mtime=9), path="/zookeeper/config") == ""
+    assert get_loss_message(ZNODE, msgspec.structs.replace(ZNODE, mtime=9), path="/zookeepers") != ""
 
 
 def test_message_names_shallowest_path_and_counts_the_rest() -> None:

@@ -1,4 +1,8 @@
-"""The mirror's ordering guarantees under late replies, reconnects and backlogs."""
+"""Test that the mirror applies changes in order despite late replies, reconnections and backlogs.
+
+The mirror is the in-memory copy of the znode tree. A "walk" is a read of the whole tree. A "gap" is a period during
+which the mirror could not observe changes.
+"""
 
 from __future__ import annotations
 
@@ -93,7 +97,7 @@ async def test_walk_does_not_undo_concurrent_deletion() -> None:
 
 
 async def test_read_is_not_applied_until_stream_has_caught_up() -> None:
-    """The data in a reply can be newer than the reply's zxid, because the server picks the zxid first."""
+    """A reply's data can be newer than its zxid, because the server chooses the zxid before it reads the data."""
     session = FakeSession()
     tree = Tree()
     log = ChangeLog()
@@ -148,7 +152,7 @@ async def test_reconnect_in_stream_mode_leaves_no_gap() -> None:
     stream.deliver(mirror, Transaction(2, 1_000.0, 7, (Write("created", "/a", 0),)))
     await wait_until(lambda: log.last_id)
     session.connect()
-    assert not mirror.is_live, "the stream has not been compared with the new server yet"
+    assert not mirror.is_live, "the mirror must not be live until it has compared the stream with the new server"
     session.reply()
     assert mirror.is_live and mirror.status.uses_transaction_stream
     assert [(change.kind, change.path) for change in log.latest()] == [("created", "/a")]
@@ -255,15 +259,15 @@ async def test_large_backlog_triggers_new_walk() -> None:
     assert [(change.kind, change.path, change.inferred) for change in log.latest(1)] == [("created", "/old", False)]
 
 
-# The steps of a random scenario. A path changes that znode (see `FakeSession.toggle`). "answer" answers one request.
-# "late answer" builds the reply now, but delivers it only at the next answer step.
+# The steps of a random scenario. A step that is a path changes the znode at that path (see `FakeSession.toggle`).
+# "answer" replies to one request. "late answer" builds a reply, which the next "answer" or "late answer" delivers.
 STEPS = ("/a", "/a/b", "/a/b/c", "/a/d", "/e", "answer", "answer", "late answer", "self-check")
 
 
 @settings(max_examples=300, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(steps=st.lists(st.sampled_from(STEPS), max_size=60))
 def test_tree_converges_under_any_interleaving(monkeypatch: pytest.MonkeyPatch, steps: list[str]) -> None:
-    """In addition, the self-check must not report a mismatch for a change whose event arrives late."""
+    """The tree must converge, and the self-check must not mistake a late watch event for a mismatch."""
     monkeypatch.setattr("zkbridge.mirror.mirror.MAX_LOG_ENTRIES", 2)  # A tiny backlog limit forces frequent walks.
     monkeypatch.setattr("zkbridge.mirror.mirror.MIN_BATCH_INTERVAL_SECONDS", 0)
 
@@ -343,7 +347,7 @@ async def test_requests_in_flight_do_not_exceed_limit(round_trip_seconds: float)
 
 
 def reply_until_read(session: FakeSession, path: str) -> None:
-    """Answer everything before the next read of ``path``."""
+    """Answer the pending requests in order, and stop before the first one that reads ``path``."""
     while not isinstance(request := session.sent[0][0], MultiRead) or path not in request.data:
         session.reply(1)
 
@@ -371,7 +375,7 @@ def summarize(log: ChangeLog) -> list[tuple[str, str, str, int, bool]]:
     ]
 
 
-async def test_change_after_gap_is_logged_once_if_read_before_its_event() -> None:
+async def test_change_is_logged_once_if_the_walk_sees_it_before_its_event_is_processed() -> None:
     session, tree, log, _ = create_mirror()
     for path in ("/a", "/b", "/z"):
         session.put(path, Znode(czxid=2, mzxid=2))
@@ -383,7 +387,7 @@ async def test_change_after_gap_is_logged_once_if_read_before_its_event() -> Non
     session.deliver(session.put("/c", Znode(czxid=9, mzxid=9)))
     session.reply(1)
     gap = log.latest()[0]
-    assert (gap.kind, gap.zxid, gap.until) == ("gap", "0x4", "0x6"), "later events are not part of the gap"
+    assert (gap.kind, gap.zxid, gap.until) == ("gap", "0x4", "0x6"), "the gap must not include later events"
     assert tree.get("/a") == Znode(czxid=2, mzxid=7, version=3)
     await wait_for_requests(session)
     session.reply()
@@ -442,7 +446,7 @@ async def test_tree_is_replaced_with_older_state_after_data_loss_is_accepted() -
     session.server_zxid = 9
     session.connect()
     session.reply()
-    assert not mirror.accept_data_loss(), "nothing was lost"
+    assert not mirror.accept_data_loss(), "there must be no data loss to accept yet"
     session.put("/lost", None)
     for is_accepted in (False, True):
         session.disconnect()
@@ -457,10 +461,10 @@ async def test_tree_is_replaced_with_older_state_after_data_loss_is_accepted() -
     session.server_zxid = 3
     session.connect()
     session.reply()
-    assert tree.zxid == 5, "accepting applies only once"
+    assert tree.zxid == 5, "accepting one data loss must not also accept a later one"
 
 
-async def test_failing_observer_does_not_break_mirror() -> None:
+async def test_exception_in_callback_does_not_break_mirror() -> None:
     session = FakeSession()
     tree = Tree()
     log = ChangeLog()

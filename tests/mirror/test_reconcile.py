@@ -1,4 +1,7 @@
-"""Building log entries from events and reads, checked against a model of ZooKeeper."""
+"""Test how change log entries are built from watch events and subsequent reads, using a model of ZooKeeper.
+
+A "gap" is a period during which Zooscope was disconnected and received no watch events.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ PATHS = ("/a", "/a/x", "/a/y", "/b", "/b/x")
 
 
 class FakeZooKeeper:
-    """A minimal ZooKeeper that records its watch events and the true history."""
+    """A minimal model of ZooKeeper that records each operation and the watch event that it triggers."""
 
     def __init__(self) -> None:
         self.zxid = 1
@@ -72,7 +75,7 @@ def test_log_matches_true_history(
     already_read: list[tuple[str, str]],
     rounds: list[tuple[list[tuple[str, str]], list[tuple[str, str]]]],
 ) -> None:
-    """The initial tree includes the operations in ``already_read``, although their events are still pending."""
+    """The initial tree already reflects the operations in ``already_read``, but their watch events arrive later."""
     model = FakeZooKeeper()
     tree = Tree()
     reconciler = Reconciler()
@@ -106,7 +109,7 @@ def test_log_matches_true_history(
 def assert_log_matches(log: list[ChangeEntry], history: list[tuple[str, str, int, int | None]]) -> None:
     """Check that each operation is logged once and in order.
 
-    Its zxid must be the true one if it is marked as certain, and an upper bound otherwise.
+    If an entry's zxid is marked as certain, it must equal the operation's zxid. Otherwise, it must be an upper bound.
     """
     operations: dict[str, list[tuple[str, int, int | None]]] = {}
     for kind, path, zxid, version in history:
@@ -177,7 +180,7 @@ def test_recreated_znode_with_equal_version_is_detected() -> None:
     assert [entry.kind for entry in gap_entries] == ["gap", "deleted", "created"]
 
 
-def test_event_with_zxid_is_certain() -> None:
+def test_zxid_is_certain_if_the_event_includes_it() -> None:
     tree = Tree()
     tree.apply({"/": Znode()})
     events = [WatchEvent("created", "/q", 1.0, 7), WatchEvent("deleted", "/q", 2.0, 8)]
@@ -201,7 +204,7 @@ def test_changes_during_gap_are_marked_as_inferred() -> None:
         Difference("/set", Znode(czxid=1, mzxid=1, version=1), Znode(czxid=1, mzxid=7, version=4)),
     ]
     gap, *entries = infer_gap_entries(ChangeEntry("gap", "/", 5.0, 3, until_zxid=8), differences)
-    assert (gap.zxid, gap.until_zxid) == (3, 9), "the gap is extended to cover all differences"
+    assert (gap.zxid, gap.until_zxid) == (3, 9), "the gap must be extended to cover all differences"
     assert [(item.kind, item.path, item.is_zxid_certain, item.writes) for item in entries] == [
         ("deleted", "/gone", False, 1),
         ("data", "/set", True, 3),

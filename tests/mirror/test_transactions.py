@@ -1,4 +1,4 @@
-"""Applying transactions to a tree, including one that already has some of their changes."""
+"""Tests for applying transactions to the mirrored tree, which may already contain some of their changes."""
 
 from __future__ import annotations
 
@@ -21,9 +21,10 @@ States = dict[str, Znode]
 
 
 def valid_write(states: States, path: str, data_length: int) -> Write | None:
-    """Return a write that the ensemble would accept, or None.
+    """Return a write to ``path`` that ZooKeeper would accept, or None if the write would fail.
 
-    A missing znode is created. An existing one gets new data, or is deleted if ``data_length`` is 0.
+    The write creates the znode if it is missing. Otherwise, it sets the data, or deletes the znode if ``data_length``
+    is 0.
     """
     if path not in states:
         return Write("created", path, 0, b"", acl=OPEN_ACL) if parent_of(path) in states else None
@@ -33,7 +34,10 @@ def valid_write(states: States, path: str, data_length: int) -> Write | None:
 
 
 def build_history(operation_batches: Sequence[Sequence[tuple[str, int]]]) -> tuple[list[Transaction], list[States]]:
-    """Return one transaction per batch of operations, and the tree's states: initially, and after each transaction."""
+    """Turn each batch of operations into a transaction, and return the transactions and the states of the tree.
+
+    The states are the initial state, followed by the state after each transaction.
+    """
     tree = Tree()
     tree.apply({"/": Znode()})
     transactions: list[Transaction] = []
@@ -64,7 +68,7 @@ def test_tree_converges_if_it_already_has_some_streamed_changes(
     transactions, states = build_history(operation_batches)
     stream_start = data.draw(st.integers(0, len(transactions) - 1))
     tree = Tree()
-    # A walk reads each znode at a different time, but always after the stream has started.
+    # Simulate the initial load, which reads each znode at a different time after the transaction stream has started.
     tree.apply({"/": data.draw(st.sampled_from(states[stream_start:]))["/"]})
     for path in PATHS:
         znode = data.draw(st.sampled_from(states[stream_start:])).get(path)
@@ -126,7 +130,7 @@ def test_znode_kinds_are_known_only_up_to_a_stream_gap() -> None:
         return Transaction(zxid, 0, 7, (Write("created", f"/{zxid}", znode_kind="container"),))
 
     buffer.extend([create_container(1)], 1)
-    assert buffer.kinds_known_zxid == 0, "older containers may exist"
+    assert buffer.kinds_known_zxid == 0, "kinds must stay unknown, because older containers may exist"
     buffer.extend([TransactionGap(1, 2, owners={"/2": TTL_OWNER | 5}), create_container(3)], 3)
     assert buffer.kinds_known_zxid == 3 and buffer.with_true_kind("/2", Znode(2, 2)).owner == TTL_OWNER | 5
     buffer.extend([TransactionGap(3, 4), create_container(5)], 5)
@@ -134,7 +138,7 @@ def test_znode_kinds_are_known_only_up_to_a_stream_gap() -> None:
     assert [displayed_kind(Znode(zxid), buffer.kinds_known_zxid) for zxid in (3, 4)] == ["persistent", "unknown"]
 
 
-def test_buffer_tracks_continuous_range() -> None:
+def test_buffer_tracks_its_contiguous_zxid_range() -> None:
     buffer = TransactionBuffer()
     assert not buffer.extend([TransactionGap(0, 3), *(Transaction(zxid, 0) for zxid in (4, 5, 6))], 6)
     assert (buffer.after_zxid, buffer.complete_zxid) == (3, 6)

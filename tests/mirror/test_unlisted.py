@@ -1,4 +1,7 @@
-"""The mirror omits the children of protected znodes, whose ACL denies Zooscope read access."""
+"""Test that the mirror omits the children of protected znodes.
+
+A znode is "protected" if its ACL denies Zooscope read access.
+"""
 
 from __future__ import annotations
 

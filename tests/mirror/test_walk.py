@@ -1,4 +1,4 @@
-"""A walk reads every znode once, in requests with replies of limited size."""
+"""Test that `Walk` reads every znode in the tree once and keeps the size of each reply bounded."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE
 
 Model = dict[str, Znode]
 
-# The size of a znode in a reply, apart from its data.
+# The number of bytes that a znode takes up in a reply, excluding its data.
 REPLY_OVERHEAD_BYTES = 85
 
 
 def build_model(sizes: dict[str, int]) -> Model:
-    """Return a tree with the given data sizes by path, including all ancestors."""
+    """Return a tree that contains the paths in ``sizes`` and their ancestors. ``sizes`` maps paths to data lengths."""
     states: Model = {"/": Znode()}
     for path in sizes:
         while path != "/":
@@ -86,7 +86,9 @@ LARGE_ZNODE_TREES = {
 def test_replies_stay_near_target_size(sizes: dict[str, int]) -> None:
     reply_sizes = run_walk(Walk(), build_model(sizes))
     assert max(reply_sizes) <= 1.1 * TARGET_REPLY_BYTES
-    assert len(reply_sizes) <= 2.5 * sum(reply_sizes) / TARGET_REPLY_BYTES + 40, "replies are too small"
+    assert len(reply_sizes) <= 2.5 * sum(reply_sizes) / TARGET_REPLY_BYTES + 40, (
+        "most replies must be near the target size"
+    )
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -155,7 +157,7 @@ def test_znodes_deleted_during_walk_are_omitted() -> None:
     assert [path for path, _ in tree.walk()] == ["/"]
 
 
-def test_unreadable_znode_is_stored_from_its_stat() -> None:
+def test_unreadable_znode_is_stored_with_only_its_stat() -> None:
     walk = Walk()
     tree = Tree()
     for reply in ([pack(Znode(num_children=2))], [["a", "b"]], [pack(Znode(czxid=1))]):

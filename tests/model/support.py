@@ -9,7 +9,10 @@ from zkbridge.model.observations import Member
 
 @st.composite
 def ensembles(draw: st.DrawFn) -> tuple[Member, ...]:
-    """Generate up to seven servers, half of the time in groups, including observers and zero weights."""
+    """Generate an ensemble of up to seven servers, some of which may be observers.
+
+    About half of the ensembles use hierarchical quorums, in which a server's weight may be zero.
+    """
     size = draw(st.integers(1, 7))
     grouped = draw(st.booleans())
     return tuple(
@@ -26,7 +29,7 @@ def ensembles(draw: st.DrawFn) -> tuple[Member, ...]:
 
 
 def is_quorum(members: tuple[Member, ...], up: frozenset[str]) -> bool:
-    """Reference implementation of ZooKeeper's QuorumMaj and QuorumHierarchical."""
+    """Return whether the servers in ``up`` form a quorum, following ZooKeeper's QuorumMaj and QuorumHierarchical."""
     voting = [member for member in members if member.voter and member.id in up]
     if not any(member.group for member in members):
         return len(voting) > sum(member.voter for member in members) / 2

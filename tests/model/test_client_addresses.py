@@ -1,4 +1,8 @@
-"""Matching servers with client addresses when the configuration has none, or has those of another network."""
+"""Test how Zooscope determines the client address of each server.
+
+The ensemble's configuration may omit client addresses, or list addresses that are valid only in another network.
+A server is "discovered" once it has answered at an address and thereby revealed its ID.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +41,7 @@ def test_discovered_servers_get_the_address_where_they_answered() -> None:
     ]
 
 
-def test_only_remaining_address_is_assigned_to_only_remaining_server() -> None:
+def test_last_unassigned_server_gets_the_last_unassigned_address() -> None:
     members = resolve_members(STATIC, LOCAL, discovered={LOCAL[0]: 1, LOCAL[2]: 3})
     assert addresses(members)[1] == ("127.0.0.1", 23182, "known")
 
@@ -51,7 +55,7 @@ def test_two_undiscovered_servers_remain_unassigned() -> None:
     ]
 
 
-def test_server_alone_on_its_host_gets_that_address() -> None:
+def test_servers_on_separate_hosts_are_matched_by_host_name() -> None:
     config = "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2"
     assert addresses(resolve_members(config, [("c", 31), ("a", 11), ("b", 21)])) == [
         ("a", 11, "known"),
@@ -60,14 +64,14 @@ def test_server_alone_on_its_host_gets_that_address() -> None:
     ]
 
 
-def test_port_of_connect_string_is_guessed_for_hosts_that_it_does_not_list() -> None:
+def test_unlisted_host_is_assumed_to_use_the_port_from_the_connect_string() -> None:
     config = "server.1=a:1:2\nserver.2=b:1:2"
     assert addresses(resolve_members(config, [("a", 2181)])) == [("a", 2181, "known"), ("b", 2181, "guess")]
     assert addresses(resolve_members(config, [("a", 2181)], discovered={("b", 2181): 2}))[1] == ("b", 2181, "known")
     assert addresses(resolve_members(config, [("a", 2181)], discovered={("b", 2181): 7}))[1] == ("b", 0, "nowhere")
 
 
-def test_advertised_addresses_are_guesses_until_servers_are_found() -> None:
+def test_advertised_addresses_are_guesses_until_servers_are_discovered() -> None:
     assert addresses(resolve_members(DOCKER, FORWARDED)) == [(f"zoo{n}", 2181, "guess") for n in (1, 2, 3)]
     assert addresses(resolve_members(DOCKER, FORWARDED[:2], discovered={FORWARDED[0]: 1})) == [
         ("127.0.0.1", 12181, "known"),
@@ -88,7 +92,7 @@ def test_configured_port_is_preferred_to_leftover_address() -> None:
     ]
 
 
-def test_own_host_name_is_preferred_to_load_balancer() -> None:
+def test_server_host_name_is_preferred_to_load_balancer() -> None:
     discovered = {("lb", 2181): 2, ("zoo2", 2181): 2}
     assert addresses(resolve_members(DOCKER, [("lb", 2181)], discovered=discovered))[1] == ("zoo2", 2181, "known")
 

@@ -1,4 +1,4 @@
-"""Parsing connect strings, and resolving the members of a configuration."""
+"""Test parsing connect strings and resolving the ensemble's members from its dynamic configuration."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def test_an_observer_with_several_addresses_has_no_vote(addresses: str) -> None:
     assert parse_config(text).voters == ["1"]
 
 
-def test_members_default_to_connect_string() -> None:
+def test_members_are_taken_from_the_connect_string_if_the_configuration_is_empty() -> None:
     assert resolve_members("", [("a", 1), ("a", 1), ("::1", 2)]) == (Member("a:1", "a", 1), Member("[::1]:2", "::1", 2))
 
 

@@ -1,4 +1,4 @@
-"""`QuorumRule`, checked against ZooKeeper's definition for every subset of servers."""
+"""Test `QuorumRule` by comparing it with a brute-force evaluation of ZooKeeper's definition of a quorum."""
 
 from __future__ import annotations
 
@@ -37,9 +37,9 @@ def test_rule_agrees_with_brute_force(members: tuple[Member, ...], numbers: set[
             rule.critical_servers(up),
         ) == (0, (), 0, ())
         return
-    fatal = next(failed for failed in subsets(up) if not is_quorum(members, up - failed))
-    assert rule.fault_tolerance(up) == len(fatal) - 1
-    assert len(set(rule.smallest_blocking_set(up))) == len(rule.smallest_blocking_set(up)) == len(fatal)
+    blocking_set = next(failed for failed in subsets(up) if not is_quorum(members, up - failed))
+    assert rule.fault_tolerance(up) == len(blocking_set) - 1
+    assert len(set(rule.smallest_blocking_set(up))) == len(rule.smallest_blocking_set(up)) == len(blocking_set)
     assert not is_quorum(members, up - frozenset(rule.smallest_blocking_set(up)))
     assert set(rule.critical_servers(up)) == {server_id for server_id in up if not is_quorum(members, up - {server_id})}
     assert rule.min_quorum_size(up) == len(next(subset for subset in subsets(up) if is_quorum(members, subset)))
@@ -108,13 +108,15 @@ def partitions_between(*pairs: str) -> set[frozenset[str]]:
         ("123", "1", partitions_between("12", "13"), "23"),  # Servers 2 and 3 elect a new leader.
         ("123", "1", partitions_between("12", "13", "23"), ""),
         ("12", "1", partitions_between("12"), ""),
-        ("12345", "1", partitions_between("23", "24", "25", "34", "35", "45"), "12345"),  # All reach the leader.
+        ("12345", "1", partitions_between("23", "24", "25", "34", "35", "45"), "12345"),  # Each can reach the leader.
         ("12345", "", partitions_between("23", "24", "25", "34", "35", "45"), ""),  # No election can succeed.
         ("12345", "1", partitions_between("12", "13", "14"), "2345"),
         ("345", "1", partitions_between(), "345"),
     ],
 )
-def test_largest_connected_set(up: str, leader: str, partitions: set[frozenset[str]], expected: str) -> None:
+def test_largest_connected_set_accounts_for_network_partitions(
+    up: str, leader: str, partitions: set[frozenset[str]], expected: str
+) -> None:
     rule = QuorumRule("12345" if "4" in up else "123")
     connected = rule.largest_connected_set(up, leader, partitions)
     if expected:

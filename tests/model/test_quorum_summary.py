@@ -1,4 +1,4 @@
-"""The textual summary of the quorum."""
+"""Tests for the text that summarizes the state of the quorum."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_summary_of_simple_majority(size: int, up: str, status: str, verdict: st
     assert sentence in " ".join(summary.sentences)
 
 
-def test_summary_mentions_observers_and_servers_not_serving() -> None:
+def test_summary_mentions_observers_and_servers_that_are_not_serving() -> None:
     summary = summarize(majority_members(3, observers=2), "123", serving="12")
     assert "Servers 4 and 5 are observers and have no vote." in summary.sentences
     assert "Server 3 is up but not serving." in summary.sentences

@@ -1,4 +1,7 @@
-"""Finding the subtrees that account for most of a tree's size."""
+"""Tests for finding the subtrees that account for most of a tree's size.
+
+A subtree is "heavy" if it holds at least 1% of the total size, not counting the heavy subtrees within it.
+"""
 
 from __future__ import annotations
 
@@ -14,14 +17,14 @@ def aggregate(own_sizes: dict[str, int]) -> SubtreeSizes:
     return sizes
 
 
-def test_heavy_descendants_do_not_count_toward_their_ancestors() -> None:
+def test_heavy_subtree_does_not_make_its_ancestors_heavy() -> None:
     small = {f"/jobs/{day}": 5 for day in range(100)}
     sizes = aggregate({"/": 1, "/config/app": 300, "/config": 2, **small})
     assert set(sizes.heavy_paths) == {"/config/app", "/jobs"}
     assert sizes.totals["/"] == 803 and sizes.totals["/jobs"] == 500 and sizes.totals["/config"] == 302
 
 
-def test_opposite_changes_cancel_out_in_common_parent() -> None:
+def test_positive_and_negative_sizes_cancel_out_in_the_parent() -> None:
     sizes = aggregate({"/queue/done": 500, "/queue/todo": -500})
     assert sizes.heavy_paths == ["/queue/done"] and sizes.totals["/queue"] == 0
 

@@ -1,4 +1,4 @@
-"""The visibility policy."""
+"""Test the rules that determine whether a znode is readable, hidden, redacted or protected by an ACL."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_deleted_znode_stays_protected_after_its_path_is_reused(visibility: Visi
     assert visibility.access("/reused/child", 21, protected_until) is Access.READABLE
 
 
-def test_with_ancestors_visits_a_deep_chain_once() -> None:
+def test_with_ancestors_is_fast_for_deeply_nested_paths() -> None:
     chain = ["/d" * depth for depth in range(3_000, 0, -1)]
     started = time.thread_time()
     assert with_ancestors(chain[::2]) == {"/", *chain}

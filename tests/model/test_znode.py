@@ -1,4 +1,4 @@
-"""Arithmetic on ZooKeeper's counters, which are signed 32-bit integers that overflow."""
+"""Tests for arithmetic on ZooKeeper's counters, which are signed 32-bit integers and can overflow."""
 
 from __future__ import annotations
 
@@ -21,5 +21,6 @@ def test_version_distance_handles_overflow(version: int, base_version: int, dist
 @pytest.mark.parametrize("created_count", [0, 2, (1 << 30) + 5, INT32_MAX])
 @pytest.mark.parametrize("child_count", [0, 1])
 def test_next_sequence_number_handles_overflow(created_count: int, child_count: int) -> None:
-    cversion = version_distance(2 * created_count - child_count, 0)  # Wrapped to 32 bits, as in the Stat.
+    # Creating or deleting a child increments cversion. version_distance() wraps the total to 32 bits.
+    cversion = version_distance(2 * created_count - child_count, 0)
     assert next_sequence_number(cversion, child_count) == created_count

@@ -1,4 +1,7 @@
-"""Building a history from handmade snapshots and gaps, which are hard to produce with a real server."""
+"""Test building a change history from ZooKeeper snapshots and transactions.
+
+The input is synthetic, because fuzzy snapshots and gaps in the log are hard to produce on demand with a real server.
+"""
 
 from __future__ import annotations
 
@@ -64,11 +67,11 @@ def test_fuzzy_snapshot_does_not_backdate_later_changes() -> None:
         (14, "deleted", None),
     ]
     assert history.list_changes("created") == [(12, "created", b"")]
-    # The snapshot lacks /missed, so the tree is unknown before its deletion.
+    # The snapshot lacks /missed, so the tree can be reconstructed exactly only from the time when /missed was deleted.
     assert history.timeline.exact_ranges == [(get_time(13), get_time(14))]
 
 
-def test_missing_end_of_an_epoch_is_detected_from_the_next_snapshot() -> None:
+def test_gap_at_the_end_of_an_epoch_is_detected_from_the_next_snapshot() -> None:
     first_epoch = {"/kept": make_znode(1), "/gone": make_znode(2)}
     logged = (make_write(EPOCH + 1), make_write(2 * EPOCH + 1))
     assert History({EPOCH: first_epoch, 2 * EPOCH: first_epoch}, *logged).gaps == []
@@ -78,20 +81,20 @@ def test_missing_end_of_an_epoch_is_detected_from_the_next_snapshot() -> None:
     assert history.list_changes("gone") == [(2, "created", b""), (2 * EPOCH, "deleted", None)]
 
 
-def test_gap_after_the_last_snapshot_keeps_the_later_transactions() -> None:
+def test_transactions_after_a_gap_are_kept_even_without_a_later_snapshot() -> None:
     history = History({10: {"/a": make_znode(1)}}, make_write(11), make_write(20, Write("deleted", "/a")))
     assert history.gaps == [(11, 20)]
     assert history.list_changes("a") == [(1, "created", b""), (20, "deleted", None)]
     assert history.timeline.summarize(ReadOverview()).gaps == [(get_time(11), get_time(20) - 1)]
 
 
-def test_close_session_without_paths_deletes_the_ephemerals_of_the_snapshot() -> None:
+def test_close_session_without_a_path_list_deletes_the_ephemerals_found_in_the_snapshot() -> None:
     close = Transaction(11, get_time(11), SESSION, closes_session=True)
     history = History({10: {"/lock": make_znode(1, owner=SESSION)}}, close)
     assert history.list_changes("lock") == [(1, "created", b""), (11, "deleted", None)]
 
 
-def test_segments_cover_the_exact_ranges_without_overlap() -> None:
+def test_segments_cover_the_reconstructable_periods_without_overlap() -> None:
     timeline = Timeline()
     for at_ms in range(2 * FRAMES_PER_SEGMENT):
         timeline.add(at_ms, at_ms, 1, 1)

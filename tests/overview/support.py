@@ -1,4 +1,7 @@
-"""Steps that simulate faults and failovers on a `SimulatedCluster`."""
+"""Helpers that simulate crashes, network partitions and failovers on a `SimulatedCluster`.
+
+A "node" is a client process of the demo lab.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ def heal(
 
 
 def lose_quorum(cluster: SimulatedCluster) -> SimulatedCluster:
-    """Kill the leader, server 2, and 20 seconds later kill its successor, server 3."""
+    """Kill the leader (server 2), wait 20 seconds, and then kill its successor (server 3)."""
     cluster.start_nodes(3)
     cluster.report("server-2", "requested", action="server.kill")
     cluster.report("server-2", "exited", signal=9)

@@ -1,4 +1,8 @@
-"""The ``activity`` topic, which summarizes znode changes as bursts."""
+"""Tests for the ``activity`` topic, which summarizes znode changes as bursts.
+
+A "burst" is a series of changes of one kind in one subtree. An "overload" is a flood of writes that forces the bridge
+to reload the tree. The changes that it finds by reloading are "inferred".
+"""
 
 from __future__ import annotations
 
@@ -36,7 +40,7 @@ def test_changes_in_many_subtrees_are_merged_under_their_top_level_znode(cluster
     assert list_bursts(cluster) == [("created", "/dubbo", 50)]
 
 
-def test_steady_writer_has_one_burst_that_does_not_hide_an_edit(cluster: SimulatedCluster) -> None:
+def test_periodic_writes_form_one_burst_and_an_unrelated_edit_forms_another(cluster: SimulatedCluster) -> None:
     cluster.put("/app/queue/offset", notify=False)
     for _ in range(10):
         cluster.put("/app/queue/offset")
@@ -50,11 +54,11 @@ def test_burst_ends_and_topic_stops_changing_after_idle_timeout(cluster: Simulat
         cluster.put("/app/config/limits")
         cluster.advance(IDLE_TIMEOUT_MS + 1_000)
     assert [(burst.count, burst.ongoing) for burst in cluster.value("activity").bursts.values()] == [(1, False)] * 2
-    stamp = cluster.topics.stamp(parse_topic("activity"))
-    assert cluster.advance(5_000).topics.stamp(parse_topic("activity")) == stamp
+    change_counter = cluster.topics.stamp(parse_topic("activity"))
+    assert cluster.advance(5_000).topics.stamp(parse_topic("activity")) == change_counter
 
 
-def test_burst_of_ephemerals_is_listed_only_from_20_changes(cluster: SimulatedCluster) -> None:
+def test_burst_of_ephemerals_is_not_listed_until_it_has_20_changes(cluster: SimulatedCluster) -> None:
     for number in range(19):
         cluster.put(f"/dubbo/provider-{number}", owner=7)
     assert list_bursts(cluster) == []
@@ -96,7 +100,7 @@ def test_number_of_bursts_is_bounded() -> None:
     assert max((burst.count, burst.path) for burst in bursts) == (1_000 - MAX_BURSTS, "/")
 
 
-def test_hidden_burst_is_not_published_again_when_it_ends() -> None:
+def test_burst_removed_by_retain_does_not_reappear_when_it_ends() -> None:
     tracker = make_tracker("/secret/name", "/public")
     tracker.retain(lambda sources: sources.paths == ["/public"])
     tracker.update(2 * IDLE_TIMEOUT_MS)

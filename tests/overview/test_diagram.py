@@ -1,4 +1,8 @@
-"""The ``diagram`` topic: slots, node states and watches."""
+"""Tests for the ``diagram`` topic, which shows the members of an election or a lock and the watches between them.
+
+A "node" is a client shown in the diagram, not a znode. Its "slot" is its fixed place in the diagram, and its "position"
+is its current place in the queue.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +62,7 @@ def test_nodes_are_ordered_by_join_time_and_keep_their_slot() -> None:
     ]
 
 
-def test_a_process_without_a_candidate_is_starting() -> None:
+def test_node_is_starting_until_it_has_a_candidate_znode() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.start_node("node-2")
     node = cluster.diagram.nodes["node-2"]
@@ -138,7 +142,7 @@ def test_node_without_recent_heartbeats_is_unresponsive() -> None:
     assert cluster.diagram.nodes["node-2"].cause == "partitioned"
 
 
-def test_node_paused_past_its_session_is_dead_until_it_rejoins() -> None:
+def test_node_paused_beyond_its_session_timeout_is_dead_until_it_rejoins() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     request_action(cluster, "node-1", "pause")
     cluster.advance(4300)
@@ -221,7 +225,7 @@ def test_member_loses_its_name_when_its_data_becomes_unreadable() -> None:
     assert all(member.label == "" for member in cluster.value("groups").groups["/election"].members)
 
 
-def test_session_keeps_its_slot_when_a_node_claims_it() -> None:
+def test_session_keeps_its_slot_when_it_is_identified_as_a_lab_node() -> None:
     cluster = SimulatedCluster()
     cluster.probe()
     cluster.put("/election/c_0000000000", owner=0x77)
@@ -272,7 +276,7 @@ def drawn_watches(cluster: SimulatedCluster) -> dict[str, list[str]]:
     }
 
 
-def test_only_watches_that_servers_listed_are_drawn() -> None:
+def test_watches_are_drawn_only_if_a_server_lists_them() -> None:
     """A client can watch any znode, so its position in the queue does not imply a watch."""
     cluster = SimulatedCluster(lab=False)
     first, second, third, _ = create_contenders(cluster, 7, 8, 9, 10)
@@ -285,12 +289,12 @@ def test_only_watches_that_servers_listed_are_drawn() -> None:
     cluster.advance(10_000)
     assert cluster.value("diagram?group=%2Flocks").watches_listed_at == cluster.now - 10_000
     cluster.put(first, b"changed", 7)
-    assert drawn_watches(cluster) == {"0x9": ["0x8"]}, "changing the first znode consumed its watches"
+    assert drawn_watches(cluster) == {"0x9": ["0x8"]}, "changing a znode must remove the watches on it"
     cluster.advance(60_000)
-    assert drawn_watches(cluster) == {}, "the list is too old"
+    assert drawn_watches(cluster) == {}, "watches from an outdated list must not be drawn"
 
 
-def test_traced_watches_override_listed_ones() -> None:
+def test_watches_from_client_traces_override_those_listed_by_servers() -> None:
     """A child watch covers every candidate, and a disconnected client has no watches."""
     cluster = SimulatedCluster(lab=False)
     first, second, _, _ = create_contenders(cluster, 7, 8, 9, 10)
@@ -306,7 +310,7 @@ def test_traced_watches_override_listed_ones() -> None:
     assert [node.traced for node in cluster.value("diagram?group=%2Flocks").nodes.values()] == [False, True, True, True]
 
 
-def test_listed_watches_are_matched_with_the_chroot() -> None:
+def test_chroot_is_applied_to_the_paths_of_listed_watches() -> None:
     cluster = SimulatedCluster(lab=False)
     first, _ = create_contenders(cluster, 7, 8)
     cluster.inputs.watches.send(ListedWatches(cluster.now, cluster.zxid, ({f"/app{first}": [8], first: [7]},), "/app"))
@@ -317,7 +321,9 @@ def test_persistent_first_candidate_blocks_the_election() -> None:
     cluster = SimulatedCluster(lab=False)
     _, persistent, *_ = create_contenders(cluster, 7, 0, 8, 9)
     diagram = cluster.value("diagram?group=%2Flocks")
-    assert (diagram.leader, diagram.next, diagram.blocked_by) == ("0x7", "", ""), "a persistent znode is no successor"
+    assert (diagram.leader, diagram.next, diagram.blocked_by) == ("0x7", "", ""), (
+        "a persistent znode must not be shown as the successor"
+    )
     cluster.delete("/locks/lock-0000000000")
     diagram = cluster.value("diagram?group=%2Flocks")
     assert (diagram.leader, diagram.next, diagram.blocked_by) == ("", "", persistent)
@@ -332,7 +338,7 @@ def test_persistent_first_candidate_blocks_the_election() -> None:
     assert (diagram.leader, diagram.next, diagram.blocked_by) == ("0x8", "0x9", "") and persistent not in diagram.nodes
 
 
-def test_cause_of_departure_is_refined_by_server_evidence() -> None:
+def test_cause_changes_to_session_expired_when_a_probe_confirms_the_expiry() -> None:
     cluster = SimulatedCluster(lab=False)
     first, _ = create_contenders(cluster, 7, 8)
 
@@ -364,7 +370,7 @@ def test_candidate_is_dead_when_its_znode_is_replaced(owner: int) -> None:
     assert diagram.leader == ("0xb" if owner else "")
 
 
-def test_writers_without_readers_are_ordered() -> None:
+def test_read_write_lock_with_only_writers_has_positions() -> None:
     cluster = SimulatedCluster(lab=False)
     for number in range(2):
         cluster.put(f"/rw/write-{number:010d}", owner=number + 7)
@@ -442,7 +448,9 @@ def test_persistent_candidate_is_reported_in_all_topics() -> None:
     cluster.join("node-2")
     cluster.advance(3_000)
     assert list(cluster.diagram.nodes) == ["node-1", persistent, "node-2"]
-    assert persistent not in {lane.id for lane in cluster.value("timeline").lanes}, "only processes have lanes"
+    assert persistent not in {lane.id for lane in cluster.value("timeline").lanes}, (
+        "a persistent znode must not get a lane in the timeline"
+    )
     assert cluster.value(f"znode?path={quote(persistent, safe='')}").summary == (
         "2nd in line in the election at /election. It is not ephemeral, so it remains after its client exits."
     )
@@ -464,7 +472,7 @@ def test_participant_state_follows_the_classroom_topic() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     names = ["ember", "basil"]
     paths = {name: cluster.create_sequential("/class", "c_", name.encode(), 0x500 + n) for n, name in enumerate(names)}
-    last_seen = cluster.now - SESSION_TIMEOUT_MS * 0.8  # The server's connection list lags behind the classroom.
+    last_seen = cluster.now - SESSION_TIMEOUT_MS * 0.8  # The server's heartbeat times lag behind the classroom topic.
     phones = {name: Phone("in", cluster.now, number) for number, name in enumerate(names)}
 
     def states() -> dict[str, tuple[str, str]]:

@@ -1,4 +1,4 @@
-"""A failover's detection time and election time are reported separately."""
+"""Test that the detection time and the election time of a failover are reported separately."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def test_detection_time_is_unknown_if_the_session_was_not_observed() -> None:
     assert "not included" in cluster.headline
 
 
-def test_detection_time_is_bounded_by_the_listed_session_timeout() -> None:
+def test_detection_time_is_bounded_by_the_observed_session_timeout() -> None:
     cluster = start_cluster(PATRONI)
     probe(cluster, ClientConnection(A, "10.0.0.7:1", TIMEOUT_MS, cluster.now))
     probe(cluster.advance(1_000))
@@ -63,7 +63,7 @@ def test_detection_time_is_bounded_by_the_listed_session_timeout() -> None:
 
 @pytest.mark.parametrize("learner_is_first", [True, False])
 @pytest.mark.parametrize("expired", [True, False])
-def test_learner_distinguishes_expiry_from_close(expired: bool, learner_is_first: bool) -> None:
+def test_transaction_stream_distinguishes_session_expiry_from_close(expired: bool, learner_is_first: bool) -> None:
     cluster = start_cluster(PATRONI)
     send_transaction(cluster, opened_timeout_ms=TIMEOUT_MS)
     if learner_is_first:
@@ -91,7 +91,7 @@ def test_resignation_is_not_presented_as_a_crash() -> None:
     assert "crashed" not in cluster.headline
 
 
-def test_failover_across_a_connection_gap_has_no_timing() -> None:
+def test_failover_has_no_timing_if_zooscope_was_disconnected_during_it() -> None:
     cluster = start_cluster(PATRONI)
     end_session(cluster)
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)

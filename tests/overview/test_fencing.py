@@ -1,4 +1,8 @@
-"""The summary and the timeline report writes that the storage rejected because of a stale fencing token."""
+"""Test how the summary and the timeline report a write that was rejected because of a stale fencing token.
+
+In the demo lab, client processes called "nodes" elect a leader, which writes to a storage service. The storage service
+rejects a write if it has already accepted a higher token.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +52,7 @@ def rejoin_with_new_session(cluster: SimulatedCluster) -> None:
 REJECTION = f"The storage rejected node-1's write: fencing token {OLD_ZXID} is lower than node-2's, {NEW_ZXID}"
 
 
-def test_write_rejected_before_the_old_leader_notices_its_expiry_is_reported() -> None:
+def test_rejection_is_reported_if_it_happens_before_the_old_leader_notices_the_expiry() -> None:
     cluster = resume_expired_leader()
     refuse(cluster, "node-1")
     cluster.advance(7)
@@ -63,8 +67,8 @@ def test_write_rejected_before_the_old_leader_notices_its_expiry_is_reported() -
 
 
 @pytest.mark.parametrize("first", ["lost", "refused"])
-def test_write_rejected_after_the_old_leader_notices_its_expiry_is_reported(first: str) -> None:
-    """The timestamps decide the order, regardless of which record the bridge reads first."""
+def test_rejection_is_reported_if_it_happens_after_the_old_leader_notices_the_expiry(first: str) -> None:
+    """Events are ordered by timestamp, regardless of the order in which Zooscope receives them."""
     cluster = resume_expired_leader()
     old_candidate = cluster.candidates["node-1"]
     now = cluster.now
@@ -92,8 +96,8 @@ def test_unknown_token_holder_is_omitted() -> None:
     )
 
 
-def test_partitioned_leader_is_rejected_before_its_link_is_healed() -> None:
-    """The partition does not affect the storage, so the old leader's writes still arrive."""
+def test_write_of_a_partitioned_leader_is_rejected_before_the_partition_heals() -> None:
+    """The old leader is cut off only from ZooKeeper, so its writes still reach the storage service."""
     cluster = SimulatedCluster().start_nodes(3)
     cluster.report("node-1", "fault", fault="f1", action="link.cut", to="ensemble", actor="ada")
     cluster.advance(4_300)
@@ -108,7 +112,7 @@ def test_partitioned_leader_is_rejected_before_its_link_is_healed() -> None:
     assert f"{REJECTION} (3). node-1's link was healed by ada 2.0 s later (4)" in cluster.headline
 
 
-def test_rejection_is_drawn_in_the_writers_lane() -> None:
+def test_rejection_appears_in_the_timeline_lane_of_the_writer() -> None:
     cluster = resume_expired_leader()
     refuse(cluster, "node-1")
     event = next(event for event in cluster.timeline.events.values() if "rejected" in event.label)

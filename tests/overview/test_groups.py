@@ -1,4 +1,4 @@
-"""The ``groups`` topic stays within its size limit."""
+"""Test that the ``groups`` topic stays within its size limit."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Lab nodes in a second election, in which all candidates watch the leader."""
+"""Tests for how the overview shows the herd effect.
+
+The "herd" is a second election in which every candidate watches the leader. The candidates are "nodes", the client
+processes of the demo lab.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ HERD = "/election_herd"
 
 
 def start_herd(cluster: SimulatedCluster, *names: str) -> None:
-    """Let the nodes join in order. All of them watch the first one."""
+    """Add the nodes to the herd in order. The first node becomes the leader, and the others watch it."""
     first = ""
     for name in names:
         cluster.report(name, "spawned", pid=50, group=HERD)
@@ -59,10 +63,10 @@ def test_unregistered_node_leaves_the_registry_diagram() -> None:
     assert set(cluster.diagram.nodes) == before - {"node-2"} != before
 
 
-def test_diagram_follows_the_scenario_group_until_the_reset() -> None:
+def test_diagram_shows_the_scenarios_election_until_the_lab_is_reset() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     cluster.set_scenario_state("running", group=HERD)
-    assert cluster.diagram.group == "/election", "the herd does not exist yet"
+    assert cluster.diagram.group == "/election", "the main election must be shown until the herd exists"
     start_herd(cluster, "node-4", "node-5", "node-6")
     for state in ("running", "holding"):
         cluster.set_scenario_state(state, group=HERD)
@@ -90,7 +94,7 @@ def test_dismissed_herd_node_is_removed() -> None:
 
 
 def test_second_herd_acknowledges_its_own_leader() -> None:
-    """The parent znode is recreated, so the new leader's candidate has the same path as the old one's."""
+    """Recreating the parent resets the sequence numbers, so the old and the new leader's znodes have the same path."""
     cluster = SimulatedCluster().start_nodes(1)
     start_herd(cluster, "node-2", "node-3")
     herd_diagram(cluster)

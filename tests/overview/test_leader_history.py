@@ -1,4 +1,8 @@
-"""Leader terms and missing members, including recreated znodes and connection gaps."""
+"""Tests for tracking the leader terms and the missing members of an application.
+
+A "vacancy" is a period without a leader. It is recorded as a term with an empty leader name. A "gap" is a period in
+which the bridge was disconnected from ZooKeeper.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +65,7 @@ def test_history_is_independent_of_startup_order(order: tuple[str, ...]) -> None
 
 
 def test_new_session_at_the_same_path_starts_a_new_term() -> None:
-    """The znode is replaced in one batch, so there is no vacancy."""
+    """The deletion and the creation arrive in the same batch of changes, so there is no vacancy."""
     cluster = SimulatedCluster(lab=False)
     lock = "/hadoop-ha/ns/ActiveStandbyElectorLock"
     cluster.put(lock, b"\x0a\x03nn1", owner=7)
@@ -72,7 +76,7 @@ def test_new_session_at_the_same_path_starts_a_new_term() -> None:
 
 
 @pytest.mark.parametrize("is_same_leader", [True, False])
-def test_leader_znode_ctime_fills_a_connection_gap(is_same_leader: bool) -> None:
+def test_term_after_a_gap_starts_at_the_ctime_of_the_leader_znode(is_same_leader: bool) -> None:
     cluster = create_patroni(SimulatedCluster(lab=False))
     cluster.put(f"{DB}/leader", b"pg1", owner=1)
     cluster.advance(1_000).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
@@ -85,7 +89,7 @@ def test_leader_znode_ctime_fills_a_connection_gap(is_same_leader: bool) -> None
 
 
 def test_initial_term_start_comes_from_a_non_sequential_leader_znode() -> None:
-    """The ctime of a sequential znode is the time of joining, not of the election."""
+    """The ctime of a sequential znode shows when the candidate joined, not when it became the leader."""
     cluster = SimulatedCluster(lab=False, live=False)
     ephemerals = {**MEMBERS, f"{DB}/leader": 1, "/app/leader/c_0000000001": 3}
     for path, session in {f"{DB}/initialize": 0, **ephemerals}.items():
@@ -98,7 +102,7 @@ def test_initial_term_start_comes_from_a_non_sequential_leader_znode() -> None:
     assert (history[DB][0].since_or_earlier, history["/app/leader"][0].since_or_earlier) == (False, True)
 
 
-def test_ordered_group_starts_an_inferred_term_after_a_gap() -> None:
+def test_sequential_election_starts_a_new_term_after_a_gap() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/app/leader/c_0000000001", b"first", owner=3)
     cluster.advance(1_000).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
@@ -115,7 +119,7 @@ def test_history_is_limited_by_count_and_age() -> None:
         cluster.delete(f"{DB}/leader")
     assert len(get_terms(cluster)) == MAX_TERMS_PER_GROUP
     cluster.now += RETENTION_MS + 1
-    assert [leader_name for leader_name, _, _ in get_terms(cluster)] == [""], "only the open vacancy remains"
+    assert [leader_name for leader_name, _, _ in get_terms(cluster)] == [""], "only the ongoing vacancy must remain"
 
 
 def test_dead_node_does_not_become_leader() -> None:
@@ -143,7 +147,7 @@ def get_missing(cluster: SimulatedCluster) -> list[tuple[str, float | None]]:
     ]
 
 
-def test_member_is_missing_until_its_name_returns() -> None:
+def test_member_is_missing_until_a_member_with_the_same_name_joins() -> None:
     cluster = create_patroni(SimulatedCluster(lab=False))
     cluster.put(f"{DB}/leader", b"pg2", owner=2)
     cluster.advance(1_000).delete(f"{DB}/members/pg1")
@@ -156,7 +160,7 @@ def test_member_is_missing_until_its_name_returns() -> None:
         ["pg1 is missing."],
     )
     cluster.put(f"{DB}/members/pg1", b"{}", owner=3)
-    assert get_missing(cluster) == [], "a new session with the same name counts as a return"
+    assert get_missing(cluster) == [], "a member that rejoins with a new session must no longer be missing"
     cluster.delete(f"{DB}/members/pg1")
     cluster.now += RETENTION_MS + 1
     assert get_missing(cluster) == []
@@ -215,7 +219,7 @@ def test_recreated_application_does_not_inherit_history(deletion: str) -> None:
 
 
 def test_all_missing_members_are_counted() -> None:
-    """The count is not capped at 50, and excludes a leader that appeared before its member znode."""
+    """The count is not capped at 50. A leader is not counted as missing just because its member znode appears late."""
     cluster = SimulatedCluster(lab=False)
     cluster.put(f"{DB}/initialize", b"7")
     cluster.put(f"{DB}/members")
@@ -227,7 +231,7 @@ def test_all_missing_members_are_counted() -> None:
     assert cluster.value("groups").groups[DB].problems == ["60 members are missing."]
 
 
-# A number selects the member, pg1 or pg2. The last two steps apply to the bridge's connection.
+# The number in a step selects the member, pg1 or pg2. "disconnect" and "reconnect" apply to the bridge's connection.
 STEPS = ("elect 1", "elect 2", "resign", "expire 1", "expire 2", "join 1", "join 2", "disconnect", "reconnect")
 
 

@@ -1,4 +1,4 @@
-"""Session states while the ensemble has no leader."""
+"""Test how the sessions of the demo lab's client processes ("nodes") are reported while the ensemble has no leader."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from zkbridge.model.observations import Member, Probe, SessionStatus, format_hex
 
 
 def stop(cluster: SimulatedCluster, node_id: str) -> None:
-    """Stop a node that exits without being able to close its session."""
+    """Simulate stopping a node. The node exits without closing its session."""
     request_action(cluster, node_id, "stop")
     cluster.report(node_id, "stopping")
     cluster.advance(200)
@@ -43,7 +43,7 @@ def test_new_leader_restarts_session_timeouts() -> None:
     assert expires_at is not None
     assert cluster.now + SESSION_TIMEOUT_MS <= expires_at <= cluster.now + SESSION_TIMEOUT_MS + 1_000
     listed = cluster.value("sessions").sessions[format_hex(cluster.sessions["node-2"])]
-    assert (listed.expires_at, listed.expiry) == (expires_at, "estimated"), "the sessions topic must agree"
+    assert (listed.expires_at, listed.expiry) == (expires_at, "estimated"), "the session list must match the diagram"
 
 
 def test_node_is_not_marked_unresponsive_without_a_leader() -> None:
@@ -59,7 +59,7 @@ def test_node_is_not_marked_unresponsive_without_a_leader() -> None:
 
 
 def test_delayed_probe_does_not_mark_a_node_unresponsive() -> None:
-    """An unresponsive server delays the whole round, so the other servers' results are old when they arrive."""
+    """One unresponsive server delays a whole round of probes, so the results from the other servers arrive late."""
     cluster = SimulatedCluster().start_nodes(2)
     probed_at = cluster.now
     sessions = (make_session_seen(cluster.sessions["node-2"], probed_at - 1_200),)
@@ -69,7 +69,7 @@ def test_delayed_probe_does_not_mark_a_node_unresponsive() -> None:
     assert cluster.diagram.nodes["node-2"].state == "alive"
 
 
-def test_most_recent_heartbeat_across_servers_wins() -> None:
+def test_most_recent_heartbeat_is_used_if_several_servers_list_a_session() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     session = cluster.sessions["node-2"]
     recent = (make_session_seen(session, cluster.now),)

@@ -14,7 +14,7 @@ from zkbridge.model.process_log import TIME_LIMIT
 
 
 def reconnect(cluster: SimulatedCluster, process_id: str, server: str = "127.0.0.1:2182") -> None:
-    """Reconnect with the same session."""
+    """Report that a process has reconnected with its existing session."""
     cluster.report(
         process_id,
         "connected",
@@ -79,7 +79,7 @@ def test_short_partition_is_reported_with_the_surviving_session() -> None:
     ("source", "target", "link"),
     [("node-3", "ensemble", "outbound link to"), ("ensemble", "node-3", "inbound link from")],
 )
-def test_one_way_partition_names_its_direction(source: str, target: str, link: str) -> None:
+def test_one_way_partition_is_reported_with_its_direction(source: str, target: str, link: str) -> None:
     cluster = SimulatedCluster().start_nodes(5)
     cluster.probe()
     partition(cluster, source, target, both=False)
@@ -87,7 +87,7 @@ def test_one_way_partition_names_its_direction(source: str, target: str, link: s
     assert cluster.diagram.nodes["node-3"].link == "one-way partition"
 
 
-def test_node_partitioned_from_its_server_reconnects_to_another() -> None:
+def test_reconnection_to_another_server_is_reported_after_a_partial_partition() -> None:
     cluster = SimulatedCluster().start_nodes(5)
     cluster.probe()
     partition(cluster, to="server-2")

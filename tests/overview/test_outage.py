@@ -1,4 +1,7 @@
-"""The summary reports an ensemble outage once, from the server failure to the recovery of the quorum."""
+"""Tests of how the summary describes server failures, the loss of the quorum and its recovery.
+
+In the expected sentences, a number such as "(1)" is a mark that links to the diagram.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,7 @@ def test_only_surviving_sessions_are_reported_as_reconnected() -> None:
     assert any("node-3 learned that its session had expired" in sentence for sentence in cluster.summary)
 
 
-def test_failure_of_the_last_server_does_not_repeat_the_quorum_loss() -> None:
+def test_failure_of_the_last_server_is_not_reported_as_a_new_quorum_loss() -> None:
     cluster = lose_quorum(SimulatedCluster())
     cluster.report("server-1", "exited", signal=9)
     cluster.advance(300)
@@ -51,7 +54,7 @@ def test_failure_of_the_last_server_does_not_repeat_the_quorum_loss() -> None:
 
 
 def test_simultaneous_server_kills_share_one_clause_and_mark() -> None:
-    """The kills stay in one clause even if the quorum briefly appears to be restored."""
+    """The summary reports both kills in one clause, even if the quorum briefly appears to be restored."""
     cluster = SimulatedCluster().start_nodes(5)
     for server in ("1", "2"):
         cluster.report(f"server-{server}", "exited", signal=9)
@@ -71,7 +74,7 @@ def test_simultaneous_server_kills_share_one_clause_and_mark() -> None:
 
 
 @pytest.mark.parametrize("epochs", [(5, 5, 5, 5), (6, 7, 8, 9)])
-def test_leader_that_responds_again_was_elected_only_if_the_epoch_changed(epochs: tuple[int, ...]) -> None:
+def test_returning_leader_is_reported_as_reelected_only_if_the_epoch_changed(epochs: tuple[int, ...]) -> None:
     cluster = SimulatedCluster().start_nodes(3)
     leader = next(f"s{server_id}" for server_id, mode in cluster.modes.items() if mode == "leader")
     for epoch in epochs:

@@ -1,4 +1,7 @@
-"""Events and leader terms across restarts of a simulated bridge, with a real database."""
+"""Test that events and leader terms are restored from a real database when a simulated bridge restarts.
+
+A "term" is the period during which one leader is in charge. The "downtime" is the time between two runs of the bridge.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,7 @@ TOPICS = ("summary", "timeline", "groups")
 
 
 class Run(SimulatedCluster):
-    """One run of a bridge that stores its records in ``directory``. It is disconnected until `go_live`."""
+    """One run of a simulated bridge that stores its records in ``directory``. Call `go_live` to connect it."""
 
     def __init__(self, directory: Path, now: float = START_MS) -> None:
         super().__init__(lab=False, live=False, now=now)
@@ -36,7 +39,7 @@ class Run(SimulatedCluster):
         self.features.overview.persist(self.records, lambda: self.now)
 
     def go_live(self, leader: str = "", elected_at: float = START_MS) -> None:
-        """Read a tree with a Patroni cluster, or without one if there is no ``leader``."""
+        """Simulate connecting to ZooKeeper. If ``leader`` is given, the tree has a Patroni cluster with that leader."""
         if leader:
             self.put(f"{GROUP}/initialize", b"7", notify=False)
             for name, session in SESSIONS.items():
@@ -129,7 +132,7 @@ async def test_records_about_znodes_are_not_shown_until_the_tree_is_read(tmp_pat
     assert third.terms[0] == first.terms[0]
 
 
-async def test_acl_set_during_the_downtime_erases_the_records(tmp_path: Path) -> None:
+async def test_records_are_erased_if_their_znodes_became_unreadable_during_the_downtime(tmp_path: Path) -> None:
     second = await (await run_with_failover(tmp_path)).restart()
     second.tree.apply({"/service": Znode(is_unreadable=True)})
     second.go_live()
@@ -138,7 +141,7 @@ async def test_acl_set_during_the_downtime_erases_the_records(tmp_path: Path) ->
     assert b"pg2" not in read_files(tmp_path) and GROUP.encode() not in read_files(tmp_path)
 
 
-async def test_revocation_after_the_restart_removes_the_records(tmp_path: Path) -> None:
+async def test_records_are_removed_if_their_znodes_become_unreadable_after_the_restart(tmp_path: Path) -> None:
     second = await (await run_with_failover(tmp_path)).restart()
     second.go_live()
     assert "pg2" in second.dump_topics()

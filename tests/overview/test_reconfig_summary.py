@@ -1,4 +1,4 @@
-"""The summary reports reconfigurations together with their effect on the quorum."""
+"""Test that the summary reports ensemble reconfigurations together with their effect on the quorum."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from zkbridge.model.observations import Member, Probe
 
 
 def probe(cluster: SimulatedCluster, epoch: int = 5, **modes: str) -> None:
-    """Probe exactly the servers in ``modes``, such as s4='follower'."""
+    """Simulate probing an ensemble that consists of the servers in ``modes``. For example, s4="leader" is server 4."""
     cluster.last_probe_ms = cluster.now
     cluster.epoch = epoch
     cluster.modes = {server.removeprefix("s"): mode for server, mode in modes.items()}
@@ -54,7 +54,7 @@ def test_membership_changes_report_their_effect_on_the_quorum() -> None:
     assert headlines[0].replace("S", "s", 1) in {event.label for event in cluster.timeline.events.values()}
 
 
-def test_starting_and_adding_a_lab_server_is_one_entry() -> None:
+def test_start_and_join_of_a_new_lab_server_share_one_summary_entry() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     before = len(cluster.summary)
     cluster.report("lab", "requested", action="server.add", actor="operator")
@@ -74,7 +74,7 @@ def test_starting_and_adding_a_lab_server_is_one_entry() -> None:
     assert cluster.ensemble.processes == {} and cluster.value("lab").faults == {}
 
 
-def test_slow_exit_of_a_removed_server_belongs_to_its_removal() -> None:
+def test_late_exit_of_a_removed_server_is_reported_together_with_its_removal() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.report("server-4", "spawned", pid=9)
     probe(cluster, **THREE_VOTERS, s4="follower")
@@ -102,7 +102,7 @@ def test_failed_join_is_reported_as_rolled_back() -> None:
     assert cluster.ensemble.processes == {}
 
 
-def test_removing_the_leader_reports_the_election() -> None:
+def test_election_is_reported_after_the_leader_is_removed() -> None:
     cluster = SimulatedCluster(lab=False).start_nodes(1)
     probe(cluster, s1="follower", s3="looking")
     cluster.now += 1_000

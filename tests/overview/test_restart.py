@@ -1,4 +1,4 @@
-"""After a restart, the bridge reports it and reconstructs earlier events from the lab's records."""
+"""Test that a restarted bridge reports its restart and reconstructs earlier events from the lab's process log."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ SESSIONS = {1: 0x10000000000A001, 2: 0x10000000000A002, 3: 0x10000000000A003}
 
 
 def restart_bridge(**exit_fields: int) -> SimulatedCluster:
-    """Replay a failover from node-1 to node-2, followed by a restart of the bridge, which is not yet connected."""
+    """Simulate a failover from node-1 to node-2, followed by a restart of the bridge.
+
+    In the returned cluster, the new bridge has not connected to ZooKeeper yet.
+    """
     cluster = SimulatedCluster(live=False)
     cluster.report("server-1", "spawned", START_MS - 90_000, pid=1)
     cluster.report("bridge", "spawned", START_MS - 80_000, pid=5)
@@ -50,7 +53,7 @@ def get_span(cluster: SimulatedCluster, lane: str, kind: str) -> Span:
     return match
 
 
-def test_initial_entry_reports_that_the_bridge_was_killed() -> None:
+def test_summary_reports_that_the_bridge_was_killed() -> None:
     cluster = restart_bridge()
     killed = "The bridge was killed (1) and was started again 2.1 s later (2)."
     assert cluster.summary == [f"{killed} Zooscope is connecting to demo."]
@@ -73,13 +76,13 @@ def test_initial_entry_reports_that_the_bridge_was_killed() -> None:
         ({"signal": 11}, "was terminated by signal 11"),
     ],
 )
-def test_initial_entry_reports_how_the_bridge_exited(exit_fields: dict[str, int], phrase: str) -> None:
+def test_summary_reports_how_the_bridge_exited(exit_fields: dict[str, int], phrase: str) -> None:
     assert restart_bridge(**exit_fields).headline.startswith(
         f"The bridge {phrase} (1) and was started again 2.1 s later (2). "
     )
 
 
-def test_initial_entry_reports_an_empty_election() -> None:
+def test_summary_reports_an_election_without_members() -> None:
     cluster = restart_bridge()
     cluster.put("/election", notify=False)
     assert "No members are in /election." in go_live(cluster).headline
@@ -91,7 +94,7 @@ def test_first_start_is_not_reported_as_a_restart() -> None:
     assert cluster.headline == "Zooscope is connecting to demo."
 
 
-def test_gap_spans_from_the_old_bridge_exit_until_the_new_one_is_live() -> None:
+def test_timeline_gap_starts_when_the_old_bridge_exits_and_ends_when_the_new_bridge_is_live() -> None:
     cluster = restart_bridge()
     assert get_span(cluster, "ensemble", "gap").end is None
     go_live(cluster, 2, 3)
@@ -99,7 +102,7 @@ def test_gap_spans_from_the_old_bridge_exit_until_the_new_one_is_live() -> None:
     assert (gap.start, gap.end) == (START_MS - 3_000, START_MS + 400)
 
 
-def test_the_timeline_is_rebuilt_from_the_records() -> None:
+def test_timeline_is_rebuilt_from_the_process_log() -> None:
     cluster = go_live(restart_bridge(), 2, 3).advance(1_000)
     assert cluster.timeline.start == START_MS - 90_000
     labels = {
@@ -136,7 +139,7 @@ def test_the_timeline_is_rebuilt_from_the_records() -> None:
     assert not [item for item in cluster.timeline.events.values() if item.kind in ("created", "deleted", "expired")]
 
 
-def test_spans_of_a_vanished_node_end_at_the_gap() -> None:
+def test_timeline_spans_end_at_the_gap_if_the_node_vanished_during_the_restart() -> None:
     cluster = go_live(restart_bridge(), 3)
     assert get_span(cluster, "node-2", "alive").end == get_span(cluster, "node-2", "leading").end == START_MS - 3_000
     assert get_span(cluster, "node-3", "leading").start == START_MS + 400

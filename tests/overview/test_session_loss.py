@@ -1,4 +1,7 @@
-"""Processes that outlive their session, and failover timing for each kind of fault."""
+"""Test how the overview reports failover times, and processes that keep running after their session has expired.
+
+A "node" is a client process of the demo lab, and "the leader" is the node that has won the lab's election.
+"""
 
 from __future__ import annotations
 
@@ -93,7 +96,7 @@ def test_registry_diagram_omits_election_watches() -> None:
     assert cluster.diagram.nodes["node-2"].fired is not None
 
 
-def test_link_state_has_its_own_timestamp() -> None:
+def test_network_link_state_is_timestamped_separately_from_the_server_state() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     cluster.advance(30_000)
     partition(cluster, "server-1", "server-2")

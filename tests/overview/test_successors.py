@@ -1,4 +1,4 @@
-"""The summary names the correct leader when several nodes fail together."""
+"""Test that the summary names the correct leader when several of the lab's nodes (client processes) fail together."""
 
 from __future__ import annotations
 
@@ -111,7 +111,7 @@ def successor_is_paused_and_resumed(cluster: SimulatedCluster) -> list[str]:
     return latest_entries(cluster)
 
 
-def leader_and_successor_die_during_a_gap(cluster: SimulatedCluster) -> list[str]:
+def leader_and_successor_die_while_zooscope_is_disconnected(cluster: SimulatedCluster) -> list[str]:
     cluster.start_nodes(5).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     kill(cluster, "node-1")
     kill(cluster, "node-2")
@@ -216,7 +216,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         ],
     ),
     (
-        leader_and_successor_die_during_a_gap,
+        leader_and_successor_die_while_zooscope_is_disconnected,
         [
             "node-1 was killed by ada (1), its session ended while Zooscope was disconnected (2), and ZooKeeper "
             "deleted c_0000000000 (3). node-3 now leads /election.",
@@ -234,7 +234,7 @@ def test_only_live_nodes_are_reported_as_leader(
     assert scenario(SimulatedCluster()) == sentences
 
 
-def test_short_term_of_an_external_leader_is_reported_with_its_departure() -> None:
+def test_two_quick_failovers_of_an_external_application_share_one_entry() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.probe()
     for number in range(3):

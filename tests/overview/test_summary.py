@@ -1,8 +1,12 @@
-"""The exact text of the summary for each scenario.
+"""Test the exact text of the summary, which describes recent events in sentences.
 
-Each scenario function drives a simulated cluster and returns its headline, which `SCENARIOS` pairs with the expected
-text. If the function's name ends in ``tree_only``, the nodes do not report their reactions, so the bridge sees only the
-changes to the tree.
+The "headline" is the most prominent entry of the summary. The numbers in parentheses are "marks", which link a clause
+to an element of the diagram. A "node" is a client process of the demo lab, the "bridge" is the process that talks to
+ZooKeeper, and a "gap" is a period during which the bridge was disconnected.
+
+`SCENARIOS` pairs functions with their expected text. Each function simulates some events and returns the resulting
+headline. In functions whose names end in ``tree_only``, the nodes do not report how they react, so the bridge sees only
+the changes to the tree.
 """
 
 from __future__ import annotations
@@ -194,7 +198,7 @@ def resume_long_after_expiry(cluster: SimulatedCluster) -> str:
     return cluster.advance(5000).headline
 
 
-def resume_too_late(cluster: SimulatedCluster) -> str:
+def resume_too_late_to_keep_the_session(cluster: SimulatedCluster) -> str:
     request_action(cluster.start_nodes(3), "node-3", "pause")
     cluster.advance(4000)
     cluster.report("node-3", "requested", action="node.resume")
@@ -296,7 +300,7 @@ def leading_server_killed_and_all_clients_reconnect(cluster: SimulatedCluster) -
     return cluster.headline
 
 
-def bridge_server_killed(cluster: SimulatedCluster) -> str:
+def server_used_by_bridge_killed(cluster: SimulatedCluster) -> str:
     cluster.start_nodes(2).report("server-1", "exited", signal=9)
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.advance(200)
@@ -305,7 +309,7 @@ def bridge_server_killed(cluster: SimulatedCluster) -> str:
     return cluster.advance(10_000).headline
 
 
-def two_servers_killed_including_bridge_server(cluster: SimulatedCluster) -> str:
+def two_servers_killed_including_the_one_used_by_bridge(cluster: SimulatedCluster) -> str:
     cluster.start_nodes(2)
     for server in ("1", "2"):
         cluster.report(f"server-{server}", "requested", action="server.kill")
@@ -360,7 +364,7 @@ def quorum_regained(cluster: SimulatedCluster) -> str:
     return cluster.headline
 
 
-def ensemble_elects(cluster: SimulatedCluster) -> str:
+def ensemble_elects_new_leader(cluster: SimulatedCluster) -> str:
     cluster.start_nodes(2).probe(6, s1="leader", s2="follower")
     return cluster.headline
 
@@ -393,7 +397,7 @@ def deletion_discovered_after_a_gap(cluster: SimulatedCluster) -> str:
     return cluster.headline
 
 
-def died_in_a_gap(cluster: SimulatedCluster) -> str:
+def leader_killed_during_a_gap(cluster: SimulatedCluster) -> str:
     connection_gap(cluster)
     kill(cluster, "node-1")
     cluster.advance(6000)
@@ -439,7 +443,7 @@ def burst(cluster: SimulatedCluster) -> str:
     return cluster.headline
 
 
-def written_while_nodes_start(cluster: SimulatedCluster) -> str:
+def znode_written_while_nodes_start(cluster: SimulatedCluster) -> str:
     """Writes during startup, such as the lab setting the root's ACL, do not replace the initial headline."""
     cluster.probe()
     cluster.start_node("node-1")
@@ -472,7 +476,7 @@ RESULT = (
 
 
 def scenario_during_reset(cluster: SimulatedCluster) -> str:
-    """The result of the last step stays the headline during the reset."""
+    """While the lab is being reset after a scripted scenario, the headline still shows the scenario's last result."""
     cluster.start_nodes(3).set_scenario_state("running")
     assert cluster.headline == "Shown."
     fail_over(cluster)
@@ -495,8 +499,8 @@ def scenario_without_a_quorum(cluster: SimulatedCluster) -> str:
     return cluster.advance(5_000).headline
 
 
-def killed_after_a_scenario(cluster: SimulatedCluster) -> str:
-    """A user kills a node while the scenario is holding its final state."""
+def node_killed_after_a_scenario(cluster: SimulatedCluster) -> str:
+    """A user kills a node after a scripted scenario has finished, but before the lab has been reset."""
     cluster.start_nodes(3).set_scenario_state("running")
     cluster.set_scenario_state("running", "node-1 leads.")
     cluster.advance(5_000)
@@ -512,7 +516,7 @@ def fail_over(cluster: SimulatedCluster) -> None:
     take_over(cluster, "node-2", "node-1")
 
 
-def written_after_a_scenario(cluster: SimulatedCluster) -> str:
+def znode_written_after_a_scenario(cluster: SimulatedCluster) -> str:
     scenario_during_reset(cluster)
     cluster.put("/config")
     return cluster.headline
@@ -647,7 +651,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
         "joined /election as c_0000000005 and n_0000000004 (3), and now watches node-4 (4).",
     ),
     (
-        resume_too_late,
+        resume_too_late_to_keep_the_session,
         "node-3 was paused by ada (1), was resumed 4.0 s later (2), its session expired 2 ms later (3), and "
         "ZooKeeper deleted c_0000000002 and n_0000000001 (4). node-1 still leads /election.",
     ),
@@ -701,12 +705,12 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
         "sessions (3), and server 2 became the ensemble leader, in epoch 6 (4).",
     ),
     (
-        bridge_server_killed,
+        server_used_by_bridge_killed,
         "Server 1 was killed from outside Zooscope (1), Zooscope lost its connection (2), and reconnected "
         "200 ms later (3). No changes were found after reconnecting. Server 2 still leads the ensemble.",
     ),
     (
-        two_servers_killed_including_bridge_server,
+        two_servers_killed_including_the_one_used_by_bridge,
         "Server 1 and server 2 were killed (1), the ensemble lost its quorum (2), server 3 became the ensemble "
         "leader within 8.0 s, in epoch 6 (3), and the quorum was restored after 8.0 s (4).",
     ),
@@ -738,7 +742,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
         "ensemble lost its quorum (3), and the quorum was restored after 12.0 s (4).",
     ),
     (
-        ensemble_elects,
+        ensemble_elects_new_leader,
         "Server 1 became the ensemble leader, in epoch 6 (1).",
     ),
     (
@@ -758,7 +762,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
         "Zooscope found c_0000000001 and n_0000000000 of node-2 deleted (1). node-1 still leads /election.",
     ),
     (
-        died_in_a_gap,
+        leader_killed_during_a_gap,
         "node-1 was killed by ada (1), its session ended while Zooscope was disconnected (2), and ZooKeeper deleted "
         "c_0000000000 (3). node-2 now leads /election.",
     ),
@@ -783,7 +787,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
         "120 znodes were created at and under /tasks (1) and 3 znodes were deleted under /tasks (2).",
     ),
     (
-        written_while_nodes_start,
+        znode_written_while_nodes_start,
         "node-1 leads /election (1); 1 more is in line. 1 member is in /service_registry. The ensemble of 3 servers is "
         "led by server 2 (2).",
     ),
@@ -799,12 +803,12 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     (scenario_during_reset, "node-2 leads (1), after node-1 was killed (2) and not paused."),
     (scenario_without_a_quorum, "With 2 of 3 servers lost, a write is refused."),
     (
-        killed_after_a_scenario,
+        node_killed_after_a_scenario,
         "node-3 was killed by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes "
         "c_0000000002 and 1 more znode.",
     ),
     (
-        written_after_a_scenario,
+        znode_written_after_a_scenario,
         "/config was created (1).",
     ),
     (
@@ -838,7 +842,7 @@ def test_marks_are_numbered_in_reading_order_and_link_to_timeline_events() -> No
     assert entry.end == entry.marks[-1].at
 
 
-def test_scenario_result_is_dated_by_its_events() -> None:
+def test_scenario_result_takes_its_timestamps_from_the_events_it_mentions() -> None:
     cluster = SimulatedCluster()
     cluster.start_nodes(3).set_scenario_state("running")
     fail_over(cluster)
@@ -850,7 +854,7 @@ def test_scenario_result_is_dated_by_its_events() -> None:
     assert (entry.at, entry.end) == (killed_at, elected_at) and elected_at > killed_at + 4_000
 
 
-def test_entry_keeps_its_id_and_marks_while_it_grows() -> None:
+def test_entry_keeps_its_id_and_marks_when_events_are_added() -> None:
     cluster = SimulatedCluster()
     kill_leader_before_expiry(cluster)
     before = cluster.summary_entries[-1]
@@ -930,7 +934,7 @@ def test_initial_entry_shows_the_connection_problem() -> None:
     assert cluster.summary_entries[0].open
 
 
-def test_zooscope_own_writes_are_omitted() -> None:
+def test_writes_made_by_zooscope_are_omitted() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.probe()
     for number in range(2):
@@ -957,7 +961,7 @@ def test_summary_retains_fifty_entries() -> None:
     assert list(value.entries) == value.order
 
 
-def test_replayed_records_create_no_entries() -> None:
+def test_records_from_before_the_bridge_started_create_no_entries() -> None:
     cluster = SimulatedCluster()
     cluster.probe()
     cluster.report("node-1", "spawned", at=cluster.now - 90_000, pid=4)
@@ -981,7 +985,7 @@ def test_handovers_of_different_locks_are_reported_separately() -> None:
     assert "changed holders" not in cluster.headline
 
 
-def test_busy_lock_is_aggregated() -> None:
+def test_frequent_lock_handovers_are_aggregated() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.probe()
     cluster.put("/lock/x-1-0000000000", owner=1)
@@ -1044,7 +1048,7 @@ def test_most_severe_concurrent_incident_is_the_headline() -> None:
     assert "pg1 became the primary of stock" in cluster.summary[-2]
     assert cluster.headline == "pg0's session ended (1). orders has no primary."
 
-    # The application without a leader stays the headline despite newer events elsewhere.
+    # As long as "orders" has no leader, newer events in other applications must not replace it in the headline.
     cluster.put("/service/stock/members/pg2", b"{}", owner=52)
     cluster.advance(5_000)
     assert "orders" in cluster.headline

@@ -1,4 +1,8 @@
-"""The ``timeline`` topic: lanes, events, causes and spans."""
+"""Tests for the ``timeline`` topic.
+
+A "lane" is a row of the timeline, and a "span" is a time interval in a lane. A "node" is a client process of the demo
+lab.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ def lane_events(cluster: SimulatedCluster, lane: str) -> list[TimelineEvent]:
     )
 
 
-def test_lanes_follow_slot_order_and_end_with_the_ensemble() -> None:
+def test_node_lanes_are_ordered_and_precede_the_ensemble_lane() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     assert [(lane.id, lane.name) for lane in cluster.timeline.lanes] == [
         ("node-1", "node-1"),
@@ -30,7 +34,7 @@ def test_lanes_follow_slot_order_and_end_with_the_ensemble() -> None:
     assert [lane.id for lane in cluster.timeline.lanes][-2:] == ["ensemble", "znodes"]
 
 
-def test_a_failover_is_one_chain_of_causes() -> None:
+def test_failover_events_are_linked_to_their_causes() -> None:
     cluster = SimulatedCluster()
     kill_leader(cluster)
     events = cluster.timeline.events
@@ -44,7 +48,7 @@ def test_a_failover_is_one_chain_of_causes() -> None:
     assert chain[2].zxid.startswith("0x5")
 
 
-def test_the_lane_names_who_killed_or_stopped_a_node() -> None:
+def test_event_label_says_who_killed_or_stopped_a_node() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     cluster.report("node-1", "requested", action="node.kill", actor="ann")
     cluster.report("node-1", "exited", pid=1000, signal=9)
@@ -117,8 +121,8 @@ def test_join_is_backdated_to_precede_the_watch() -> None:
     cluster.report("node-2", "joined", at=cluster.now - 7, path=path)
     cluster.report("node-2", "watching", at=cluster.now - 5, path=predecessor)
     created = next(event for event in lane_events(cluster, "node-2") if event.kind == "created")
-    watches = next(event for event in lane_events(cluster, "node-2") if event.label.startswith("now watches"))
-    assert (watches.cause, created.at, watches.delta) == (created.id, watches.at, 0.0)
+    watch_event = next(event for event in lane_events(cluster, "node-2") if event.label.startswith("now watches"))
+    assert (watch_event.cause, created.at, watch_event.delta) == (created.id, watch_event.at, 0.0)
 
 
 def test_initial_ensemble_leader_is_drawn() -> None:
@@ -140,7 +144,7 @@ def test_node_that_joined_during_the_initial_load_has_a_span() -> None:
     assert ("node-1", "alive") in spans and len(cluster.summary) <= entry_count + 1, cluster.summary
 
 
-def test_other_group_has_lanes_named_after_its_znodes() -> None:
+def test_lanes_of_a_non_lab_election_are_named_after_its_znodes() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     for number in range(2):
         cluster.put(f"/election-ann/c_{number:010d}", owner=0x70 + number)

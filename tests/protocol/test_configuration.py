@@ -62,7 +62,7 @@ def test_full_configuration_is_parsed() -> None:
             "/etc/zooscope/bridge.key",
             "/etc/zooscope/bridge.password",
         ),
-        Sasl("DIGEST-MD5", "zooscope", password_env="ZK_PASSWORD"),  # noqa: S106 - names a variable
+        Sasl("DIGEST-MD5", "zooscope", password_env="ZK_PASSWORD"),  # noqa: S106 - a variable name, not a password
         "/etc/zooscope/digest",
         "",
         True,
@@ -83,7 +83,7 @@ EXAMPLES = [
 
 @pytest.mark.parametrize("example", EXAMPLES)
 def test_documentation_examples_are_valid(example: str) -> None:
-    """Some examples show only one subtable, so the connect string is added here."""
+    """Some examples show only a subtable, so this test adds the required connect string if it is missing."""
     document = tomllib.loads(example)
     for cluster in document["clusters"].values():
         cluster.setdefault("zookeeper", "zk")
@@ -142,7 +142,7 @@ def get_parse_error(text: str) -> str:
         ("digest_file = 'a'\ndigest_env = 'B'", "[clusters.a], digest_env: cannot be combined with"),
     ],
 )
-def test_invalid_value_error_names_the_key(line: str, expected_message: str) -> None:
+def test_error_for_invalid_value_includes_the_key(line: str, expected_message: str) -> None:
     host = "" if line.startswith("zookeeper") else "zookeeper = 'zk'\n"
     assert expected_message in get_parse_error(f"[clusters.a]\n{host}{line}")
 
@@ -212,7 +212,7 @@ def test_environment_variables_configure_one_cluster() -> None:
     assert from_variables({}, "Ärger", "/").name == "rger" and from_variables({}, "名", "/").name == "cluster"
 
 
-def test_secret_variables_are_stored_as_references() -> None:
+def test_config_stores_the_names_of_secret_variables_instead_of_their_values() -> None:
     environ = {"ZOOSCOPE_DIGEST": "a:b", "ZOOSCOPE_SASL_PASSWORD": "c"}
     assert from_variables(environ, "a", "/") == Cluster("a", title="a", digest_env="ZOOSCOPE_DIGEST")
     sasl = {"ZOOSCOPE_SASL_MECHANISM": "DIGEST-MD5", "ZOOSCOPE_SASL_USER": "ann"}
@@ -233,7 +233,7 @@ def test_secret_variables_are_stored_as_references() -> None:
         ("ZOOSCOPE_DIGEST_ENV", "a:b"),
     ],
 )
-def test_invalid_variable_error_names_the_variable_but_not_its_value(variable: str, value: str) -> None:
+def test_error_for_invalid_variable_includes_its_name_but_not_its_value(variable: str, value: str) -> None:
     with pytest.raises(ConfigError, match=r"^ZOOSCOPE_\w+: ") as raised:
         from_variables({variable: value}, "a", "/")
     assert variable.rpartition("_")[0] in str(raised.value) and value not in str(raised.value)
@@ -307,7 +307,7 @@ def test_alert_rules_and_receivers_are_parsed() -> None:
         ("kind = 'members'\nbelow = 3\nclear = 2\npath = '/a'", "clear: must be at least the value of below."),
     ],
 )
-def test_invalid_alert_rule_error_names_the_key(lines: str, expected_message: str) -> None:
+def test_error_for_invalid_alert_rule_includes_the_key(lines: str, expected_message: str) -> None:
     assert expected_message in get_parse_error(f"[clusters.a]\nzookeeper = 'zk'\n[clusters.a.alerts.x]\n{lines}")
 
 
@@ -363,14 +363,14 @@ def test_invalid_receiver_or_history_setting_is_rejected(lines: str, expected_me
     assert "s3cret" not in message
 
 
-def test_webhook_url_variable_is_stored_as_reference() -> None:
+def test_config_stores_the_name_of_the_webhook_url_variable() -> None:
     environ = {"ZOOSCOPE_WEBHOOK_URL": "https://h/s3cret", "ZOOSCOPE_HISTORY_DIR": "history"}
     cluster = from_variables(environ, "one", "/here")
     assert cluster.webhook == Webhook(url_env="ZOOSCOPE_WEBHOOK_URL") and cluster.history_dir == "/here/history"
     assert from_variables({}, "one", "/").webhook is None
 
 
-def test_redis_url_variable_is_stored_as_reference() -> None:
+def test_config_stores_the_name_of_the_redis_url_variable() -> None:
     names = ("CA", "CERTIFICATE", "KEY", "REDIS_URL")
     environ = {f"ZOOSCOPE_BRIDGES_{name}": "redis://:s3cret@h" for name in names} | {"ZOOSCOPE_BRIDGES_LISTEN": "h:1"}
     bridges = from_variables(environ, "one", "/").bridges

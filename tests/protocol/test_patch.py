@@ -53,5 +53,5 @@ def test_patching_does_not_modify_its_arguments(old: dict[str, Any], new: dict[s
 
 
 def canonical(value: dict[str, Any]) -> bytes:
-    """Encode with sorted keys. Unlike ``==``, comparing the result distinguishes 1, 1.0 and True."""
+    """Encode ``value`` as JSON with sorted keys. In Python, 1, 1.0 and True are equal, but their encodings differ."""
     return msgspec.json.encode(value, order="deterministic")

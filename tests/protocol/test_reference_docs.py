@@ -1,4 +1,4 @@
-"""Compare the protocol and API references with the code: every message, field, topic, parameter, action and code."""
+"""Test that the reference documentation for the WebSocket protocol and the REST API matches the source code."""
 
 from __future__ import annotations
 
@@ -58,16 +58,18 @@ def test_reference_lists_enum_values_defaults_and_required_fields(name: str) -> 
             assert field in ("op", "type")
             continue
         for value in field_schema.get("enum", []):
-            assert f"`{value}`" in row.group() or value == "", f"{name}.{field} may be {value!r}"
+            assert f"`{value}`" in row.group() or value == "", f"{name}.{field} must list the value {value!r}"
         if "default" in field_schema and field_schema["default"] not in ([], {}):
             assert f"`{msgspec.json.encode(field_schema['default']).decode()}`" in row.group(), (
-                f"default of {name}.{field}"
+                f"the default of {name}.{field} must be documented"
             )
-        assert ("| always |" in row.group()) == (field in DEFINITIONS[name].get("required", [])), f"{name}.{field}"
+        assert ("| always |" in row.group()) == (field in DEFINITIONS[name].get("required", [])), (
+            f"{name}.{field} must be marked 'always' if and only if it is required"
+        )
 
 
 @pytest.mark.parametrize("frame", [Call, Result])
-def test_reference_lists_fields_of_hub_frames(frame: type) -> None:
+def test_reference_lists_fields_of_call_and_result_frames(frame: type) -> None:
     for field in frame.__struct_fields__:  # type: ignore[attr-defined]
         assert f"`{field}`" in SECTIONS[frame.__name__] or f'"{field}"' in SECTIONS[frame.__name__]
 
@@ -118,7 +120,7 @@ def test_reference_matches_close_codes_and_limits() -> None:
 
 
 def test_example_session_follows_the_protocol() -> None:
-    """Every frame decodes, every delta follows its snapshot, and every ack counts the received frames."""
+    """Every frame must decode, deltas must be numbered consecutively, and each ack must count the frames received."""
     received = 0
     values: dict[str, tuple[int, int, Any]] = {}
     for line in re.search(r"```text\n(.*?)```", SECTIONS["Example session"], re.DOTALL).group(1).splitlines():  # type: ignore[union-attr]
@@ -151,7 +153,7 @@ def test_links_point_to_existing_files_and_headings(page: Path) -> None:
 def test_example_client_applies_merge_patches() -> None:
     code = re.search(r"```python\n(.*?)```", SECTIONS["Example client"], re.DOTALL).group(1)  # type: ignore[union-attr]
     scope: dict[str, Any] = {"__name__": "client"}
-    exec(compile(code, "client.py", "exec"), scope)  # noqa: S102 - our own document
+    exec(compile(code, "client.py", "exec"), scope)  # noqa: S102 - The code comes from this project's documentation.
     assert scope["merge"]({"a": 1, "b": {"c": 2, "d": 3}}, {"a": None, "b": {"c": 4}, "e": [5]}) == {
         "b": {"c": 4, "d": 3},
         "e": [5],

@@ -1,4 +1,4 @@
-"""A topic source whose values the test sets."""
+"""A fake source of topics, which are the values that browsers subscribe to."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ class Numbers(Message, frozen=True):
 
 
 class FakeTopicSource:
-    """A topic source whose values the test sets. It counts how often they are computed."""
+    """A topic source that returns values set by the test, and counts the calls to `value`."""
 
     def __init__(self) -> None:
         self.values: dict[str, Numbers | Exception] = {}
@@ -30,7 +30,7 @@ class FakeTopicSource:
 
     def value(self, topic: Topic, now: Ms) -> Message:
         self.compute_count += 1
-        # Computing a list of children takes 10 ms, and any other topic 1 ms.
+        # Simulate 10 ms of CPU time for the ``children`` topic, and 1 ms for any other topic.
         self.cpu_seconds += 0.01 if topic.name == "children" else 0.001
         value = self.values[topic.key]
         if isinstance(value, Exception):
@@ -38,4 +38,5 @@ class FakeTopicSource:
         return value
 
     def stamp(self, topic: Topic) -> int:
+        """Return a counter that increases whenever the topic's value is replaced."""
         return self.stamps.get(topic.key, 0)

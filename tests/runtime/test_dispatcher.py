@@ -1,4 +1,4 @@
-"""Test that the dispatcher enforces the command table before it runs a handler."""
+"""Test that the dispatcher checks each call against the requirements in `calls.COMMANDS` before running a handler."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ async def test_only_mutating_commands_require_allow_changes(allow_changes: bool)
 
 
 @pytest.mark.parametrize("method", ["node.add", "server.kill", "workload.start", "scenario.run", "participant.join"])
-async def test_command_without_handler_requires_a_lab(method: str) -> None:
+async def test_lab_command_without_a_handler_reports_that_there_is_no_lab(method: str) -> None:
     assert await get_problem_code(Dispatcher(allow_changes=True), method) == "no-lab"
 
 

@@ -1,4 +1,7 @@
-"""The stream server, on a real Unix socket."""
+"""Tests for the bridge's WebSocket server, on a real Unix socket.
+
+A "hub" is the client that a web process uses to connect to the bridge. A "snapshot" is the full value of a topic.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,7 @@ def path() -> Iterator[Path]:
 
 
 class ServerHarness:
-    """A server whose topic values the test sets, and whose calls wait for ``gate``."""
+    """A `StreamServer` with topic values that the test sets. Calls block until the ``gate`` event is set."""
 
     def __init__(self, path: Path) -> None:
         self.source = FakeTopicSource()
@@ -84,7 +87,7 @@ async def connect(path: Path) -> ClientConnection:
 
 
 async def receive(connection: ClientConnection, *kinds: str) -> dict[str, Any]:
-    """Return the next frame of one of ``kinds``, or by default the next one that is not a heartbeat."""
+    """Return the next frame whose type is in ``kinds``. If ``kinds`` is empty, skip only heartbeats."""
     async with asyncio.timeout(5):
         while True:
             frame: dict[str, Any] = msgspec.json.decode(await connection.recv())
@@ -147,7 +150,7 @@ async def test_error_names_the_invalid_topic(harness: ServerHarness, path: Path)
 
 
 async def test_error_contains_the_full_key_of_a_long_topic(harness: ServerHarness, path: Path) -> None:
-    """With a truncated key, the hub could not match the error, and its viewers would wait forever."""
+    """If the key were truncated, the hub could not match the error to a subscription. Browsers would wait forever."""
     topic = "znode?path=" + "%2Fa" * 1_000 + "%2F.."
     async with await connect(path) as hub:
         await receive(hub)
@@ -158,7 +161,7 @@ async def test_error_contains_the_full_key_of_a_long_topic(harness: ServerHarnes
 async def test_oversized_frame_closes_the_connection(harness: ServerHarness, path: Path) -> None:
     async with await connect(path) as hub:
         await receive(hub)
-        # A text frame's header that announces an oversized payload is enough.
+        # Send only the header of a text frame. The server must reject the frame based on its declared length.
         hub.transport.write(struct.pack("!BBQI", 0x81, 0xFF, MAX_HUB_FRAME_BYTES + 1, 0))
         with pytest.raises(ConnectionClosed) as closed:
             await receive(hub, "never")
@@ -189,10 +192,10 @@ async def test_calls_are_limited_and_do_not_block_topics(harness: ServerHarness,
         assert sorted(results) == list(range(MAX_CONCURRENT_CALLS))
 
 
-async def test_oversized_response_becomes_a_problem(
+async def test_oversized_response_is_replaced_with_an_error(
     harness: ServerHarness, path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If the response were sent, the hub would close the connection, and all its viewers would lose their topics."""
+    """If the response were sent, the hub would close the connection, and browsers would stop receiving updates."""
     monkeypatch.setattr("zkbridge.runtime.writer.MAX_BRIDGE_FRAME_BYTES", 10)
     async with await connect(path) as hub:
         await hub.send(msgspec.json.encode(Call(1, "node.add", {}, "ann")), text=True)
@@ -202,7 +205,7 @@ async def test_oversized_response_becomes_a_problem(
 async def test_oversized_topic_does_not_affect_other_topics(
     harness: ServerHarness, path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If the frame were sent, the hub would reconnect in a loop, and no viewer would receive anything."""
+    """If the frame were sent, the hub would reconnect in a loop, and no browser would receive anything."""
     monkeypatch.setattr("zkbridge.runtime.writer.MAX_BRIDGE_FRAME_BYTES", 400)
     harness.source.put("ensemble", a=1)
     async with await connect(path) as hub:
@@ -218,7 +221,7 @@ async def test_oversized_topic_does_not_affect_other_topics(
         harness.put(a=3)
         snapshot = await receive(hub, "error", "snapshot", "delta")
         assert (snapshot["type"], snapshot["data"]["numbers"]) == ("snapshot", {"a": 3}), (
-            "a frame that was not sent cannot be patched"
+            "the server must send a snapshot, because the hub never received the previous value"
         )
 
 
@@ -298,7 +301,7 @@ def test_overlong_socket_path_is_rejected(path: Path) -> None:
         bind(path.parent / ("x" * 120))
 
 
-def test_result_carries_the_problem() -> None:
+def test_failed_result_is_serialized_with_its_problem() -> None:
     assert msgspec.json.decode(msgspec.json.encode(Result(1, problem=Problem("unknown", "x")))) == {
         "type": "result",
         "id": 1,

@@ -29,7 +29,7 @@ def test_send_robust_continues_after_a_failure_and_limits_logging(caplog: pytest
     for value in range(100):
         signal.send_robust(value)
     assert len(values) == 100
-    assert len(caplog.records) == 7  # Failures 1, 2, 4, ..., 64.
+    assert len(caplog.records) == 7  # Only failures number 1, 2, 4, ..., 64 are logged.
 
 
 def test_signal_invalidates_only_its_dependents_and_wakes_the_publisher_once() -> None:

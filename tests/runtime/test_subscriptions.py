@@ -1,4 +1,8 @@
-"""Test which frames a hub receives: snapshots, deltas, rate limiting, epochs and fair scheduling."""
+"""Test which frames the bridge sends to a hub, including rate limiting and fair scheduling.
+
+A "topic" is a value that browsers subscribe to, and a "hub" is the part of a web process that subscribes on their
+behalf. A "snapshot" is a frame with the complete value of a topic, and a "delta" is a frame with a change to it.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +46,7 @@ def test_joining_hub_gets_a_snapshot_with_the_current_seq(source: FakeTopicSourc
     assert isinstance(first, Snapshot)
     for _ in range(3):
         subscriptions.join("status")
-    assert subscriptions.step(1001, 1) == ([], 1000 + FRAME_INTERVAL_MS), "simultaneous joins share one snapshot"
+    assert subscriptions.step(1001, 1) == ([], 1000 + FRAME_INTERVAL_MS), "simultaneous joins must share a snapshot"
     assert subscriptions.step(2000, 1) == ([first], None)
     subscriptions.join("status")
     source.put("status", a=2)
@@ -116,7 +120,7 @@ def test_new_epoch_sends_a_snapshot_with_a_higher_seq(source: FakeTopicSource) -
     assert subscriptions.step(2000, 2) == ([], None)
 
 
-def test_second_subscribe_sends_a_fresh_snapshot(source: FakeTopicSource) -> None:
+def test_subscribing_again_sends_a_new_snapshot(source: FakeTopicSource) -> None:
     subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.subscribe("status")
     (first,), _ = subscriptions.step(0, 1)
@@ -186,7 +190,10 @@ def test_invalid_topics_are_rejected(source: FakeTopicSource) -> None:
 
 
 def test_user_with_many_topics_does_not_delay_other_users(source: FakeTopicSource) -> None:
-    """Computing a value takes 1 ms, and a step has time for ten. All topics change constantly, but none may starve."""
+    """No topic may starve, even though all topics change constantly.
+
+    Computing a value takes 1 ms, so each step has time to compute only about ten values.
+    """
     subscriptions = HubSubscriptions(TopicCache(source), lambda: source.cpu_seconds)
     busy_keys = [f"znode?path=%2F{n}" for n in range(200)]
     keys = {key: priority for priority, key in enumerate(busy_keys, 1)} | {"status": 0, "znode?path=%2Fother": 2}
@@ -218,7 +225,8 @@ def test_expensive_topics_do_not_delay_cheap_ones(source: FakeTopicSource) -> No
             source.put(key, a=ms)
         for frame in subscriptions.step(ms, 1)[0]:
             arrival_times[frame.topic].append(ms)
-    warmed_up_at = max(times[0] for times in arrival_times.values())  # By then, the cost of each topic is known.
+    # The scheduler knows the cost of every topic once each topic has been sent.
+    warmed_up_at = max(times[0] for times in arrival_times.values())
     intervals_ms = [
         after - before for before, after in itertools.pairwise(arrival_times[cheap_key]) if before >= warmed_up_at
     ]

@@ -1,4 +1,7 @@
-"""Session churn is counted from transactions or server counters, and is unknown without them."""
+"""Test the measurement of session churn (how many sessions end per minute), and its alert rule.
+
+Churn is computed from transactions or from server counters. If neither source is available, churn is unknown.
+"""
 
 from __future__ import annotations
 
@@ -72,7 +75,7 @@ def test_count_restarts_when_the_server_restarts(cluster: MonitoredCluster) -> N
     assert cluster.value("sessions").churn == SessionChurn(0, complete=False)
 
 
-def test_alert_keeps_firing_when_the_counters_stop(cluster: MonitoredCluster) -> None:
+def test_alert_keeps_firing_when_the_counters_become_unavailable(cluster: MonitoredCluster) -> None:
     poll(cluster, closed=0)
     poll(cluster, closed=250)
     cluster.advance(90_000)

@@ -202,7 +202,7 @@ async def test_rejected_request_is_not_sent_to_a_server(
 
 
 async def test_expire_is_rejected_if_the_session_changed_since_the_preview(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The number of ephemeral znodes alone does not detect replaced znodes or new leader roles."""
+    """Comparing only the number of ephemeral znodes would miss replaced znodes and new leader roles."""
     harness = ExpiryHarness(monkeypatch)
     original = harness.registry.fingerprint
     with_newer_znode = preview_fingerprint([4, 6], [])
@@ -215,7 +215,8 @@ async def test_expire_is_rejected_if_the_session_changed_since_the_preview(monke
         problem = await harness.expect_error(A, ephemeral_count=2, fingerprint=original)
         assert problem.code == "wrong-version" and message in problem.message and "was not expired" in problem.message
     assert harness.attempts == [] and harness.records == []
-    harness.registry.fingerprint = preview_fingerprint([4], [])  # Owning less than in the preview is acceptable.
+    # The request is still valid if the session has only lost znodes since the preview.
+    harness.registry.fingerprint = preview_fingerprint([4], [])
     assert (await harness.expire(A, ephemeral_count=2, fingerprint=original)).ephemeral_count == 2
     assert (await harness.expect_error(B, fingerprint="nonsense")).code == "wrong-version"
 
@@ -233,7 +234,7 @@ async def test_expire_waits_for_the_mirror_before_validating(monkeypatch: pytest
     assert problem.code == "invalid-state" and "was not expired" in problem.message and harness.attempts == []
 
 
-async def test_expire_is_rejected_if_any_path_is_hidden(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_expire_is_always_rejected_if_hidden_paths_are_configured(monkeypatch: pytest.MonkeyPatch) -> None:
     """The error must be the same for all sessions, or it would reveal which ones own hidden znodes."""
     harness = ExpiryHarness(monkeypatch, hidden=PathFilter(["/secret"]))
     assert await harness.expect_error(A) == await harness.expect_error(B) and harness.attempts == []
@@ -265,7 +266,7 @@ async def test_no_other_server_is_tried_if_the_close_may_have_been_sent(monkeypa
     ("home_outcome", "code"),
     [(NoSuchSessionError(), "no-such-session"), (SessionNotClosedError("unreachable"), "not-live")],
 )
-async def test_session_has_ended_only_if_its_own_server_confirms_it(
+async def test_session_is_reported_as_missing_only_if_its_own_server_confirms_it(
     monkeypatch: pytest.MonkeyPatch, home_outcome: SessionNotClosedError, code: str
 ) -> None:
     harness = ExpiryHarness(monkeypatch, NoSuchSessionError(), home_outcome)
@@ -300,14 +301,16 @@ async def test_expire_fails_if_it_cannot_be_recorded_or_there_is_no_quorum(monke
     assert (await harness.expect_error(A)).code == "no-quorum"
 
 
-async def test_unacknowledged_expiry_is_applied_once_the_session_and_its_znodes_are_gone(
+async def test_unacknowledged_expiry_counts_as_applied_once_the_session_and_its_znodes_are_gone(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     harness = ExpiryHarness(monkeypatch)
     request = ResolveExpiryOutcome(id=format_hex(A), at=harness.client.now)
     with pytest.raises(CommandError) as raised:
         await harness.commands.resolve_outcome(request)
-    assert raised.value.problem.code == "invalid-state", "the close may still take effect"
+    assert raised.value.problem.code == "invalid-state", (
+        "there must be no verdict while the close may still take effect"
+    )
     harness.client.now += 11_000
     assert (await harness.commands.resolve_outcome(request)).verdict == "not-applied"
     harness.registry.existing.discard(A)
@@ -333,7 +336,11 @@ async def test_verdict_depends_on_how_completely_servers_list_sessions(
     early_verdict: str,
     late_verdict: str,
 ) -> None:
-    """The late verdict applies once the close can no longer take effect. An empty verdict means "try again"."""
+    """The verdict says whether an unacknowledged request to close a session was applied.
+
+    ``early_verdict`` is expected while the request may still take effect, and ``late_verdict`` afterward. An empty
+    string means that the command fails because it cannot give a verdict yet.
+    """
     harness = ExpiryHarness(monkeypatch)
     harness.registry.coverage = coverage
     harness.registry.existing.discard(A)
@@ -365,7 +372,7 @@ def watch_commands(watchers: dict[str, list[int]], hosts: str = "a:1", hidden: P
 async def test_watches_are_listed_by_znode_and_by_session() -> None:
     result = await watch_commands({"/b": [A], "/a": [B, A, A]}).read(ReadWatches())
     assert list(result.paths) == ["/a", "/b"] and result.paths["/a"].sessions == [format_hex(A), format_hex(B)]
-    assert list(result.sessions) == [format_hex(A), format_hex(B)], "named sessions come first"
+    assert list(result.sessions) == [format_hex(A), format_hex(B)], "named sessions must come first"
     assert result.sessions[format_hex(A)].name == "name 1"
     assert (result.znodes, result.watchers, result.watches) == (2, 2, 3)
     assert [server.problem for server in result.servers] == ["", "Not allowed."]
@@ -406,4 +413,4 @@ async def test_large_watch_list_is_truncated_and_does_not_block_the_event_loop()
     (watch_count,) = {entry.count for entry in result.sessions.values()}
     assert watch_count == 1_200 and all(len(entry.paths) <= MAX_ITEMS_PER_ENTRY for entry in result.sessions.values())
     assert len(msgspec.json.encode(result)) < 1_500_000
-    assert max(stalls) < 0.2, "the event loop was blocked"
+    assert max(stalls) < 0.2, "the event loop must not be blocked"

@@ -99,7 +99,7 @@ def test_expiry_time_is_reported_by_the_leader_or_estimated() -> None:
     )
     tracked = RegistryHarness().poll([(A, START_MS - 500)]).sessions[A]
     assert (tracked.expires_at, tracked.is_expiry_exact) == (START_MS + 4_000, False), (
-        "last contact plus timeout, rounded up to a tick"
+        "the estimate must be the last contact plus the timeout, rounded up to a tick"
     )
     assert (
         RegistryHarness().poll([(A, START_MS)], expiries={A: START_MS + 1}, has_quorum=False).sessions[A].expires_at
@@ -112,7 +112,7 @@ def test_disconnected_session_stays_listed() -> None:
     harness.poll([(A, START_MS), (B, START_MS)], owners=(B,), expiries={A: START_MS + 4_000, B: START_MS + 4_000})
     registry = harness.wait(1_000).poll([], owners=(B,), expiries={A: START_MS + 4_000, B: START_MS + 4_000})
     assert registry.sessions[A].connected is False and registry.sessions[B].connected is False
-    assert registry.sessions[A].last_seen_at == START_MS, "the last contact is retained"
+    assert registry.sessions[A].last_seen_at == START_MS, "the time of the last contact must be retained"
 
 
 @pytest.mark.parametrize(
@@ -124,7 +124,7 @@ def test_disconnected_session_stays_listed() -> None:
         (-3_500.0, True, (), "expired"),
         # The session was inactive for one ping interval plus one polling round, which is too short to expire.
         (-1_700.0, True, (), "closed"),
-        # Without the leader's list or ephemeral znodes, nothing shows whether the session still exists.
+        # The leader lists no expiry times and the session owns no ephemeral znodes, so the session may still exist.
         (900.0, False, (), "disconnected"),
         # The session's ephemeral znodes were deleted.
         (900.0, False, (A,), "closed"),
@@ -167,15 +167,17 @@ def test_later_close_is_not_attributed_to_a_failed_expiry_request() -> None:
     assert (ended.cause, ended.actor) == ("closed", "")
 
 
-def test_sessions_do_not_end_when_their_server_stops_listing_them() -> None:
+def test_sessions_do_not_end_when_their_server_can_no_longer_list_sessions() -> None:
     harness = RegistryHarness()
     harness.poll([(A, START_MS)])
     registry = harness.wait(1_000).poll([], lists_sessions=False)
-    assert registry.sessions[A].connected is True, "the last report stays valid for a while"
+    assert registry.sessions[A].connected is True, "the last report must stay valid for MAX_REPORT_AGE_MS"
     registry = harness.wait(MAX_REPORT_AGE_MS + 1).poll([], lists_sessions=False)
     assert registry.sessions[A].connected is None and not registry.lists_connections and registry.missing
     registry = harness.wait(SESSION_TIMEOUT_MS + 2 * MAX_REPORT_AGE_MS).poll([], lists_sessions=False)
-    assert A not in registry.sessions and A not in registry.ended, "there is no evidence that it ended"
+    assert A not in registry.sessions and A not in registry.ended, (
+        "a session must not be reported as ended without evidence"
+    )
 
 
 def test_no_expiry_is_estimated_if_a_server_does_not_list_sessions() -> None:
@@ -294,7 +296,7 @@ def test_list_is_sorted_filtered_and_paged() -> None:
             cluster.put(f"/other/{number}", owner=A + number)
     cluster.advance(500)
     names = [session_list(cluster).sessions[hex_id].name for hex_id in session_list(cluster).order]
-    assert names == [f"host-{number}" for number in range(12)], "host-9 sorts before host-10"
+    assert names == [f"host-{number}" for number in range(12)], "host-9 must sort before host-10"
     assert session_list(cluster, "sessions?order=ephemeral_count&limit=4").order == [
         format_hex(A + n) for n in (0, 3, 6, 9)
     ]
@@ -349,7 +351,7 @@ def test_fingerprint_detects_new_ephemerals_and_leader_roles() -> None:
     cluster.advance(500)
     assert "leader roles have changed" in describe_fingerprint_change(
         original, expiry_preview(cluster, B).fingerprint
-    ), "B has become the leader, although it owns the same znodes"
+    ), "becoming the leader must count as a change, even though B owns the same znodes"
     original = expiry_preview(cluster, B).fingerprint
     cluster.put("/mine", owner=B)
     cluster.advance(500)
@@ -358,12 +360,12 @@ def test_fingerprint_detects_new_ephemerals_and_leader_roles() -> None:
     cluster.delete("/mine")
     cluster.advance(500)
     assert describe_fingerprint_change(newer, expiry_preview(cluster, B).fingerprint) == "", (
-        "owning less is not a change"
+        "deleting an ephemeral znode must not count as a change"
     )
     cluster.put("/other", owner=B)
     cluster.advance(500)
     assert "created ephemeral znodes" in describe_fingerprint_change(newer, expiry_preview(cluster, B).fingerprint), (
-        "the count is the same, but a znode is new"
+        "a new ephemeral znode must count as a change, even if the number of znodes is the same"
     )
 
 
@@ -429,7 +431,7 @@ def test_expiry_of_a_paused_node_is_attributed_to_the_user() -> None:
     )
 
 
-def test_much_later_expiry_is_not_attributed_to_the_user() -> None:
+def test_expiry_long_after_the_request_is_not_attributed_to_the_user() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     cluster.report(
         "lab", "requested", action="session.expire", actor="ann", session=format_hex(cluster.sessions["node-1"])
@@ -475,7 +477,7 @@ def test_timeline_is_updated_when_polling_reveals_the_end_cause() -> None:
 
 
 def test_request_rate_is_averaged_over_a_window() -> None:
-    """``cons`` is polled every 2.5 s, so some samples are repeats."""
+    """``cons`` is polled only every 2.5 s, so some samples repeat the previous count."""
     rate = RequestRate("1", since=START_MS, start_count=1_000, last_count=1_000)
     for second, count in ((1, 1_000), (2, 1_250), (5, 1_250)):
         rate.update(count, START_MS + second * 1_000)
@@ -483,12 +485,12 @@ def test_request_rate_is_averaged_over_a_window() -> None:
     rate.update(1_600, START_MS + 6_000)
     assert rate.per_second == 100
     rate.update(1_600, START_MS + 12_000)
-    assert rate.per_second == 100, "the sample may be a repeat"
+    assert rate.per_second == 100, "the rate must not drop to zero while the sample could still be a repeat"
     rate.update(1_600, START_MS + 16_000)
     assert rate.per_second == 0
 
 
-def test_watch_count_is_known_only_for_sessions_covered_by_the_snapshot() -> None:
+def test_watch_count_is_known_only_for_sessions_that_were_included_in_the_count() -> None:
     counts = WatchCounts(START_MS, frozenset("1"), {A: 3})
     tracked = [
         TrackedSession(A, server="1"),

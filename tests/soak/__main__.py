@@ -1,6 +1,7 @@
-"""`make soak SECONDS=600 SEED=7` runs the soak test. The same seed gives the same fault schedule.
+"""Run the long soak test, for example with `make soak SECONDS=600 SEED=7`.
 
-With `FOLLOW=1`, the bridge follows the transaction stream. Otherwise it uses watches.
+The same seed gives the same schedule of faults. By default, the bridge (the process that talks to ZooKeeper) uses
+watches to track changes. With `FOLLOW=1`, it follows the leader's transaction stream instead.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from tests.support import latency_targets
 
 
 async def soak(seconds: float, seed: int, rate: float, follow: bool) -> bool:
-    """Return whether all invariants held. If not, keep the logs and the servers' data."""
+    """Run the soak test and return whether it passed. After a failure, the logs and the servers' data are kept."""
     directory = Path(tempfile.mkdtemp(prefix="zooscope-soak-"))
     ensemble = create_ensemble(directory, 3)
     try:

@@ -2,11 +2,13 @@
 
     python -m tests.soak.bridge HOSTS SOCKET DUMP [--drop N] [--no-self-check] [--history-dir DIRECTORY]
 
-SIGUSR1 writes the state to DUMP. SIGUSR2 enables the self-check. SIGHUP shifts the clock: one hour ahead, then one hour
-behind, then back to normal. ``--drop N`` drops every Nth watch event. With ``--history-dir``, the bridge records the
-transaction stream, and ``--drop N`` drops transactions instead.
+SIGUSR1 writes the state to the file DUMP. SIGUSR2 enables the self-check, which compares the mirrored tree with
+ZooKeeper. Successive SIGHUPs set the clock one hour ahead, one hour behind, and back to the real time.
 
-The change log is copied to a journal in the directory of DUMP (see `tests.soak.change_log`).
+``--drop N`` drops every Nth watch event. With ``--history-dir``, the bridge records the transaction stream, and
+``--drop N`` drops transactions instead.
+
+The change log is copied to a journal file in the same directory as DUMP (see `tests.soak.change_log`).
 """
 
 from __future__ import annotations
@@ -44,7 +46,7 @@ from zkbridge.zookeeper.session import SessionListener
 class Dump(msgspec.Struct):
     """The state of a bridge, and the resources that it uses."""
 
-    # Whether the mirror has no reads pending.
+    # True if the mirror is live and has applied everything that it has received.
     settled: bool
     # Whether both the tree and the history are updated from the transaction stream.
     uses_transaction_stream: bool
@@ -143,7 +145,8 @@ class BridgeInstrumentation:
         original_check = self._mirror.check_requested
 
         async def check(paths: set[str]) -> bool:
-            # Subscribed znodes are reread every few seconds, which would repair the lost events.
+            # The bridge rereads subscribed znodes every few seconds, which would hide the effect of dropped events.
+            # Suspend these reads along with the self-check.
             return await original_check(paths) if self._self_check_enabled.is_set() else True
 
         self._mirror.check_requested = check  # type: ignore[method-assign]
@@ -196,7 +199,7 @@ def main() -> None:
         config = BridgeConfig("soak", args.socket, connection_config, history=HistoryConfig(args.history, 1 << 30))
         bridge = Bridge(config, clock=clock)
         connection = bridge.services.connection
-        # Like the lab's bridge, always resume the transaction stream, however long the bridge was down.
+        # Like the lab's bridge, always resume the transaction stream, no matter how long the bridge was down.
         connection.resumes_stream = True
         if connection.learner is not None:
             connection.learner._max_replay_seconds = math.inf

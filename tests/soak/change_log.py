@@ -1,8 +1,9 @@
-"""The change log of each run of the bridge, as a client receives it and as the bridge wrote it.
+"""Collect and check the change log of each bridge process during a soak test.
 
-The `changes` topic promises only the newest entries, so a client that is disconnected or slow misses some. The
-instrumented bridge therefore also appends every entry to a *journal* file. The client's entries must agree with the
-journal, which supplies the rest. How much of the log is checked then does not depend on the speed of the machine.
+The `changes` topic contains only the newest entries, so a slow or disconnected client misses some. The instrumented
+bridge therefore also appends every entry to a *journal* file. The entries that the client received are compared with
+the journal, and the entries that it missed are copied from the journal. This way, the whole log is checked even on a
+slow machine.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ class BridgeRun:
     """The change log of one bridge process.
 
     Attributes:
-        ended: Whether the process was killed, in which case its log can stop before the last write.
+        ended: Whether the process was killed. If so, its log may be missing the most recent writes.
         entries: Maps change IDs to log entries.
     """
 
@@ -56,7 +57,7 @@ class ChangeLogCollector:
         self.runs.append(BridgeRun(name))
 
     def add(self, value: dict[str, Any], updated_ids: Iterable[str]) -> None:
-        """Check a value of the topic, and store the entries that its snapshot or patch contained."""
+        """Check the topic's current value, and store the entries listed in ``updated_ids``."""
         run = self.runs[-1]
         changes = value["changes"]
         newest_ids = range(1, value["last"] + 1)[-TOPIC_LIMIT:]
@@ -74,13 +75,17 @@ class ChangeLogCollector:
             run.entries[number] = entry
 
     def merge_journals(self, directory: Path) -> None:
-        """Compare the received entries with the journals in ``directory``, and add those that the client missed."""
+        """Compare the received entries with the journals in ``directory``, and add any missing entries."""
         for run in self.runs:
             for entry in _read_journal(get_journal_path(directory, run.name)):
                 self._check_unchanged(run, entry, run.entries.setdefault(entry["id"], entry))
 
     def _check_unchanged(self, run: BridgeRun, earlier: Entry, later: Entry) -> None:
-        """Check that the entries differ only in what can be added later: names, the author and an exact zxid."""
+        """Record a violation if two copies of an entry differ.
+
+        The bridge may fill in some details after logging a change, so these are ignored: the writing session, the
+        names of that session and of the owner, and the zxid if it was uncertain.
+        """
         mutable_fields = {"session", "session_name", "owner_name"}
         if not earlier.get("certain", True):
             mutable_fields |= {"zxid", "certain"}

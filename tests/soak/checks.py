@@ -25,7 +25,7 @@ from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import Znode, join, name_of, parent_of
 
 MAX_ZXID = 1 << 62
-# How much memory and the tree may grow between the two measurements.
+# The factor by which memory usage and the tree's size may grow between the end of the warmup and the end of the run.
 MAX_GROWTH_RATIO = 1.1
 _CHANGE_KINDS = ("created", "data", "deleted")
 
@@ -52,12 +52,12 @@ def check_all_children(reference: Mapping[str, Znode], rows_by_parent: Mapping[s
 
 
 def _kind(row: Mapping[str, Any]) -> str:
-    """Treat 'unknown' as persistent, which is how clients see containers and TTL znodes."""
+    """Return the row's kind. Treat 'unknown' as persistent, as servers do for containers and TTL znodes."""
     return "persistent" if row["kind"] == "unknown" else str(row["kind"])
 
 
 def check_children(reference: Mapping[str, Znode], rows_by_parent: Mapping[str, Sequence[dict[str, Any]]]) -> list[str]:
-    """Check the 'children' topic of some parents. ``rows_by_parent`` maps each of them to its rows, sorted by name."""
+    """Check the 'children' topic of some parents. ``rows_by_parent`` maps each parent to its rows, sorted by name."""
     violations = []
     children: dict[str, list[str]] = defaultdict(list)
     for path in reference:
@@ -113,7 +113,7 @@ class MemoryUsage(NamedTuple):
 
 
 def check_memory(warm: MemoryUsage, now: MemoryUsage) -> list[str]:
-    """Check that memory usage has not grown since the warmup. The tree must have about the same size as then."""
+    """Check that memory usage has not grown since the warmup. The tree must still be about the same size."""
     if not warm.znodes / MAX_GROWTH_RATIO <= now.znodes <= warm.znodes * MAX_GROWTH_RATIO:
         return [f"invalid run: the tree had {warm.znodes} znodes when memory was measured, now it has {now.znodes}"]
     return [
@@ -157,7 +157,7 @@ def check_record(ops: Sequence[Op], logged: Sequence[Op]) -> list[str]:
 
 
 def check_history(recorded: Sequence[Op], logged: Sequence[Op]) -> list[str]:
-    """Check that the history has each committed change exactly once and in order, and nothing else."""
+    """Check that the history contains exactly the committed changes, in order and without duplicates."""
     expected = [op for op in logged if op.certain]
     uncertain = {(op.kind, op.path, op.zxid) for op in logged if not op.certain}
     recorded = [op for op in recorded if (op.kind, op.path, op.zxid) not in uncertain]
@@ -175,14 +175,17 @@ def is_writer_path(path: str) -> bool:
 
 
 def is_transactional_path(path: str) -> bool:
-    """Exclude `/zookeeper`, because each server writes its `config` znode without a transaction."""
+    """Return False under `/zookeeper`, because each server writes `/zookeeper/config` without a transaction."""
     return not path.startswith("/zookeeper")
 
 
 def check_log(
     runs: Sequence[BridgeRun], ops: Sequence[Op], covers: Callable[[str], bool] = is_writer_path
 ) -> list[str]:
-    """Check the change log against the committed ``ops``. ``covers`` selects the paths for which they are complete."""
+    """Check the change log against the committed ``ops``.
+
+    ``covers`` returns True for a path if ``ops`` includes every change to that path.
+    """
     violations: list[str] = []
     record = _OpIndex(ops, covers)
     for run in runs:
@@ -204,7 +207,10 @@ def check_log(
 
 
 class _OpIndex:
-    """Committed changes, indexed by path and zxid. ``covers`` selects the paths for which they are complete."""
+    """Committed changes, indexed by path and zxid.
+
+    ``covers`` returns True for a path if the index includes every change to that path.
+    """
 
     def __init__(self, ops: Sequence[Op], covers: Callable[[str], bool]) -> None:
         self.covers = covers
@@ -242,7 +248,7 @@ class _OpIndex:
 class _LoggedChange(NamedTuple):
     """One write in the change log.
 
-    A log entry can combine several writes. It has the zxid and the version of only the last one.
+    A log entry can combine several writes. Such an entry records only the zxid and the version of the last write.
     """
 
     kind: str
@@ -275,8 +281,8 @@ def _is_prefix_of(logged: Sequence[_LoggedChange], ops: Sequence[Op]) -> bool:
 class _Segment:
     """The part of the change log between two gaps.
 
-    It must contain all changes from zxid ``low`` to ``high``. It may also contain changes from the adjacent gaps, which
-    extend that range to ``min_zxid`` and ``max_zxid``.
+    A segment must contain all changes from zxid ``low`` to ``high``. It may also contain changes that happened during
+    the adjacent gaps. ``min_zxid`` and ``max_zxid`` are the bounds of that wider range.
     """
 
     def __init__(self, run: BridgeRun, min_zxid: int, low: int) -> None:
@@ -288,7 +294,7 @@ class _Segment:
         self.entries: list[dict[str, Any]] = []
 
     def observed(self) -> list[dict[str, Any]]:
-        """Return the changes that the bridge observed directly, as opposed to inferring them after a gap."""
+        """Return the changes that the bridge observed directly, excluding those that it inferred after a gap."""
         return [entry for entry in self.entries if not entry.get("inferred", False) and entry["kind"] in _CHANGE_KINDS]
 
     def check_order(self) -> list[str]:

@@ -1,4 +1,7 @@
-"""The faults of the soak test and their schedule. Each is injected, observed through a client, and repaired."""
+"""Fault injection for the soak test: crashes, pauses, network partitions and clock changes.
+
+For each fault, the injector causes the failure, checks what a WebSocket client sees, and then repairs the failure.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ class FaultInjector:
         proxies: The proxy between the bridge and each server, by server ID.
         client: A client that subscribes to the status and ensemble topics.
         outage_seconds: The minimum duration of the next quorum loss.
-        downtime_seconds: The total time for which the faults have left the ensemble without a leader.
+        downtime_seconds: The total time that the ensemble has spent without a leader because of the faults.
     """
 
     def __init__(
@@ -45,14 +48,14 @@ class FaultInjector:
         self.violations: list[str] = []
 
     async def reset_connections(self, rng: random.Random) -> None:
-        """Reset the bridge's connection repeatedly. Some resets happen while it is still reading the tree."""
+        """Reset the bridge's connection repeatedly. Some resets happen while the bridge is reading the tree."""
         for _ in range(8):
             for proxy in self.proxies.values():
                 proxy.reset()
             await asyncio.sleep(rng.uniform(0.03, 0.4))
 
     async def pause_server(self, rng: random.Random) -> None:
-        """Pause the server to which the bridge is connected, with SIGSTOP."""
+        """Send SIGSTOP to the server that the bridge is connected to, and wait for the bridge to fail over."""
         server = self._connected_server()
         self.ensemble.signal(server, signal.SIGSTOP)
         try:
@@ -69,7 +72,10 @@ class FaultInjector:
         await self._start(leader)
 
     async def pause_leader(self, rng: random.Random) -> None:
-        """Pause the leader with SIGSTOP until another is elected. The client checks that it never sees two leaders."""
+        """Pause the leader with SIGSTOP until a new leader is elected.
+
+        The client checks that it never sees two leaders at once.
+        """
         leader = await self._find_leader()
         self.ensemble.signal(leader, signal.SIGSTOP)
         try:
@@ -110,7 +116,7 @@ class FaultInjector:
         self.violations.append(f"recovery: the session {session} could not be ended")
 
     async def partition(self, rng: random.Random) -> None:
-        """Block the data between the bridge and its current server, in one or both directions."""
+        """Block traffic between the bridge and its current server, in one or both directions."""
         server = self._connected_server()
         proxy = self.proxies[server]
         for direction in rng.choice([[proxy.requests], [proxy.replies], [proxy.requests, proxy.replies]]):
@@ -123,7 +129,7 @@ class FaultInjector:
             proxy.replies.set()
 
     async def partition_all(self, rng: random.Random) -> None:
-        """Block all data between the bridge and all servers until the bridge's session has expired."""
+        """Block all traffic between the bridge and all servers until the bridge's session has expired."""
         session = self._session()
         started_at = time.monotonic()
         for proxy in self.proxies.values():
@@ -148,8 +154,8 @@ class FaultInjector:
         session = self._session()
         self.stack.process("bridge").send_signal(signal.SIGHUP)
         await asyncio.sleep(rng.uniform(0.5, 1.5))
-        # On a busy machine, the status can truthfully be "catching-up" at any instant. A bridge that mistook the
-        # shift for lag would report that for an hour.
+        # Wait for the "live" status instead of checking it once, because a busy machine can cause a brief, real lag.
+        # If the bridge mistook the clock change for lag, the status would stay "catching-up" for an hour.
         await self._expect_within("fault: live after a clock change", self.client.is_live, SESSION_TIMEOUT_SECONDS)
         if self._session() != session:
             self.violations.append(f"recovery: the session {session} did not survive a clock change")
@@ -166,7 +172,7 @@ class FaultInjector:
             self.stack.process("bridge").send_signal(signal.SIGCONT)
 
     async def kill_bridge(self, rng: random.Random) -> None:
-        """Kill the bridge with SIGKILL. Sometimes also kill the next one while it starts or reads the tree."""
+        """Kill the bridge with SIGKILL. Sometimes also kill its replacement during startup or the initial sync."""
         await self._restart_bridge()
         while rng.random() < 0.5:
             await asyncio.sleep(rng.uniform(0.3, 1.0))
@@ -182,7 +188,7 @@ class FaultInjector:
         await self._expect_within("recovery: the client reconnects", lambda: self.client.connection_count > before, 15)
 
     async def wait_until_live(self) -> None:
-        """Wait until the client shows live data again, without intervention."""
+        """Wait until the system has recovered by itself and the client shows live data again."""
         try:
             await self.client.until("live again", self.client.is_live, 60)
         except TimeoutError as error:
@@ -202,7 +208,10 @@ class FaultInjector:
         await asyncio.to_thread(self.ensemble.wait_until_serving, 60)
 
     async def _find_leader(self) -> str:
-        """Return the leader once the client shows it, so that the client's reaction to its failure can be measured."""
+        """Wait until the client shows the actual leader, and return the leader's server ID.
+
+        Otherwise, the caller could not measure how long the client takes to notice that the leader has failed.
+        """
         async with asyncio.timeout(60 * TIMEOUT_SCALE):
             while True:
                 leader = await asyncio.to_thread(self.ensemble.leader)
@@ -265,7 +274,10 @@ FAULTS = (
 
 
 def generate_schedule(seed: int) -> Iterator[tuple[float, str, random.Random]]:
-    """Yield a pause in seconds, a fault and its random generator, forever. Each round has every fault once."""
+    """Yield an endless sequence of (delay in seconds, fault name, random generator for the fault).
+
+    The faults come in shuffled rounds, each of which contains every fault once.
+    """
     rng = random.Random(f"faults {seed}")  # noqa: S311
     while True:
         for name in rng.sample(FAULTS, len(FAULTS)):
@@ -273,7 +285,10 @@ def generate_schedule(seed: int) -> Iterator[tuple[float, str, random.Random]]:
 
 
 def end_session(hosts: str, session: int) -> None:
-    """Close a session as its own client would. This is possible because ZooKeeper derives the password from the ID."""
+    """Close another client's session by connecting with the session's ID and password.
+
+    The password can be computed because ZooKeeper derives it from the session ID.
+    """
     # The constant is ZooKeeperServer.superSecret.
     password = _java_bytes((session ^ 0xB3415C00) & 0xFFFFFFFFFFFFFFFF)
     signed_id = session - (1 << 64) if session >= 1 << 63 else session

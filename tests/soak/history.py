@@ -15,7 +15,7 @@ from zkbridge.model.znode import join
 
 
 def read_recorded(directory: Path) -> list[Op]:
-    """Return all znode changes in the history, in order. The bridge must have exited."""
+    """Return the recorded znode changes in order, excluding ACL changes. The bridge must have exited."""
     database: list[duckdb.DuckDBPyConnection] = []
 
     def try_open() -> bool:
@@ -32,7 +32,10 @@ def read_recorded(directory: Path) -> list[Op]:
 
 
 def check_history(ensemble: RunningEnsemble, stack: Stack, directory: Path, first_path: str) -> list[str]:
-    """Stop the bridge, check its history since the creation of ``first_path``, and return the violations."""
+    """Stop the bridge, and return the discrepancies between its history and the transaction logs.
+
+    Changes that were made before ``first_path`` was created are ignored.
+    """
     stack.process("bridge").terminate()
     stack.process("bridge").wait()
     logged = transactions.committed([ensemble.home(server) for server in ensemble.processes])

@@ -1,4 +1,4 @@
-"""The processes of a soak test: the instrumented stack and the writers."""
+"""The processes of a soak test: an instrumented Zooscope instance and the clients that write to ZooKeeper."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from zkbridge.model.znode import Znode
 
 
 class InstrumentedStack(Stack):
-    """A stack whose bridge is `tests.soak.bridge`, started with ``options``."""
+    """A Zooscope instance that runs `tests.soak.bridge` as its bridge, with ``options`` as command-line arguments."""
 
     def __init__(self, hosts: str, *options: str) -> None:
         super().__init__(hosts)
@@ -55,7 +55,7 @@ class InstrumentedStack(Stack):
             shutil.copy(log, directory)
 
     def count_descriptors(self) -> int:
-        """Return the number of open file descriptors of the web process."""
+        """Return the number of file descriptors that the web process has open."""
         return len(os.listdir(f"/proc/{self.process('web').pid}/fd"))
 
     def read_resident_mb(self, name: str) -> float:
@@ -69,7 +69,10 @@ def get_znodes(dump: Dump) -> dict[str, Znode]:
 
 
 class Writers:
-    """The subprocess that runs `tests.soak.writers`. `finish` stops the writes, but the process keeps its sessions."""
+    """The subprocess that runs `tests.soak.writers`.
+
+    `finish` stops the writes, but leaves the subprocess running with its ZooKeeper sessions open.
+    """
 
     def __init__(self, hosts: str, directory: Path, seed: int, rate: float) -> None:
         self.directory = directory

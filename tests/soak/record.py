@@ -1,4 +1,7 @@
-"""The writers' own record of their committed changes. Each change of a znode is one line of JSON."""
+"""The formats of the files in which the soak test's writers record their committed changes.
+
+The record file has one line of JSON for each change to a znode.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from zkbridge.model.znode import name_of
 
 
 class Op(msgspec.Struct, frozen=True):
-    """One committed change. Its zxid is between ``low`` and ``high``; if they are equal, it is known exactly."""
+    """One change to a znode. Its zxid is between ``low`` and ``high``, inclusive."""
 
     kind: Literal["created", "data", "deleted"]
     path: str
@@ -19,7 +22,7 @@ class Op(msgspec.Struct, frozen=True):
     high: int
     # The version of the data after the change.
     version: int = 0
-    # False if the change may not have been committed.
+    # False if it is unknown whether the change was committed.
     certain: bool = True
 
     @property
@@ -29,19 +32,19 @@ class Op(msgspec.Struct, frozen=True):
 
 
 def is_ephemeral(path: str) -> bool:
-    """Return whether a path has a name that the writers give to their ephemeral znodes."""
+    """Return whether a writer's znode is ephemeral, based on its name."""
     return name_of(path).startswith("e")
 
 
 class Summary(msgspec.Struct, frozen=True):
     """The writers' final summary: how much they wrote, and which znodes must exist."""
 
-    # Committed transactions. A multi counts once.
+    # The number of committed transactions. A multi counts as one transaction.
     writes: int
     seconds: float
-    # All znodes of the writers that must exist now.
+    # The paths of the znodes that the writers created and that must still exist at the end of the run.
     paths: list[str]
-    # Exceptions that stopped a writer, such as an unexpected change to its znodes. They invalidate the run.
+    # The errors that stopped a writer, such as an unexpected change to its znodes. Any error invalidates the run.
     errors: list[str] = []
 
 

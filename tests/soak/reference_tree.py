@@ -1,6 +1,6 @@
 """Prepare and read the ensemble's tree directly, without Zooscope.
 
-A busy machine can break a connection at any time, for example by causing an election, so every operation is retried.
+Every operation is retried. On a busy machine, a connection can be lost at any time, for example in a leader election.
 """
 
 from __future__ import annotations
@@ -26,7 +26,10 @@ T = TypeVar("T")
 
 
 def comparable(znodes: dict[str, Znode]) -> dict[str, Znode]:
-    """Clear the mtime of `CONFIG`, which differs between servers because each sets it when it starts."""
+    """Return ``znodes`` with the mtime of `CONFIG` set to 0.
+
+    That mtime differs between servers, because each server sets it at startup.
+    """
     config = znodes.get(CONFIG)
     return znodes if config is None else znodes | {CONFIG: msgspec.structs.replace(config, mtime=0)}
 

@@ -24,7 +24,7 @@ from tests.support.proxy import Proxy, proxied
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import format_topic
 
-# A run with fewer writes proves nothing. The time for which the faults make writing impossible does not count.
+# A run with a lower write rate proves nothing. The rate excludes the periods in which faults make writing impossible.
 MIN_WRITES_PER_SECOND = 100 / TIMEOUT_SCALE
 
 # After the last fault, the mirrored tree must equal a fresh read within this time.
@@ -36,8 +36,9 @@ LONG_RUN_SECONDS = 240.0
 # The servers must keep their transaction logs for the final checks.
 KEEP_LOGS_SETTINGS = {"autopurge.purgeInterval": "0"}
 
-# Unlike the lab's servers, servers that get killed must sync to disk. Otherwise a restarted server would acknowledge
-# writes before it has joined, which can make ZooKeeper 3.8 lose transactions (ZOOKEEPER-4646, ZOOKEEPER-4685).
+# The lab's servers do not sync to disk, but these servers must, because the test kills them. Otherwise, a restarted
+# server would acknowledge writes before it has joined the quorum. That can make ZooKeeper 3.8 lose transactions
+# (ZOOKEEPER-4646, ZOOKEEPER-4685).
 SETTINGS = {"forceSync": "yes", **KEEP_LOGS_SETTINGS}
 
 # This znode is created before the writers start. The history must be complete from then on.
@@ -69,7 +70,7 @@ class RunStats(msgspec.Struct):
     changes: int = 0
     runs: int = 0
     gaps: int = 0
-    # The number of znodes whose whole Stat was compared. The others were compared only as rows of their parent.
+    # The number of znodes whose whole Stat was compared. The others were checked only via the 'children' topic.
     compared_stats: int = 0
     # The number of changes in the servers' transaction logs.
     committed_changes: int = 0
@@ -115,11 +116,13 @@ class SoakRun:
     async def inject_faults(
         self, seed: int, seconds: float, log: Callable[[str], None], min_faults: int = len(FAULTS)
     ) -> None:
-        """Inject at least ``min_faults`` faults, and more until the time is up. Each is repaired before the next.
+        """Inject faults until ``seconds`` have passed and at least ``min_faults`` faults have occurred.
+
+        Each fault is repaired before the next one is injected.
 
         In the second half of a long run, the bridge and the web process are not killed, so that their memory growth can
         be measured. The first measurement is taken after three quarters of the run, once all remaining kinds of fault
-        have occurred again. `verify` takes the second.
+        have occurred again. `verify` takes the second measurement.
         """
         stack = self.injector.stack
         started_at = time.monotonic()
@@ -176,7 +179,7 @@ class SoakRun:
         """Wait until the bridge's tree equals a fresh read.
 
         Returns:
-            The fresh read, the remaining differences, and the elapsed time in scaled seconds.
+            The fresh read, the remaining differences, and the elapsed seconds divided by `TIMEOUT_SCALE`.
         """
         actual = await asyncio.to_thread(reference_tree.read_tree, self.injector.ensemble.hosts)
         started_at = time.monotonic()
@@ -208,7 +211,7 @@ class SoakRun:
 
     async def _measure_memory(self) -> MemoryUsage:
         stack = self.injector.stack
-        # The dump itself uses memory, so it precedes both measurements.
+        # Taking a dump uses memory. Take one before every measurement, so that the measurements are comparable.
         dump = await asyncio.to_thread(stack.dump)
         await asyncio.sleep(1.0)
         return MemoryUsage(
@@ -315,9 +318,10 @@ async def start_soak_run(
     options: tuple[str, ...] = (),
     follow: bool = False,
 ) -> AsyncIterator[SoakRun]:
-    """Start writers, a proxied bridge, a web process and three clients on a running ensemble.
+    """Start the writers, a bridge, a web process and three clients on a running ensemble.
 
-    With ``follow``, the bridge records the transaction stream. The logs are copied to ``directory`` afterward.
+    The bridge connects to the servers through proxies. If ``follow`` is true, it also records the transaction stream.
+    The log files of the processes are copied to ``directory`` afterward.
     """
     history_root = directory if follow else None
     if follow:

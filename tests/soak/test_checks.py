@@ -1,4 +1,8 @@
-"""The soak test's checks detect and describe each kind of violation."""
+"""Test that the soak test's own checks detect and describe each kind of violation.
+
+A `BridgeRun` holds the change log of one bridge process. The *journal* is a file to which the bridge also writes each
+log entry. The *writers* are the ZooKeeper clients that generate the load.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +47,7 @@ def make_entries() -> list[dict[str, Any]]:
 
 
 def make_run(entries: Sequence[dict[str, Any]]) -> BridgeRun:
-    """Return a run with these log entries. If two have the same ID, the later one is used."""
+    """Return a `BridgeRun` with these log entries. If two entries have the same ID, the later one is used."""
     run = BridgeRun("r")
     run.entries = {entry["id"]: entry for entry in entries}
     return run
@@ -93,8 +97,8 @@ def test_wrong_order_or_version_is_detected() -> None:
     write, deletion = entries[2:4]
     assert check_with() == []
     assert "differs from" in check_with(write | {"version": 2})[0]
-    assert "differs from" in check_with(write | {"zxid": "0xa"})[0], "an inexact zxid must not precede the real one"
-    assert "differs from" in check_with(write | {"id": 4}, deletion | {"id": 3})[0], "the entries are swapped"
+    assert "differs from" in check_with(write | {"zxid": "0xa"})[0], "an estimated zxid must not precede the real zxid"
+    assert "differs from" in check_with(write | {"id": 4}, deletion | {"id": 3})[0], "swapped entries must be detected"
 
 
 def test_log_may_omit_a_creation_only_if_its_commit_is_uncertain() -> None:
@@ -158,14 +162,14 @@ def test_topic_must_list_exactly_the_newest_changes(ids: Sequence[int], last: in
     assert (not collector.violations) == is_valid
 
 
-def test_run_is_invalid_if_writers_and_servers_disagree() -> None:
+def test_soak_test_is_invalid_if_writers_and_servers_disagree() -> None:
     logged = [op if op.zxid else Op(op.kind, op.path, 14, 14) for op in OPS]
     assert checks.check_record(OPS, logged) == []
     assert "in no server's log" in checks.check_record(OPS, logged[:-1])[0]
     assert "not in the writers' record" in checks.check_record(OPS[:-1], logged)[0]
 
 
-def test_unobserved_ephemeral_changes_are_taken_from_the_logs() -> None:
+def test_unconfirmed_changes_to_ephemerals_are_taken_from_the_transaction_logs() -> None:
     lost = [Op("created", "/b/w0/d0/e1-", 40, 40), Op("data", "/b/w0/d0/e1-", 41, 41, 1)]
     completed = checks.complete_record(OPS, [*OPS, *lost])
     assert completed == [*OPS, *lost]
@@ -184,7 +188,7 @@ def test_memory_growth_is_detected() -> None:
     assert checks.check_memory(warm, warm._replace(znodes=12_000))[0].startswith("invalid run: ")
 
 
-def test_killed_run_may_lack_its_last_changes() -> None:
+def test_log_of_a_killed_bridge_may_lack_the_last_changes() -> None:
     run = make_run(make_entries()[:4])
     assert any("/b/w0/b" in line for line in checks.check_log([run], OPS))
     run.ended = True

@@ -1,4 +1,7 @@
-"""The history recorded from the transaction stream equals the servers' transaction logs."""
+"""Test that the recorded history matches the servers' transaction logs.
+
+The bridge (the process that talks to ZooKeeper) records the history from the leader's transaction stream.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ KILLS = 10
 
 @contextmanager
 def recording(directory: Path, size: int, *options: str) -> Iterator[tuple[RunningEnsemble, InstrumentedStack]]:
-    """Run an ensemble and a bridge that records its transaction stream."""
+    """Run an ensemble together with a bridge that records the ensemble's transactions."""
     ensemble = create_ensemble(directory, size)
     stack = InstrumentedStack(ensemble.hosts, "--history-dir", str(directory / "history"), *options)
     try:
@@ -41,7 +44,7 @@ def recording(directory: Path, size: int, *options: str) -> Iterator[tuple[Runni
 
 
 async def test_history_is_complete_despite_bridge_kills(tmp_path: Path) -> None:
-    """The bridge is killed at random times, even while it catches up. The leader is killed once too."""
+    """Kill the bridge at random times, including while it is catching up. Also kill the ensemble's leader once."""
     seed = int(os.environ.get("SEED") or secrets.randbelow(1_000_000))
     rng = random.Random(seed)
     with recording(tmp_path, 3) as (ensemble, stack):
@@ -78,7 +81,7 @@ async def test_history_is_complete_despite_bridge_kills(tmp_path: Path) -> None:
     assert not violations and summary.writes > 1_000, "\n".join([f"SEED={seed}", *violations[:20]])
 
 
-def test_check_detects_one_lost_transaction_in_a_thousand(tmp_path: Path) -> None:
+def test_history_check_detects_one_lost_transaction_in_a_thousand(tmp_path: Path) -> None:
     with recording(tmp_path, 1, "--drop", "1000", "--no-self-check") as (ensemble, stack):
         with ensemble.client() as client:
             client.create("/first")

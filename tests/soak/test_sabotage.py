@@ -1,4 +1,7 @@
-"""Prove that the soak test can fail, using a bridge that loses one event in a thousand."""
+"""Verify that the soak test can detect a defect.
+
+The bridge (the process that talks to ZooKeeper) is sabotaged so that it drops one watch event in a thousand.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +22,12 @@ DROP_EVERY = 1_000
 
 
 async def test_soak_test_detects_one_lost_event_in_a_thousand(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without the self-check, the loss is reported. With it, the tree is repaired and the mismatch counted."""
-    # This test delays the bridge on purpose, so its latencies are kept out of the summary.
+    """The soak test must report the lost events while the bridge's self-check is disabled.
+
+    The self-check compares the bridge's tree with ZooKeeper. Once enabled, it must repair the tree and count the
+    mismatches.
+    """
+    # The sabotage distorts the latencies, so keep this test's measurements out of the latency report.
     monkeypatch.setattr(latency_targets, "measurements", [])
     with RunningEnsemble(tmp_path / "ensemble", 1, **KEEP_LOGS_SETTINGS) as ensemble:
         options = ("--drop", str(DROP_EVERY), "--no-self-check")
@@ -31,7 +38,8 @@ async def test_soak_test_detects_one_lost_event_in_a_thousand(tmp_path: Path, mo
             assert any(line.startswith("change log: ") for line in violations), violations
 
             with ensemble.client() as client:
-                # Retry, because a connection loss on a busy machine reloads the tree, which repairs the lost event.
+                # On a busy machine, the bridge may reconnect and reload its tree, which hides the lost event. If so,
+                # try again.
                 for _ in range(5):
                     missing_paths, differences = await lose_event(run, client)
                     if missing_paths:
@@ -42,12 +50,15 @@ async def test_soak_test_detects_one_lost_event_in_a_thousand(tmp_path: Path, mo
                 dump = stack.dump()
                 return dump.mismatch_count > 0 and all(path in dump.znodes for path in missing_paths)
 
-            stack.process("bridge").send_signal(signal.SIGUSR2)
+            stack.process("bridge").send_signal(signal.SIGUSR2)  # Enable the self-check.
             await asyncio.to_thread(wait_for, "the self-check repairs and counts the missing znodes", is_repaired, 30)
 
 
 async def lose_event(run: SoakRun, client: KazooClient) -> tuple[list[str], list[str]]:
-    """Create znodes until an event is lost. Return the paths that the bridge lacks, and all differences."""
+    """Create znodes until the bridge drops an event.
+
+    Return the new paths that are missing from the bridge's tree, and all differences between that tree and ZooKeeper.
+    """
     stack = run.injector.stack
     initial_dropped = (await asyncio.to_thread(stack.dump)).dropped_count
     while (await asyncio.to_thread(stack.dump)).dropped_count == initial_dropped:

@@ -1,4 +1,7 @@
-"""The short soak test. `make soak` runs the long one, and `test_sabotage` proves that it can fail."""
+"""A short version of the soak test.
+
+`make soak` runs the long version. `test_sabotage` verifies that the soak test can detect a defect.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(24
 
 
 async def test_invariants_hold_under_random_faults(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Inject a few random faults. Set SEED to repeat a run. `tests/integration` also tests each fault separately."""
+    """Inject a few random faults. To reproduce a run, set the SEED environment variable."""
     seed = int(os.environ.get("SEED") or secrets.randbelow(1_000_000))
     with create_ensemble(tmp_path, 3) as ensemble:
         async with start_soak_run(ensemble, tmp_path, seed, rate=250, size=2_000) as run:

@@ -25,8 +25,12 @@ _CONNECTION_ERRORS = (OSError, TimeoutError, ConnectionClosed, InvalidHandshake,
 class TopicClient:
     """An async context manager that subscribes to topics and keeps their current values in ``values``.
 
-    It adds to ``violations`` if a delta is missing, if a sequence number, zxid or epoch decreases, or if two servers
-    are shown as the leader.
+    The client appends a message to ``violations`` when it detects any of the following:
+
+    * The web process sends an error frame.
+    * A delta is missing.
+    * A sequence number, zxid or epoch decreases.
+    * Two servers are shown as the leader at the same time.
     """
 
     def __init__(self, stack: Stack, topics: list[str], collector: ChangeLogCollector | None = None) -> None:
@@ -35,11 +39,11 @@ class TopicClient:
         self.violations: list[str] = []
         self.connection_count = 0
         self.connected = False
-        # The state of the bridge in the last heartbeat.
+        # The state of the bridge, as reported by the last heartbeat.
         self.bridge = ""
         self._stack = stack
         self._collector = collector
-        # Both map a topic to the (epoch, seq) of its last frame. Only the second survives a reconnection.
+        # Both dicts map a topic to the (epoch, seq) of its last frame. Only `_positions` is cleared on reconnection.
         self._positions: dict[str, tuple[int, int]] = {}
         self._min_positions: dict[str, tuple[int, int]] = {}
         self._run = ""
@@ -62,7 +66,7 @@ class TopicClient:
             await self._task
 
     async def until(self, description: str, predicate: Callable[[], object], seconds: float = 30.0) -> float:
-        """Wait until the predicate is true, and return the elapsed seconds. Raise `TimeoutError` otherwise."""
+        """Wait until the predicate is true, and return the elapsed seconds. Raise `TimeoutError` on timeout."""
         started_at = time.monotonic()
         assert self._task is not None
         while self._task.done() or not predicate():
@@ -75,7 +79,7 @@ class TopicClient:
         return time.monotonic() - started_at
 
     async def subscribe(self, topic: str) -> None:
-        """Subscribe to a topic, or request a new snapshot of it."""
+        """Subscribe to a topic. If the client is already subscribed, this requests the topic's full value again."""
         if topic not in self.topics:
             self.topics.append(topic)
         await self._send({"op": "subscribe", "topic": topic})
@@ -89,9 +93,9 @@ class TopicClient:
         return value
 
     def is_live(self) -> bool:
-        """Return whether a browser would show everything as live (docs/reference/protocol.md, Liveness)."""
+        """Return whether a browser would show the data as live. See "Liveness" in docs/reference/protocol.md."""
         is_recent = time.monotonic() - self._last_frame_at < 2.5
-        # After the web process or the bridge has restarted, the previous status remains until a snapshot replaces it.
+        # After the web process or the bridge restarts, `values` holds an outdated status until a new one arrives.
         has_current_status = self.connected and "status" in self._positions
         return has_current_status and is_recent and self.bridge == "up" and self.status().get("state") == "live"
 

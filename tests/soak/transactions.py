@@ -26,9 +26,9 @@ _CREATES = (1, 15, 19, 21)
 # delete, deleteContainer.
 _DELETES = (2, 20)
 # setData, reconfig.
-_WRITES = (5, 16)
+_DATA_WRITES = (5, 16)
 _ERROR = -1
-_CLOSE = -11
+_CLOSE_SESSION = -11
 _MULTI = 14
 
 
@@ -37,10 +37,11 @@ class LogFormatError(Exception):
 
 
 def committed(homes: Sequence[Path]) -> list[Op]:
-    """Return all znode changes in the logs of the servers with these directories, in zxid order.
+    """Return all znode changes in the servers' logs, in zxid order. ``homes`` lists each server's directory.
 
-    In each epoch, everything up to the last transaction that a majority has logged was committed. Later changes may
-    exist only in the log of a server that died, and may have been discarded, so they are not marked ``certain``.
+    If a majority of the servers has logged a transaction, that transaction and all earlier ones in its epoch were
+    committed. Later transactions in the epoch may have been discarded, for example if only a crashed server logged
+    them. Their changes are returned with ``certain=False``.
     """
     changes: dict[int, list[Op]] = {}
     server_counts: Counter[int] = Counter()
@@ -95,11 +96,11 @@ def _changes(kind: int, record: bytes, offset: int, zxid: int) -> Iterator[Op]:
         yield Op("created", read_string(record, offset)[0], zxid, zxid)
     elif kind in _DELETES:
         yield Op("deleted", read_string(record, offset)[0], zxid, zxid)
-    elif kind in _WRITES:
+    elif kind in _DATA_WRITES:
         path, offset = read_string(record, offset)
         _, offset = read_buffer(record, offset)
         yield Op("data", path, zxid, zxid, *_INT.unpack_from(record, offset))
-    elif kind == _CLOSE:
+    elif kind == _CLOSE_SESSION:
         (count,) = _INT.unpack_from(record, offset)
         offset = offset + _INT.size
         for _ in range(count):

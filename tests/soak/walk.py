@@ -12,10 +12,10 @@ from tests.support.stack import Stack
 from zkbridge.model.znode import Znode, join
 from zkbridge.protocol.topics import format_topic
 
-# The server allows 64 subscriptions per connection.
+# The web process allows 64 subscriptions per connection.
 MAX_CONCURRENT_TOPICS = 60
 
-# A connection may send a burst of 600 frames, and each topic needs two: subscribe and unsubscribe.
+# A connection may send a burst of 600 frames, and each topic needs two frames: subscribe and unsubscribe.
 MAX_TOPICS_PER_CLIENT = 280
 
 
@@ -25,7 +25,7 @@ def format_children_topic(path: str) -> str:
 
 
 async def read_all_rows(stack: Stack) -> tuple[dict[str, list[dict[str, Any]]], list[str]]:
-    """Walk the tree from the root. Return the rows of each parent, and the violations found on the way."""
+    """Read the whole tree. Return the child rows of each parent, and any violations that the clients detected."""
     rows_by_parent: dict[str, list[dict[str, Any]]] = {}
     violations: list[str] = []
     pending = ["/"]
@@ -50,9 +50,9 @@ async def check_stats(stack: Stack, reference: Mapping[str, Znode], paths: Seque
 
 
 async def _read_values(stack: Stack, topics: Sequence[str], violations: list[str]) -> dict[str, Any]:
-    """Return the value of each topic, and append the clients' violations to ``violations``.
+    """Return the value of each topic, and append any violations that the clients detect to ``violations``.
 
-    The topics are spread over several clients to stay within the server's limits. Two clients run at a time.
+    The topics are spread over several clients to stay within the per-connection limits. Two clients run at a time.
     """
     topic_groups = [
         topics[start : start + MAX_TOPICS_PER_CLIENT] for start in range(0, len(topics), MAX_TOPICS_PER_CLIENT)

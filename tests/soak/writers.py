@@ -1,9 +1,9 @@
-"""A process that makes random writes. The same seed gives the same writes.
+"""The soak test's writer process, which makes random writes to ZooKeeper. The same seed gives the same writes.
 
     python -m tests.soak.writers HOSTS DIRECTORY SEED RATE
 
-After SIGTERM, the process finishes the files ``record`` and ``summary`` in DIRECTORY. It keeps its sessions, and
-therefore its ephemeral znodes, until standard input is closed.
+On SIGTERM, the writers stop, and the process finishes writing the files ``record`` and ``summary`` in DIRECTORY. The
+process then keeps its sessions open until standard input is closed, so that its ephemeral znodes continue to exist.
 
 Each writer owns the subtree ``/b/w<number>``, so it knows which znodes exist there. If the outcome of a request is
 unknown, the writer sends a sync and reads the znode. The record is therefore exact, except for ephemeral znodes whose
@@ -58,7 +58,10 @@ class ModelMismatchError(Exception):
 
 
 class Writer:
-    """A client that makes one random write per call of `step`. ``versions`` maps its znodes to their data versions."""
+    """A client that makes a random write each time `step` is called.
+
+    ``versions`` maps the path of each znode that this writer owns to the znode's data version.
+    """
 
     def __init__(self, hosts: str, number: int, seed: int, record: Record) -> None:
         self.root_path = f"/b/w{number}"
@@ -74,7 +77,7 @@ class Writer:
         directories = [f"{self.root_path}/d{number}" for number in range(DIRECTORIES)]
         self._permanent_paths = (self.root_path, f"{self.root_path}/mark", *directories)
         for path in self._permanent_paths:
-            while path not in self.versions:  # A request is lost if the connection breaks.
+            while path not in self.versions:  # Retry, because a request is lost if the connection breaks.
                 self._create(path)
 
     def step(self) -> None:
@@ -90,7 +93,7 @@ class Writer:
             (self._close_session, 1),
         ]
         (action,) = self._rng.choices([action for action, _ in actions], [weight for _, weight in actions])
-        # Only one in ten of the chosen session closes is carried out.
+        # Make closing the session rarer still, by skipping that action nine times out of ten.
         if action == self._close_session and self._rng.random() > 0.1:
             return
         action()
@@ -197,7 +200,7 @@ class Writer:
         self._commit([Op("deleted", path, low, self._max_zxid())])
 
     def _try_request(self, send: Callable[[], object]) -> object:
-        """Return the response, True if it is empty, or None if the outcome is unknown."""
+        """Call ``send`` and return its response. Return True for an empty response, and None for an unknown outcome."""
         try:
             return send() or True
         except NoNodeError:
@@ -235,7 +238,8 @@ class Writer:
         low = self._zxid + 1
         deadline = time.monotonic() + 10 * SESSION_TIMEOUT_SECONDS
         for path in lost:
-            while self._read_stat(path) is not None:  # A session that could not be closed must expire first.
+            # If the old session could not be closed, its znodes remain until the session expires.
+            while self._read_stat(path) is not None:
                 if time.monotonic() > deadline:
                     raise ModelMismatchError(f"{path} has outlived its session")
                 time.sleep(0.1)
@@ -277,7 +281,7 @@ class Writer:
         return f"{self.root_path}/d{self._rng.randrange(DIRECTORIES)}"
 
     def _leaves(self) -> list[str]:
-        """Return the znodes that may be deleted individually. Those under ``g<number>`` belong to `_multi`."""
+        """Return the znodes that may be deleted individually. Only `_multi` deletes the ``g<number>`` subtrees."""
         return [path for path in sorted(self.versions) if path not in self._permanent_paths and "/g" not in path]
 
     def _next_number(self) -> int:

@@ -1,4 +1,4 @@
-"""The names and the locks of cluster directories."""
+"""Test how the storage directory of a cluster is named and locked."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ NOW_MS = 1_800_000_000_000.0
 
 
 class BridgeRun:
-    """One run of a bridge that has a single collection of strings, and a manual clock."""
+    """Simulate the storage of one bridge process, with a single collection of strings and a clock that tests set."""
 
     def __init__(
         self, directory: Path, hidden: PathFilter = NO_FILTER, now_ms: float = NOW_MS, max_bytes: int = 1 << 30
@@ -81,7 +81,7 @@ async def test_changes_and_deletions_survive_a_restart(tmp_path: Path) -> None:
     assert b"sesame" not in read_files(tmp_path)
 
 
-async def test_records_expire_while_running_unless_they_are_ongoing(tmp_path: Path) -> None:
+async def test_only_finished_records_expire_while_the_bridge_is_running(tmp_path: Path) -> None:
     run = await BridgeRun(tmp_path).start()
     run.records["ongoing"] = Record(None, "1")
     await run.save(old="2")
@@ -90,7 +90,7 @@ async def test_records_expire_while_running_unless_they_are_ongoing(tmp_path: Pa
     assert (await restart(run)).values == {"ongoing": "1", "new": "3"}
 
 
-async def test_records_expire_while_stopped(tmp_path: Path) -> None:
+async def test_all_records_expire_while_the_bridge_is_stopped(tmp_path: Path) -> None:
     run = await BridgeRun(tmp_path).start()
     run.records["ongoing"] = Record(None, "1")
     await run.save(old="2")
@@ -140,7 +140,7 @@ async def test_unwritable_directory_is_reported_once_and_retried(tmp_path: Path)
     assert (await restart(run)).values == {"note": "1"}
 
 
-async def test_records_are_saved_after_a_full_disk(tmp_path: Path) -> None:
+async def test_records_are_saved_once_a_full_disk_has_space_again(tmp_path: Path) -> None:
     run = await BridgeRun(tmp_path).start()
     await run.save(small="1")
     with run.database.transaction() as connection:
@@ -208,7 +208,7 @@ async def test_invalid_record_is_skipped(tmp_path: Path) -> None:
     assert (await restart(run)).values == {"valid": "1"}
 
 
-WRITER = """
+WRITER_SCRIPT = """
 import asyncio, itertools, pathlib, sys
 from tests.storage.test_records import BridgeRun
 
@@ -224,7 +224,7 @@ asyncio.run(main())
 
 
 def test_records_survive_sigkill(tmp_path: Path) -> None:
-    command = [sys.executable, "-c", WRITER, str(tmp_path)]
+    command = [sys.executable, "-c", WRITER_SCRIPT, str(tmp_path)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, cwd=Path(__file__).parents[2]) as process:
         assert process.stdout is not None and process.stdout.readline() == b"ready\n"
         process.send_signal(signal.SIGKILL)

@@ -1,4 +1,4 @@
-"""An HTTP client for the REST API that also transfers files and waits for jobs."""
+"""An HTTP client for the REST API, with helpers that upload and download files and wait for background jobs."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ CHUNK_BYTES = 1 << 16
 
 
 class Deployment(Protocol):
-    """A running Zooscope, such as a `tests.support.stack.Stack`."""
+    """A running instance of Zooscope, such as a `tests.support.stack.Stack`."""
 
     origin: str
     links: dict[str, str]
@@ -39,7 +39,7 @@ class ApiClient:
         return "; ".join(f"{cookie.name}={cookie.value}" for cookie in self._jar)
 
     def get(self, endpoint: str, **query: str) -> Any:
-        """Return the JSON body of a GET response, regardless of its status."""
+        """Send a GET request and return the JSON body of the response, even if the status is an error."""
         return self._fetch_json(Request(self._url(endpoint, query)))
 
     def post(self, endpoint: str, body: Any = None) -> Any:
@@ -65,7 +65,7 @@ class ApiClient:
             return self._fetch_json(request)
 
     def download(self, path: str, file: Path, endpoint: str = "/api/export", **query: str) -> None:
-        """Save an export of ``path``, or the response of another ``endpoint``, to ``file``."""
+        """Request ``endpoint`` for the znode ``path`` and save the response to ``file``. The default is an export."""
         url = self._url(endpoint, {"path": path, **query})
         with self._opener.open(url, timeout=120 * TIMEOUT_SCALE) as response, file.open("wb") as output:
             for chunk in iter(lambda: response.read(CHUNK_BYTES), b""):
@@ -83,7 +83,7 @@ class ApiClient:
             time.sleep(0.05)
 
     def wait_for_job(self, response: Any, timeout: float = 60.0) -> dict[str, Any]:
-        """Wait for the job that ``response`` started, and return its final state."""
+        """Wait for a job to finish, and return its final state. ``response`` is the response to starting the job."""
         assert "job" in response, response
         *_, job = self.poll_job(response["job"]["id"], timeout)
         return job

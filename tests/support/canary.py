@@ -1,6 +1,7 @@
 """Detect leaks of secret data: search everything that Zooscope serves or stores for marker strings (canaries).
 
-Endpoints come from the OpenAPI schema and topics from the protocol, so a new read path is covered automatically.
+The endpoints are taken from the OpenAPI schema, and the topics from the protocol definition. New endpoints and topics
+are therefore covered automatically.
 """
 
 from __future__ import annotations
@@ -47,7 +48,7 @@ _GZIP_IN_BASE64 = re.compile(rb"H4sI[A-Za-z0-9+/]+=*")
 
 
 def find_markers(markers: Iterable[str], outputs: Outputs) -> dict[str, list[str]]:
-    """Return where each marker occurs, in any encoding. Markers that occur nowhere are omitted."""
+    """Map each marker to the outputs that contain it, plain or encoded. Markers that are not found are omitted."""
     contents = {source: _decompress(content) for source, content in outputs.items()}
     matches = {
         marker: [source for source, content in contents.items() if any(form in content for form in _encodings(marker))]
@@ -58,7 +59,8 @@ def find_markers(markers: Iterable[str], outputs: Outputs) -> dict[str, list[str
 
 def _encodings(marker: str) -> list[bytes]:
     raw = marker.encode()
-    # The Base64 form depends on the marker's offset modulo 3. Its ends depend on the adjacent bytes, so they are cut.
+    # The Base64 encoding depends on the marker's offset modulo 3, so try all three offsets. Drop the first and last
+    # four characters, because they also depend on the bytes around the marker.
     aligned = [base64.b64encode(bytes(offset) + raw)[4:-4] for offset in range(3)]
     percent_encoded = "".join(f"%{byte:02X}" for byte in raw)
     return [raw, *aligned, *(text.encode() for text in (raw.hex(), raw.hex().upper(), raw.hex(" "), percent_encoded))]
@@ -104,7 +106,7 @@ def list_urls(arguments: Arguments) -> dict[str, list[str]]:
 
 
 def read_endpoints(origin: str, token: str, urls: Mapping[str, Sequence[str]]) -> tuple[Outputs, set[str]]:
-    """Return the responses, and the endpoints that never succeeded."""
+    """Request every URL. Return the response bodies, and the endpoints for which no URL returned status 200."""
     outputs: Outputs = {}
     failed = set(urls)
     for endpoint, variants in urls.items():
@@ -133,7 +135,10 @@ def _get(url: str, token: str) -> tuple[int, bytes]:
 
 
 def _read_backlog(stream: Iterable[bytes]) -> bytes:
-    """Read the endless change stream up to the change of ``/last-change``, which the test makes last."""
+    """Read the change stream until it mentions ``/last-change``.
+
+    The stream never ends, so the test creates that znode to mark the end of its changes.
+    """
     lines = []
     for line in stream:
         lines.append(line)
@@ -143,7 +148,7 @@ def _read_backlog(stream: Iterable[bytes]) -> bytes:
 
 
 async def read_topics(user: SignedInUser, topics: Sequence[str]) -> Outputs:
-    """Return every frame of these topics."""
+    """Subscribe to the topics, and return the frames received for each one."""
     outputs: Outputs = {}
     for start in range(0, len(topics), TOPICS_PER_CONNECTION):
         outputs |= await _read_batch(user, topics[start : start + TOPICS_PER_CONNECTION])
@@ -164,7 +169,10 @@ async def _read_batch(user: SignedInUser, topics: Sequence[str]) -> Outputs:
 
 
 def read_files(directory: Path) -> Outputs:
-    """Return the raw bytes of every file, and the rows of every database, because compression can hide a marker."""
+    """Return the raw bytes of every file and the rows of every database.
+
+    The rows are needed because a database may compress its file, which would hide a marker.
+    """
     outputs: Outputs = {}
     with tempfile.TemporaryDirectory() as scratch:
         copy = shutil.copytree(directory, Path(scratch) / "copy")

@@ -17,9 +17,9 @@ from zkbridge.lab.servers import CLASS_DATA_ARCHIVE
 
 
 def main() -> None:
-    """Record the classes that one of three servers loads while it first follows and then leads.
+    """Archive the classes that a server loads while it runs as a follower and then as the leader.
 
-    Java versions before 13 ignore the option and write no archive.
+    Java versions before 13 ignore ``-XX:ArchiveClassesAtExit`` and write no archive.
     """
     CLASS_DATA_ARCHIVE.unlink(missing_ok=True)
     partial_archive = CLASS_DATA_ARCHIVE.with_suffix(".part")  # The JVM crashes on a truncated archive.

@@ -23,16 +23,16 @@ from zkbridge.launcher.run_dir import ProcessIdentity, ProcessRegistry, signal_p
 MANAGE = Path(__file__).parents[2] / "manage.py"
 CHECKOUT = (sys.executable, str(MANAGE))
 
-MAX_PORTS_PER_COMMAND = 100  # Enough for seven servers and a few that are added later.
+MAX_PORTS_PER_COMMAND = 100  # Enough for a seven-server ensemble, plus a few servers that a test may add.
 
 _port_range_counter = count()
 
 
 def allocate_port_range() -> str:
-    """Return a port range for the environment of a new command, or '' if this process has no assigned range.
+    """Return the range of ports that a new command may use, or '' if the test process has no assigned range.
 
-    Concurrent commands need disjoint ranges, because each picks any port that is currently free. The returned ranges
-    lie directly above the range of this process.
+    Concurrent commands need disjoint ranges, because two commands could otherwise pick the same free port. The ranges
+    are allocated directly above the range of the test process.
     """
     if not os.environ.get(readiness.PORT_RANGE_VARIABLE):
         return ""
@@ -65,9 +65,10 @@ os.execv(sys.argv[1], sys.argv[1:])
 
 
 class Command:
-    """A running command with its run directories under ``home``. Its output accumulates in ``output``.
+    """A running ``zooscope`` command whose output is collected in ``output``.
 
-    With ``terminal``, it runs on its own pseudo-terminal, which `hang_up` closes.
+    The command uses ``home`` as ZOOSCOPE_HOME. If ``terminal`` is true, the command runs on its own pseudo-terminal,
+    which `hang_up` closes.
     """
 
     def __init__(
@@ -98,7 +99,10 @@ class Command:
         self._reader.start()
 
     def _read(self) -> None:
-        """Collect output until the command exits or `hang_up` is called. A blocking read would delay closing."""
+        """Collect output until the command exits or `hang_up` is called.
+
+        This method polls, because a blocking read would keep the thread from noticing a call to `hang_up`.
+        """
         decoder = codecs.getincrementaldecoder("utf-8")("replace")
         while not self._hung_up.is_set():
             if select.select([self._output_fd], [], [], 0.02)[0]:

@@ -1,4 +1,4 @@
-"""An HTTP and WebSocket client that has the viewer role in a running ``zooscope serve``."""
+"""An HTTP and WebSocket client that signs in to a running ``zooscope serve`` process with the viewer role."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Viewer:
             with build_opener(HTTPCookieProcessor(self.jar)).open(Request(self.origin + path), timeout=20) as response:
                 self.received_text += response.read().decode()
                 return int(response.status)
-        except HTTPError as error:  # For example, if the front end has not been built.
+        except HTTPError as error:  # This happens, for example, when the front end has not been built.
             self.received_text += error.read().decode()
             return error.code
 
@@ -58,4 +58,4 @@ class Viewer:
                 frame: dict[str, Any] = msgspec.json.decode(text)
                 if predicate(frame):
                     return frame
-        raise AssertionError("the socket was closed")
+        raise AssertionError("the WebSocket closed before a matching frame arrived")

@@ -34,7 +34,7 @@ def encode_acl() -> bytes:
 
 
 def encode_record(zxid: int, kind: int, body: bytes) -> bytes:
-    """Encode a record without a digest. Its time is `START_TIME_MS` plus the zxid's counter in seconds."""
+    """Encode a log record without a digest. Its timestamp is N seconds after `START_TIME_MS`, for zxid counter N."""
     payload = struct.pack("!qiqqi", SESSION, 1, zxid, START_TIME_MS + 1000 * (zxid & 0xFFFFFFFF), kind) + body
     return struct.pack("!q", zlib.adler32(payload)) + encode_buffer(payload) + b"B"
 
@@ -86,7 +86,10 @@ def encode_znode(path: str, acl_id: int = -1, zxid: int = 0) -> bytes:
 
 
 def encode_snapshot(*znodes: bytes, end_zxid: int | None = None) -> bytes:
-    """Encode a snapshot with ZooKeeper's own znodes, but no sessions or ACLs. With ``end_zxid``, it has a trailer."""
+    """Encode a snapshot that contains ZooKeeper's built-in znodes and ``znodes``, but no sessions or ACLs.
+
+    If ``end_zxid`` is given, the snapshot ends with a digest trailer that records that zxid.
+    """
 
     def append_checksum(content: bytes) -> bytes:
         return content + struct.pack("!q", zlib.adler32(content)) + encode_buffer(b"/")
@@ -104,5 +107,5 @@ def write_data_dir(data_dir: Path, files: dict[str, bytes]) -> Path:
 
 
 def encode_log(*zxids: int) -> bytes:
-    """Encode a log in which each transaction creates /nZXID."""
+    """Encode a log with one transaction per zxid. For example, the transaction with zxid 5 creates /n5."""
     return LOG_HEADER + b"".join(encode_create(zxid, f"/n{zxid}", counter=zxid & 0xFFFFFFFF) for zxid in zxids)

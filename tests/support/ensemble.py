@@ -1,4 +1,4 @@
-"""A real ZooKeeper ensemble for tests, whose processes never outlive the test."""
+"""Run a real ZooKeeper ensemble for tests, and kill its servers afterward."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ TIMEOUT_SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
 
 
 def wait_for(description: str, condition: Callable[[], object], timeout: float = 30.0) -> None:
-    """Poll ``condition`` until it is true. Fail with ``description`` after ``timeout`` scaled seconds."""
+    """Poll ``condition`` until it is true. Fail after ``timeout * TIMEOUT_SCALE`` seconds."""
     deadline = time.monotonic() + timeout * TIMEOUT_SCALE
     while not condition():
         assert time.monotonic() < deadline, f"timed out after {timeout * TIMEOUT_SCALE:g} s waiting for: {description}"
@@ -40,7 +40,8 @@ def wait_for(description: str, condition: Callable[[], object], timeout: float =
 def accepts_connections(port: int) -> bool:
     """Return whether a server listens on a loopback port.
 
-    Do not poll ``is_free`` for this. It binds the port for a moment, and a server that starts just then exits.
+    Use this function rather than ``is_free`` to wait for a server. ``is_free`` briefly binds the port, and a server
+    that tries to bind the same port at that moment exits.
     """
     with socket.socket() as client:
         return client.connect_ex(("127.0.0.1", port)) == 0
@@ -98,9 +99,10 @@ class ManagedService:
 
 
 class RunningEnsemble(ManagedService):
-    """An ensemble of ``size`` servers with the IDs '1', '2' and so on, and their files under ``directory``.
+    """An ensemble of ``size`` servers with the IDs '1', '2' and so on.
 
-    ``settings`` are appended to each zoo.cfg and override the lab's defaults.
+    The servers keep their files under ``directory``. ``settings`` are appended to each zoo.cfg and override the
+    demo lab's default settings.
     """
 
     def __init__(self, directory: Path, size: int, heap_mb: int = DEFAULT_HEAP_MB, **settings: str) -> None:
@@ -175,7 +177,7 @@ class RunningEnsemble(ManagedService):
             return b"is older than the last zxid" in log.read()
 
     def _rejoin(self, server: str) -> None:
-        """Restart a stuck server with an empty data directory, as an operator would. The old data is kept."""
+        """Restart a stuck server with an empty data directory, and keep the old data under another name."""
         data = self.home(server) / "data"
         (data / "version-2").rename(data / f"version-2-before-{time.monotonic_ns()}")
         self.launch(server)

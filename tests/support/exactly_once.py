@@ -39,7 +39,7 @@ def find_violations(
 
 
 def _check_tree(client: KazooClient, expected_tasks: range, violations: list[str]) -> dict[int, TaskResult]:
-    """Check the tree, and return a map from task numbers to the results that still have their own znode."""
+    """Check the tree, and return the task results that are still stored in separate znodes, keyed by task number."""
     client.sync(STATUS_PATH)
     unfinished = client.get_children(TASKS_PATH)
     unfinished += [
@@ -92,7 +92,11 @@ def _check_transaction_logs(ops: Iterable[Op], expected_tasks: range, violations
 def _check_journal(
     journal: Sequence[dict[str, Any]], expected_tasks: range, results: dict[int, TaskResult], violations: list[str]
 ) -> None:
-    """Check the workers' journal. A killed worker cannot record its last outcome, so 'sent' may mean done."""
+    """Check the workers' journal.
+
+    A worker records 'sent' before it submits a result, and 'done' once the write is confirmed. A worker can be killed
+    in between, so a task that is recorded only as 'sent' may have been completed.
+    """
     done: dict[int, list[str]] = {}
     sent: dict[int, set[str]] = {}
     for line in journal:

@@ -1,11 +1,12 @@
-"""Assertions about the findings of a running Zooscope."""
+"""Assertions about the health check findings of a running Zooscope instance."""
 
 from __future__ import annotations
 
 from tests.support.stack import LiveClient, Stack
 
-# Heartbeats and evaluations both happen once a second, so this many heartbeats span at least one evaluation.
-HEARTBEATS_PER_EVALUATION = 3
+# The WebSocket sends a heartbeat once a second, and the health checks also run once a second. By the time this many
+# heartbeats have arrived, the checks have run at least once.
+HEARTBEATS_TO_WAIT = 3
 
 
 async def assert_no_critical_findings(stack: Stack) -> None:
@@ -13,7 +14,7 @@ async def assert_no_critical_findings(stack: Stack) -> None:
     async with LiveClient(stack, "health") as client:
         await client.until("a check has passed", lambda: client.values.get("health", {}).get("passed"))
         await client.until(
-            "the checks have run again", lambda: len(client.frames_of_type("heartbeat")) >= HEARTBEATS_PER_EVALUATION
+            "the checks have run again", lambda: len(client.frames_of_type("heartbeat")) >= HEARTBEATS_TO_WAIT
         )
         findings = client.values["health"].get("findings", {}).values()
     assert [finding for finding in findings if finding["severity"] == "critical"] == []

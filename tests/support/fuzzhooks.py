@@ -1,6 +1,6 @@
 """Schemathesis hooks (SCHEMATHESIS_HOOKS) that generate export files, make requests valid, and log responses.
 
-Without them, almost no generated znode path would exist, so most requests would fail early.
+Without these hooks, most requests would fail early, because a randomly generated znode path almost never exists.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from tests.jobs.support import make_zip
 PATHS = ("/", "/app", "/app/a", "/app/b", "/app/b/c", "/copy", "/missing", "/zookeeper", "/zookeeper/config")
 CREATE_OPERATION = "POST /api/znodes"
 OPEN_ACL = [{"scheme": "world", "id": "anyone", "perms": "cdrwa"}]
-# Replacements for generated fields, which would almost always be rejected, such as random versions and ACLs.
+# Valid values for fields such as versions and ACLs, where the API would reject almost any random value.
 VALID_VALUES: dict[str, Any] = {
     "acl": OPEN_ACL,
     "data": {"encoding": "text", "value": "x"},
@@ -46,7 +46,7 @@ _export_records = st.fixed_dictionaries(
 
 @st.composite
 def exports(draw: st.DrawFn) -> bytes:
-    """Generate an export file. Most are valid, and the rest have a corrupt byte, line or field."""
+    """Generate an export file, which may be truncated or contain an invalid byte or field."""
     header = {
         "zooscope": "export",
         "format": 1,
@@ -74,13 +74,13 @@ schemathesis.openapi.media_type("application/zip", _zips | st.binary(max_size=20
 
 @schemathesis.hook
 def before_call(context: Any, case: Any, kwargs: Any) -> None:
-    """Rewrite most requests so that they can succeed. The rewrite is deterministic for each request."""
+    """Rewrite most requests so that they can succeed. The same request is always rewritten in the same way."""
     rng = random.Random(repr((case.query, case.body)))  # noqa: S311 - It must be reproducible.
     if rng.random() < 0.3:
         return
     new_paths: tuple[str, ...] = ()
     if case.operation.label == CREATE_OPERATION:
-        # The repetition makes a new path as likely as one of the fixed paths.
+        # Repeat the new path so that it is chosen as often as all the fixed paths combined.
         new_paths = (f"/app/new-{rng.randrange(1_000_000)}",) * len(PATHS)
     for part in (case.query, case.body):
         if not isinstance(part, dict):

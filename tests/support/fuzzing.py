@@ -13,8 +13,8 @@ from typing import Any
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import ROOT
 
-# The Schemathesis checks to run. The `ignored_auth` check is omitted, because it sends so many invalid tokens that
-# Zooscope responds with status 429, which the check treats as a failure.
+# The Schemathesis checks to run. `ignored_auth` is omitted because it sends enough invalid tokens to trigger
+# Zooscope's rate limit, and then treats the 429 response as a failure.
 CHECKS = (
     "not_a_server_error",
     "status_code_conformance",
@@ -36,11 +36,11 @@ def fuzz(
     """Run Schemathesis, and assert that all checks pass.
 
     Args:
-        origin: The base URL of the running Zooscope.
-        headers: The headers of every request. They contain credentials, so Schemathesis receives them in a private
-            file rather than on the command line.
-        work_dir: A directory to create for the configuration and the results.
-        seed: The seed of the random requests.
+        origin: The base URL of the Zooscope instance to test.
+        headers: The headers to send with every request. They contain credentials, so they are passed to Schemathesis
+            in a private file rather than on the command line.
+        work_dir: The directory for the configuration and the results. It must not exist yet.
+        seed: The random seed for generating requests.
         seconds: The time limit. If it is 0, each route gets `EXAMPLES_PER_ROUTE` random requests instead.
         *extra_arguments: Additional arguments for ``schemathesis run``.
 

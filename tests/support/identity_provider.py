@@ -14,7 +14,10 @@ SECRET = "known to both"  # noqa: S105
 
 
 class FakeIdentityProvider:
-    """An OIDC provider that signs everyone in with ``claims``, without a prompt. Each code works once."""
+    """An OIDC provider that approves every sign-in without a prompt and returns ``claims`` as the user's identity.
+
+    Each authorization code can be used only once.
+    """
 
     def __init__(self) -> None:
         self.claims: dict[str, Any] = {}

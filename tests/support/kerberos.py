@@ -61,7 +61,8 @@ def is_kerberos_installed() -> bool:
 class Realm:
     """A Kerberos realm with its files in ``directory``.
 
-    ``environment`` lets a process authenticate as the bridge. ``jaas`` is the login configuration for a server.
+    ``environment`` holds the variables that a process needs to authenticate as the bridge. ``jaas`` is the login
+    configuration for a ZooKeeper server.
     """
 
     def __init__(self, directory: Path) -> None:
@@ -89,7 +90,7 @@ class Realm:
             self._run("kadmin.local", "-r", REALM, "-q", f"ktadd -k {self.directory / keytab} {principal}")
 
     def obtain_ticket(self, lifetime: str = "10m") -> None:
-        """Obtain a ticket, as an operator or a daemon with a keytab would before starting the bridge."""
+        """Obtain a ticket for the bridge with kinit. In production, an operator or a daemon does this."""
         self._run("kinit", "-l", lifetime, "-k", "-t", str(self.directory / "client.keytab"), CLIENT)
 
     def discard_ticket(self) -> None:

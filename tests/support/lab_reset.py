@@ -1,4 +1,4 @@
-"""Restore a shared demo to its initial state, so that its tests can run in any order."""
+"""Reset a running ``zooscope demo`` to its initial state, so that the tests that share it can run in any order."""
 
 from __future__ import annotations
 
@@ -25,15 +25,15 @@ TOPICS = ("status", "ensemble", "lab", "scenario", "workload", "classroom", "dia
 class LabReset:
     """Undo what tests did to the demo in ``run_dir``. Create this object before any test has changed the demo.
 
-    The history, the users and the ensemble's membership are not restored. A test that replaces servers needs a demo of
-    its own. Nodes are replaced rather than restarted, so tests must not assume their names.
+    The history, the users and the ensemble's membership are not restored, so a test that replaces servers needs its own
+    demo. Dead nodes (the demo's client processes) are replaced with new ones, so tests must not rely on node names.
     """
 
     def __init__(self, run_dir: Path, node_count: int) -> None:
         self._run_dir = run_dir
         self._node_count = node_count
         with connected(description.read(run_dir).hosts) as client:
-            # The classroom creates and deletes its own znodes.
+            # Never delete the classroom's znodes, because the classroom feature manages them itself.
             self._initial_names = {*client.get_children("/"), CLASSROOM_PATH.removeprefix("/")}
 
     def delete_new_znodes(self) -> None:
@@ -44,7 +44,10 @@ class LabReset:
             delete_recursively(client, [f"/{name}" for name in set(client.get_children("/")) - self._initial_names])
 
     def restore_processes(self) -> None:
-        """End any scenario, workload, classroom session and fault, restore the nodes, and wait until all is stable."""
+        """End all scenarios, workloads, classroom sessions and faults, and restore the number of nodes.
+
+        Block until the demo has settled.
+        """
         deadline = time.monotonic() + RESET_TIMEOUT_SECONDS
         while True:
             try:
@@ -57,7 +60,10 @@ class LabReset:
             time.sleep(POLL_INTERVAL_SECONDS)
 
     def _repair_next_difference(self) -> str:
-        """Start to repair one difference from the initial state. Return its description, or '' if there is none."""
+        """Find one difference from the initial state and start repairing it.
+
+        Return a description of the difference, or '' if the demo is in its initial state.
+        """
         topics = self._read_topics()
         scenario_state = topics["scenario"].get("current", {}).get("state")
         if scenario_state in ACTIVE_STATES:
@@ -72,7 +78,7 @@ class LabReset:
             return "a workload exists"
         if difference := self._repair_classroom(topics["classroom"]) or self._repair_nodes(topics["diagram"]):
             return difference
-        # Wait until the summary's entries are final, or the next test's events would be merged into an open one.
+        # An open summary entry would absorb the next test's events, so wait until every entry has been closed.
         if open_entries := [entry for entry in topics["summary"].get("entries", {}).values() if entry.get("open")]:
             return f"the summary has open entries: {open_entries}"
         return ""
@@ -101,7 +107,7 @@ class LabReset:
             self._call("node.stop", id=max(nodes, key=lambda node_id: nodes[node_id]["position"]))
         else:
             return ""
-        # Wait for the diagram to change. Otherwise the next round could read the old diagram and repeat the call.
+        # Wait for the diagram to change. Otherwise, the next attempt could read the old diagram and repeat the call.
         deadline = time.monotonic() + RESET_TIMEOUT_SECONDS
         while time.monotonic() < deadline and _list_states(self._read_topics()["diagram"]) == _list_states(diagram):
             time.sleep(POLL_INTERVAL_SECONDS)
@@ -119,7 +125,10 @@ class LabReset:
         return values
 
     def _call(self, method: str, **params: str) -> None:
-        """Run a command on the bridge. A refusal is ignored, because the caller checks the resulting state."""
+        """Run a command on the bridge, the process that talks to ZooKeeper.
+
+        An error result is ignored, because the caller checks the state of the demo afterward.
+        """
         with self._connect() as bridge:
             bridge.send(json.dumps({"op": "call", "id": 1, "method": method, "params": params, "actor": "reset"}))
             deadline = time.monotonic() + RESET_TIMEOUT_SECONDS

@@ -1,7 +1,7 @@
 """Assertions for the latencies that the documentation promises.
 
-``ZOOSCOPE_TIMEOUT_SCALE`` extends all targets on a busy machine. The summary of a test run marks the targets that
-passed only because of it.
+On a busy machine, set ``ZOOSCOPE_TIMEOUT_SCALE`` to multiply every latency target by a factor. The test summary still
+flags each measurement that exceeded its original target.
 """
 
 from __future__ import annotations

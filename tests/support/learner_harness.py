@@ -1,4 +1,4 @@
-"""Run a learner against a real ensemble, and record its stream."""
+"""Connect Zooscope's learner to the leader of a real ensemble, and record the transactions that it receives."""
 
 from __future__ import annotations
 
@@ -15,7 +15,11 @@ from zkbridge.zookeeper.tls import TlsContext
 
 
 class LearnerHarness:
-    """A learner that records its items and problems. Items are also passed to ``on_items``."""
+    """Run a `Learner` and record what it reports.
+
+    ``items`` holds the received transactions and any gaps in the stream. Each batch of items is also passed to
+    ``on_items``. ``problems`` holds the problems that the learner has reported.
+    """
 
     def __init__(
         self,

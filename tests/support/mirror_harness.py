@@ -1,4 +1,4 @@
-"""Run the mirror against a real ensemble, and compare its tree with one read through kazoo."""
+"""Run the mirror against a real ensemble, and compare the mirrored tree with the znodes that kazoo reads."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def clock() -> float:
 class MirrorHarness:
     """A session, a mirror, and a record of the changes and statuses that they report.
 
-    With ``learner_harness``, the mirror uses the transaction stream instead of watches.
+    If ``learner_harness`` is given, the mirror uses the transaction stream instead of watches.
     """
 
     def __init__(
@@ -81,13 +81,13 @@ class MirrorHarness:
         await self.wait_until("live", lambda: self.mirror.is_live and self.tree.epoch >= epoch)
 
     async def wait_until_equal(self, client: KazooClient, timeout_seconds: float = 10.0) -> None:
-        """Wait until the tree equals a fresh read in every field, or fail with the first difference."""
+        """Wait until the mirrored tree matches what ``client`` reads. On timeout, report the first difference."""
         deadline = time.monotonic() + timeout_seconds * TIMEOUT_SCALE
         while True:
             try:
                 expected = await asyncio.to_thread(read_all_znodes, client)
             except NoNodeError:  # An ephemeral znode was deleted during the read.
-                assert time.monotonic() < deadline, "the tree never stopped changing"
+                assert time.monotonic() < deadline, "the tree must stop changing before the timeout"
                 continue
             actual = dict(self.tree.walk())
             for states in (expected, actual):
@@ -128,14 +128,14 @@ async def running_mirror(
 
 
 def _normalize_server_specific_fields(states: dict[str, Znode]) -> None:
-    """Clear the mtime of /zookeeper/config, which each server writes on its own after it starts."""
+    """Clear the mtime of /zookeeper/config. Each server writes that znode at startup, so their mtimes differ."""
     config = states.get("/zookeeper/config")
     if config is not None:
         states["/zookeeper/config"] = msgspec.structs.replace(config, mtime=0)
 
 
 def _as_mirrored(real: Znode, znode: Znode) -> Znode:
-    """Return ``real`` with the two expected differences that the mirror's copy, ``znode``, can have.
+    """Return a copy of ``real`` that is adjusted for two expected differences from the mirrored ``znode``.
 
     The mirror has no data for an unreadable znode. For containers and TTL znodes, the transaction stream gives the
     mirror a special owner value that is hidden from ordinary clients such as kazoo.

@@ -1,4 +1,4 @@
-"""Run lab nodes as real processes."""
+"""Run the demo lab's client processes, which are called "nodes", as real subprocesses."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from zkbridge.model.process_log import ProcessRecord
 
 
 class Nodes:
-    """Start nodes on an ensemble and collect their records."""
+    """Start nodes that connect to an ensemble, and read the records that they write to the process log."""
 
     def __init__(self, hosts: str, directory: Path) -> None:
         self.hosts = hosts
@@ -27,7 +27,7 @@ class Nodes:
         self.processes[name] = subprocess.Popen(command + ["--records", str(self.records)])
 
     def start_in_order(self, count: int) -> None:
-        """Start node-1 to node-``count``, each after the previous one has joined, so that node-1 is the leader."""
+        """Start ``count`` nodes, waiting for each to join the election, so that node-1 becomes the leader."""
         for number in range(1, count + 1):
             name = f"node-{number}"
             self.start(name)

@@ -1,5 +1,6 @@
-"""A lab node with a faulty worker, which writes results and deletes their assignments in separate transactions.
+"""A lab node (client process) whose worker has a deliberate bug.
 
+The worker writes a task's result and deletes the task's assignment in separate transactions instead of atomically.
 Run this module in place of `zkbridge.lab.node`, with the same arguments.
 """
 
@@ -16,7 +17,7 @@ from zkbridge.lab.workload.worker import PendingTransaction, Worker
 from zkbridge.model.workload import STATUS_PATH, TaskResult, encode_json
 from zkbridge.model.znode import join, name_of
 
-# The pause after the first results are written, during which a test can kill the node.
+# The worker pauses this long after writing its first results, so that a test can kill the node at that point.
 PAUSE_SECONDS = 1.0 * float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
 
 

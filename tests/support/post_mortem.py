@@ -26,7 +26,7 @@ SECRET_ACL = [make_digest_acl("bob", "secret", all=True)]
 
 @dataclass(frozen=True)
 class Checkpoint:
-    """The subtree /app as the server reported it."""
+    """The state of the subtree /app at the time ``at_ms``, as read from the server."""
 
     at_ms: int
     znodes: dict[str, tuple[bytes | None, ZnodeStat]]
@@ -39,7 +39,8 @@ class Incident:
     Attributes:
         directory: The ``version-2`` directory.
         culprit: The session that deleted /app/database. The deleted value remains only in snapshots.
-        middle_log: The name of the log that deletes /app/lost and creates /app/found. It predates the newest snapshot.
+        middle_log: The name of the transaction log that records the deletion of /app/lost and the creation of
+            /app/found. This log is older than the newest snapshot.
         checkpoints: Maps the name of each stage of the incident to the znodes at that time.
     """
 
@@ -111,7 +112,7 @@ def _find_log(directory: Path, zxid: int) -> int:
 
 
 def _write_filler(client: KazooClient) -> int:
-    """Write enough for at least one snapshot, and return the last zxid."""
+    """Make enough writes to trigger at least one snapshot, and return the zxid of the last write."""
     return int(max(client.set("/app/counter", b"%d" % number).mzxid for number in range(FILLER_WRITES)))
 
 
@@ -137,7 +138,7 @@ class OpenedDirectory:
 
 @contextlib.contextmanager
 def open_directory(home: Path, directory: Path, *options: str) -> Iterator[OpenedDirectory]:
-    """Run the command, and wait until it has loaded the history."""
+    """Run ``zooscope datadir open``, and wait until it has loaded the history."""
     command = Command(home, "datadir", "open", str(directory), *options)
     try:
         command.wait_for_output("history  loaded")

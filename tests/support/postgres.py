@@ -1,6 +1,7 @@
-"""A temporary PostgreSQL server. ``python -m tests.support.postgres tests/web`` runs the given tests against it.
+"""Run tests against a temporary PostgreSQL server.
 
-It listens on a Unix socket in a temporary directory.
+For example, run ``python -m tests.support.postgres tests/web``. The server listens on a Unix socket in a temporary
+directory.
 """
 
 from __future__ import annotations
@@ -23,7 +24,10 @@ NOT_INSTALLED_MESSAGE = "PostgreSQL is not installed; on Debian: apt-get install
 
 
 def find_bin_dir() -> Path | None:
-    """Return the directory of ``initdb`` and ``postgres``: Debian's newest version, or else the one on the PATH."""
+    """Return the directory that contains ``initdb`` and ``postgres``, or None if PostgreSQL is not installed.
+
+    Prefer the newest version installed from a Debian package, and fall back to searching the PATH.
+    """
     debian_dirs = [path for path in Path("/usr/lib/postgresql").glob("*/bin") if (path / "initdb").exists()]
     if debian_dirs:
         return max(debian_dirs, key=lambda path: int(path.parent.name) if path.parent.name.isdigit() else 0)
@@ -32,7 +36,7 @@ def find_bin_dir() -> Path | None:
 
 
 def get_server_user() -> str | None:
-    """Return an unprivileged user if the tests run as root, which PostgreSQL does not allow."""
+    """Return the user to run the server as, or None for the current user. PostgreSQL refuses to run as root."""
     if os.geteuid() != 0:
         return None
     with contextlib.suppress(KeyError):
@@ -42,7 +46,7 @@ def get_server_user() -> str | None:
 
 @contextlib.contextmanager
 def run_postgres() -> Iterator[dict[str, str]]:
-    """Start the server, and yield the environment variables that configure Zooscope for it."""
+    """Start the server, and yield the environment variables that make Zooscope use it."""
     bin_dir = find_bin_dir()
     assert bin_dir is not None, NOT_INSTALLED_MESSAGE
     directory = Path(tempfile.mkdtemp(prefix="zspg"))

@@ -9,15 +9,15 @@ from collections.abc import AsyncIterator
 
 
 class Proxy:
-    """A TCP proxy that can reset connections, hold data in either direction, and limit bandwidth.
+    """A TCP proxy that can reset connections, hold back data in either direction, and limit bandwidth.
 
     Attributes:
         targets: The upstream ports, used in rotation for new connections.
-        requests: While this event is cleared, data from clients is held.
-        replies: While this event is cleared, data from the server is held.
+        requests: While this event is cleared, data from clients is held back.
+        replies: While this event is cleared, data from the server is held back.
         rate: The bandwidth in bytes per second in each direction, or 0 for no limit.
-        hold_replies_on: Start holding replies when a request contains these bytes.
-        hold_requests_on: Start holding requests when one contains these bytes.
+        hold_replies_on: Start holding back replies when a request contains these bytes.
+        hold_requests_on: Start holding back requests when a request contains these bytes.
     """
 
     def __init__(self, port: int) -> None:

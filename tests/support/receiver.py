@@ -10,7 +10,7 @@ from typing import Any
 
 
 class Receiver:
-    """Store each request's body with its arrival time."""
+    """A webhook receiver that records the body and the arrival time of each request."""
 
     def __init__(self) -> None:
         self.received: list[tuple[float, dict[str, Any]]] = []

@@ -18,7 +18,7 @@ MAX_DELIVERY_DELAY_MS = 2_000
 
 
 def read_segments(user: SignedInUser, since: float) -> Iterator[Value]:
-    """Yield the segments from the one that contains ``since`` up to the one that is still being recorded."""
+    """Yield the recording's segments in order, from the one that contains ``since`` to the one still being recorded."""
     while True:
         result = user.get(f"/api/recording?at={since}")
         yield result
@@ -50,14 +50,17 @@ def read_live_values(client: LiveClient) -> Iterator[tuple[float, str, Value]]:
 
 
 def without_metrics(value: Any) -> Any:
-    """Remove the metric fields, which are recorded less often."""
+    """Return ``value`` without its metric fields, because not every change to a metric is recorded."""
     if not isinstance(value, dict):
         return value
     return {field: without_metrics(item) for field, item in value.items() if field not in DETAILED_METRIC_FIELDS}
 
 
 def assert_recorded(client: LiveClient, user: SignedInUser, since: float) -> int:
-    """Assert that every value the client received was recorded, in order and on time. Return the value count."""
+    """Assert that every value that the client received is in the recording, in the same order and at about that time.
+
+    Return the number of values that were checked.
+    """
     user.get(f"/api/recording?at={time.time() * 1000}")  # This flushes the latest frames.
     recorded: dict[str, list[tuple[float, Value]]] = {topic: [] for topic in client.topics}
     for at, topic, value in read_recorded_values(user, since):

@@ -1,6 +1,6 @@
-"""Rerun the tests that failed in the last pytest run, and report those that pass now as flaky.
+"""Rerun the tests that failed in the last pytest run, and report them as flaky if they now pass.
 
-Only CI uses this, because timing-sensitive tests can miss their deadlines on a shared machine.
+This script is meant for CI, where timing-sensitive tests can miss their deadlines because the machine is shared.
 """
 
 from __future__ import annotations

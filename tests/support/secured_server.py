@@ -1,4 +1,4 @@
-"""A real server that requires certificates, a SASL user, or both."""
+"""A real ZooKeeper server that requires TLS client certificates, SASL authentication, or both."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from zkbridge.lab import java
 from zkbridge.lab.servers import HOST, JVM_FLAGS, MAIN_CLASS
 from zkbridge.launcher.readiness import free_ports
 
-# TLS needs these Netty jars, which the class path of Debian's zookeeper.jar omits. Apache's releases include them.
+# TLS needs these Netty jars. Apache's releases include them, but the classpath of Debian's zookeeper.jar does not.
 NETTY_JARS = tuple(
     java.DEBIAN_JAR_DIR / f"netty-{part}.jar" for part in ("codec", "resolver", "transport-native-unix-common")
 )
@@ -26,7 +26,10 @@ JAAS = """Server {
 
 
 class SecuredServer:
-    """A server with a plaintext port and, given an ``authority``, a TLS port that requires client certificates."""
+    """A ZooKeeper server with a plaintext port and an optional TLS port.
+
+    The TLS port is opened only if ``authority`` is given, and it requires a client certificate.
+    """
 
     def __init__(
         self,
@@ -126,7 +129,11 @@ def secured_server(
     jaas: str = "",
     jvm_options: Sequence[str] = (),
 ) -> Iterator[SecuredServer]:
-    """Run a server, and kill it afterward. Without ``jaas``, it has the SASL user 'zooscope' with ``password``."""
+    """Start a server, and kill it when the block exits.
+
+    By default, the server has one SASL user, 'zooscope', whose password is ``password``. Pass ``jaas`` to use a
+    different JAAS configuration.
+    """
     escaped = password.replace("\\", "\\\\").replace('"', '\\"')
     server = SecuredServer(directory, authority, jaas or JAAS % escaped, requires_sasl, jvm_options)
     try:

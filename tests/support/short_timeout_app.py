@@ -1,4 +1,4 @@
-"""Run the web process with a short acknowledgement timeout, so that tests need not wait for 30 seconds."""
+"""Run the web process with a short timeout for WebSocket acknowledgments, so that tests need not wait 30 seconds."""
 
 import os
 

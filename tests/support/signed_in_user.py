@@ -20,7 +20,10 @@ def csrf_token(page: bytes) -> str:
 
 
 class SignedInUser:
-    """An HTTP session. It has ``origin`` and ``cookie``, so it can be passed to `tests.support.stack.LiveClient`."""
+    """An HTTP session that is signed in by opening ``link``.
+
+    An instance can be passed to `tests.support.stack.LiveClient`, which uses its ``origin`` and ``cookie`` attributes.
+    """
 
     def __init__(self, link: str) -> None:
         self.origin = re.match(r"https?://[^/]+", link).group()  # type: ignore[union-attr]
@@ -57,7 +60,7 @@ class SignedInUser:
             request.add_header("X-CSRFToken", self.csrf)
         request.add_header("Origin", self.origin)
         try:
-            # The hub waits up to 50 s for commands that start servers.
+            # Commands that start ZooKeeper servers can take up to 50 s.
             with self._opener.open(request, timeout=60 * TIMEOUT_SCALE) as response:
                 return response.status, json.loads(response.read())
         except HTTPError as error:
@@ -66,7 +69,7 @@ class SignedInUser:
 
     def sign_out(self) -> None:
         headers = {"X-CSRFToken": self.csrf, "Origin": self.origin}
-        with contextlib.suppress(HTTPError):  # The redirect target requires signing in.
+        with contextlib.suppress(HTTPError):  # Signing out redirects to a page that requires authentication.
             self._opener.open(Request(f"{self.origin}/logout", b"", headers), timeout=15 * TIMEOUT_SCALE).close()
 
     def get_bytes(self, path: str) -> bytes:

@@ -1,4 +1,8 @@
-"""The bridge's features, driven by simulated znodes, process records and probes, with a manual clock."""
+"""Run the bridge's features without ZooKeeper, using simulated input and a clock that the test advances.
+
+The input consists of znode changes, server probes and records from the demo lab's process log. A "node" is a client
+process of the lab, and a "topic" is a value that browsers subscribe to.
+"""
 
 from __future__ import annotations
 
@@ -145,7 +149,11 @@ class SimulatedCluster:
         )
 
     def join(self, node_id: str, *, candidate_only: bool = False) -> str:
-        """Create the node's election znode. The first node leads; the others watch their predecessor and register."""
+        """Create the node's election znode, and return its path.
+
+        The first node becomes the leader. Each later node watches its predecessor and adds itself to the service
+        registry. If ``candidate_only`` is true, the node does none of this after creating its election znode.
+        """
         queue = self.election_queue()
         path = self.candidates[node_id] = self.create_sequential("/election", "c_", b"", self.sessions[node_id])
         self.report(node_id, "joined", path=path)
@@ -196,7 +204,10 @@ class SimulatedCluster:
         )
 
     def set_scenario_state(self, state: RunState, *results: str, group: str = "") -> None:
-        """Report the state of a scenario run and the results of its steps. ``group`` is the group that it acts on."""
+        """Report the state of a running lab scenario and the results of its steps.
+
+        ``group`` is the path of the group, such as an election or a lock, that the scenario acts on.
+        """
         scenario = Scenario("shown", "Shown", "", "")
         started_ms = self.scenarios.current.started_at if self.scenarios.current is not None else self.now
         steps = []

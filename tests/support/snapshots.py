@@ -6,7 +6,7 @@ import struct
 import zlib
 from pathlib import Path
 
-# The Stat in a snapshot: czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, pzxid.
+# The fields of a Stat as stored in a snapshot: czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, pzxid.
 _STAT = struct.Struct("!qqqqiiiqq")
 _VERSION_INDEX = 4
 _CVERSION_INDEX = 5
@@ -21,7 +21,7 @@ def set_version(home: Path, path: str, version: int) -> None:
 
 
 def set_sequence_number(home: Path, path: str, number: int) -> None:
-    """Set a znode's next sequence number in the newest snapshot, which stores it in the cversion field."""
+    """Set the sequence number of a znode's next sequential child, by editing the cversion in the newest snapshot."""
     _set_stat_field(home, path, _CVERSION_INDEX, number)
 
 
@@ -36,6 +36,6 @@ def _set_stat_field(home: Path, path: str, index: int, value: int) -> None:
     stat[index] = value
     _STAT.pack_into(content, offset, *stat)
     end = len(content) - len(_TRAILER) - 8
-    assert content.endswith(_TRAILER), "the snapshot has more than one checksum"
+    assert content.endswith(_TRAILER), "the snapshot must end with a checksum and the trailer"
     struct.pack_into("!q", content, end, zlib.adler32(content[:end]))
     file.write_bytes(content)

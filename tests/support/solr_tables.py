@@ -7,14 +7,14 @@ from typing import Any
 
 STATES = {"GREEN": "ok", "YELLOW": "attention", "ORANGE": "attention", "RED": "broken"}
 
-# The compared columns of each table.
+# The columns of each table that the tests compare.
 COLUMNS = {
     "collections": ("collection", "health", "shards"),
     "shards": ("collection", "shard", "health", "state", "leader", "replicas", "active"),
     "replicas": ("collection", "shard", "replica", "node", "state", "role", "type", "core"),
 }
 
-# Each row is its state, followed by the values of `COLUMNS`.
+# Each tuple contains a row's state, followed by the row's values for the columns in `COLUMNS`.
 Rows = set[tuple[object, ...]]
 
 
@@ -50,8 +50,8 @@ def list_expected_rows(cluster: Mapping[str, Any], *, has_crashed: bool) -> dict
 def derive_health(shard: Mapping[str, Any]) -> str:
     """Compute a shard's health from the replica states in CLUSTERSTATUS.
 
-    Solr 9.10 computes ``health`` before it marks the replicas of dead nodes as down. After a crash, it therefore
-    reports GREEN for a shard whose only replica it lists as down.
+    Solr's own ``health`` field is unreliable after a crash, because Solr 9.10 computes the field before marking the
+    replicas of dead nodes as down. A shard can therefore be GREEN even though its only replica is listed as down.
     """
     replicas = shard["replicas"].values()
     active = [replica for replica in replicas if replica["state"] == "active"]

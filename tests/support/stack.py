@@ -1,4 +1,7 @@
-"""A real bridge and web process for an ensemble, and a WebSocket client for them."""
+"""Run Zooscope's two processes for a test, and connect to them with a WebSocket client.
+
+The bridge talks to ZooKeeper, and the web process serves browsers. Together they are called a "stack".
+"""
 
 from __future__ import annotations
 
@@ -33,11 +36,11 @@ MANAGE = [sys.executable, str(ROOT / "manage.py")]
 
 
 class Stack(ManagedService):
-    """A bridge and a web process with its database. Each process can also be killed and launched separately."""
+    """A bridge, a web process and a database. Tests can kill and launch each process separately."""
 
     def __init__(self, hosts: str) -> None:
         self.hosts = hosts
-        # Cleanup errors are ignored, because the history process of a killed bridge may keep writing for a moment.
+        # Ignore cleanup errors. After a bridge is killed, its history subprocess may keep writing files for a moment.
         self._temporary_directory = tempfile.TemporaryDirectory(prefix="zs", ignore_cleanup_errors=True)
         self.directory = Path(self._temporary_directory.name)
         (self.port,) = free_ports(1)
@@ -66,10 +69,10 @@ class Stack(ManagedService):
         jar = CookieJar()
         try:
             build_opener(HTTPCookieProcessor(jar)).open(self.links["viewer"], timeout=10 * TIMEOUT_SCALE).close()
-        except HTTPError as error:  # The front end may not be built, but the cookie is set anyway.
+        except HTTPError as error:  # The page fails if the front end has not been built, but the cookie is still set.
             error.close()
         self.cookie = "; ".join(f"{cookie.name}={cookie.value}" for cookie in jar)
-        assert self.cookie, "signing in did not set a session cookie"
+        assert self.cookie, "signing in must set a session cookie"
 
     def launch_bridge(self, cluster: str = "", *options: str) -> subprocess.Popen[bytes]:
         """Start a bridge. ``cluster`` selects an entry of the ZOOSCOPE_CONFIG file."""
@@ -92,7 +95,7 @@ class Stack(ManagedService):
         assert self.process("web").poll() is None, f"the web process exited: {self.log('web')[-2000:]}"
         try:
             urlopen(f"{self.origin}/healthz", timeout=5).close()
-        except HTTPError as error:  # The health check fails without a bridge, but the process has responded.
+        except HTTPError as error:  # /healthz fails without a bridge, but an error still counts as a response.
             error.close()
         except OSError:
             return False
@@ -158,7 +161,10 @@ def _manage(environment: dict[str, str], *arguments: str, stdin: str = "") -> st
 
 
 class LiveClient:
-    """A WebSocket client that rebuilds topic values from frames, like the front end. Use it with ``async with``."""
+    """A WebSocket client that subscribes to topics, as the front end does. Use it with ``async with``.
+
+    A topic is a named value that the server keeps up to date. ``values`` holds the latest value of each topic.
+    """
 
     def __init__(self, stack: Stack, *topics: str) -> None:
         self.stack = stack
@@ -228,6 +234,6 @@ class LiveClient:
             self.positions[topic] = (frame["epoch"], frame["seq"])
         elif frame["type"] == "delta":
             epoch, seq = self.positions[topic]
-            assert (frame["epoch"], frame["seq"]) == (epoch, seq + 1), f"a gap in {topic}"
+            assert (frame["epoch"], frame["seq"]) == (epoch, seq + 1), f"the deltas of {topic} must be consecutive"
             self.values[topic] = apply_patch(self.values[topic], frame["patch"])
             self.positions[topic] = (epoch, seq + 1)

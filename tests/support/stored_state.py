@@ -32,5 +32,5 @@ def read_alert_state(directory: Path) -> AlertSnapshot:
 
 
 def read_files(directory: Path) -> bytes:
-    """Return the raw content of all files, to check what has been erased."""
+    """Return the concatenated bytes of all files in ``directory``, so that a test can check that data was erased."""
     return b"".join(file.read_bytes() for file in directory.iterdir())

@@ -55,7 +55,7 @@ class Student:
         return self.client.exists(f"{self.path}/{name}", callback) is not None
 
     def in_thread(self, target: Callable[[], None]) -> WatchCallback:
-        """Wrap ``target`` as a watch callback on a new thread, so that it does not block kazoo's event thread."""
+        """Return a watch callback that runs ``target`` on a new thread, to avoid blocking kazoo's event thread."""
         return lambda event: threading.Thread(target=target, daemon=True).start()
 
     def drop_connection(self) -> None:
@@ -79,7 +79,7 @@ class Student:
 
 
 def chain(student: Student) -> None:
-    """Watch the predecessor, and list the candidates again when it is deleted."""
+    """Watch the predecessor, and list the candidates again when the predecessor is deleted."""
     if not student.candidate:
         student.join()
     while predecessors := student.list_predecessors():
@@ -88,14 +88,14 @@ def chain(student: Student) -> None:
 
 
 def set_child_watch_on_predecessor(student: Student) -> None:
-    """Set a child watch on the predecessor, which also fires when it is deleted."""
+    """Set a child watch on the predecessor. A child watch also fires when the watched znode is deleted."""
     student.join()
     if predecessors := student.list_predecessors():
         student.client.get_children(f"{student.path}/{predecessors[-1]}", student.in_thread(student.list_predecessors))
 
 
 def also_watch_leader(student: Student) -> None:
-    """Watch the predecessor correctly, and also watch the leader without reacting to it."""
+    """Watch the predecessor correctly, and also set a watch on the leader, whose events are ignored."""
     chain(student)
     if predecessors := student.list_predecessors():
         student.client.get(f"{student.path}/{predecessors[0]}", lambda event: None)
@@ -118,7 +118,7 @@ def poll_then_watch(student: Student) -> None:
 
 
 def own_several_candidates(student: Student) -> None:
-    """Own several candidates, like threads that share a client, and add another after a reconnection."""
+    """Create several candidates, as threads that share a client would. Create one more after a reconnection."""
     names = []
     for _ in range(2):
         student.candidate = ""
@@ -151,7 +151,7 @@ def set_no_watch(student: Student) -> None:
 
 
 def assume_leadership(student: Student) -> None:
-    """Assume leadership as soon as the predecessor is deleted, without checking."""
+    """Assume leadership as soon as the predecessor is deleted, without checking for other candidates."""
     student.join()
     if predecessors := student.list_predecessors():
         student.watch(predecessors[-1], lambda event: student.is_leader.set())

@@ -1,4 +1,7 @@
-"""The timeout of `tests.support.short_timeout_app`, in a module that tests can import without side effects."""
+"""The acknowledgment timeout that `tests.support.short_timeout_app` uses.
+
+The constant is defined here because importing that module has side effects.
+"""
 
 from tests.support.ensemble import TIMEOUT_SCALE
 

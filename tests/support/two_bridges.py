@@ -1,4 +1,4 @@
-"""A stack with two bridges for one cluster."""
+"""Run a web process with two redundant bridges for the same cluster."""
 
 from __future__ import annotations
 
@@ -29,10 +29,14 @@ addresses = {addresses}
 
 
 class TwoBridges(Stack):
-    """A stack with the bridges ``first`` and ``second``, each with its own configuration and Unix socket.
+    """A `Stack` with two bridges, named ``first`` and ``second``. Each has its own configuration and Unix socket.
 
-    ``settings`` are extra TOML lines for the cluster's table, and ``bridge_settings`` for its ``bridges`` table.
-    ``options`` are extra arguments of the bridge command.
+    Args:
+        bridge_settings: Extra TOML lines for the ``[clusters.tested.bridges]`` table.
+        settings: Extra TOML lines for the ``[clusters.tested]`` table.
+
+    Attributes:
+        options: Extra command-line arguments for both bridges.
     """
 
     options: Sequence[str] = ()

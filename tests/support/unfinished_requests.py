@@ -1,4 +1,4 @@
-"""Unauthenticated HTTP requests that are started but never finished."""
+"""Helpers that start HTTP requests and never finish them, as in a Slowloris attack."""
 
 from __future__ import annotations
 

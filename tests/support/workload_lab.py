@@ -1,4 +1,4 @@
-"""Real lab nodes under a supervisor, with the parts of the bridge that a workload needs."""
+"""Run the lab's nodes (client processes) and the parts of the bridge that workload tests need."""
 
 from __future__ import annotations
 
@@ -57,7 +57,11 @@ asyncio.run(main(*sys.argv[1:]))
 
 
 class WorkloadLab:
-    """Run the supervisor in a subprocess. ``program`` overrides the interpreter arguments of each node."""
+    """Run the lab's supervisor in a subprocess, and the bridge's lab features in the test process.
+
+    Args:
+        program: The arguments for each node's Python interpreter. Defaults to ``-m zkbridge.lab.node``.
+    """
 
     def __init__(self, mirrored: MirrorHarness, ensemble: RunningEnsemble, home: Path, *program: str) -> None:
         self.mirrored = mirrored
@@ -127,12 +131,12 @@ class WorkloadLab:
 
     @property
     def journal(self) -> list[dict[str, Any]]:
-        """The entries of the workers' own journal."""
+        """The task results that the nodes have appended to their shared journal file."""
         file = self.path / "journal.jsonl"
         return [json.loads(line) for line in file.read_text().splitlines()] if file.exists() else []
 
     def list_alive(self) -> list[str]:
-        """Return the IDs of the nodes that are neither unresponsive nor paused, in slot order."""
+        """Return the IDs of the nodes that are neither unresponsive nor paused, in the diagram's order."""
         return [node.id for node in self.diagram.nodes.values() if node.state == "alive"]
 
     async def add_nodes(self, count: int) -> None:
@@ -144,7 +148,7 @@ class WorkloadLab:
         )
 
     def pause(self, node: str) -> int:
-        """Pause a node and return its pid. This bypasses the supervisor, which would resume it automatically."""
+        """Pause a node and return its PID. This bypasses the supervisor, which would resume the node automatically."""
         pid = self.diagram.nodes[node].pid
         assert pid is not None
         os.kill(pid, signal.SIGSTOP)
@@ -160,7 +164,7 @@ class WorkloadLab:
 
 @contextlib.asynccontextmanager
 async def workload_lab(ensemble: RunningEnsemble, home: Path, nodes: int, *program: str) -> AsyncIterator[WorkloadLab]:
-    """Start ``nodes`` nodes, and wait until they have joined and the mirror is live."""
+    """Start a lab with the given number of nodes, and wait until the mirror is live and all nodes have joined."""
     async with running_mirror(ensemble.hosts) as mirrored:
         lab = WorkloadLab(mirrored, ensemble, home, *program)
         tasks = [asyncio.create_task(lab.run()), asyncio.create_task(lab.commands.run())]

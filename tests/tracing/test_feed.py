@@ -1,4 +1,4 @@
-"""The feed between the tracing proxy and the bridge."""
+"""Test the feed that streams the state of traced clients from the tracing proxy to the bridge."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.tracing.feed import FLUSH_INTERVAL_SECONDS, ClientFeed, ProxyCommand, follow_feed, send_command
 
 
-async def test_command_is_delivered_during_a_large_snapshot(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_command_is_delivered_while_a_large_initial_state_is_being_sent(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)  # Unix socket paths have a length limit.
     commands: list[ProxyCommand] = []
     feed = ClientFeed(lambda: 0, commands.append)
@@ -25,9 +27,7 @@ async def test_command_is_delivered_during_a_large_snapshot(tmp_path: Path, monk
     server_task.cancel()
 
 
-async def test_ping_is_not_published_if_publishes_pings_is_false(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_publishing_of_pings_can_be_disabled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     feed = ClientFeed(lambda: 0, publishes_pings=False)
     session = feed.get_or_create(1, "127.0.0.1:1")
@@ -36,7 +36,7 @@ async def test_ping_is_not_published_if_publishes_pings_is_false(
     await wait_until("the feed listens", Path("socket").exists)
     received: list[ClientTrace] = []
     reader_task = asyncio.create_task(follow_feed(Path("socket"), ProxyCommand, received.append))
-    await wait_until("the snapshot has arrived", lambda: len(received) == 1)
+    await wait_until("the initial state has arrived", lambda: len(received) == 1)
 
     session.state.last_seen = 1_000
     feed.mark_changed(session)

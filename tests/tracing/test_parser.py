@@ -1,4 +1,8 @@
-"""Fragmented frames are parsed, and invalid ones make a client untraceable instead of causing a wrong verdict."""
+"""Test the parser that traces a client's ZooKeeper traffic.
+
+The parser must handle fragmented frames. After an invalid frame, it must mark the client as untraceable, so that
+Zooscope does not draw wrong conclusions about the client.
+"""
 
 from __future__ import annotations
 
@@ -129,7 +133,7 @@ def set_watches(count: int) -> bytes:
 
 @pytest.mark.parametrize("early", [True, False])
 def test_watches_are_limited_and_cleared_on_disconnect(early: bool) -> None:
-    """With ``early``, the watches are set before the connect response arrives."""
+    """If ``early`` is true, the client sets the watches before the connect response arrives."""
     for count in (MAX_WATCHED_PATH_CHARS // 100, MAX_WATCHED_PATH_CHARS // 100 + 1):
         client = Client()
         if early:

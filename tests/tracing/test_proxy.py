@@ -1,4 +1,4 @@
-"""The tracing proxy forwards data with backpressure, and closes connections cleanly."""
+"""Test that the tracing proxy applies backpressure and closes connections cleanly."""
 
 from __future__ import annotations
 

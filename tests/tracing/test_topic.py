@@ -1,4 +1,7 @@
-"""Verdicts for simulated clients that send real request frames over several seconds."""
+"""Test how the ``tracing`` topic judges implementations of leader election.
+
+Simulated clients send real ZooKeeper requests. Each client gets one of the verdicts 'right', 'wrong' or 'unknown'.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +37,7 @@ class FakeEnsemble:
     def __init__(self) -> None:
         self.cluster = SimulatedCluster(lab=False)
         self.clients: list[Client] = []
-        # Every 'wrong' verdict that any client had at any time.
+        # The messages of all 'wrong' verdicts so far, including verdicts that have since changed.
         self.reported_mistakes: list[str] = []
 
     def wait(self, seconds: float) -> None:
@@ -70,7 +73,7 @@ class FakeEnsemble:
 
 
 class Client:
-    """One session, whose requests are answered immediately."""
+    """A simulated client with one session. Its requests are answered immediately."""
 
     def __init__(
         self, ensemble: FakeEnsemble, path: str = "/election", prefix: str = "c_", host: str = "10.0.0.1"
@@ -87,7 +90,7 @@ class Client:
         self.connect()
 
     def connect(self) -> None:
-        """Connect or reconnect. The session stays the same, and its watches are lost."""
+        """Connect or reconnect. The client keeps its session but loses its watches."""
         self.data_watches = set[str]()
         self.child_watches = set[str]()
         self.connected = True
@@ -200,7 +203,7 @@ def create_candidates(
 
 
 def test_client_may_delay_listing_the_candidates(strict_ensemble: FakeEnsemble) -> None:
-    """The delay can follow a join, a watch event or a reconnection."""
+    """The client may wait after joining, after receiving a watch event, or after reconnecting."""
     (first, candidate), (second, second_candidate) = create_candidates(strict_ensemble, 2)
     slow_client = Client(strict_ensemble)
     own_name = slow_client.join()
@@ -231,7 +234,7 @@ def test_polling_client_is_not_reported_as_wrong(ensemble: FakeEnsemble, pause: 
         client.list_candidates()
         ensemble.wait(pause)
     if pause > 10:
-        ensemble.reported_mistakes.clear()  # Polling this slowly looks like a mistake until the second poll.
+        ensemble.reported_mistakes.clear()  # Until its second poll, such a slow client seems to be wrong.
     for _ in range(5):
         client.list_candidates()
         client.assert_verdict(
@@ -298,7 +301,7 @@ def test_additional_child_watch_for_membership_is_correct(strict_ensemble: FakeE
 
 
 def test_registry_is_not_an_election(strict_ensemble: FakeEnsemble) -> None:
-    """A registry is not mistaken for an election even if one member watches the data of all others."""
+    """A service registry must not be mistaken for an election, even if one member watches all the others."""
     clients = [Client(strict_ensemble, "/app/workers", "worker-") for _ in range(3)]
     names = [client.join() for client in clients]
     for name in clients[2].list_candidates(watch=True):
@@ -327,7 +330,7 @@ def test_ttl_znode_is_not_reported_as_persistent(strict_ensemble: FakeEnsemble) 
     client.assert_verdict("right")
 
 
-def test_data_shared_by_several_clients_does_not_prove_a_stale_znode(strict_ensemble: FakeEnsemble) -> None:
+def test_stale_znode_is_not_attributed_if_several_clients_use_the_same_data(strict_ensemble: FakeEnsemble) -> None:
     clients = [Client(strict_ensemble) for _ in range(3)]
     for client in clients:
         client.watch_predecessor(client.join(b"host-7"))
@@ -351,7 +354,7 @@ def test_deleting_the_stale_znode_after_a_restart_is_correct(strict_ensemble: Fa
     restarted.assert_verdict("right")
 
 
-def test_client_may_walk_its_original_list_instead_of_listing_again(strict_ensemble: FakeEnsemble) -> None:
+def test_client_may_reuse_its_original_list_of_candidates(strict_ensemble: FakeEnsemble) -> None:
     candidates = create_candidates(strict_ensemble, 3)
     client = Client(strict_ensemble)
     client.join()
@@ -410,7 +413,7 @@ class SlowClient:
         self.next_step_at = now + self.random.random() * self.max_delay_seconds
 
     def maybe_inject_fault(self, now: float) -> None:
-        """Occasionally reconnect, leave and rejoin, or crash and restart with a new session."""
+        """Occasionally inject one of three faults: reconnecting, rejoining, or restarting with a new session."""
         roll = self.random.random()
         if self.own_name and roll < 0.02:
             self.client.connect()
@@ -426,7 +429,9 @@ class SlowClient:
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_correct_clients_are_never_reported_under_random_faults(strict_ensemble: FakeEnsemble, seed: int) -> None:
+def test_correct_clients_are_never_reported_as_wrong_under_random_faults(
+    strict_ensemble: FakeEnsemble, seed: int
+) -> None:
     random = Random(seed)
     slow_clients = [SlowClient(strict_ensemble, random.choice(["/election", "/app/x"]), random) for _ in range(4)]
     for now in range(0, 60, 2):
@@ -472,7 +477,7 @@ def never_list(client: Client, own_name: str, names: list[str]) -> None:
 
 
 def watch_deleted_predecessor(client: Client, own_name: str, names: list[str]) -> None:
-    """The predecessor is deleted between the listing and the watch, so the watch never fires."""
+    """List the candidates, and then watch a predecessor that has since been deleted. The watch never fires."""
     client.list_candidates()
     client.leave(names[-1])
     client.exists(names[-1])
@@ -546,7 +551,7 @@ def test_mistake_is_reported(
 
 
 def test_mistake_stays_reported_when_other_clients_leave(ensemble: FakeEnsemble) -> None:
-    """The client watches the first candidate, which becomes its predecessor when those in between leave."""
+    """The client wrongly watches the first candidate, which becomes its predecessor once the other candidates leave."""
     candidates = create_candidates(ensemble, 3)
     client = Client(ensemble)
     watch_first_candidate(client, client.join(), [])

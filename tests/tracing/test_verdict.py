@@ -1,4 +1,4 @@
-"""Verdicts for unusual election implementations."""
+"""Test how client tracing judges unusual implementations of leader election."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def test_any_watch_that_fires_on_deletion_is_correct(kind: str, deleted: str) ->
     assert assessment is not None and assessment.verdict == "right", assessment
 
 
-def test_taking_over_without_listing_is_wrong_only_if_another_candidate_is_ahead() -> None:
+def test_not_relisting_candidates_is_wrong_only_if_another_candidate_is_ahead() -> None:
     client = idle_client(QueueActivity({OWN: "ephemeral"}, last_read_at=1, deleted_sibling=MIDDLE))
     assessment = assess(client, OWN, CandidateQueue(CANDIDATES[2:]))
     assert assessment is not None and assessment.verdict != "wrong", assessment

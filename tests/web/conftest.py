@@ -19,9 +19,9 @@ def allow_changes(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def fast_auth(settings: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Use a fast password hasher, and make the password rate limits drain 60 times more slowly.
+    """Use a fast password hasher, and make the intervals of the password rate limits 60 times longer.
 
-    At the normal rate, a slow test could regain an attempt while it runs.
+    With the normal intervals, a slow test could run long enough for the rate limiter to allow an extra attempt.
     """
     settings.PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
     for name in ("ADDRESS_LIMIT", "ACCOUNT_CLIENT_LIMIT", "ACCOUNT_LIMIT"):

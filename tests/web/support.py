@@ -1,4 +1,4 @@
-"""Test clients, and a fake hub with scripted responses."""
+"""HTTP clients for the web tests, and a fake of the hub (the web process's connection to the bridge)."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class FakeHub:
         self.browser_count = 0
         self.counters = HubCounters()
         self.bridges: dict[str, str] = {}
-        # The snapshots that `fetch_topics` returns.
+        # The topic values that `fetch_topics` returns.
         self.topics: dict[str, Any] = {}
 
     def get_bridge_state(self) -> str:
@@ -105,7 +105,7 @@ class FakeHub:
 
 
 class Browser(AsyncClient):
-    """A test client that keeps cookies, enforces CSRF checks and renders error pages, like a real browser."""
+    """A test client that, like a real browser, keeps cookies, is subject to CSRF checks and receives error pages."""
 
     def __init__(self, hub: FakeHub | None, address: str = "127.0.0.1") -> None:
         super().__init__(enforce_csrf_checks=True, raise_request_exception=False)
@@ -114,7 +114,7 @@ class Browser(AsyncClient):
         self.address = address
         # The cluster that requests are routed to; None for the default cluster.
         self.cluster: Cluster | None = None
-        # The CSRF token from `parse_sign_in`, if a test stores it.
+        # Tests can store the CSRF token from `parse_sign_in` here.
         self.csrf = ""
 
     def _base_scope(self, **request: Any) -> dict[str, Any]:

@@ -86,10 +86,10 @@ async def test_phone_invite_serves_page_without_redirect(anonymous: Browser, ope
     assert (response["Referrer-Policy"], response["Cache-Control"]) == ("no-referrer", "no-store")
     csrf_token = page.partition('data-csrf-token="')[2].partition('"')[0]
     logout = await anonymous.post("/logout", headers={"X-CSRFToken": csrf_token})
-    assert logout.status_code == 303, "the token belongs to the new session"
+    assert logout.status_code == 303, "the page's CSRF token must be valid for the new session"
 
     redirect = await operator.browser.get(f"/phone/{token}")
-    assert (redirect.status_code, redirect["Location"]) == (303, "/phone"), "an existing session is kept"
+    assert (redirect.status_code, redirect["Location"]) == (303, "/phone"), "an existing session must be kept"
     assert b"data-csrf-token" not in (await operator.browser.get("/phone")).content
     assert (await Browser(operator.browser.hub).get("/phone")).status_code == 401
 
@@ -162,7 +162,9 @@ async def test_logout_ends_session(operator: SignedInUser, viewer: SignedInUser)
             assert not (await permissions.get_session_user(key)).is_authenticated
 
 
-async def test_logout_without_csrf_token_still_signs_out_browser(operator: SignedInUser, viewer: SignedInUser) -> None:
+async def test_logout_without_csrf_token_still_signs_out_the_browser(
+    operator: SignedInUser, viewer: SignedInUser
+) -> None:
     for client in (operator, viewer):
         assert (await client.browser.post("/logout")).status_code == 403
         assert (await client.browser.get("/")).status_code == 401
@@ -175,7 +177,7 @@ async def test_deactivated_user_is_anonymous(operator: SignedInUser) -> None:
     assert problem(await operator.browser.get("/api/me")) == "not-authenticated"
 
 
-async def test_revoke_all_ends_links_and_sessions(
+async def test_revoke_all_invalidates_links_and_sessions(
     viewer: SignedInUser, operator: SignedInUser, anonymous: Browser
 ) -> None:
     keys = [get_session_key(client.browser) for client in (viewer, operator)]
@@ -223,7 +225,7 @@ async def test_viewer_session_cannot_be_forged(viewer: SignedInUser) -> None:
 
 
 async def test_viewer_session_outlives_link_by_a_week(viewer: SignedInUser) -> None:
-    """A viewer who signs in on the link's last day must not be signed out in the middle of a lecture."""
+    """A viewer who signs in just before the link expires must not be signed out in the middle of a lecture."""
     cookie = viewer.browser.cookies[settings.SESSION_COOKIE_NAME]
     assert int(cookie["max-age"]) > timedelta(days=36).total_seconds()
     for days, status in ((6, 200), (8, 401)):

@@ -1,4 +1,4 @@
-"""Lab actions: permission checks, audit log entries, validation and idempotency."""
+"""Tests for the permission checks, audit logging, validation and idempotency of the lab's action endpoints."""
 
 from __future__ import annotations
 
@@ -130,7 +130,7 @@ async def test_audit_entry_is_written_before_the_call(operator: SignedInUser, hu
     assert [entry.result for entry in await audit_entries()] == ["ok"]
 
 
-async def test_audit_entry_is_closed_after_client_disconnects(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_audit_entry_records_the_result_even_if_client_disconnects(operator: SignedInUser, hub: FakeHub) -> None:
     hub.gate.clear()
     request = asyncio.create_task(operator.post("/api/nodes/node-3/kill"))
     await hub.wait_for_call()

@@ -1,4 +1,4 @@
-"""The page at /api/docs and its bundled assets."""
+"""Test the Swagger UI page at /api/docs and its bundled assets."""
 
 from __future__ import annotations
 

@@ -47,7 +47,7 @@ UNRECOGNIZED = Group(
 
 
 def make_topics(*groups: Group, state: str = "live") -> dict[str, Any]:
-    """Build the topic snapshots that the bridge would send."""
+    """Build the values of the ``status`` and ``groups`` topics that the bridge would send."""
     value = msgspec.to_builtins(
         Groups({group.path: group for group in groups}, {PATRONI_PATH: [Leadership("pg1", 7.0)]})
     )
@@ -111,7 +111,7 @@ def test_application_labels_are_bounded_and_elections_come_first() -> None:
     assert families["zooscope_application_leader"].samples[0].labels["name"] == "orders-db"
 
 
-def test_new_elections_do_not_displace_existing_series() -> None:
+def test_new_elections_do_not_displace_existing_metric_series() -> None:
     new = [msgspec.structs.replace(ORDERS, path=f"/a/{number}", name="new") for number in range(100)]
     leader_history = {item.path: [Leadership("x", 2.0)] for item in new} | {PATRONI_PATH: [Leadership("pg1", 1.0)]}
     values = make_topics(*new, ORDERS)

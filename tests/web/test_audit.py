@@ -99,7 +99,7 @@ async def test_filters_select_matching_entries(
         {"until": "2026-02-30"},
         {"limit": "0"},
         {"before": "x"},
-        # Dates that overflow, and U+0000, which PostgreSQL rejects. These once caused a 500 or an endless export.
+        # These values once caused an HTTP 500 or an endless export. The dates overflow, and PostgreSQL rejects U+0000.
         {"since": "0001-01-01T00:00+23:59"},
         {"until": "9999-12-31T23:59:59-23:59"},
         {"user": "\0"},
@@ -141,7 +141,7 @@ async def test_path_filter_matches_copy_and_move_destinations(database: None, op
     assert "<code>/a/1</code> to <code>/w3/a</code>" in page
 
 
-async def test_page_shows_link_endpoints_once(operator: SignedInUser) -> None:
+async def test_page_does_not_repeat_the_endpoints_of_a_network_link(operator: SignedInUser) -> None:
     endpoints = {"from": "node-3", "to": "ensemble", "both": True}
     create_entries = sync_to_async(create_entry)
     await create_entries(1, action="link.cut", target="node-3 and ensemble", parameters=endpoints)
@@ -203,14 +203,14 @@ async def test_page_does_not_normalize_path_filter(database: None, operator: Sig
 
 @pytest.mark.parametrize("separator", [",", ";", "\t", "|"])
 async def test_csv_export_escapes_formulas(database: None, operator: SignedInUser, separator: str) -> None:
-    """The separator that a spreadsheet uses depends on its locale."""
+    """Formulas must be escaped for every separator, because a spreadsheet chooses its separator by locale."""
     for formula in ("=1+1", "+1", "-1", "@SUM(A1)", "＝1+1"):
         for before in ("", "\t", "\r", "a;", "a\t", "a|", "a\n", 'a;"', "a; ", ";;"):
             await sync_to_async(create_entry)(1, target=f"{before}{formula}", parameters={"aversion": -1})
     text = await download(operator, "/api/audit.csv")
     cells = [cell for line in csv.reader(io.StringIO(text, newline=""), delimiter=separator) for cell in line]
     assert [cell for cell in cells if cell.strip(' \t\r\n"')[:1] in tuple("=+-@＝")] == []
-    assert text.count('""aversion"": -1') == 50, "other values are not escaped"
+    assert text.count('""aversion"": -1') == 50, "values that are not formulas must not be escaped"
 
 
 async def test_page_renders_and_escapes_entries(sample_entries: None, operator: SignedInUser) -> None:
@@ -238,13 +238,16 @@ async def test_page_is_paginated(database: None, operator: SignedInUser, monkeyp
 
 @pytest.fixture
 def triggers(database: None) -> Iterator[None]:
-    """Install the triggers, which are normally left out so that the tables can be emptied between tests."""
+    """Install the database triggers that prevent changes to the audit log.
+
+    Other tests run without the triggers, so that the tables can be emptied between tests.
+    """
     audit_triggers.install_triggers(connection)
     yield
     audit_triggers.drop_triggers(connection)
 
 
-def unguarded_entries() -> models.QuerySet[AuditEntry]:
+def get_unchecked_queryset() -> models.QuerySet[AuditEntry]:
     """Return a query set that bypasses the model's checks, so that only the triggers protect the entries."""
     return models.QuerySet(AuditEntry)
 
@@ -265,22 +268,22 @@ def unguarded_entries() -> models.QuerySet[AuditEntry]:
         {"action": "x"},
     ],
 )
-def test_trigger_rejects_update_of_closed_entry(triggers: None, change: dict[str, Any]) -> None:
+def test_trigger_rejects_update_of_completed_entry(triggers: None, change: dict[str, Any]) -> None:
     entry = create_entry(1)
     with pytest.raises(DatabaseError), transaction.atomic():
-        unguarded_entries().filter(pk=entry.pk).update(**change)
+        get_unchecked_queryset().filter(pk=entry.pk).update(**change)
     assert AuditEntry.objects.get(pk=entry.pk).user == "ann"
 
 
 def test_trigger_rejects_delete(triggers: None) -> None:
     entry = create_entry(1)
     with pytest.raises(DatabaseError), transaction.atomic():
-        unguarded_entries().filter(pk=entry.pk)._raw_delete("default")
+        get_unchecked_queryset().filter(pk=entry.pk)._raw_delete("default")
     assert AuditEntry.objects.filter(pk=entry.pk).exists()
 
 
-def test_trigger_allows_result_and_verdict_once(triggers: None) -> None:
-    entry = unguarded_entries().filter(pk=create_entry(1, result="pending", response=None).pk)
+def test_trigger_allows_result_and_verdict_to_be_set_only_once(triggers: None) -> None:
+    entry = get_unchecked_queryset().filter(pk=create_entry(1, result="pending", response=None).pk)
     with pytest.raises(DatabaseError), transaction.atomic():
         entry.update(result="ok", user="eve")
     assert entry.update(result="unknown", response={}, code="unknown", ended_at=DAY) == 1
@@ -334,6 +337,6 @@ def test_prune_command_deletes_old_entries_and_is_audited(triggers: None, monkey
     assert prune_entry.user.endswith("(CLI)")
     assert prune_entry.parameters == {"before": "2026-03-02T00:00:00+00:00", "deleted": 2}
     with pytest.raises(DatabaseError), transaction.atomic():
-        unguarded_entries().filter(pk=remaining.pk).update(user="eve")
+        get_unchecked_queryset().filter(pk=remaining.pk).update(user="eve")
     with pytest.raises(CommandError):
         call_command("audit", "--prune-before", "long ago")

@@ -7,7 +7,7 @@ import pytest
 from dashboard.audit.models import AuditEntry
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
 
-# Maps each of the lecturer's methods to a valid request body.
+# Maps each classroom action that only the lecturer may perform to a valid request body.
 LECTURER_CALLS = {
     "classroom.open": {},
     "classroom.close": {},
@@ -20,7 +20,7 @@ LECTURER_CALLS = {
 
 
 @pytest.mark.parametrize("path", ["", "/leave", "/crash"])
-async def test_viewer_controls_own_participant_without_audit_entry(
+async def test_viewer_can_join_leave_and_crash_without_audit_entry(
     viewer: SignedInUser, hub: FakeHub, path: str
 ) -> None:
     hub.outcome = {"name": "maple"}

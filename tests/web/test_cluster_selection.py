@@ -28,7 +28,7 @@ def load_clusters(**options: Any) -> tuple[Cluster, ...]:
     return start.select_clusters(**NO_OPTIONS | options)
 
 
-def get_error(**options: Any) -> str:
+def get_config_error(**options: Any) -> str:
     with pytest.raises(ConfigError) as caught:
         load_clusters(**options)
     return str(caught.value)
@@ -57,7 +57,7 @@ def test_several_clusters_come_from_configuration_file(monkeypatch: pytest.Monke
         [cluster.name for cluster in load_clusters()] == ["a", "b"] == [c.name for c in load_clusters(config=str(file))]
     )
     assert [cluster.name for cluster in load_clusters(zookeeper="zk")] == ["zk-2181"], (
-        "options override the environment"
+        "command-line options must override the environment"
     )
     for option in (
         "zookeeper",
@@ -70,13 +70,13 @@ def test_several_clusters_come_from_configuration_file(monkeypatch: pytest.Monke
         "learner",
         "allow_changes",
     ):
-        assert f"--{option.replace('_', '-')} cannot be used with --config" in get_error(
+        assert f"--{option.replace('_', '-')} cannot be used with --config" in get_config_error(
             config=str(file), **{option: "x"}
         )
 
 
-# The start of a cluster with an inline bridges table. Each test case adds a key and the closing brace.
-BRIDGES = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='here:1'"
+# TOML for a cluster with an unfinished inline ``bridges`` table. Each test case appends a key and the closing brace.
+BRIDGES_TOML_PREFIX = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='here:1'"
 
 
 @pytest.mark.parametrize(
@@ -95,24 +95,27 @@ BRIDGES = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='he
             "[clusters.a.webhook], url_env: the environment variable ABSENT",
         ),
         ("zookeeper='zk'\nwebhook={url_env='HOME'}", "[clusters.a.webhook], url_env: HOME must be an http"),
-        (f"{BRIDGES}, redis_url_env='HOME'}}", "[clusters.a.bridges], redis_url_env: must contain a redis://"),
         (
-            f"{BRIDGES}, redis_url_file='r'}}",
+            f"{BRIDGES_TOML_PREFIX}, redis_url_env='HOME'}}",
+            "[clusters.a.bridges], redis_url_env: must contain a redis://",
+        ),
+        (
+            f"{BRIDGES_TOML_PREFIX}, redis_url_file='r'}}",
             "[clusters.a.bridges], redis_url_file: {tmp_path}/r cannot be read: No such",
         ),
     ],
 )
 def test_files_and_variables_in_configuration_are_validated(lines: str, message: str, tmp_path: Path) -> None:
     (tmp_path / "z.toml").write_text(f"[clusters.a]\n{lines}")
-    error_message = get_error(config=str(tmp_path / "z.toml"))
+    error_message = get_config_error(config=str(tmp_path / "z.toml"))
     assert error_message.startswith(f"{tmp_path}/z.toml, {message.format(tmp_path=tmp_path)}")
 
 
 def test_environment_settings_are_validated(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("ZOOSCOPE_TLS_CA", "ca.pem")
-    assert get_error(zookeeper="zk").startswith(f"ZOOSCOPE_TLS_CA: {tmp_path}/ca.pem cannot be read")
+    assert get_config_error(zookeeper="zk").startswith(f"ZOOSCOPE_TLS_CA: {tmp_path}/ca.pem cannot be read")
     monkeypatch.delenv("ZOOSCOPE_TLS_CA")
-    assert get_error().startswith("No cluster specified")
+    assert get_config_error().startswith("No cluster specified")
     with pytest.raises(ConnectStringError):
         load_clusters(zookeeper="zk:no")
 
@@ -143,13 +146,13 @@ def test_unwritable_history_directory_is_rejected(directory: str, tmp_path: Path
     (tmp_path / "file").write_text("")
     directory = directory.format(tmp_path=tmp_path)
     reason = "no such file or directory" if directory.startswith("/proc") else "file exists"
-    alternatives = (reason, "not a directory")
-    error_message = get_error(zookeeper="zk", history_dir=directory)
+    accepted_reasons = (reason, "not a directory")
+    error_message = get_config_error(zookeeper="zk", history_dir=directory)
     assert error_message.startswith(f"ZOOSCOPE_HISTORY_DIR: cannot write to the directory {directory}: ")
-    assert any(message in error_message for message in alternatives)
+    assert any(message in error_message for message in accepted_reasons)
     file = tmp_path / "z.toml"
     file.write_text(f"[clusters.a]\nzookeeper='zk'\nhistory_dir='{directory}'")
-    assert f"[clusters.a], history_dir: cannot write to the directory {directory}" in get_error(config=str(file))
+    assert f"[clusters.a], history_dir: cannot write to the directory {directory}" in get_config_error(config=str(file))
     with pytest.raises(CommandError, match=f"history_dir: cannot write to the directory {directory}"):
         call_command("bridge", zookeeper="zk", history_dir=directory, socket=tmp_path / "b.sock")
 
@@ -174,10 +177,12 @@ def test_full_disk_does_not_prevent_startup(monkeypatch: pytest.MonkeyPatch, tmp
         ("ZOOSCOPE_TLS_CA", "ca.pem"),
     ],
 )
-def test_variable_is_rejected_where_it_would_be_ignored(monkeypatch: pytest.MonkeyPatch, name: str, value: str) -> None:
+def test_environment_variable_is_rejected_if_it_would_have_no_effect(
+    monkeypatch: pytest.MonkeyPatch, name: str, value: str
+) -> None:
     Path("z.toml").write_text("[clusters.a]\nzookeeper='zk1'")
     monkeypatch.setenv(name, value)
-    assert get_error(config="z.toml").startswith(f"{name} would have no effect with a configuration file.")
+    assert get_config_error(config="z.toml").startswith(f"{name} would have no effect with a configuration file.")
     with pytest.raises(ConfigError, match=name):
         clusters.load_clusters({"ZOOSCOPE_CONFIG": "z.toml", name: value}, "", Path("/bridge.sock"), Path("/run"))
     with pytest.raises(ConfigError, match=f"{name} would have no effect in the demo"):

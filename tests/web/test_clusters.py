@@ -22,7 +22,7 @@ def test_config_file_defines_clusters_and_sockets(tmp_path: Path) -> None:
     assert clusters.read_config_file(as_json) == (Cluster("a", "zk", "a"),)
 
 
-def test_environment_defines_single_cluster_without_file() -> None:
+def test_environment_defines_one_cluster_if_there_is_no_config_file() -> None:
     (cluster,) = clusters.load_clusters({"ZOOSCOPE_PROTECTED": "/a"}, "my zoo", Path("/run/b.sock"), Path("/run"))
     assert cluster == Cluster("my-zoo", "", "my zoo", socket="/run/b.sock", protected=("/a",))
 
@@ -39,7 +39,9 @@ def test_environment_defines_single_cluster_without_file() -> None:
         ("z.toml", b"#" * (clusters.MAX_CONFIG_FILE_BYTES + 1), "bytes, but the limit is 1048576."),
     ],
 )
-def test_unreadable_file_error_names_the_file(name: str, content: bytes | None, message: str, tmp_path: Path) -> None:
+def test_error_for_unreadable_config_file_includes_its_path(
+    name: str, content: bytes | None, message: str, tmp_path: Path
+) -> None:
     if content is not None:
         (tmp_path / name).write_bytes(content)
     with pytest.raises(ConfigError) as caught:
@@ -47,7 +49,7 @@ def test_unreadable_file_error_names_the_file(name: str, content: bytes | None, 
     assert str(caught.value).startswith(str(tmp_path / name)) and str(caught.value).endswith(message)
 
 
-def test_request_cluster_defaults_to_first() -> None:
+def test_request_without_a_cluster_uses_the_first_cluster() -> None:
     request = RequestFactory().get("/")
     assert clusters.get_cluster(request) == settings.CLUSTERS[0]
     request.scope = {"cluster": Cluster("other")}  # type: ignore[attr-defined]

@@ -1,4 +1,4 @@
-"""Copies between clusters: permissions, auditing and private clusters."""
+"""Tests for copying a subtree from one cluster to another, including permissions, auditing and private clusters."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ async def test_each_cluster_checks_its_own_permissions(
     assert (await viewer.browser.get("/api/me")).json()["copy_targets"] == ["there"]
     hub.nodes["/a/d"].acl = [AclEntry("digest", "bob:digest", "r")]
     job = await run_job(viewer, "/api/jobs/copy", COPY)
-    # Copying a digest requires the export permission on the source.
+    # Copying an ACL that contains a password digest requires the export permission on the source cluster.
     assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted")
     assert destination_hub.batches == []
     await Grant.objects.acreate(group=viewers, permission="subtree.export", prefix="/a", cluster=DEFAULT_CLUSTER)
@@ -115,10 +115,10 @@ async def test_job_and_audit_log_do_not_name_private_cluster(operator: SignedInU
     assert await AuditEntry.objects.filter(cluster="secret", result="ok").acount() == 1
 
 
-async def test_copy_into_itself_through_another_entry_aborts(
+async def test_copying_a_subtree_into_itself_through_a_cluster_alias_is_aborted(
     operator: SignedInUser, hub: FakeTree, destination_hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Both cluster entries refer to the same ensemble."""
+    """The source and the destination are configured as different clusters, but they are the same ensemble."""
     monkeypatch.setattr("dashboard.jobs.transfer.GROWTH_MARGIN_ZNODES", 10)
     destination_hub.nodes = hub.nodes
     hub.page_size = 1

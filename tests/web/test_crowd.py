@@ -1,4 +1,7 @@
-"""Test that 300 students are served despite a greedy user, if all share one IP address or one reverse proxy."""
+"""Test that 300 students are served even if another user subscribes to hundreds of topics.
+
+All users connect either from one IP address or through one reverse proxy.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +40,7 @@ ZNODE = ZnodeContents(
 
 
 class Student:
-    """A viewer at ``address``, who connects through `PROXY` if proxies are trusted."""
+    """A viewer with the IP address ``address``. If a trusted proxy is configured, the WebSocket goes through it."""
 
     def __init__(self, hub: Hub, app: Any, decoders: DecodingService, address: str) -> None:
         self.browser = Browser(hub, address)  # type: ignore[arg-type]
@@ -75,7 +78,7 @@ async def test_300_students_are_served_despite_greedy_user(
 ) -> None:
     proxied = network_setup == "one reverse proxy"
     monkeypatch.setattr(settings, "PROXIES", parse_networks(PROXY) if proxied else ())
-    monkeypatch.setattr(hub_module, "ACK_TIMEOUT_SECONDS", 600.0)  # These clients send no acknowledgements.
+    monkeypatch.setattr(hub_module, "ACK_TIMEOUT_SECONDS", 600.0)  # These clients send no acknowledgments.
     bridge.handle_call = lambda call: Result(call.id, msgspec.to_builtins(ZNODE))
     await until("the bridge is up", lambda: hub.get_bridge_state() == "up")
     app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], decoders)

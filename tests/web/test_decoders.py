@@ -49,7 +49,7 @@ async def test_viewer_can_decode_znode(viewer: SignedInUser, hub: FakeHub, decod
     assert raw["hex"] == GZIP.hex() and raw["text"] is None
 
 
-async def test_posted_bytes_decode_like_znode_data(
+async def test_posted_bytes_are_decoded_like_znode_data(
     viewer: SignedInUser, hub: FakeHub, decoders: DecodingService
 ) -> None:
     set_znode(hub, data=GZIP)

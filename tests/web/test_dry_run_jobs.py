@@ -1,4 +1,4 @@
-"""The endpoints of filtered deletes, uploads and downloads: permissions, the required dry run, and auditing."""
+"""Test permissions, mandatory dry runs and auditing for the filtered delete, upload and download endpoints."""
 
 from __future__ import annotations
 
@@ -37,7 +37,9 @@ async def upload(client: SignedInUser, query: str, content: bytes = ZIP) -> Any:
     return await client.browser.post(f"/api/jobs/upload?{query}", content, "application/zip", headers=headers)
 
 
-async def test_filtered_delete_requires_own_dry_run_with_same_filter(operator: SignedInUser, hub: FakeTree) -> None:
+async def test_filtered_delete_requires_a_matching_dry_run_by_the_same_user(
+    operator: SignedInUser, hub: FakeTree
+) -> None:
     dry_run = await run_job(operator, DELETE_URL, {**FILTER, "dry_run": True})
     request = {**FILTER, "confirm": "/a", "dry_run_id": dry_run["id"]}
     for change in ({"dry_run_id": ""}, {"confirm": ""}, {"pattern": "*"}, {"recursive": True}):
@@ -84,14 +86,16 @@ async def test_viewer_is_denied(viewer: SignedInUser) -> None:
     assert problem(await viewer.browser.get("/api/download?path=/a")) == "not-permitted"
 
 
-async def test_delete_extra_requires_delete_permission(viewer: SignedInUser) -> None:
+async def test_upload_that_deletes_extra_znodes_requires_delete_permission(viewer: SignedInUser) -> None:
     await Grant.objects.acreate(group=await Group.objects.aget(name=VIEWERS), permission="subtree.import", prefix="/a")
     assert problem(await upload(viewer, "path=/a&dry_run=true&delete_extra=true")) == "not-permitted"
     response = await upload(viewer, "path=/a")
     assert (await wait_for_job(viewer, response.json()["job"]["id"]))["state"] == "done"
 
 
-async def test_delete_extra_requires_dry_run_of_same_zip(operator: SignedInUser, hub: FakeTree) -> None:
+async def test_upload_that_deletes_extra_znodes_requires_a_dry_run_of_the_same_zip(
+    operator: SignedInUser, hub: FakeTree
+) -> None:
     query = "path=/a&delete_extra=true"
     assert problem(await upload(operator, query)) == "bad-request"
     dry_run = await wait_for_job(operator, (await upload(operator, f"{query}&dry_run=true")).json()["job"]["id"])

@@ -1,4 +1,4 @@
-"""/api/ensemble: permissions, validation and auditing."""
+"""Test permissions, validation and auditing for the /api/ensemble endpoints, which reconfigure the ensemble."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ BRIDGE_PARAMETERS = {"version": "0x100000000", "add": [], "remove": ["3"], "role
 
 @pytest.fixture
 async def admin(operator: SignedInUser) -> SignedInUser:
-    await sync_to_async(_promote)()
+    await sync_to_async(_add_operator_to_admins)()
     return operator
 
 
-def _promote() -> None:
+def _add_operator_to_admins() -> None:
     User.objects.get(username="operator").groups.add(Group.objects.get(name="admins"))
 
 
@@ -69,7 +69,9 @@ async def test_preview_is_not_audited(admin: SignedInUser, hub: FakeHub) -> None
     assert parameters["roles"] == {"2": "observer"} and await audit_entries() == []
 
 
-async def test_reconfiguration_is_audited_and_called_once(admin: SignedInUser, hub: FakeHub) -> None:
+async def test_duplicate_reconfiguration_request_is_executed_and_audited_once(
+    admin: SignedInUser, hub: FakeHub
+) -> None:
     hub.outcome = {"version": "0x6", "members": [], "message": "2 servers"}
     headers = {"X-Request-Id": "7c0b4f0a-8e8b-4b52-9c33-0b1d6f4f2a11"}
     for _ in range(2):
@@ -103,7 +105,9 @@ async def test_invalid_reconfiguration_is_rejected(admin: SignedInUser, hub: Fak
     assert hub.calls == [] and await audit_entries() == []
 
 
-async def test_lost_result_gets_a_verdict(admin: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_unknown_reconfiguration_outcome_is_resolved_in_the_audit_log(
+    admin: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+) -> None:
     hub.fail_with("unknown", "ensemble.reconfig")
     hub.outcomes["ensemble.outcome"] = {"verdict": "applied", "message": "The configuration is as wanted."}
     response = await admin.post(RECONFIG_URL, REQUEST_BODY)

@@ -1,4 +1,4 @@
-"""Parsing of installation-wide variables, and detection of misspelled variable names."""
+"""Test the parsing of installation-wide environment variables and the detection of misspelled variable names."""
 
 import re
 from ipaddress import ip_network
@@ -38,7 +38,7 @@ def test_values_are_converted_to_their_declared_types() -> None:
         ("ZOOSCOPE_OIDC_ISSUER", "https://id.example/realms/a", "also requires ZOOSCOPE_URL, "),
     ],
 )
-def test_invalid_value_names_the_variable_and_the_rule(name: str, value: str, message: str) -> None:
+def test_validation_error_includes_the_variable_name_and_the_requirement(name: str, value: str, message: str) -> None:
     with pytest.raises(ImproperlyConfigured) as caught:
         environment.load({name: value})
     assert str(caught.value).startswith(f"{name} {message}")
@@ -61,7 +61,7 @@ def test_misspelled_variable_is_rejected_with_a_suggestion(name: str, suggestion
         environment.check_variable_names({name: "/secrets"}, [])
 
 
-def test_unrelated_variable_causes_a_warning_without_its_value() -> None:
+def test_warning_about_an_unknown_variable_does_not_reveal_its_value() -> None:
     (warning,) = environment.check_variable_names({"ZOOSCOPE_TOKEN": "s3cret", "ZOOKEEPER_HOME": "/opt"}, [])
     assert "ZOOSCOPE_TOKEN" in warning and "s3cret" not in warning
 
@@ -85,7 +85,9 @@ def test_commands_reject_misspelled_variables(monkeypatch: pytest.MonkeyPatch) -
         call_command("bridge")
 
 
-def test_configuration_file_can_refer_to_any_variable(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_unknown_variable_is_accepted_if_the_configuration_file_refers_to_it(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
     file = tmp_path / "zooscope.toml"
     file.write_text("[clusters.a]\nzookeeper = 'zk'\ndigest_env = 'ZOOSCOPE_DIGEST_A'")
     monkeypatch.setenv("ZOOSCOPE_DIGEST_A", "user:password")

@@ -1,4 +1,4 @@
-"""Finding a page's script and style sheet in Vite's manifests."""
+"""Tests for finding a page's script and style sheet in Vite's manifests."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from dashboard.core.assets import Assets, NotBuiltError, load_assets
 
 
 def test_page_has_one_script_and_one_style_sheet(tmp_path: Path) -> None:
-    """Each additional file would cost hundreds of requests when a class opens the page at once."""
+    """When hundreds of students open the page at once, each additional file causes hundreds of requests."""
     entry = {"file": "assets/main-a.js", "css": ["assets/main-b.css"], "isEntry": True}
     chunks = {"src/main.ts": entry, "src/later.ts": {"file": "assets/later-c.js", "isDynamicEntry": True}}
     (tmp_path / "main.json").write_text(json.dumps(chunks))

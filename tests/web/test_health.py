@@ -71,7 +71,9 @@ async def test_actions_need_a_permission_and_are_audited(
     assert [(entry.action, entry.target, entry.parameters) async for entry in entries] == actions
 
 
-async def test_silence_needs_a_finding_a_reason_and_an_expiry(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_silencing_requires_an_existing_finding_a_reason_and_a_valid_duration(
+    operator: SignedInUser, hub: FakeHub
+) -> None:
     assert problem(await operator.post("/api/health/silence", make_silence("size:/gone"))) == "no-such-finding"
     for invalid, explanation in (
         ({"reason": " "}, "invalid: reason."),
@@ -98,7 +100,7 @@ async def test_other_permissions_do_not_reveal_security_findings(operator: Signe
         assert CRITICAL.check in text and SECURITY.check not in text
 
 
-async def test_metrics_count_findings_per_check(operator: SignedInUser) -> None:
+async def test_metrics_include_the_number_of_findings_per_check(operator: SignedInUser) -> None:
     lines = (await operator.browser.get("/metrics")).content.decode().splitlines()
     assert {line.replace(f',cluster="{DEFAULT_CLUSTER}"', "") for line in lines} >= {
         'zooscope_health_findings{check="size",severity="critical"} 1.0',

@@ -1,4 +1,4 @@
-"""The documentation of the health checks at /health/reference."""
+"""Test the /health/reference page, which documents the health checks."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Hidden and redacted paths in the API, jobs and the audit log."""
+"""Test how the API, jobs and the audit log treat hidden and redacted paths.
+
+A hidden znode appears not to exist. A redacted znode is visible, but its data is withheld.
+"""
 
 from __future__ import annotations
 
@@ -38,8 +41,10 @@ async def get_error_code(name: str, path: str, *, recursive: bool = False) -> st
 
 
 @pytest.mark.parametrize("name", [*ZNODE_WRITE_METHODS, *JOB_PERMISSIONS])
-async def test_recursive_write_over_hidden_znodes_is_rejected(operator: SignedInUser, name: str) -> None:
-    # The check passes for the hidden znodes themselves, because the bridge then reports that they do not exist.
+async def test_recursive_write_is_rejected_if_the_subtree_contains_hidden_znodes(
+    operator: SignedInUser, name: str
+) -> None:
+    # The permission check passes if the target itself is hidden. The bridge then reports that the znode does not exist.
     for path in ("/a/hush", "/a/hush/b"):
         assert await get_error_code(name, path) == await get_error_code(name, path, recursive=True) == ""
     assert await get_error_code(name, "/a", recursive=True) == "not-permitted"
@@ -122,7 +127,8 @@ async def test_audit_log_omits_entries_that_mention_hidden_paths(operator: Signe
             ("/a", {}),
         ):
             AuditEntry.objects.create(**defaults, target=target, parameters=parameters)
-        # The result of a job on /a, run through another cluster entry, can mention a hidden descendant.
+        # Another configured cluster may use the same ensemble without hiding /a/hush. If a job on /a runs in that
+        # cluster, its result can mention the hidden path.
         for message in (
             "ACL of /a/hush/k denies",
             "There is no /a/hush.",
@@ -156,7 +162,9 @@ async def test_audit_log_omits_hidden_paths_with_special_characters(database: No
     assert [entry.target for entry in entries] == ["/pending"]
 
 
-async def test_hidden_protected_prefix_is_not_revealed(operator: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_protected_path_is_not_revealed_if_it_is_hidden(
+    operator: SignedInUser, monkeypatch: pytest.MonkeyPatch
+) -> None:
     configure_cluster(monkeypatch, hidden=("/a/hush",), protected=("/a/hush/app", "/b/c"))
     assert (await operator.browser.get("/api/me")).json()["protected"] == ["/zookeeper", "/b/c"]
     assert await get_error_code("znode.set", "/a/hush/app") == ""

@@ -1,4 +1,4 @@
-"""/api/history, exports from the history, and /api/usage."""
+"""Tests for /api/history, /api/usage, and exporting past states of the tree."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ async def test_history_of_private_cluster_requires_access(
     assert not hub.calls
 
 
-async def test_stream_resumes_after_id_and_ends_on_bridge_error(
+async def test_stream_resumes_from_last_event_id_and_ends_on_bridge_error(
     viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     hub.outcome = msgspec.to_builtins(History(CHANGES[1:2]))
@@ -143,7 +143,7 @@ def past_entry(path: str, **fields: Any) -> SubtreeEntry:
     )
 
 
-async def test_history_export_uses_export_format(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_history_export_has_the_same_format_as_a_live_export(operator: SignedInUser, hub: FakeHub) -> None:
     pages = [
         PastSubtreePage([past_entry("/a"), past_entry("/a/b", acl=list(UNKNOWN_ACL))], "12-3", "/a/b"),
         PastSubtreePage([past_entry("/a/b/c", unreadable=True, data=None, acl=None), past_entry("/a/gone/d")], "12-3"),
@@ -156,7 +156,7 @@ async def test_history_export_uses_export_format(operator: SignedInUser, hub: Fa
     reader = ExportReader(text.splitlines(keepends=True))
     assert [(item.path, item.unreadable) for item in reader] == [("", False), ("b", False), ("b/c", True)]
     assert reader.header.zxid == "0x11" and reader.header.partial
-    assert msgspec.json.decode(text.splitlines()[-1])["missing_acls"] == 1, "an unknown ACL cannot be restored"
+    assert msgspec.json.decode(text.splitlines()[-1])["missing_acls"] == 1, "an unknown ACL must count as missing"
     params = [(call["before"], call.get("after", "")) for call in hub.get_calls("history.subtree")]
     assert params == [("15-0", ""), ("12-3", "/a/b")]
 

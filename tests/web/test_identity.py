@@ -1,4 +1,8 @@
-"""/api/identity: permission, auditing, and rate limits on password guessing."""
+"""Tests for /api/identity, which reads a znode with ZooKeeper credentials that the user supplies.
+
+Requests are rate limited to prevent password guessing. Each successful response includes a ticket, which exempts later
+requests with the same credentials from the limit.
+"""
 
 from __future__ import annotations
 
@@ -74,9 +78,9 @@ async def test_only_new_credentials_count_against_rate_limit(operator: SignedInU
 async def test_acl_writes_are_rate_limited_like_password_guesses(
     operator: SignedInUser, hub: FakeHub, target: str
 ) -> None:
-    """The response reveals whether the ACL already had this password, so an ACL write can test a guess.
+    """An ACL write could be used to guess a password, because the response reveals whether the digest already existed.
 
-    Users who can export are exempt, because they can read the digests anyway.
+    Users with the export permission are exempt from the rate limit, because they can read the digests anyway.
     """
     znode = {"path": "/app", "exists": True, "zxid": "0x5", "acl": [{"scheme": "digest", "id": "eve:x", "perms": "r"}]}
     hub.outcomes["znode.read"] = {**znode, "stat": {"aversion": 0}}
@@ -96,4 +100,4 @@ async def test_acl_writes_are_rate_limited_like_password_guesses(
     burst = rate_limit.ACCOUNT_CLIENT_LIMIT.burst
     assert [await guess(*extra) == 429 for _ in range(burst + 1)] == [False] * burst + [True]
     if target == "znode":
-        assert await guess() == 200, "without a masked entry, there is no digest to compare the password with"
+        assert await guess() == 200, "a write without a masked entry reveals nothing and must not be rate limited"

@@ -164,7 +164,7 @@ async def test_job_is_canceled_between_batches(operator: SignedInUser, hub: Fake
     assert (entry.result, entry.code) == ("failed", "canceled")
 
 
-async def test_lost_batch_ends_job_as_unknown(operator: SignedInUser, hub: FakeTree) -> None:
+async def test_job_state_is_unknown_if_the_reply_to_a_batch_is_lost(operator: SignedInUser, hub: FakeTree) -> None:
     hub.loses_result = lambda ops: len(hub.batches) == 2
     job = await run_job(operator, "/api/jobs/delete", DELETE)
     assert job["state"] == "unknown" and job["problem"]["code"] == "unknown"
@@ -175,7 +175,7 @@ async def test_lost_batch_ends_job_as_unknown(operator: SignedInUser, hub: FakeT
     assert (entry.result, entry.code) == ("unknown", "unknown")
 
 
-async def test_denied_operation_fails_job_with_progress(operator: SignedInUser, hub: FakeTree) -> None:
+async def test_denied_operation_fails_job_and_reports_progress(operator: SignedInUser, hub: FakeTree) -> None:
     hub.is_denied = lambda op: op.path == "/a/b/d"
     job = await run_job(operator, "/api/jobs/delete", DELETE)
     assert (job["state"], job["problem"]["code"], job["message"]) == ("failed", "acl-denied", "Deleted 5 of 8 znodes.")
@@ -286,7 +286,9 @@ async def test_users_see_only_their_own_jobs(operator: SignedInUser, viewer: Sig
     diff_job = await run_job(viewer, "/api/jobs/diff", {"left": "/a", "right": "/copy"})
     assert diff_job["message"] == "No differences in 8 znodes."
     assert [entry.action for entry in await audit_entries()] == ["subtree.copy"]
-    assert len((await operator.browser.get("/api/jobs")).json()["jobs"]) == 2, "audit.read shows all jobs"
+    assert len((await operator.browser.get("/api/jobs")).json()["jobs"]) == 2, (
+        "a user with audit.read must see all jobs"
+    )
     for unknown in (uuid4(), "x", "1", "%00", "a" * 36):
         response = await operator.browser.get(f"/api/jobs/{unknown}")
         assert (response.status_code, problem(response)) == (404, "no-such-job"), unknown
@@ -339,7 +341,10 @@ async def test_diff_does_not_reveal_password_digests(
     hub.add("/guess", acl=[wrong_entry])
 
     async def count_identical(client: SignedInUser, guess: bytes, path: str) -> list[int]:
-        """Diff /a/e against the file ``guess``, and against ``path`` in both directions. Count the matches of each."""
+        """Return the number of identical znodes in each of three diffs.
+
+        The first diff compares /a/e with the file ``guess``. The other two compare it with ``path``, in each direction.
+        """
         file_job_id = (await upload(client, "/api/jobs/diff-file?path=/a/e", guess)).json()["job"]["id"]
         jobs = [
             await wait_for_job(client, file_job_id),
@@ -353,7 +358,9 @@ async def test_diff_does_not_reveal_password_digests(
     assert await count_identical(viewer, wrong_text, "/guess") == [1, 1, 1]
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.export", prefix="/guess")
-    assert await count_identical(viewer, wrong_text, "/guess") == [1, 1, 1], "the viewer can export only one side"
+    assert await count_identical(viewer, wrong_text, "/guess") == [1, 1, 1], (
+        "digests must not be compared if the viewer can export only one side"
+    )
     assert await count_identical(operator, text, "/other") == [1, 1, 1]
     assert await count_identical(operator, wrong_text, "/guess") == [0, 0, 0]
 
@@ -385,7 +392,7 @@ async def test_import_does_not_reveal_password_digests(
 
 
 @pytest.mark.parametrize(("granted", "code"), [("/other/x", None), ("/other/x/y", "not-permitted")])
-async def test_missing_parents_require_permission(
+async def test_creating_missing_parents_requires_permission(
     operator: SignedInUser, viewer: SignedInUser, hub: FakeTree, granted: str, code: str | None
 ) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
@@ -491,7 +498,9 @@ async def test_subtree_is_counted(viewer: SignedInUser, hub: FakeTree) -> None:
     assert problem(await viewer.browser.get("/api/subtree", {"path": "a"})) == "bad-path"
 
 
-async def test_masked_digest_resolves_to_digest_of_root(operator: SignedInUser, hub: FakeTree) -> None:
+async def test_masked_digest_is_restored_from_the_acl_of_the_subtree_root(
+    operator: SignedInUser, hub: FakeTree
+) -> None:
     digest = "bob:fyVmFCwVbTJYrznoSu1koqYEYF0="
     hub.nodes["/a"].acl = [AclEntry("digest", digest, "r")]
     original_call = hub.call

@@ -1,4 +1,4 @@
-"""Password sign-in, rate limiting and redirects."""
+"""Tests for signing in with a password, including rate limits and redirects."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ async def log_in(browser: Browser, name: str = "ann", password: str = PASSWORD, 
     return await browser.post("/login", form)
 
 
-async def test_correct_credentials_sign_in(ann: Any, anonymous: Browser) -> None:
+async def test_user_can_sign_in_with_correct_credentials(ann: Any, anonymous: Browser) -> None:
     page = await anonymous.get("/login")
     assert page.status_code == 200 and b'type="password"' in page.content
     response = await log_in(anonymous)
@@ -168,7 +168,7 @@ async def test_rate_limit_never_locks_account(database: None) -> None:
     assert await rate_limit.count_attempt(buckets, now + timedelta(seconds=wait + 2))
 
 
-async def test_new_address_has_reserved_attempts(database: None) -> None:
+async def test_new_address_gets_a_few_attempts_after_account_limit_is_reached(database: None) -> None:
     now = timezone.now()
     new = rate_limit.password_buckets("ann", "10.0.0.2")
     await exhaust_account_limit("ann", now)
@@ -181,7 +181,9 @@ async def test_new_address_has_reserved_attempts(database: None) -> None:
 
 
 @pytest.mark.parametrize("name_pattern", ["ann", "nobody-{}"])
-async def test_attacker_at_same_address_does_not_limit_known_browser(ann: Any, hub: FakeHub, name_pattern: str) -> None:
+async def test_attacker_at_same_address_cannot_lock_out_known_browser(
+    ann: Any, hub: FakeHub, name_pattern: str
+) -> None:
     await add_user("bob", PASSWORD, "viewer", "a test")
     known_browser = Browser(hub)
     for name in ("ann", "bob"):
@@ -195,9 +197,9 @@ async def test_attacker_at_same_address_does_not_limit_known_browser(ann: Any, h
 
 
 async def test_known_browser_is_still_rate_limited(ann: Any, hub: FakeHub) -> None:
-    """For the account that it has signed in to, the browser has its own bucket of the usual size.
+    """A browser that has signed in to an account gets a separate rate limit of the usual size for that account.
 
-    For other accounts, it uses the same buckets as an unknown browser.
+    For other accounts, the browser is subject to the same limits as an unknown browser.
     """
     await add_user("bob", PASSWORD, "viewer", "a test")
     known_browser = Browser(hub)
@@ -211,11 +213,11 @@ async def test_known_browser_is_still_rate_limited(ann: Any, hub: FakeHub) -> No
     [cookie] = [morsel for key, morsel in known_browser.cookies.items() if "device" in key]
     forger = Browser(hub, "10.0.0.9")
     forger.cookies[cookie.key] = cookie.value[:-1] + ("A" if cookie.value[-1] != "A" else "B")
-    assert (await log_in(forger)).status_code == 200, "a forged device cookie is ignored"
+    assert (await log_in(forger)).status_code == 200, "a forged device cookie must be ignored"
 
 
 async def exhaust_account_limit(name: str, now: datetime) -> None:
-    """Guess from so many addresses that the account's shared bucket is full."""
+    """Record failed attempts from many addresses in order to use up the account-wide rate limit."""
     shared_attempt_count = 0
     for n in range(100):
         guesses = rate_limit.password_buckets(name, f"192.0.2.{n}")

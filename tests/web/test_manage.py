@@ -21,11 +21,11 @@ def run_with_invalid_settings(*arguments: str) -> str:
 
 
 @pytest.mark.parametrize("argument", ["--help", "-h", "help"])
-def test_help_lists_exactly_our_commands(argument: str) -> None:
+def test_help_lists_all_zooscope_commands_and_no_others(argument: str) -> None:
     assert sorted(re.findall(r"^  ([a-z]+)  ", run_with_invalid_settings(argument), re.MULTILINE)) == COMMANDS
 
 
-def test_version_is_that_of_zooscope() -> None:
+def test_version_option_prints_the_zooscope_version() -> None:
     assert run_with_invalid_settings("--version") == f"{version('zooscope')}\n"
 
 

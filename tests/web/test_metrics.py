@@ -1,4 +1,4 @@
-"""/metrics: access, format, and omission of unknown or stale values."""
+"""Tests for the Prometheus endpoint /metrics: access control, format, and the omission of unknown or stale values."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ def hub() -> FakeHub:
 
 
 def parse_samples(response: HttpResponse) -> dict[tuple[str, tuple[tuple[str, str], ...]], float]:
-    """Return the samples by name and labels, asserting that every family is valid and has help text and a type."""
+    """Return the samples, keyed by name and labels. Check that each metric has a valid name, help text and a type."""
     assert response.status_code == 200, response.content
     assert response["Content-Type"].startswith("text/plain; version=0.0.4")
     text = response.content.decode()
@@ -186,7 +186,7 @@ METRIC_PATTERN = re.compile(r"(?:by \(([^)]*)\) \()?\b(zooscope_\w+)(?:{([^}]*)}
 
 
 def find_expressions(document: Any) -> Iterator[tuple[str, str]]:
-    """Yield each PromQL expression in a Grafana or Prometheus file, with the text that displays its labels."""
+    """Yield each PromQL expression in a Grafana or Prometheus file, together with its legend or annotations."""
     if isinstance(document, dict) and "expr" in document:
         yield document["expr"], json.dumps(document.get("annotations", document.get("legendFormat")))
     elif isinstance(document, dict | list):
@@ -217,7 +217,7 @@ async def test_dashboard_and_rules_use_only_existing_metrics_and_labels(
 
 
 @pytest.mark.skipif(shutil.which("promtool") is None, reason="Prometheus is not installed")
-def test_prometheus_rule_fires_once_for_two_web_processes(tmp_path: Path) -> None:
+def test_prometheus_rule_fires_once_when_two_web_processes_report_quorum_loss(tmp_path: Path) -> None:
     rules = DEPLOY / "prometheus-rules.yaml"
     series = [{"series": f'zooscope_has_quorum{{cluster="a", instance="{web}"}}', "values": "1 0 0 0"} for web in "xy"]
     summary = "a has no quorum, so writes fail."
@@ -259,7 +259,7 @@ async def test_stale_values_are_omitted(operator: SignedInUser, hub: FakeHub) ->
         assert get_sample(samples, name) is None
 
 
-def test_server_labels_are_bounded() -> None:
+def test_number_of_server_labels_is_bounded() -> None:
     servers = {str(number): {**ENSEMBLE["servers"]["2"]} for number in range(1_000)}  # type: ignore[index]
     families = list(cluster_metrics.collect_families([("here", {"ensemble": {**ENSEMBLE, "servers": servers}})]))
     assert max(len(family.samples) for family in families) == cluster_metrics.MAX_LABELED_SERVERS

@@ -1,4 +1,4 @@
-"""The OpenAPI document, and the API's validation errors."""
+"""Test the OpenAPI document and the API's validation errors."""
 
 from __future__ import annotations
 
@@ -38,7 +38,9 @@ def test_schema_names_are_unique() -> None:
     names = Counter(shape.__name__ for shape in schema_classes)
     assert len(names) > 30 and not [name for name, count in names.items() if count > 1]
     _, protocol_schemas = msgspec.json.schema_components(_PROTOCOL_MESSAGES, ref_template="{name}")
-    assert protocol_schemas.keys() & names.keys() <= {"Problem"}, "both define Problem identically"
+    assert protocol_schemas.keys() & names.keys() <= {"Problem"}, (
+        "only Problem may be both an API schema and a bridge protocol message"
+    )
 
 
 async def test_every_operation_documents_security_and_responses(anonymous: Browser) -> None:
@@ -67,7 +69,7 @@ async def test_every_operation_documents_security_and_responses(anonymous: Brows
         ("/api/decoded?path=%2F&as=%20", "as"),
     ],
 )
-async def test_validation_error_names_query_parameter(operator: SignedInUser, url: str, location: str) -> None:
+async def test_validation_error_identifies_the_query_parameter(operator: SignedInUser, url: str, location: str) -> None:
     response = await operator.browser.get(url)
     assert problem(response) == "bad-request"
     locations = response.json()["problem"]["message"].partition(": ")[2].removesuffix(".")
@@ -85,7 +87,7 @@ async def test_validation_error_names_query_parameter(operator: SignedInUser, ur
         ({"path": "/a", "acl": [{"scheme": "world"}]}, "acl.0.perms"),
     ],
 )
-async def test_validation_error_names_body_field(
+async def test_validation_error_identifies_the_body_field(
     operator: SignedInUser, hub: FakeHub, body: Any, location: str
 ) -> None:
     response = await operator.post("/api/znodes", body)

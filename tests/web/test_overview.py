@@ -16,7 +16,7 @@ from zkbridge.protocol.health import Finding, Health
 
 @pytest.fixture
 def topics(hub: FakeHub) -> dict[str, Any]:
-    """The topics of a simulated bridge after a Patroni primary has failed, without any findings."""
+    """The values that a simulated bridge publishes after a Patroni primary has failed. There are no health findings."""
     cluster = start_cluster(*(case for case in CASES if case.title == "Patroni"))
     cluster.probe()
     cluster.delete(*sorted(cluster.tree.owners[A]))
@@ -47,7 +47,9 @@ async def test_overview_ranks_problems_and_lists_events(viewer: SignedInUser, to
     assert [burst["path"] for burst in overview["bursts"]] == ["/config"]
 
 
-async def test_missing_data_is_not_healthy(viewer: SignedInUser, hub: FakeHub, topics: dict[str, Any]) -> None:
+async def test_cluster_is_not_reported_as_healthy_if_data_is_missing(
+    viewer: SignedInUser, hub: FakeHub, topics: dict[str, Any]
+) -> None:
     topics["groups"] = {"groups": {}}
     assert (await get_status(viewer))["health"] == "healthy"
     topics["health"] = {"current": False}
@@ -63,17 +65,19 @@ async def test_missing_data_is_not_healthy(viewer: SignedInUser, hub: FakeHub, t
     assert (status["health"], status["connection"]) == ("unknown", "down")
 
 
-async def test_unknown_application_is_not_healthy(viewer: SignedInUser, topics: dict[str, Any]) -> None:
+async def test_cluster_health_is_unknown_if_an_application_state_is_unknown(
+    viewer: SignedInUser, topics: dict[str, Any]
+) -> None:
     (group,) = topics["groups"]["groups"].values()
     group |= {"state": "unknown", "incomplete": True}
     status = await get_status(viewer)
     assert (status["health"], status["unknown_application_count"]) == ("unknown", 1)
     assert (await viewer.browser.get("/api/overview")).json()["cluster"] == status
     group |= {"kind": "", "incomplete": False}
-    assert (await get_status(viewer))["health"] == "healthy", "an unrecognized group is not an application"
+    assert (await get_status(viewer))["health"] == "healthy", "an unrecognized group must not affect the health status"
 
 
-async def test_data_directory_reports_only_its_damage(viewer: SignedInUser, topics: dict[str, Any]) -> None:
+async def test_offline_data_directory_reports_only_damaged_files(viewer: SignedInUser, topics: dict[str, Any]) -> None:
     topics["groups"] = {"groups": {}}
     directory = {"path": "/backup", "problems": [{"code": "damaged-log", "message": "log.1 is damaged."}]}
     topics["status"] |= {"state": "data-directory", "data_directory": directory}
@@ -82,7 +86,7 @@ async def test_data_directory_reports_only_its_damage(viewer: SignedInUser, topi
     assert "writes_per_second" not in status["metrics"]
 
 
-async def test_security_findings_require_their_permission(
+async def test_security_findings_are_shown_only_to_permitted_users(
     viewer: SignedInUser, operator: SignedInUser, topics: dict[str, Any]
 ) -> None:
     topics["groups"] = {"groups": {}}

@@ -116,7 +116,7 @@ async def test_every_route_rejects_anonymous_users(anonymous: Browser, hub: Fake
 
 
 async def test_every_write_route_rejects_cookies_without_csrf_token(operator: SignedInUser, hub: FakeHub) -> None:
-    """An attacker who has the cookies can also set any header and any other cookie."""
+    """Simulate an attacker who has stolen the session cookie, and who forges a matching CSRF cookie and header."""
     session = operator.browser.cookies[settings.SESSION_COOKIE_NAME].value
     for method, route in product(WRITE_METHODS, get_sample_urls()):
         # Restore the session cookie, because some responses delete it.
@@ -163,7 +163,7 @@ async def test_cookies_alone_cannot_create_token_or_change_password(operator: Si
     assert not await ApiToken.objects.aexists()
 
 
-async def test_missing_csrf_token_is_delivered_only_once(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_session_without_csrf_token_receives_a_new_one_only_once(operator: SignedInUser, hub: FakeHub) -> None:
     store = SessionStore(operator.browser.cookies[settings.SESSION_COOKIE_NAME].value)
     await store.apop(csrf.SEED_SESSION_KEY)
     await store.asave()
@@ -174,8 +174,8 @@ async def test_missing_csrf_token_is_delivered_only_once(operator: SignedInUser,
     assert b"data-csrf-token" not in (await operator.browser.get("/")).content
 
 
-# The query and body of requests that are valid except for the missing permission.
-GUARDED_REQUESTS: dict[str, tuple[str, dict[str, Any] | None]] = {
+# Maps a method and route to the query string and body of a valid write request.
+VALID_WRITE_REQUESTS: dict[str, tuple[str, dict[str, Any] | None]] = {
     "post api/nodes": ("", None),
     "post api/nodes/<id>/<action>": ("", None),
     "post api/servers/<id>/<action>": ("", None),
@@ -186,10 +186,10 @@ GUARDED_REQUESTS: dict[str, tuple[str, dict[str, Any] | None]] = {
 }
 
 
-@pytest.mark.parametrize("request_", GUARDED_REQUESTS)
+@pytest.mark.parametrize("request_", VALID_WRITE_REQUESTS)
 async def test_viewer_is_denied_valid_write_requests(viewer: SignedInUser, hub: FakeHub, request_: str) -> None:
     method, _, route = request_.partition(" ")
-    query, body = GUARDED_REQUESTS[request_]
+    query, body = VALID_WRITE_REQUESTS[request_]
     urls = {route.replace("<str:", "<"): url for route, url in get_sample_urls().items()}
     url = urls[route].replace("/servers/node-1/", "/servers/1/")
     response = await viewer.send(method, url + query, body)
@@ -197,7 +197,7 @@ async def test_viewer_is_denied_valid_write_requests(viewer: SignedInUser, hub: 
     assert hub.calls == []
 
 
-# Any viewer can use these, because they affect only the viewer's own participant.
+# Any viewer can use these routes, because they affect only that viewer's participation in the classroom election.
 PARTICIPANT_ROUTES = {"api/phones", "api/phones/leave", "api/phones/crash"}
 
 
@@ -332,7 +332,7 @@ async def test_page_switches_to_database_thread_once(viewer: SignedInUser, monke
     assert [name for name in sync_calls if name not in django_calls] == ["load_session_access"]
 
 
-async def test_shell_references_built_assets(
+async def test_app_page_references_built_assets(
     operator: SignedInUser, viewer: SignedInUser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(settings, "STATIC_ROOT", tmp_path)

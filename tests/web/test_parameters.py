@@ -1,4 +1,4 @@
-"""Test that endpoints that make changes reject unknown parameters instead of ignoring them."""
+"""Test that write endpoints reject unknown parameters instead of ignoring them."""
 
 from __future__ import annotations
 

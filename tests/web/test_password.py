@@ -1,4 +1,4 @@
-"""/password: validation, session and token revocation, and auditing."""
+"""Test the password change page: validation, revocation of sessions and tokens, and auditing."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ async def get_audit_entries() -> list[tuple[str, str, str]]:
     return [(entry.user, entry.target, entry.client_ip) async for entry in entries]
 
 
-async def test_change_ends_other_sessions_and_is_audited(ann: Any, hub: FakeHub) -> None:
+async def test_password_change_ends_other_sessions_and_is_audited(ann: Any, hub: FakeHub) -> None:
     browser = await sign_in(hub)
     other_browser = await sign_in(hub, address="10.0.0.9")
     assert b'href="/password"' in (await browser.get("/tokens")).content
@@ -77,7 +77,7 @@ async def test_change_ends_other_sessions_and_is_audited(ann: Any, hub: FakeHub)
     response = await change_password(browser)
     assert (response.status_code, response["Location"]) == (303, "/password?changed")
     assert b"Your password has been changed" in (await browser.get("/password?changed")).content
-    assert session_key(browser) != before, "the session key is rotated"
+    assert session_key(browser) != before, "the session key must be rotated"
     assert (await browser.get("/api/me")).json()["user"] == "ann"
     assert (await other_browser.get("/api/me")).status_code == 401
     assert await aauthenticate(username="ann", password=NEW_PASSWORD) == ann
@@ -86,7 +86,9 @@ async def test_change_ends_other_sessions_and_is_audited(ann: Any, hub: FakeHub)
 
 
 @pytest.mark.parametrize("choice", [{}, {"tokens": "revoke"}, {"tokens": "keep"}])
-async def test_change_revokes_tokens_unless_user_keeps_them(ann: Any, hub: FakeHub, choice: dict[str, str]) -> None:
+async def test_password_change_revokes_tokens_unless_user_keeps_them(
+    ann: Any, hub: FakeHub, choice: dict[str, str]
+) -> None:
     browser = await sign_in(hub)
     assert b"<fieldset" not in (await browser.get("/password")).content
     _, secret = await sync_to_async(api_tokens.create)(ann, "<backup>", [], 30, "ann")
@@ -94,8 +96,10 @@ async def test_change_revokes_tokens_unless_user_keeps_them(ann: Any, hub: FakeH
     assert f"&lt;backup&gt; (<code>{secret[:8]}…" in page and 'value="revoke" checked' in page
     form_html = (await change_password(browser, WRONG_PASSWORD, **choice)).content.decode()
     chosen = choice.get("tokens", "revoke")
-    assert f'value="{chosen}" checked' in form_html and form_html.count(" checked") == 1, "the form keeps the choice"
-    assert await sync_to_async(api_tokens.authenticate)(secret), "a failed change keeps the tokens"
+    assert f'value="{chosen}" checked' in form_html and form_html.count(" checked") == 1, (
+        "the redisplayed form must preserve the user's choice"
+    )
+    assert await sync_to_async(api_tokens.authenticate)(secret), "a failed password change must not revoke tokens"
     assert (await change_password(browser, **choice)).status_code == 303
     is_token_active = await sync_to_async(api_tokens.authenticate)(secret) is not None
     success_page = (await browser.get("/password?changed")).content.decode()
@@ -103,7 +107,9 @@ async def test_change_revokes_tokens_unless_user_keeps_them(ann: Any, hub: FakeH
     assert await AuditEntry.objects.filter(action="token.revoke").acount() == (not is_token_active)
 
 
-async def test_change_closes_sockets_of_ended_sessions(ann: Any, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_password_change_closes_sockets_of_ended_sessions(
+    ann: Any, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+) -> None:
     browser = await sign_in(hub)
     other_browser = await sign_in(hub)
     sockets = SocketRegistry()
@@ -113,7 +119,7 @@ async def test_change_closes_sockets_of_ended_sessions(ann: Any, hub: FakeHub, m
     scope = browser._base_scope
     monkeypatch.setattr(browser, "_base_scope", lambda **request: {**scope(**request), "sockets": sockets})
     await change_password(browser)
-    assert closed == [browser, other_browser], "all sockets close; this browser reconnects with its new cookie"
+    assert closed == [browser, other_browser], "all sockets must close, including those of the current browser"
 
 
 @pytest.mark.parametrize(
@@ -149,7 +155,7 @@ async def test_password_similar_to_username_is_rejected(database: None, hub: Fak
         users.check_password(user, "annabelle-lee")
 
 
-async def test_current_password_shares_rate_limit_with_login(ann: Any, hub: FakeHub) -> None:
+async def test_password_form_shares_rate_limit_with_login_form(ann: Any, hub: FakeHub) -> None:
     browser = await sign_in(hub)
     for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst):
         assert (await change_password(browser, WRONG_PASSWORD)).status_code == 400
@@ -159,10 +165,12 @@ async def test_current_password_shares_rate_limit_with_login(ann: Any, hub: Fake
     assert b"Try again in" in limited.content and await aauthenticate(username="ann", password=OLD_PASSWORD) == ann
     await browser.get("/login")
     form = {"username": "ann", "password": OLD_PASSWORD, "csrfmiddlewaretoken": csrf(browser)}
-    assert (await browser.post("/login", form)).status_code == 429, "the guesses are counted together"
+    assert (await browser.post("/login", form)).status_code == 429, (
+        "wrong passwords entered at /password must count toward the login rate limit"
+    )
 
 
-async def test_link_users_cannot_set_password(operator: SignedInUser, viewer: SignedInUser) -> None:
+async def test_users_signed_in_by_link_cannot_set_a_password(operator: SignedInUser, viewer: SignedInUser) -> None:
     for client in (operator, viewer):
         page = (await client.browser.get("/password")).content.decode()
         assert "so you have no password" in page and 'type="password"' not in page and "Change password" not in page
@@ -181,7 +189,7 @@ async def test_anonymous_user_gets_login_form(ann: Any, anonymous: Browser) -> N
     assert response.status_code == 401 and b'value="/password"' in response.content
 
 
-async def test_change_requires_csrf_token(ann: Any, hub: FakeHub) -> None:
+async def test_password_change_requires_csrf_token(ann: Any, hub: FakeHub) -> None:
     browser = await sign_in(hub)
     response = await browser.post(
         "/password", {"old_password": OLD_PASSWORD, "new_password1": NEW_PASSWORD, "new_password2": NEW_PASSWORD}

@@ -1,4 +1,7 @@
-"""Roles, path-scoped grants, protected paths and read-only clusters."""
+"""Tests for permissions: roles, path-scoped grants, protected paths and read-only clusters.
+
+The "revision" is a counter that increases with every permission change. It is used to invalidate cached grants.
+"""
 
 from __future__ import annotations
 
@@ -67,7 +70,7 @@ async def test_built_in_roles_have_expected_permissions(group: str, role: str, e
 
 
 async def test_change_to_viewers_group_applies_immediately(viewer: SignedInUser) -> None:
-    """Viewers' grants are cached until the revision changes."""
+    """The grants of viewers are cached, so a change to their group must invalidate the cache."""
     group = await Group.objects.aget(name=VIEWERS)
     permission = await Permission.objects.aget(codename="audit.read")
 
@@ -91,12 +94,12 @@ async def test_grants_are_cached_until_revision_changes() -> None:
             permissions._get_grants(ann)
         return len(captured)
 
-    assert [await count_queries() for _ in range(3)] == [2, 1, 1], "a cache hit reads only the revision"
+    assert [await count_queries() for _ in range(3)] == [2, 1, 1], "a cache hit must query only the revision"
     await grant(await Group.objects.aget(name=VIEWERS), "znode.set", "/app")
     assert [await count_queries() for _ in range(2)] == [2, 1]
 
 
-async def test_stale_user_object_has_current_permissions() -> None:
+async def test_permissions_are_current_even_if_the_user_object_is_stale() -> None:
     root = await create_user("root", is_superuser=True)
     assert "users.manage" in (await permissions.get_permissions(root)).names
     await get_user_model().objects.filter(pk=root.pk).aupdate(is_superuser=False)
@@ -132,7 +135,7 @@ async def test_role_is_derived_from_cluster_wide_permissions(name: str) -> None:
     assert permissions.get_role(user, await permissions.get_permissions(user)) == role
 
 
-async def test_path_scoped_grant_does_not_make_an_operator() -> None:
+async def test_path_scoped_grant_does_not_confer_the_operator_role() -> None:
     user = await create_user()
     await grant(user, "znode.set", "/app")
     cluster_permissions = await permissions.get_permissions(user)
@@ -279,7 +282,9 @@ async def test_token_has_intersection_of_scopes_and_user_permissions() -> None:
     assert await get_error_code(narrowed, "znode.delete", "/a") == "not-permitted"
 
 
-async def test_me_reports_permissions_and_grants(operator: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_me_endpoint_reports_permissions_and_grants(
+    operator: SignedInUser, monkeypatch: pytest.MonkeyPatch
+) -> None:
     me = (await operator.browser.get("/api/me")).json()
     assert me["grants"] == [{"permission": name, "prefix": "/"} for name in me["permissions"]]
     assert (me["protected"], me["read_only"]) == (["/zookeeper"], False)

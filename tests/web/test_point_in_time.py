@@ -1,4 +1,4 @@
-"""/api/recording/topic and its shared cache."""
+"""Test /api/recording/topic, which returns a past value of a topic, and the cache that all its users share."""
 
 from __future__ import annotations
 

@@ -72,7 +72,7 @@ class ProxiedBrowser:
         return response["status"], response["body"].decode()
 
     async def get_identity(self) -> str:
-        """Return the username and role, or the error code."""
+        """Return the username and role that /api/me reports, or the error code if the request fails."""
         status, text = await self.get()
         result: dict[str, Any] = msgspec.json.decode(text)
         return f"{result['user']} {result['role']}" if status == 200 else result["problem"]["code"]
@@ -85,7 +85,7 @@ class ProxiedBrowser:
 
 
 async def receive_frame(socket: WebsocketCommunicator, *kinds: str) -> dict[str, Any]:
-    """Return the next frame of one of these types."""
+    """Return the next frame whose type is in ``kinds``, skipping all other frames."""
     while True:
         result: dict[str, Any] = msgspec.json.decode(await socket.receive_from(5 * TIMEOUT_SCALE))
         if result["type"] in kinds:
@@ -108,7 +108,7 @@ async def browser(
     await hub.stop()
 
 
-async def test_roles_follow_groups_of_each_request(browser: ProxiedBrowser) -> None:
+async def test_role_is_derived_from_the_groups_in_each_request(browser: ProxiedBrowser) -> None:
     for groups, role in (([ADMINS, "x"], "admin"), (["zk-team", STAFF], "operator"), ([STAFF], "viewer")):
         browser.set_identity("ann", *groups)
         assert await browser.get_identity() == f"ann {role}"
@@ -145,14 +145,14 @@ async def test_identity_headers_require_trusted_proxy(browser: ProxiedBrowser, f
     "authorization", [b"", b"Basic", b"Basic \xff", b"Basic " + b64encode(b"ann:"), b"Bearer of the:proxy"]
 )
 async def test_identity_headers_require_proxy_secret(browser: ProxiedBrowser, authorization: bytes) -> None:
-    """A proxy that does not send the secret may be forwarding identity headers that the client wrote."""
+    """A proxy that does not send the secret may be forwarding identity headers that the client forged."""
     browser.set_identity("ann", ADMINS)
     browser.headers[-1] = (b"authorization", authorization)
     assert await browser.get_identity() == "not-authenticated"
 
 
 async def test_session_is_valid_only_through_proxy(browser: ProxiedBrowser) -> None:
-    """A client that has the cookie but bypasses the proxy is anonymous, and the session ends."""
+    """A client that bypasses the proxy is anonymous even if it has a session cookie, and its session is deleted."""
     browser.set_identity("ann", ADMINS)
     assert await browser.get_identity() == "ann admin"
     for client_ip, name in ((UNTRUSTED_ADDRESS, "ann"), (PROXY, "bob")):
@@ -169,7 +169,7 @@ async def test_duplicate_identity_header_is_rejected(browser: ProxiedBrowser) ->
     assert await browser.get_identity() == "not-authenticated"
 
 
-async def test_open_sockets_follow_group_changes(browser: ProxiedBrowser) -> None:
+async def test_group_changes_apply_to_open_sockets(browser: ProxiedBrowser) -> None:
     browser.set_identity("ann", ADMINS)
     assert await browser.get_identity() == "ann admin"
     socket = await browser.socket()
@@ -183,8 +183,13 @@ async def test_open_sockets_follow_group_changes(browser: ProxiedBrowser) -> Non
     assert (await socket.receive_output(5 * TIMEOUT_SCALE))["code"] == consumer.CLOSE_FORBIDDEN
 
 
-async def test_first_request_survives_recheck(browser: ProxiedBrowser, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Scripts send no cookies, so each request signs in, and a recheck must find the new session."""
+async def test_new_session_passes_the_permission_recheck(
+    browser: ProxiedBrowser, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Permissions are rechecked during a request. The recheck must find a session that the same request created.
+
+    Scripts send no cookies, so each of their requests creates a new session.
+    """
     monkeypatch.setattr(permissions, "RECHECK_INTERVAL_SECONDS", 0)
     browser.set_identity("ann", STAFF)
     status, text = await browser.get("/api/subtree?path=/")
@@ -229,26 +234,28 @@ async def test_non_utf8_usernames_are_rejected(browser: ProxiedBrowser) -> None:
     assert not await User.objects.aexists()
 
 
-async def test_links_work_behind_proxy(browser: ProxiedBrowser) -> None:
+async def test_invitation_links_work_behind_proxy(browser: ProxiedBrowser) -> None:
     link = await sync_to_async(access_links.create_link)(access_links.Role.VIEWER)
     assert (await browser.get(f"/invite/{link}"))[0] == 200
     assert (await browser.get_identity()).startswith("viewer-")
     browser.set_identity("ann", ADMINS)
-    assert (await browser.get_identity()).startswith("viewer-"), "the proxy's identity does not replace the session"
+    assert (await browser.get_identity()).startswith("viewer-"), (
+        "identity headers must not replace a session that was started with a link"
+    )
 
 
-async def test_logout_links_to_provider_sign_out(browser: ProxiedBrowser, settings: Any) -> None:
+async def test_logout_page_links_to_the_provider_sign_out_url(browser: ProxiedBrowser, settings: Any) -> None:
     settings.SSO_SIGN_OUT_URL = "/oauth2/sign_out"
     browser.set_identity("ann", STAFF)
     _, page = await browser.get("/")
     result = re.search('data-csrf-token="([^"]+)"', page)
-    assert result, "the first page gives the session its token"
+    assert result, "the first page must contain the session's CSRF token"
     status, text = await browser.get("/logout", "POST", (b"x-csrftoken", result[1].encode()))
     assert status == 200 and 'href="/oauth2/sign_out"' in text
 
 
 @pytest.mark.parametrize("name", ["j\u00f6rg", "J\u00d6RG", "jo\u0308rg", "\uff4a\u00f6rg", "j\u00f6rg "])
-async def test_proxy_cannot_sign_in_as_local_account_or_variant(browser: ProxiedBrowser, name: str) -> None:
+async def test_proxy_cannot_sign_in_with_a_local_username_or_a_lookalike(browser: ProxiedBrowser, name: str) -> None:
     await sync_to_async(users.add)("j\u00f6rg", "a long passphrase", "admin", "a test")
     browser.set_identity(name, STAFF)
     status, text = await browser.get()
@@ -265,7 +272,7 @@ async def test_proxy_cannot_sign_in_as_passwordless_account_it_did_not_create(br
         assert await browser.get_identity() == "not-permitted"
 
 
-async def test_released_account_is_claimed_by_one_sign_in_method(browser: ProxiedBrowser) -> None:
+async def test_first_sso_method_claims_an_account_after_its_password_is_removed(browser: ProxiedBrowser) -> None:
     await sync_to_async(users.add)("ann", "a long passphrase", "operator", "a test")
     await sync_to_async(users.set_password)("ann", None, "a test")
     browser.set_identity("ann", STAFF)

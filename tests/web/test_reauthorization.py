@@ -1,4 +1,7 @@
-"""Test that long operations recheck permissions, and that path-scoped users cannot read digests from other paths."""
+"""Test that long-running operations recheck permissions.
+
+Also test that a user whose permissions are limited to one path cannot obtain ACL password digests from other paths.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +40,7 @@ def get_operator() -> Any:
 
 
 def deactivate() -> None:
-    """Bypass `dashboard.accounts.users`, as another program would."""
+    """Deactivate the operator directly in the database, as an external program would."""
     get_user_model().objects.filter(username="operator").update(is_active=False)
 
 
@@ -65,7 +68,7 @@ REVOCATIONS: dict[Callable[[], None], str] = {
 
 
 def run_during_batch(hub: FakeTree, batch_number: int, action: Callable[[], None]) -> None:
-    """Run ``action`` while the given batch (starting at 1) is applied."""
+    """Run ``action`` after batch ``batch_number`` is applied, but before the call returns. The first batch is 1."""
     original_call = hub.call
 
     async def call_and_run_action(method: str, params: dict[str, Any], username: str, **kwargs: Any) -> dict[str, Any]:
@@ -78,7 +81,10 @@ def run_during_batch(hub: FakeTree, batch_number: int, action: Callable[[], None
 
 
 async def wait_for_last_job() -> dict[str, Any]:
-    """Read the job from the database, because its user may no longer have access to the API."""
+    """Wait until the latest job ends, and return its outcome.
+
+    This polls the database, because the job's user may no longer have access to the API.
+    """
     async with asyncio.timeout(30):
         while True:
             job = await runner.Job.objects.afirst()
@@ -140,7 +146,7 @@ async def test_temporary_acl_entry_is_removed_after_revocation(operator: SignedI
 async def test_slow_request_is_reauthorized_before_bridge_call(
     operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A user who was authorized when the request began may be deactivated before it is executed."""
+    """A user who was authorized when the request began may be deactivated before the request is executed."""
     real_check = permissions.check
 
     async def check_and_deactivate(*arguments: Any, **options: Any) -> None:
@@ -152,7 +158,10 @@ async def test_slow_request_is_reauthorized_before_bridge_call(
     assert (response.status_code, problem(response)) == (401, "not-authenticated") and hub.calls == []
 
 
-async def test_recheck_reads_only_the_revision_while_it_is_unchanged(operator: SignedInUser, hub: FakeTree) -> None:
+async def test_permissions_are_not_reloaded_while_the_revision_is_unchanged(
+    operator: SignedInUser, hub: FakeTree
+) -> None:
+    """The revision is a counter that increases with every change that can affect permissions."""
     queries: list[str] = []
 
     def record_query(execute: Any, sql: str, *rest: Any) -> Any:
@@ -174,7 +183,7 @@ async def test_recheck_reads_only_the_revision_while_it_is_unchanged(operator: S
         await stop_recording()
     revision_queries = [sql for sql in queries if revision.TABLE in sql]
     assert len(revision_queries) > len(hub.batches) > 2
-    assert sum("accounts_grant" in sql for sql in queries) <= 3, "grants are not reloaded for each batch"
+    assert sum("accounts_grant" in sql for sql in queries) <= 3, "grants must not be reloaded for each batch"
 
 
 @pytest.mark.parametrize(
@@ -200,7 +209,7 @@ async def test_every_permission_change_increments_revision(
     before = await revision.aget_current()
     await get_user_model().objects.aupdate(last_login=None)
     await ApiToken.objects.aupdate(last_used_at=None)
-    assert await revision.aget_current() == before, "last-seen times do not affect the revision"
+    assert await revision.aget_current() == before, "updating last-used times must not change the revision"
     await sync_to_async(change)(user)
     assert await revision.aget_current() > before
 
@@ -228,12 +237,12 @@ async def test_copying_digests_requires_export_permission(
         assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted"), job
         assert "subtree.export" in job["problem"]["message"] and hub.batches == []
     assert (await run_job(scoped_user, "/api/jobs/copy", {**body, "acl": False}))["state"] == "done"
-    assert hub.nodes["/bob/dig"].acl == list(OPEN_ACL), "the request excluded ACLs"
+    assert hub.nodes["/bob/dig"].acl == list(OPEN_ACL), "the ACL must not be copied if the request excludes ACLs"
     assert BOB_DIGEST.encode() not in await download_export(scoped_user, "/bob")
     job = await run_job(scoped_user, "/api/jobs/copy", {**body, "existing": "overwrite"})
     assert job["state"] == "failed" and hub.nodes["/bob/dig"].acl == list(OPEN_ACL)
     assert (await run_job(operator, "/api/jobs/copy", {**body, "existing": "overwrite"}))["state"] == "done"
-    assert hub.nodes["/bob/dig"].acl == acl, "an operator may export everywhere"
+    assert hub.nodes["/bob/dig"].acl == acl, "an operator must be able to copy digests from any path"
 
 
 async def test_moving_digests_requires_export_permission(scoped_user: SignedInUser, hub: FakeTree) -> None:
@@ -249,7 +258,7 @@ async def test_moving_digests_requires_export_permission(scoped_user: SignedInUs
 async def test_recursive_acl_cannot_copy_digests_to_exportable_descendants(
     operator: SignedInUser, viewer: SignedInUser, hub: FakeTree
 ) -> None:
-    """A masked digest resolves to the root's digest, which every descendant would get."""
+    """The job would replace the masked digest with the real one from /a, and copy it to the exportable /a/b."""
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.acl", prefix="/a")
     await Grant.objects.acreate(group=viewers, permission="subtree.export", prefix="/a/b")
@@ -282,5 +291,5 @@ async def test_import_preserves_acls_from_file(
     hub.nodes["/other/dig"].acl = [AclEntry("digest", BOB_DIGEST, "cdrwa")]
     text = await download_export(operator, "/other/dig")
     job = (await upload(scoped_user, "/api/jobs/import?path=/bob/dig", text)).json()["job"]["id"]
-    assert (await wait_for_job(scoped_user, job))["state"] == "done", "the file already contains the digests"
+    assert (await wait_for_job(scoped_user, job))["state"] == "done", "importing digests from a file must be allowed"
     assert hub.nodes["/bob/dig"].acl == [AclEntry("digest", BOB_DIGEST, "cdrwa")]

@@ -1,4 +1,4 @@
-"""/api/recording and its shared cache."""
+"""Test /api/recording, which serves the data for time travel, and the cache that all its users share."""
 
 from __future__ import annotations
 

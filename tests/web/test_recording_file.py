@@ -120,7 +120,7 @@ def test_summary_entry_is_exported_only_if_all_its_sources_are_public() -> None:
     assert summary["order"] == list(summary["entries"]) == ["public"]
 
 
-def test_names_from_data_with_an_unknown_acl_are_removed() -> None:
+def test_names_are_removed_if_their_source_znode_has_an_unknown_acl() -> None:
     sources = Sources(data=["/app/deleted"])
     member = Member("/app/deleted", "0x3", label="secret", note="secret")
     group = Group(
@@ -154,7 +154,10 @@ def test_findings_are_exported_only_if_their_sources_are_public() -> None:
 
 
 def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
-    """A new field is omitted from files by default. Add it to `FIELDS` if it is safe, and otherwise to this list."""
+    """New protocol fields are omitted from recording files by default.
+
+    If a new field is safe to export, add it to `FIELDS`. Otherwise, add it to the set below.
+    """
     omitted = {
         f"{record_type.__name__}.{field.encode_name}"
         for record_type, allowed in FIELDS.items()

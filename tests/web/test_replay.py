@@ -1,4 +1,4 @@
-"""`zooscope replay` with hostile files and requests."""
+"""Test how `zooscope replay` handles malicious recording files and HTTP requests."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_markup_around_the_data_is_dropped(tmp_path: Path) -> None:
         [HEADER, FRAMES, MARKUP, "end"],
         [HEADER, FRAMES, "</script/><img/src=x>", "end"],
         [HEADER, FRAMES, "<!--<script>", "end"],
-        [HEADER + MARKUP, FRAMES, "end"],  # A lenient base64 decoder skips the extra characters.
+        [HEADER + MARKUP, FRAMES, "end"],  # A lenient base64 decoder would skip the extra characters.
         [HEADER, FRAMES + MARKUP, "end"],
         [HEADER, FRAMES, SEGMENT + MARKUP, "end"],
         [HEADER, FRAMES, f"{MARKUP},2,{FRAMES}", "end"],

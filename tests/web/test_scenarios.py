@@ -1,4 +1,4 @@
-"""/api/scenarios: permissions, validation and auditing."""
+"""Tests for /api/scenarios: permissions, validation and auditing."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ async def test_operator_runs_resets_and_cancels_scenario(operator: SignedInUser,
     assert [(entry.action, entry.target, entry.result) for entry in await audit_entries()] == [
         (method, "kill-leader", "ok") for method in methods
     ]
-    assert set(methods) <= {*ACTIONS}, "each action is available as an audit filter"
+    assert set(methods) <= {*ACTIONS}, "each action must be available as a filter in the audit log"
 
 
 async def test_run_options_are_forwarded(operator: SignedInUser, hub: FakeHub) -> None:

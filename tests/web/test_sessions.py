@@ -36,7 +36,9 @@ async def test_operator_expires_session(operator: SignedInUser, hub: FakeHub, mo
     assert entry.parameters == {"id": SESSION_ID, "ephemeral_count": 2}
 
 
-async def test_preview_state_is_forwarded(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_ephemeral_count_and_fingerprint_are_forwarded_to_the_bridge(
+    operator: SignedInUser, hub: FakeHub
+) -> None:
     await operator.post(EXPIRE_URL, {"ephemeral_count": 2, "fingerprint": "2a-0123456789ab"})
     (params,) = hub.get_calls("session.expire")
     assert (params["ephemeral_count"], params["fingerprint"]) == (2, "2a-0123456789ab")
@@ -84,14 +86,16 @@ async def test_read_only_cluster_rejects_expiry(
     response = await operator.post(EXPIRE_URL)
     assert problem(response) == "not-permitted" and "--allow-changes" in response.json()["problem"]["message"]
     assert hub.calls == [] and await audit_entries() == []
-    assert (await operator.browser.get("/api/watches")).status_code == 200, "listing watches is read-only"
+    assert (await operator.browser.get("/api/watches")).status_code == 200, (
+        "a read-only cluster must still allow listing watches"
+    )
 
 
 async def test_expiry_requires_csrf_token(operator: SignedInUser, hub: FakeHub) -> None:
     assert problem(await operator.post(EXPIRE_URL, headers={"X-CSRFToken": ""})) == "not-permitted" and hub.calls == []
 
 
-async def test_lost_result_gets_a_verdict(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_outcome_of_expiry_is_determined_after_the_reply_is_lost(operator: SignedInUser, hub: FakeHub) -> None:
     hub.fail_with("unknown", "session.expire")
     hub.outcomes["session.outcome"] = {"verdict": "applied", "message": "The session is gone."}
     response = await operator.post(EXPIRE_URL, {"ephemeral_count": 2})
@@ -102,7 +106,7 @@ async def test_lost_result_gets_a_verdict(operator: SignedInUser, hub: FakeHub) 
     assert (await operator.browser.get(url)).json()["verdict"] == "applied"
     (params,) = hub.get_calls("session.outcome")
     assert params["id"] == SESSION_ID and params["at"] > 1e12 and params["ephemeral_count"] == 2
-    assert len(hub.get_calls("session.expire")) == 1, "the expiry is not retried"
+    assert len(hub.get_calls("session.expire")) == 1, "the expiry must not be retried"
 
 
 async def test_viewer_can_preview_expiry(viewer: SignedInUser, hub: FakeHub) -> None:

@@ -86,7 +86,7 @@ def test_origins_determine_allowed_hosts_and_secure_cookies(tmp_path: Path) -> N
         "https://zoo",
         "http://zoo",
         "http://[::80]",
-    ], "origins are normalized as in browsers"
+    ], "default ports must be removed from origins, as browsers do"
     assert list(tmp_path.iterdir()) == []
 
 
@@ -101,7 +101,7 @@ def test_public_url_determines_origins_and_cookies(tmp_path: Path) -> None:
     assert values["SESSION_COOKIE_PATH"] == values["CSRF_COOKIE_PATH"] == "/zooscope"
     assert values["SESSION_COOKIE_SECURE"]
     assert values["SESSION_COOKIE_NAME"] == settings("b")["SESSION_COOKIE_NAME"], (
-        "web processes on other hosts share the cookie"
+        "web processes with the same public URL must use the same cookie name"
     )
 
 
@@ -141,7 +141,7 @@ for command in json.loads(sys.argv[1]):
 
 
 def run_commands(run: Path, *commands: str) -> list[subprocess.CompletedProcess[str]]:
-    """Run commands in sequence in one process, because startup takes most of a command's time."""
+    """Run management commands one after another. They share one process, because starting Django is slow."""
     environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(run)}
     command = [sys.executable, "-c", RUN_COMMANDS_SCRIPT, json.dumps([line.split() for line in commands])]
     result = subprocess.run(command, env=environment, cwd=ROOT, capture_output=True, text=True)  # noqa: S603
@@ -196,7 +196,7 @@ def test_migrate_and_links_set_up_state_directory(tmp_path: Path) -> None:
 
 
 def test_commands_do_not_import_the_api(tmp_path: Path) -> None:
-    """Importing the API takes a second, and starting a demo runs two commands."""
+    """Importing the API takes a second. A demo runs two management commands at startup, so the delay would add up."""
     script = "import sys, runpy; sys.argv[0] = 'manage.py'; runpy.run_path('manage.py', run_name='__main__')"
     script += "; print('loaded' if 'dashboard.api' in sys.modules else 'lean', file=sys.stderr)"
     for command in (["migrate"], ["links"], ["users", "list"], ["audit"]):
@@ -215,7 +215,7 @@ def test_django_system_checks_pass() -> None:
 
 
 @pytest.mark.thorough
-def test_commands_find_the_only_instance(tmp_path: Path) -> None:
+def test_commands_find_the_state_directory_if_there_is_only_one(tmp_path: Path) -> None:
     def manage_without_state_dir(*arguments: str) -> subprocess.CompletedProcess[str]:
         clean = {name: value for name, value in os.environ.items() if not name.startswith("ZOOSCOPE_")}
         environment = {**clean, "ZOOSCOPE_HOME": str(tmp_path)}

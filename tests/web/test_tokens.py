@@ -31,7 +31,7 @@ def create_token(user: Any, *scopes: str, name: str = "backup", days: int = 30) 
     return api_tokens.create(user, name, scopes, days, user.get_username())[1]
 
 
-def test_each_permission_is_in_exactly_one_group() -> None:
+def test_token_page_lists_each_permission_under_exactly_one_heading() -> None:
     cluster_permissions = ClusterPermissions(frozenset(PERMISSIONS))
     assert sorted(name for _, names in _group_permissions(cluster_permissions) for name, _ in names) == sorted(
         PERMISSIONS
@@ -125,7 +125,7 @@ async def test_invalid_token_does_not_fall_back_to_session(operator: SignedInUse
 
 
 async def test_other_authorization_schemes_are_ignored(operator: SignedInUser) -> None:
-    """A proxy's Basic credentials neither break a session nor exempt it from the CSRF check."""
+    """Basic credentials added by a proxy must neither invalidate the session nor bypass the CSRF check."""
     basic = {"Authorization": "Basic YTpi"}
     assert (await operator.browser.get("/api/me", headers=basic)).status_code == 200
     assert (await operator.browser.post("/api/nodes", data=b"", content_type="", headers=basic)).status_code == 403
@@ -145,7 +145,7 @@ async def test_only_invalid_tokens_are_rate_limited(ann: Any, hub: FakeHub) -> N
     for _ in range(rate_limit.TOKEN_LIMIT.burst):
         assert not await rate_limit.count_attempt(rate_limit.token_buckets("127.0.0.1"))
     response = await invalid_client.call("get", "/api/me")
-    while response.status_code == 401:  # The bucket drains continuously, so it may allow another attempt.
+    while response.status_code == 401:  # The rate limit recovers over time, so it may allow another attempt.
         response = await invalid_client.call("get", "/api/me")
     assert (response.status_code, problem(response)) == (429, "rate-limited") and 0 < int(response["Retry-After"]) <= 10
     assert (await valid_client.call("get", "/api/me")).status_code == 200
@@ -236,7 +236,7 @@ async def test_active_tokens_per_user_are_limited(ann: Any, monkeypatch: pytest.
     await create_token(ann)
 
 
-async def test_tokens_of_link_users_last_one_day(operator: SignedInUser) -> None:
+async def test_tokens_expire_within_a_day_for_users_signed_in_by_link(operator: SignedInUser) -> None:
     rejected = await operator.post("/api/tokens", {"name": "a", "days": 2})
     assert problem(rejected) == "bad-request" and "signing in with a link" in rejected.json()["problem"]["message"]
     assert (await submit_form(operator, "/tokens", name="a", days="365")).status_code == 400
@@ -253,10 +253,10 @@ async def test_invited_viewer_cannot_create_tokens(viewer: SignedInUser) -> None
 
 
 async def test_revoking_links_revokes_operator_tokens(operator: SignedInUser, ann: Any, hub: FakeHub) -> None:
-    link = (await operator.post("/api/tokens", {"name": "a"})).json()["token"]
+    operator_token = (await operator.post("/api/tokens", {"name": "a"})).json()["token"]
     password_user_token = await create_token(ann)
     await sync_to_async(access_links.revoke_all)()
-    assert (await TokenClient(hub, link).call("get", "/api/me")).status_code == 401
+    assert (await TokenClient(hub, operator_token).call("get", "/api/me")).status_code == 401
     assert (await TokenClient(hub, password_user_token).call("get", "/api/me")).status_code == 200
 
 

@@ -1,4 +1,4 @@
-"""Fair sharing of disk space for uploads, and of memory for large bodies."""
+"""Test that users get a fair share of the disk space for uploads and of the memory for large request bodies."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from dashboard.core.sharing import FairQueue
 
 @pytest.fixture
 def space(settings: Any) -> UploadSpace:
-    """A quota of 400 bytes."""
+    """Return an upload space with a total quota of 400 bytes, which is four times ``MAX_UPLOAD``."""
     settings.MAX_UPLOAD = 100
     return UploadSpace()
 
@@ -67,14 +67,14 @@ async def test_unfinished_upload_is_evicted_when_quota_is_full(space: UploadSpac
     assert [file.receive_task.done() for file in unfinished].count(True) == 1
 
 
-async def test_one_user_can_use_half_of_quota(space: UploadSpace) -> None:
+async def test_one_user_can_use_at_most_half_of_the_quota(space: UploadSpace) -> None:
     uploads = [await upload(space, "ann"), await upload(space, "ann")]
     with pytest.raises(RequestError, match="too-many"):
         await upload(space, "ann", 1)
     assert len(uploads) == 2 and await upload(space, "bob")
 
 
-async def test_upload_counts_until_garbage_collected(space: UploadSpace) -> None:
+async def test_upload_uses_quota_until_it_is_garbage_collected(space: UploadSpace) -> None:
     uploads = [await upload(space, username) for username in ("ann", "ann", "bob", "bob")]
     with pytest.raises(RequestError, match="too-many"):
         await upload(space, "eve", 1)
@@ -101,6 +101,8 @@ async def test_large_bodies_wait_for_a_slot(monkeypatch: pytest.MonkeyPatch) -> 
     endless_reads = [asyncio.create_task(read("ann", ends=False)) for _ in range(4)]
     await started.get()
     await read("bob", ends=True)
-    assert [started.get_nowait() for _ in range(started.qsize())] == ["ann", "bob"], "one user gets half of the slots"
+    assert [started.get_nowait() for _ in range(started.qsize())] == ["ann", "bob"], (
+        "one user must get at most half of the slots"
+    )
     for task in endless_reads:
         task.cancel()

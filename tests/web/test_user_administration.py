@@ -1,4 +1,4 @@
-"""/users and /api/users: access, privilege escalation and the last administrator."""
+"""Tests for managing users through /users and /api/users, including protection against privilege escalation."""
 
 from __future__ import annotations
 
@@ -134,7 +134,7 @@ async def test_administrator_cannot_grant_permissions_they_lack(hub: FakeHub, an
         ("password", {"name": "ann", "password": f"{PASSWORD} two"}),
     ):
         assert problem(await run_action(clerk, action, **parameters)) == "bad-request", (action, parameters)
-    # Django reports no permissions for a deactivated admin, but the account must stay protected.
+    # Django reports no permissions for a deactivated admin. The clerk must still be unable to take over the account.
     assert (await run_action(clerk, "deactivate", name="ann", force=True)).status_code == 200
     for action, parameters in (("password", {"password": f"{PASSWORD} two"}), ("activate", {})):
         assert problem(await run_action(clerk, action, name="ann", **parameters)) == "bad-request"
@@ -143,7 +143,10 @@ async def test_administrator_cannot_grant_permissions_they_lack(hub: FakeHub, an
 async def test_administrator_cannot_take_over_account_that_could_regain_a_role(
     hub: FakeHub, ann: SignedInUser, settings: Any
 ) -> None:
-    """A password that is set while a role is absent would still work after an admin or SSO restores the role."""
+    """An attacker must not be able to set the password of an account that temporarily lacks its role.
+
+    The password would still work after an admin or single sign-on (SSO) restored the role.
+    """
     clerk = await create_and_sign_in(hub, "clerk", "viewer")
     user = await get_user_model().objects.aget(username="clerk")
     await grant(user, "users.manage", "/", "", "a test")
@@ -235,7 +238,7 @@ async def test_used_link_is_not_listed_once_its_user_signs_out(ann: SignedInUser
     assert (await ann.browser.get("/api/users")).json()["links"] == []
 
 
-async def test_cleanup_keeps_valid_invite_link(database: None, hub: FakeHub) -> None:
+async def test_deleting_expired_links_keeps_a_valid_invite_link(database: None, hub: FakeHub) -> None:
     await SignedInUser.from_link(hub, Role.VIEWER)
     await AccessLink.objects.aupdate(last_used_at="2020-01-01T00:00Z")
     await sync_to_async(access_links.delete_expired)()
@@ -259,7 +262,7 @@ async def test_group_grants_can_be_added_and_revoked(ann: SignedInUser) -> None:
     assert not await Grant.objects.aexists() and permissions.ADMINS in (await ann.browser.get("/users")).text
 
 
-async def test_sso_roles_are_marked(ann: SignedInUser, settings: Any) -> None:
+async def test_roles_that_come_from_sso_are_labeled(ann: SignedInUser, settings: Any) -> None:
     settings.REMOTE_USER = "X-User"
     settings.ROLES = {"zk-team": "operator"}
     bob = await sync_to_async(sso.claim_account)("bob", SsoAccount.Owner.PROXY)

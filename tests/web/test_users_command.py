@@ -1,4 +1,4 @@
-"""The ``zooscope users`` command."""
+"""Tests for the ``zooscope users`` command."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ PASSWORD = "correct horse battery"  # noqa: S105
 
 @pytest.fixture(autouse=True)
 def isolate(monkeypatch: pytest.MonkeyPatch, settings: Any) -> None:
-    """Use the test database even if Zooscope is running on this machine, and a fast password hash."""
+    """Use a fast password hasher, and keep the command from finding a Zooscope instance that runs on this machine."""
     monkeypatch.setenv("ZOOSCOPE_STATE_DIR", "/nowhere")
     settings.PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
 
@@ -41,7 +41,7 @@ def run_users(*args: str, stdin: str = "") -> str:
     return out.getvalue()
 
 
-def get_error(*args: str, stdin: str = "") -> str:
+def run_users_expecting_error(*args: str, stdin: str = "") -> str:
     entry_count = AuditEntry.objects.count()
     with pytest.raises(CommandError) as error:
         run_users(*args, stdin=stdin)
@@ -91,14 +91,14 @@ def test_add_creates_user_with_password_and_role(tmp_path: Path) -> None:
     ],
 )
 def test_invalid_username_or_password_is_rejected(name: str, password: str, message: str) -> None:
-    error_message = get_error("add", name, stdin=password)
+    error_message = run_users_expecting_error("add", name, stdin=password)
     assert message in error_message and (len(password) < 10 or password not in error_message)
     assert not get_user_model().objects.exists()
 
 
 def test_duplicate_username_is_rejected() -> None:
     run_users("add", "ann", stdin=PASSWORD)
-    assert "already" in get_error("add", "ann", stdin=PASSWORD)
+    assert "already" in run_users_expecting_error("add", "ann", stdin=PASSWORD)
 
 
 def test_password_cannot_be_an_argument() -> None:
@@ -108,12 +108,12 @@ def test_password_cannot_be_an_argument() -> None:
         run_users("add", "ann", "--password", PASSWORD)
 
 
-def test_role_replaces_group() -> None:
+def test_role_subcommand_replaces_the_users_group() -> None:
     run_users("add", "ann", stdin=PASSWORD)
     for role in ("admin", "operator", "viewer"):
         assert f"role of ann to {role}" in run_users("role", "ann", role)
         assert [group.name for group in get_user_model().objects.get().groups.all()] == [f"{role}s"]
-    assert "Unknown user 'bob'" in get_error("role", "bob", "admin")
+    assert "Unknown user 'bob'" in run_users_expecting_error("role", "bob", "admin")
     with pytest.raises(CommandError):
         run_users("role", "ann", "king")
 
@@ -127,7 +127,7 @@ def test_grants_are_added_listed_and_revoked() -> None:
     assert run_users("list") == (
         "ann  viewers\n    znode.set under /app\ngroup viewers\n    znode.create under /scratch on east\n"
     )
-    assert "no such grant" in get_error("revoke", "ann", "znode.set", "--path", "/")
+    assert "no such grant" in run_users_expecting_error("revoke", "ann", "znode.set", "--path", "/")
     run_users("revoke", "ann", "znode.set", "--path", "/app")
     run_users("grant", "ann", "audit.read")
     assert "audit.read everywhere" in run_users("list")
@@ -149,7 +149,7 @@ def test_grants_are_added_listed_and_revoked() -> None:
 )
 def test_invalid_grant_is_rejected(args: tuple[str, ...], message: str) -> None:
     run_users("add", "ann", stdin=PASSWORD)
-    assert message in get_error("grant", *args)
+    assert message in run_users_expecting_error("grant", *args)
 
 
 def test_token_is_created_and_listed() -> None:
@@ -163,14 +163,14 @@ def test_token_is_created_and_listed() -> None:
         "backup",
         ["subtree.export", "audit.read"],
     )
-    assert "Unknown permission 'root'" in get_error("token", "ann", "--scope", "root")
-    assert "1 to 365 days" in get_error("token", "ann", "--days", "0")
+    assert "Unknown permission 'root'" in run_users_expecting_error("token", "ann", "--scope", "root")
+    assert "1 to 365 days" in run_users_expecting_error("token", "ann", "--days", "0")
     [_, listed] = run_users("list").splitlines()
     assert listed.startswith(f"    token {text[:8]}… backup, expires ")
     assert listed.endswith(": subtree.export, audit.read")
 
 
-def test_tokens_of_link_operator_are_listed() -> None:
+def test_shared_operator_account_is_listed_once_it_has_a_token() -> None:
     access_links.get_operator_user()
     assert run_users("list") == ""
     text = run_users("token", "operator")
@@ -194,7 +194,7 @@ def test_token_without_scopes_prints_warning() -> None:
     out = io.StringIO()
     err = io.StringIO()
     call_command("users", "token", "ann", stdout=out, stderr=err)
-    assert api_tokens.authenticate(out.getvalue().strip()) is not None, "stdout has only the token"
+    assert api_tokens.authenticate(out.getvalue().strip()) is not None, "stdout must contain only the token"
     assert "because no --scope" in err.getvalue()
     err = io.StringIO()
     call_command("users", "token", "ann", "--scope", "znode.set", stdout=out, stderr=err)
@@ -221,7 +221,7 @@ def test_deactivation_and_password_reset_end_sessions() -> None:
     assert get_user_model().objects.get(username="bob").check_password(f"{PASSWORD} two")
 
 
-def test_link_cleanup_keeps_password_accounts() -> None:
+def test_removing_access_links_keeps_accounts_that_have_a_password() -> None:
     run_users("add", "ann", stdin=PASSWORD)
     run_users("add", "bob", "--role", "operator", stdin=PASSWORD)
     get_user_model().objects.update(date_joined="2020-01-01T00:00Z")

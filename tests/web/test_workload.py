@@ -1,4 +1,4 @@
-"""/api/workload: permissions, validation and auditing."""
+"""Test the /api/workload endpoints of the demo lab: permissions, validation and auditing."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Reading and modifying single znodes: validation, permissions, auditing, conflicts and lost results."""
+"""Tests for reading and modifying single znodes: validation, permissions, auditing, conflicts and lost replies.
+
+Before each write, the API reads the znode's current state, which is called the "baseline". If the reply to the write is
+lost, the API uses the baseline to determine whether the write was applied. That conclusion is the "verdict".
+"""
 
 from __future__ import annotations
 
@@ -71,7 +75,7 @@ async def wait_for_verdict() -> AuditEntry:
 
 
 @pytest.mark.parametrize("method", REQUESTS)
-async def test_change_reads_baseline_and_is_sent_once_and_audited(
+async def test_write_is_sent_once_after_reading_the_baseline_and_is_audited(
     operator: SignedInUser, hub: FakeHub, method: str
 ) -> None:
     http_method, url, body = REQUESTS[method]
@@ -246,7 +250,7 @@ async def test_invalid_version_is_rejected(operator: SignedInUser, hub: FakeHub,
 
 
 async def test_delete_rejects_recreated_znode(operator: SignedInUser, hub: FakeHub) -> None:
-    """The new znode may have the same version as the one that the user saw."""
+    """A recreated znode can have the same version as the znode that the user intended to delete."""
     hub.outcomes = {"znode.baseline": {"stat": {"czxid": "0x1a"}}, "znode.delete": {"path": "/a", "zxid": "0x6"}}
     response = await operator.send("delete", f"{ZNODE_URL}&version=0&czxid=0x19")
     assert (response.status_code, problem(response)) == (409, "wrong-version")
@@ -257,14 +261,15 @@ async def test_delete_rejects_recreated_znode(operator: SignedInUser, hub: FakeH
     first, second, *_ = await audit_entries()
     assert (first.result, first.code) == ("failed", "wrong-version")
     assert second.parameters["czxid"] == "0x1a"
-    hub.outcomes["znode.baseline"] = {"stat": None}  # The bridge itself reports missing and hidden znodes.
+    # If the znode is missing or hidden, the API forwards the request and leaves it to the bridge to report the error.
+    hub.outcomes["znode.baseline"] = {"stat": None}
     assert (await operator.send("delete", f"{ZNODE_URL}&version=0&czxid=0x19")).status_code == 200
     for invalid in ("19", "0x", "0x1g", "0x" + "1" * 17):
         assert problem(await operator.send("delete", f"{ZNODE_URL}&version=0&czxid={invalid}")) == "bad-request"
 
 
 async def test_write_rejects_stale_mzxid(operator: SignedInUser, hub: FakeHub) -> None:
-    """The version alone cannot protect a znode whose version has wrapped to -1, which ZooKeeper treats as "any"."""
+    """A version can wrap around to -1, which ZooKeeper treats as "any version". Only the mzxid detects a conflict."""
     hub.outcomes = {"znode.baseline": {"stat": {"mzxid": "0x1a"}}, "znode.read": ZNODE}
     body = {"data": {"encoding": "text", "value": ""}, "version": -1, "mzxid": "0x19"}
     for response in (
@@ -329,7 +334,7 @@ async def test_change_is_not_sent_if_reading_the_baseline_fails(
     assert [(audit_entry.result, audit_entry.code) for audit_entry in await audit_entries()] == [("failed", expected)]
 
 
-async def test_lost_result_gets_a_verdict(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_verdict_is_recorded_after_a_lost_reply(operator: SignedInUser, hub: FakeHub) -> None:
     hub.fail_with("unknown", "znode.set")
     hub.fail_with("not-live", "znode.outcome")
     hub.outcomes["znode.baseline"] = {"zxid": "0x5"}

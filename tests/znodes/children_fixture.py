@@ -1,6 +1,7 @@
-"""Generate ``children`` values in all sort orders as a fixture for static/test/playback/recording_file.test.ts.
+"""Generate the fixture for static/test/playback/recording_file.test.ts.
 
-A saved recording computes these values in the browser, and must match the bridge. To regenerate the fixture, run
+When the browser plays a saved recording, it sorts, filters and paginates children itself. It must get the same results
+as the bridge, so the fixture contains the bridge's values of the ``children`` topic. To regenerate the fixture, run
 ``python -m tests.znodes.children_fixture > static/test/playback/windows.json``.
 """
 
@@ -22,7 +23,7 @@ NAMES = ("b", "a", "Z", "é", "n-0000000010", "m-0000000009", "lock--000000002",
 
 
 def build_fixture() -> dict[str, Any]:
-    """Return the unsorted value that a recording stores (``whole``), and the expected value of each topic."""
+    """Return the unsorted children that a recording stores (``whole``) and the result of each query (``windows``)."""
     tree = Tree()
     znodes = {f"/app/{name}": Znode(1 << 33 | index % 4, data_length=index % 3) for index, name in enumerate(NAMES)}
     tree.kinds_known_zxid = 1 << 33 | 3

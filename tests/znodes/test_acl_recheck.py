@@ -1,4 +1,8 @@
-"""Test that topics are withheld until their znodes have been reread, and are rechecked while they have subscribers."""
+"""Tests for `AclRecheck`, which verifies that displayed znodes are still readable.
+
+A topic (a value that browsers subscribe to) must be withheld until its znodes have been reread. Those znodes must then
+be reread periodically for as long as the topic has subscribers.
+"""
 
 from __future__ import annotations
 
@@ -62,14 +66,14 @@ def test_path_is_rechecked_once_per_interval_while_it_has_subscribers() -> None:
     children_topic = topic_for("/a", "children")
     recheck.ready(znode_topic)
     recheck.finish_check(recheck.due_paths(0), succeeded=True)
-    assert recheck.ready(children_topic), "the path was just checked"
+    assert recheck.ready(children_topic), "a topic must not wait if its path was just checked"
     assert recheck.due_paths(RECHECK_INTERVAL_MS - 1) == set()
     assert recheck.due_paths(RECHECK_INTERVAL_MS) == {"/a"}
     recheck.release(znode_topic)
     assert recheck.due_paths(2 * RECHECK_INTERVAL_MS) == {"/a"}
     recheck.release(children_topic)
     assert recheck.due_paths(3 * RECHECK_INTERVAL_MS) == set()
-    assert not recheck.ready(znode_topic), "the earlier check is outdated"
+    assert not recheck.ready(znode_topic), "a topic must wait if the last check of its path is outdated"
 
 
 def test_failed_check_withholds_data_only_from_new_topics() -> None:

@@ -77,9 +77,10 @@ def test_deleted_child_leaves_a_tombstone_for_ten_seconds() -> None:
     assert [(tombstone.name, tombstone.kind, tombstone.owner_name) for tombstone in tombstones.values()] == [
         ("c_0000000001", "ephemeral", "node-2")
     ]
-    before = cluster.topics.stamp(topic)
-    assert cluster.advance(9_500).topics.stamp(topic) == before
-    assert cluster.advance(1_000).topics.stamp(topic) > before
+    # A topic's stamp is a counter that increases whenever the topic's value may have changed.
+    initial_stamp = cluster.topics.stamp(topic)
+    assert cluster.advance(9_500).topics.stamp(topic) == initial_stamp
+    assert cluster.advance(1_000).topics.stamp(topic) > initial_stamp
     assert children_of(cluster, path="/election").deleted == {}
 
 
@@ -128,7 +129,7 @@ def test_invalid_parameter_is_named_in_the_error(query: str) -> None:
     st.sampled_from(["", "1", "a"]),
     st.lists(st.tuples(st.sampled_from(["put", "delete", "compare"]), st.integers(0, 12)), max_size=40),
 )
-def test_incrementally_updated_list_equals_a_rebuilt_one(
+def test_incrementally_updated_list_equals_a_rebuilt_list(
     order: str, name_filter: str, steps: list[tuple[str, int]]
 ) -> None:
     tree = Tree()
@@ -152,7 +153,7 @@ def test_incrementally_updated_list_equals_a_rebuilt_one(
         assert sequence_numbers == sorted(sequence_numbers)
 
 
-def test_large_list_is_not_resorted_for_each_change() -> None:
+def test_change_does_not_trigger_a_full_sort_of_a_large_list() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/p": Znode()})
     tree.apply({f"/p/t-{number:06d}": Znode() for number in range(100_000)})
@@ -164,8 +165,8 @@ def test_large_list_is_not_resorted_for_each_change() -> None:
         cache.invalidate("/p", f"t-{number:06d}x")
         assert cache.get("/p", "name", "").window(2 * number, 2)[1].endswith("x")
     elapsed = time.perf_counter() - started
-    # A full sort takes about 100 ms.
-    assert elapsed < 5, f"200 changes took {elapsed:.1f} s"
+    # A full sort takes about 100 ms, so sorting after each change would take about 20 s.
+    assert elapsed < 5, f"200 changes must take less than 5 s, but took {elapsed:.1f} s"
 
 
 def test_front_end_fixture_is_up_to_date() -> None:

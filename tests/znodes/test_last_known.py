@@ -1,4 +1,7 @@
-"""Test reads during an outage: they return complete values and recorded ACLs, or report them as missing."""
+"""Test reads of the last known state during an outage.
+
+A read returns complete values and recorded ACLs where they are available, and reports the rest as missing.
+"""
 
 from __future__ import annotations
 
@@ -134,7 +137,7 @@ def test_last_known_state_applies_only_while_the_ensemble_is_unavailable(
     assert cluster.value("status").stale_since == stale_since
 
 
-def test_server_keeps_its_last_seen_zxid_while_it_reports_none() -> None:
+def test_last_seen_zxid_is_kept_while_a_server_reports_no_zxid() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(2, **UP)
     assert cluster.ensemble.servers["1"].last_seen is None

@@ -1,4 +1,4 @@
-"""Test the loading of znode data beyond the first bytes, which are all that the mirror holds."""
+"""Tests for `PreviewLoader`, which loads more of a znode's data when the mirror holds only the first bytes."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def published_preview(loader: PreviewLoader) -> tuple[str, int]:
     return value.data, value.preview
 
 
-def test_truncated_data_is_requested_and_published_on_arrival() -> None:
+def test_missing_data_is_requested_and_then_published_when_it_arrives() -> None:
     _, loader, requested_paths = make_loader()
     assert published_preview(loader) == (b64encode(b"0123").decode(), 4) and requested_paths == ["/a"]
     before = loader.stamp(TOPIC)

@@ -1,4 +1,7 @@
-"""Test that incremental search agrees with a naive search, and that its results follow changes to the tree."""
+"""Test that incremental search agrees with a naive search, and that the results are updated when the tree changes.
+
+A search runs in short *steps*. A topic's *stamp* is a counter that increases whenever its value may have changed.
+"""
 
 from __future__ import annotations
 
@@ -250,7 +253,7 @@ class SearchHarness:
                 if not self.searches.unverified:
                     return
                 self.searches.mark_verified(self.searches.unverified)
-        raise AssertionError("the searches never end")
+        raise AssertionError("the searches must finish within 10,000 steps")
 
     def change(self, path: str, data: bytes | None) -> None:
         write_kind = "created" if self.tree.get(path) is None else "data"
@@ -266,13 +269,13 @@ def test_znode_that_became_unreadable_is_not_a_hit() -> None:
     while harness.step():
         pass
     value = harness.value("value", in_="data")
-    assert not value.hits and not value.done, "data matches are withheld until they have been reread"
+    assert not value.hits and not value.done, "data matches must be withheld until their znodes have been reread"
     harness.tree.apply({"/a/n0001": Znode(czxid=1, is_unreadable=True)})
     harness.finish()
     value = harness.value("value", in_="data")
     assert hit_paths(value) == ["/a/n0000", "/a/n0002"] and value.done
     assert harness.searches.displayed_paths(topic("value", in_="data")) == hit_paths(value), (
-        "displayed hits are rechecked"
+        "every displayed hit must be included in the periodic ACL recheck"
     )
     harness.tree.apply({"/a/n0002": Znode(czxid=1, is_unreadable=True)})
     harness.searches.on_changes([Change(9, 0, "acl", "/a/n0002")])
@@ -332,7 +335,7 @@ def test_hits_are_truncated_at_the_limit() -> None:
             harness.value("n", limit=limit)
 
 
-def test_data_search_covers_the_mirrored_preview() -> None:
+def test_data_search_covers_the_cached_prefix_of_the_data() -> None:
     harness = SearchHarness(flat_tree())
     harness.value("value 7", in_="data")
     harness.finish()
@@ -419,7 +422,7 @@ def test_invalid_search_schedules_no_work() -> None:
     assert not harness.step()
 
 
-def test_new_search_runs_before_slow_ones() -> None:
+def test_new_search_has_priority_over_slow_searches() -> None:
     harness = SearchHarness(flat_tree())
     slow = [f"n{n:04}" for n in range(60)]
     for q in slow:
@@ -488,7 +491,7 @@ def test_invalid_search_topic_is_rejected(key: str) -> None:
         parse_topic(key)
 
 
-def test_slow_regex_is_matched_against_few_znodes_per_step() -> None:
+def test_step_covers_only_a_few_znodes_if_the_regex_is_slow() -> None:
     harness = SearchHarness(build_tree({f"/a/n{n:04}": b"xy" * 512 for n in range(40)}))
     harness.value("(x?y?){200}z", in_="data", mode="regex")
     for _ in range(8):
@@ -498,7 +501,10 @@ def test_slow_regex_is_matched_against_few_znodes_per_step() -> None:
 
 
 def test_step_covers_fewer_znodes_if_their_data_is_large() -> None:
-    """With a high ``--preview-bytes``, a step must shrink at once, even if it follows many small znodes."""
+    """With a high ``--preview-bytes``, the cached data of a znode can be large.
+
+    A step must cover fewer znodes as soon as the scan reaches large ones, even if all earlier znodes were small.
+    """
     tree = build_tree({f"/a/{n:05}": b"" for n in range(5_000)} | {f"/b/{n:03}": b"x" * 65_536 for n in range(200)})
     scan = Scan(tree, Query("y", "data"))
     steps: list[int] = []

@@ -1,4 +1,7 @@
-"""The one-off ``search.read`` command."""
+"""Tests for the ``search.read`` command, which runs a single search over znode names and data.
+
+The mirror (Zooscope's in-memory copy of the tree) keeps only a preview of each znode: the first bytes of its data.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,7 @@ DATA = {
 
 
 class FakeClient:
-    """Serves the full data, but denies access to /secret, whose ACL changed after the mirror read it."""
+    """A client that serves `DATA` but denies access to /secret, as if that znode's ACL had just changed."""
 
     def __init__(self) -> None:
         self.session = SimpleNamespace(hosts=SimpleNamespace(to_absolute=str))
@@ -59,7 +62,7 @@ def hit_locations(results: SearchResults) -> list[tuple[str, str]]:
     return [(hit.matched_in, hit.path) for hit in results.hits]
 
 
-async def test_searches_names_and_currently_readable_data() -> None:
+async def test_search_covers_names_and_currently_readable_data() -> None:
     results = await search(client := FakeClient(), q="orders")
     assert hit_locations(results) == [("name", "/orders"), ("data", "/limits")]
     assert (results.hits[1].text, results.hits[1].start, results.hits[1].end) == ('{"orders": 100}', 2, 8)
@@ -73,7 +76,7 @@ async def test_full_data_option_searches_beyond_the_preview() -> None:
     assert (results.hits[-1].text, results.hits[-1].start) == ("orders: 7", 0)
 
 
-async def test_znodes_not_read_before_the_deadline_are_counted_as_partial(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_znodes_left_unread_at_the_deadline_count_as_partially_searched(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search_query, "READ_DEADLINE_SECONDS", -1.0)
     monkeypatch.setattr(search_query, "READ_BATCH_BYTES", 1)
     results = await search(FakeClient(), q="orders", full_data=True)

@@ -1,4 +1,4 @@
-"""Test the write with which the bridge detects servers that skip ACL checks."""
+"""Tests for detecting ``skipACL=yes``, which the bridge does by sending a harmless write."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 
 class SkipAclClient(CommandClient):
-    """Answers like a server with skipACL=yes whose znodes have a read-only ACL."""
+    """A client that simulates a server with skipACL=yes. Every znode has a read-only ACL."""
 
     write_count = 0
 
@@ -35,7 +35,7 @@ class SkipAclClient(CommandClient):
 
 
 @pytest.mark.parametrize("allow_changes", [True, False])
-async def test_concurrent_reads_share_one_test_write_which_requires_allow_changes(allow_changes: bool) -> None:
+async def test_detection_write_is_sent_once_and_only_if_changes_are_allowed(allow_changes: bool) -> None:
     client = SkipAclClient(Session(parse_connect_string("host"), float), lambda: Status("live", 0, "tested", 1), float)
     znodes = ZnodeCommands(client, allow_changes=allow_changes)
     results = await asyncio.gather(*(znodes.read(ReadZnode(path="/a")) for _ in range(10)))

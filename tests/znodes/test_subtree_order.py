@@ -45,7 +45,7 @@ def test_child_names_are_sorted_and_resume_after_any_name(leaf_paths: set[str], 
 
 
 @given(st.sets(paths, max_size=30), paths | st.just("/"))
-def test_parents_first_is_sorted_and_children_first_is_its_reverse(leaf_paths: set[str], root: str) -> None:
+def test_parents_first_order_is_sorted_and_children_first_order_is_its_reverse(leaf_paths: set[str], root: str) -> None:
     tree = build_tree(leaf_paths | {root})
     order = SubtreeOrder(tree)
     assert drop_none(order.parents_first(root)) == sorted_paths(tree, root)
@@ -69,7 +69,7 @@ def test_traversal_resumes_after_any_path_even_a_missing_one(
     assert drop_none(order.children_first(root, after)) == before[::-1]
 
 
-def test_large_parent_is_sorted_in_runs_and_cached(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_children_of_a_large_parent_are_sorted_in_chunks_and_cached(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(subtree_order, "CACHE_THRESHOLD_CHILDREN", 10)
     monkeypatch.setattr(subtree_order, "SORT_RUN_SIZE", 7)
     tree = build_tree({f"/a/{(number * 37) % 100:02}" for number in range(100)})

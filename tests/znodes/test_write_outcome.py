@@ -1,7 +1,7 @@
-"""The outcome of a write whose reply was lost, checked against a model of ZooKeeper with concurrent writers.
+"""Test how Zooscope determines whether a write was applied when the reply has been lost.
 
-An applied write is never reported as 'not-applied'. A write that was not applied is reported as 'applied' only if
-another client made an identical one.
+The tests use a model of ZooKeeper with concurrent writers. An applied write must never get the verdict 'not-applied'.
+A write that was not applied may get the verdict 'applied' only if another client made an identical write.
 """
 
 from __future__ import annotations
@@ -185,7 +185,10 @@ def test_verdict_is_determined_without_concurrent_writers(
 
 
 def verdict_after(our_write: Change, *steps: Any, before: tuple[Change, ...] = ()) -> str:
-    """Return the verdict on ``our_write`` after ``steps``. The step 'ours' applies ``our_write`` itself."""
+    """Apply the writes in ``steps`` and return the verdict on ``our_write``.
+
+    In ``steps``, the string 'ours' stands for ``our_write``.
+    """
     model = ZooKeeperModel()
     for step in before:
         assert model.apply(step)

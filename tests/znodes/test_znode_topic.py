@@ -1,4 +1,4 @@
-"""The ``znode`` topic: summaries, Stat descriptions and redaction."""
+"""Tests for the summaries, Stat descriptions and redaction flags that the ``znode`` topic sends to browsers."""
 
 from __future__ import annotations
 

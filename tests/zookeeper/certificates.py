@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 from cryptography.x509.oid import NameOID
 
-# The length of a certificate's validity period, which ends at its expiry time.
+# By default, a certificate becomes valid this long before it expires.
 VALIDITY = timedelta(days=3)
 
 
@@ -44,7 +44,12 @@ class CertificateAuthority:
         password: str = "",
         validity: timedelta = VALIDITY,
     ) -> tuple[Path, Path]:
-        """Write NAME.pem and NAME.key, and return their paths. A negative ``lifetime`` gives an expired certificate."""
+        """Write a certificate to NAME.pem and its key to NAME.key, and return both paths.
+
+        Args:
+            lifetime: The time from now until the certificate expires. Pass a negative value for an expired certificate.
+            validity: The total length of the certificate's validity period.
+        """
         key = ec.generate_private_key(ec.SECP256R1())
         builder = self._certificate(_distinguished_name(name), key, lifetime, validity)
         if hosts:

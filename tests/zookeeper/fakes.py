@@ -1,4 +1,4 @@
-"""Fake servers that misbehave on the client port."""
+"""Fake ZooKeeper servers for testing how clients handle errors, hangs and dropped connections."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def old_server(version: bytes = b"3.5.9") -> Handler:
 
 
 class ExpiringServer:
-    """Report every session as expired, even a new one."""
+    """A server that reports every session as expired, even a new one."""
 
     def __init__(self) -> None:
         self.connect_count = 0
@@ -108,7 +108,7 @@ class ExpiringServer:
 
 
 class DroppingServer:
-    """Grant a session, answer one request, and then drop the connection, like a proxy whose backend is down."""
+    """A server that grants a session, answers one request, and then drops the connection."""
 
     def __init__(self, after_seconds: float = 0.0) -> None:
         self.session_count = 0
@@ -130,14 +130,14 @@ class DroppingServer:
 
 MD5 = Sasl("DIGEST-MD5", "ann", password_env="PASSWORD")  # noqa: S106 - names a variable
 
-# Decides how `auth_server` answers a request. It receives the request's number, starting at 1, and its token.
-# It returns (error code, token), where a token of None is sent as Java's null. If it returns None, the server
-# disconnects.
+# A function that decides how `auth_server` answers a request. Its arguments are the request's number, starting at 1,
+# and the request's token. It returns either an (error code, reply token) pair, or None to make the server disconnect.
+# A reply token of None is sent as Java's null.
 Responder = Callable[[int, bytes], tuple[int, bytes | None] | None]
 
 
 def auth_server(answer: Responder, requests: list[tuple[int, bytes]]) -> Handler:
-    """Return a server that grants a session, and appends the type and body of each request to ``requests``."""
+    """Return a server that grants a session and appends the opcode and body of each request to ``requests``."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await read_frame(reader)
@@ -147,7 +147,7 @@ def auth_server(answer: Responder, requests: list[tuple[int, bytes]]) -> Handler
             xid, opcode = struct.unpack_from("!ii", frame)
             body = frame[8:]
             requests.append((opcode, body))
-            reply = answer(len(requests), body[4:])  # The token follows its length.
+            reply = answer(len(requests), body[4:])  # Skip the token's length prefix.
             if reply is None:
                 return
             error, token = reply

@@ -1,4 +1,4 @@
-"""Fake servers that send hostile responses to four-letter words and HTTP requests."""
+"""Fake servers that answer four-letter words and HTTP requests with slow, endless or malformed responses."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def impersonate_servers(*servers: tuple[int, Handler]) -> Iterator[None]:
     thread = threading.Thread(target=loop.run_until_complete, args=(serve(),))
     thread.start()
     try:
-        assert ready.wait(10), "cannot bind the ports"
+        assert ready.wait(10), "the fake servers must be listening within 10 seconds"
         yield
     finally:
         loop.call_soon_threadsafe(stop.set)
@@ -51,7 +51,7 @@ WEB_PAGE = b"<!doctype html><title>Welcome</title><h1>It works!</h1>"
 
 
 def four_letter_word_server(**responses: bytes | Handler) -> Handler:
-    """Return a server with a response or a handler for each four-letter word."""
+    """Return a handler that answers four-letter words. ``responses`` maps each word to its reply or its own handler."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         word = (await reader.readexactly(4)).decode()
@@ -70,13 +70,16 @@ def http_response(body: bytes, status: str = "200 OK", extra_headers: str = "") 
 
 
 def admin_server(**responses: Handler) -> Handler:
-    """Return an AdminServer with a handler for each command, and 404 for the rest. It does not use keep-alive."""
+    """Return a handler that imitates the AdminServer and serves one request per connection.
+
+    ``responses`` maps each command to its handler. Any other command gets a 404 response.
+    """
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         head = await reader.readuntil(b"\r\n\r\n")
         match = re.match(rb"GET /commands/(\w+) ", head)
         response = responses.get(match[1].decode() if match else "", http_response(b"", "404 Not Found"))
-        # The handler expects to read the request, so replay it.
+        # The command's handler expects to read the request itself, so give it a copy.
         replayed = asyncio.StreamReader()
         replayed.feed_data(head)
         replayed.feed_eof()

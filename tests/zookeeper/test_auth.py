@@ -1,4 +1,4 @@
-"""Digest and SASL authentication, against misbehaving servers and with missing settings."""
+"""Tests for digest and SASL authentication, including misbehaving servers and missing settings."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ CHALLENGE = b'realm="zk-sasl-md5",nonce="abc",qop="auth",charset=utf-8,algorithm
 
 
 async def authenticate(cluster: Cluster, answer: Responder) -> list[tuple[int, bytes]]:
-    """Log in to a fake server with the cluster's credentials, and return the requests that it received."""
+    """Log in to a fake server with the cluster's credentials, and return the requests that the server received."""
     requests: list[tuple[int, bytes]] = []
     async with fake_server(auth_server(answer, requests)) as port:
         connection = WireConnection(clock, lambda event: None)
@@ -113,7 +113,7 @@ async def test_sasl_exchange_is_bounded_and_never_sends_password() -> None:
         (Cluster("a", sasl=Sasl("DIGEST-MD5", "ann", password_env="NO")), "environment variable NO"),  # noqa: S106
     ],
 )
-async def test_missing_setting_is_named(cluster: Cluster, message: str) -> None:
+async def test_error_message_names_the_invalid_setting(cluster: Cluster, message: str) -> None:
     with pytest.raises(SettingError) as caught:
         ClusterCredentials(cluster, {"BARE": "ann"}).validate()
     assert message in str(caught.value)
@@ -121,7 +121,7 @@ async def test_missing_setting_is_named(cluster: Cluster, message: str) -> None:
         await authenticate(cluster, lambda number, token: (0, b""))
 
 
-def test_missing_gssapi_package_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_gssapi_package_is_reported_with_install_command(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "gssapi", None)
     with pytest.raises(SettingError) as caught:
         ClusterCredentials(Cluster("a", sasl=Sasl("GSSAPI"))).validate()
@@ -129,7 +129,7 @@ def test_missing_gssapi_package_is_named(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 class FakeKerberos:
-    """A stand-in for the gssapi package, with a context that is complete after two steps."""
+    """A stand-in for the gssapi package. It also acts as the security context, which completes after two steps."""
 
     NameType = SimpleNamespace(hostbased_service="hostbased")
 
@@ -166,7 +166,7 @@ class FakeKerberos:
 
 @pytest.mark.parametrize("error", [SASL_REQUIRED, AUTH_FAILED])
 async def test_authentication_requirement_is_detected_with_one_request(error: int) -> None:
-    """The server answers the first request and disconnects. A client that sends more may miss the reply."""
+    """The server answers the first request and disconnects. A client that sends further requests may miss the reply."""
     requests: list[tuple[int, bytes]] = []
     async with fake_server(auth_server(lambda number, token: (error, b"") if number == 1 else None, requests)) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
@@ -191,7 +191,7 @@ def test_kerberos_errors_and_required_security_layers_are_reported() -> None:
     exchange.respond(None)
     with pytest.raises(SaslError, match="^Kerberos error: Server not found in Kerberos database$"):
         exchange.respond(b"bad")
-    # The first offer does not allow "no security layer" (bit 1). The others have the wrong length.
+    # The first offer does not allow "no security layer" (flag 0x01). The others have the wrong length.
     for offer in (b"\6\0\1\0", b"", b"\1\0\0\0\0"):
         exchange = KerberosExchange("zookeeper", "host", FakeKerberos(offer))
         exchange.respond(None)

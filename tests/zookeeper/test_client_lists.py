@@ -1,4 +1,4 @@
-"""Fetching and parsing the lists of connections and watches, including hostile responses."""
+"""Test fetching and parsing a server's connections (``cons``) and watches (``wchp``), including malformed responses."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ CONS = (
 WCHP = "/e\n\t0x100001757c70000\n\t0xff00000000000001\n/nope\n\t0x100001757c70000\n"
 
 
-def test_parse_cons_returns_connections_with_session() -> None:
+def test_parse_cons_returns_only_connections_that_have_a_session() -> None:
     (connection,) = parse_cons(CONS)
     assert (connection.session_id, connection.remote_socket_address) == (0x100001757C70000, "127.0.0.1:60308")
     assert (connection.session_timeout, connection.last_response_time) == (6_000, 1_529_934.0)
@@ -73,7 +73,7 @@ async def test_rejected_cons_is_retried_only_after_a_minute() -> None:
     now = 0.0
     async with fake_server(reject) as port:
         cons = ConsCache(0.5, monotonic=lambda: now)
-        for now in (0.0, 1.0, 30.0, 61.0):  # noqa: B007 - the clock reads it
+        for now in (0.0, 1.0, 30.0, 61.0):  # noqa: B007 - the cache's clock reads `now`
             assert await cons.get_connections(Member("1", "127.0.0.1", port)) is None
     assert request_count == 2
 
@@ -93,7 +93,7 @@ async def test_cons_is_retried_soon_after_an_election() -> None:
         assert await cons.get_connections(member)
 
 
-async def test_watches_are_not_listed_above_limit() -> None:
+async def test_watches_are_not_listed_if_the_server_has_too_many() -> None:
     received_words: list[bytes] = []
 
     async def report_many_watches(reader: object, writer: object) -> None:
@@ -108,7 +108,7 @@ async def test_watches_are_not_listed_above_limit() -> None:
     assert "2,000,000 watches" in server_watches.problem
 
 
-async def test_closing_connection_with_null_address_is_accepted() -> None:
+async def test_null_address_of_a_closing_connection_is_tolerated() -> None:
     body = (
         b'{"connections": [{"session_id": 5, "remote_socket_address": null, "session_timeout": 4000},'
         b' {"remote_socket_address": "127.0.0.1:5"}], "secure_connections": []}'

@@ -1,4 +1,4 @@
-"""Closing another client's session computes the right password and never closes a different session."""
+"""Test that `close_other_session` computes the right password and closes only the requested session."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from zkbridge.zookeeper.close_session import (
 from zkbridge.zookeeper.errors import NO_AUTH
 from zkbridge.zookeeper.requests import encode_string
 
-# Passwords by session ID. The first was issued by ZooKeeper 3.8.0.
+# Maps session IDs to their passwords. The first password was issued by ZooKeeper 3.8.0.
 KNOWN_PASSWORDS = {
     0x100001757C70000: "6b256e741c42bd9dc119cb14c5a52b05",
     0x100000000000001: "054cc74a37327db215e702e20c73f005",
@@ -57,7 +57,7 @@ def test_password_matches_java_random(session: int) -> None:
 
 
 class FakeServer:
-    """Grant ``session`` with ``timeout``, and handle closeSession according to ``close_behavior``."""
+    """A server that grants ``session`` with ``timeout`` and handles closeSession according to ``close_behavior``."""
 
     def __init__(self, session: int, timeout: int, close_behavior: str = "acknowledge") -> None:
         self.session = session
@@ -120,7 +120,7 @@ async def test_expired_or_different_session_is_not_closed(session: int, timeout_
     assert server.close_count == 0 and not before_close.called
 
 
-async def test_failing_before_close_callback_cancels_close() -> None:
+async def test_session_is_not_closed_if_the_callback_raises() -> None:
     server = FakeServer(77, 6_000)
 
     async def refuse(paths: list[str]) -> None:

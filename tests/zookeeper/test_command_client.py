@@ -1,4 +1,4 @@
-"""Which connection states allow reads and writes."""
+"""Test which connection states allow `CommandClient` to read and write."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ class ConnectedSession(Session):
     connected = True  # type: ignore[assignment]
 
 
-def connection_error(state: MirrorStatus, *, reading: bool) -> str:
-    """Return the code and message of the error, or '' if there is none."""
+def get_connection_error(state: MirrorStatus, *, reading: bool) -> str:
+    """Return the error that ``require_connection`` raises in ``state`` as 'code: message', or '' if it succeeds."""
     session = ConnectedSession(parse_connect_string("host"), lambda: 1_000.0)
     client = CommandClient(session, lambda: Status(state, 0, "tested", 1, server="host:2181"), lambda: 1_000.0)
     try:
@@ -30,12 +30,12 @@ def connection_error(state: MirrorStatus, *, reading: bool) -> str:
     ("state", "code"), [("no-quorum", "no-quorum"), ("stale", "not-live"), ("connecting", "not-live")]
 )
 def test_read_error_does_not_mention_writes(state: MirrorStatus, code: str) -> None:
-    message = connection_error(state, reading=True)
+    message = get_connection_error(state, reading=True)
     assert message.startswith(f"{code}: ") and "nothing could be read" in message
     assert "change" not in message and "done" not in message
-    assert "nothing was done" in connection_error(state, reading=False)
+    assert "nothing was done" in get_connection_error(state, reading=False)
 
 
 def test_read_only_server_allows_only_reads() -> None:
-    assert connection_error("read-only", reading=True) == ""
-    assert connection_error("read-only", reading=False).startswith("read-only: ")
+    assert get_connection_error("read-only", reading=True) == ""
+    assert get_connection_error("read-only", reading=False).startswith("read-only: ")

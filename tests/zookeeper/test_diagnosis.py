@@ -1,4 +1,4 @@
-"""Connection diagnoses name only the causes that the evidence supports."""
+"""Test that the diagnosis of a failed connection names only the causes that the evidence supports."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Identifying the server and the installation behind an address."""
+"""Test server discovery, which identifies the server and the installation behind each address.
+
+An installation is an ensemble or a standalone server. A "foreign" server belongs to a different installation than the
+one that the bridge monitors.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,7 @@ STATIC_CONFIG = "server.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4\nserver.3=127.0.
 
 
 class Installation:
-    """Fake servers without znodes that share one zxid. Opening or closing a session advances the zxid."""
+    """A set of fake servers that share one zxid and have no znodes. Opening or closing a session advances the zxid."""
 
     def __init__(self, zxid: int = 0) -> None:
         self.zxid = zxid
@@ -111,7 +115,7 @@ async def test_refused_session_is_not_a_timeout(handler: Handler) -> None:
     assert not isinstance(error.value, ProbeSessionTimeoutError)
 
 
-async def test_servers_on_one_host_are_identified_once() -> None:
+async def test_servers_on_one_host_are_identified_only_once() -> None:
     async with connected(STATIC_CONFIG, *map(Installation().server, (2, 3, 1))) as harness:
         await harness.step()
         assert harness.known_ports == dict(zip("231", harness.ports, strict=True))
@@ -132,7 +136,7 @@ async def test_load_balancer_address_is_not_assigned_to_a_server() -> None:
 
 
 @pytest.mark.parametrize("trigger", ["counters", "interval"])
-async def test_switch_of_the_server_behind_an_address_is_noticed(trigger: str) -> None:
+async def test_discovery_notices_when_an_address_points_to_a_different_server(trigger: str) -> None:
     installation = Installation()
     backend_id = 1
     async with connected(
@@ -158,7 +162,9 @@ async def test_advertised_address_of_a_foreign_server_is_not_used() -> None:
 
 
 @pytest.mark.parametrize("other_zxid", [0, 1, 500])
-async def test_other_standalone_server_is_foreign_but_second_address_of_own_server_is_not(other_zxid: int) -> None:
+async def test_foreign_standalone_server_is_distinguished_from_a_second_address_of_the_same_server(
+    other_zxid: int,
+) -> None:
     own = Installation().server(1)
     async with connected("", own, Installation(other_zxid).server(1), own) as harness:
         await harness.step()
@@ -167,7 +173,7 @@ async def test_other_standalone_server_is_foreign_but_second_address_of_own_serv
         assert list(harness.known_ports.values()) == harness.ports[:1]
 
 
-async def test_session_does_not_move_to_an_unverified_server_with_other_znodes() -> None:
+async def test_session_does_not_move_to_an_unverified_server_with_a_different_tree() -> None:
     async with connected("", Installation().server(1), Installation(500).server(1)) as harness:
         harness.tree.apply({"/": Znode(), "/app": Znode(czxid=1, ctime=1_000)})
         session = Session(ConnectString(((HOST, harness.ports[1]),)), clock)
@@ -199,7 +205,7 @@ async def test_failed_identification_is_retried_with_backoff() -> None:
         assert attempts == [0, 1, 0, 1]
 
 
-async def test_leader_check_ignores_followers_that_refuse() -> None:
+async def test_leader_check_ignores_followers_that_refuse_connections() -> None:
     installation = Installation()
     async with (
         fake_server(installation.server(1)) as healthy_port,

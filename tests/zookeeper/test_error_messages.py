@@ -1,4 +1,4 @@
-"""Every ZooKeeper error is translated into a problem with a code, a message and a hint."""
+"""Test that every ZooKeeper error is translated into a `Problem` with a code, a message and a hint."""
 
 from __future__ import annotations
 
@@ -49,7 +49,9 @@ def test_not_empty_message_counts_children(count: int, expected: str) -> None:
         (5, None, "/a is not at version 5."),
     ],
 )
-def test_bad_version_message_distinguishes_past_versions(version: int, current: int | None, expected: str) -> None:
+def test_bad_version_message_says_no_longer_only_for_an_outdated_version(
+    version: int, current: int | None, expected: str
+) -> None:
     state = StateAfterError(None if current is None else Znode(version=current, aversion=current))
     data_message = explain_error(BAD_VERSION, SetData("/a", b"", version), "/a", state).problem.message
     assert data_message == f"{expected} Nothing was changed."
@@ -57,7 +59,7 @@ def test_bad_version_message_distinguishes_past_versions(version: int, current: 
     assert acl_message == f"The ACL of {expected} Nothing was changed."
 
 
-def test_denied_message_lists_identities() -> None:
+def test_no_auth_message_lists_identities() -> None:
     assert "ip:10.0.0.1 and digest:bob." in describe_identities([("ip", "10.0.0.1"), ("digest", "bob:x")])
     assert "anonymous" in describe_identities([]) and "3.7" in describe_identities(None)
     message = explain_error(
@@ -66,7 +68,7 @@ def test_denied_message_lists_identities() -> None:
     assert "The ACL of /a does not grant Zooscope the 'delete' permission" in message and "ip:10.0.0.1" in message
 
 
-def test_unsupported_ttl_message_names_setting() -> None:
+def test_unsupported_ttl_message_mentions_the_required_setting() -> None:
     problem = explain_error(UNIMPLEMENTED, CreateZnode("/a", kind="ttl", ttl=1), "/a", StateAfterError()).problem
     assert problem.code == "unsupported" and "extendedTypesEnabled" in problem.message + problem.hint
 

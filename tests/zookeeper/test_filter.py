@@ -1,4 +1,4 @@
-"""Through the filter, hidden znodes appear never to have existed, and redacted znodes have no data."""
+"""Test that `SessionFilter` makes hidden znodes appear not to exist and removes the data of redacted znodes."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ PATHS = st.lists(NAMES, min_size=1, max_size=3).map(lambda names: "/" + "/".join
 
 
 class FakeServer:
-    """A server with ``paths`` and their ancestors. It answers reads, and rejects writes to missing znodes."""
+    """A server whose tree contains ``paths`` and their ancestors. Writes are answered but do not change the tree."""
 
     def __init__(self, paths: Sequence[str], chroot: str = "") -> None:
         all_paths = {"/", chroot or "/"}
@@ -111,7 +111,7 @@ def test_filtered_tree_equals_tree_without_hidden_znodes(
 
 
 def test_request_for_hidden_znode_is_redirected() -> None:
-    """The request goes to a nonexistent path, so its timing reveals nothing and a write cannot reach the znode."""
+    """The filter substitutes a nonexistent path, so response times reveal nothing and writes cannot reach the znode."""
     server = FakeServer(["/app/hush/b", "/app/open"])
     session_filter = SessionFilter(PathFilter(["/app/hush"]), ConnectString(()))
     for request in (

@@ -1,4 +1,4 @@
-"""Parsing transactions, and the learner's handling of rare cases, which fake leaders simulate."""
+"""Test the parsing of transactions, and use fake leaders to test how the learner handles rare cases."""
 
 from __future__ import annotations
 
@@ -127,7 +127,7 @@ def encode_packet(kind: int, zxid: int = 0, data: bytes | None = None) -> bytes:
 
 
 def encode_snapshot(zxid: int, *znodes: tuple[str, int, int]) -> bytes:
-    """Encode a SNAP. Each znode is a path, an ACL id (1 is open, 2 is private) and an owner."""
+    """Encode a SNAP packet and its snapshot. Each znode is (path, ACL ID, owner). ACL 1 is open; ACL 2 is private."""
     acls = struct.pack("!iq", 2, 1) + encode_acl(OPEN_ACL) + struct.pack("!q", 2) + encode_acl(PRIVATE_ACL)
     body = b"".join(
         encode_string(path)
@@ -142,9 +142,10 @@ def encode_snapshot(zxid: int, *znodes: tuple[str, int, int]) -> bytes:
 
 
 def fake_leader(*responses: bytes, epoch: int = 1, resume_zxids: list[int]) -> Handler:
-    """Return a leader that sends each connection the next of ``responses``, and then repeats the last.
+    """Return a fake leader that sends one item of ``responses`` per connection.
 
-    The zxid after which each connection wants to resume is appended to ``resume_zxids``.
+    Once all items have been used, the leader repeats the last one. On each connection, the learner names the zxid after
+    which it wants to resume. The leader appends that zxid to ``resume_zxids``.
     """
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -209,7 +210,7 @@ async def test_snapshot_initializes_ephemeral_owners_and_acls() -> None:
         (Write("acl", "/ann", 1, acl=OPEN_ACL),),
         (Write("data", "/ann", 2, b"two"),),
     ]
-    assert items[4] == TransactionGap(1 << 32 | 8, 1 << 32 | 9), "a transaction of an unknown type"
+    assert items[4] == TransactionGap(1 << 32 | 8, 1 << 32 | 9), "an unknown transaction type must produce a gap"
     assert items[5].closes_session and items[5].writes == (Write("deleted", "/mine"),)
 
 

@@ -1,4 +1,8 @@
-"""ZooKeeper's default and Prometheus metrics providers name metrics differently, but yield the same report."""
+"""Tests for parsing server metrics from ``mntr`` and from the AdminServer.
+
+ZooKeeper's default metrics provider and its Prometheus provider use different metric names. Zooscope must build the
+same report from either one.
+"""
 
 from __future__ import annotations
 
@@ -41,5 +45,5 @@ def test_latency_and_session_counters_are_read(metrics: dict[str, str], source: 
         fields = {name: msgspec.Raw(value) for name, value in {"server_state": '"leader"', **metrics}.items()}
         values = mntr.parse_monitor(fields)
     report = mntr.build_report("1", 0, source, values)
-    assert report.requests == MetricSummary(600 + 22, 12_000_000 + 50), "reads and updates are added up"
+    assert report.requests == MetricSummary(600 + 22, 12_000_000 + 50), "reads and updates must be summed"
     assert report.session_counters == SessionCounters(True, opened=11, closed=22, global_count=0, local_count=0)

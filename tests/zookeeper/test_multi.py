@@ -1,4 +1,4 @@
-"""Encoding multi requests, and finding the operation that failed."""
+"""Tests for encoding multi requests and for finding the failed operation in a reply."""
 
 from __future__ import annotations
 

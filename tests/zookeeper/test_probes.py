@@ -1,4 +1,4 @@
-"""Probing servers, including those that are slow, overloaded or hostile."""
+"""Test the probes that poll each server with ``srvr``, including servers that are slow, overloaded or hostile."""
 
 from __future__ import annotations
 
@@ -38,7 +38,8 @@ def test_srvr_response_is_parsed() -> None:
     assert not parse_srvr(SRVR % (b"3.10.1", b"leader")).is_too_old
 
 
-# Hypothesis also tries string constants from the source code, so the filter excludes real rejection messages.
+# Hypothesis also generates string constants that it finds in the source code. These include ZooKeeper's real rejection
+# messages, which are not garbage and must be filtered out.
 @given(
     (st.binary(max_size=300) | st.text(max_size=200).map(str.encode)).filter(
         lambda garbage: not rejection_reason(garbage)
@@ -87,14 +88,14 @@ async def test_invalid_response_is_explained(handler: Handler, reason: str) -> N
         assert elapsed_seconds < 3
 
 
-async def test_server_that_rejects_srvr_is_up() -> None:
+async def test_server_that_rejects_srvr_is_reported_as_up() -> None:
     async with fake_server(respond_with(b"srvr is not executed because it is not in the whitelist.\n")) as port:
         result, _ = await probe(port, None)
         assert result.mode == "mute" and "4lw.commands.whitelist" in result.reason
 
 
 class FakeSession:
-    """A session that claims to be connected to any server."""
+    """A fake of the bridge's session that claims to be connected to whichever server is probed."""
 
     epoch = 1
     zxid = 0x100000009
@@ -125,7 +126,7 @@ async def test_server_keeps_its_role_if_srvr_fails_but_the_bridge_session_respon
         await server_probes.close()
     assert (at_limit.mode, at_limit.version, at_limit.zxid) == ("leader", "3.8.0", session.zxid)
     assert at_limit.reason.startswith("it has reached its connection limit")
-    assert reconnected.mode == "mute", "after a reconnect, the server may have a different role"
+    assert reconnected.mode == "mute", "the old role must not be reused after a reconnect, because it may have changed"
     assert closing.mode == ""
 
 
@@ -143,10 +144,10 @@ async def test_connection_limit_is_suspected_only_if_an_idle_connection_is_reset
 async def test_connection_count_excludes_the_probe() -> None:
     async with fake_server(respond_with(SRVR % (b"3.8.0", b"leader"))) as port:
         result, _ = await probe(port, None)
-    assert result.connections == 1, "srvr reports two, including the probe"
+    assert result.connections == 1, "the probe's own connection must be subtracted from the two that srvr reports"
 
 
-async def test_connection_count_prefers_session_list() -> None:
+async def test_connection_count_comes_from_the_admin_server_if_available() -> None:
     body = b'{"connections": [{"session_id": 5}, {"session_id": 6}, {"session_id": 7}, {"session_id": 0}]}'
     async with (
         fake_server(respond_with(SRVR % (b"3.8.0", b"follower"))) as port,
@@ -245,7 +246,7 @@ async def test_hanging_server_does_not_delay_partial_results() -> None:
             await server_probes.close()
     ((elapsed_seconds, partial),) = partial_results
     assert elapsed_seconds < 0.8 and [probe.mode for probe in partial] == ["leader", "leader"]
-    assert partial[1].at < partial[0].at, "the hanging server keeps its previous result"
+    assert partial[1].at < partial[0].at, "the hanging server must keep its previous result"
     assert [(probe.mode, probe.reason) for probe in last] == [("leader", ""), ("", "no response within 1 s")]
 
 

@@ -1,4 +1,4 @@
-"""Encoding requests, and parsing valid and malformed replies."""
+"""Tests for encoding ZooKeeper requests and for parsing valid and malformed replies."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def test_multi_read_reply_round_trips(results: list[object]) -> None:
 
 
 @given(st.lists(znodes(), min_size=1, max_size=4))
-def test_data_is_truncated_to_preview(znodes: list[Znode]) -> None:
+def test_data_is_truncated_to_preview_size(znodes: list[Znode]) -> None:
     for znode, packed in zip(znodes, request_for(znodes, 3).deserialize(encode_reply(znodes), 0), strict=True):
         parsed = unpack(packed)
         assert parsed.data == znode.data[:3]

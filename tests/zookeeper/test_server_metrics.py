@@ -1,4 +1,4 @@
-"""Polling server metrics, including from hostile servers."""
+"""Test polling metrics with mntr and AdminServer, including from servers that hang or send malicious responses."""
 
 from __future__ import annotations
 
@@ -107,8 +107,8 @@ async def fetch_report(
         finally:
             tracemalloc.stop()
         assert report is not None
-        assert elapsed_seconds < 6 * TIMEOUT_SCALE, f"it took {elapsed_seconds:.1f} s"
-        assert peak < MAX_PEAK_MEMORY_BYTES, f"peak memory was {peak / 1024 / 1024:.0f} MB"
+        assert elapsed_seconds < 6 * TIMEOUT_SCALE, f"fetching the report took too long: {elapsed_seconds:.1f} s"
+        assert peak < MAX_PEAK_MEMORY_BYTES, f"fetching the report used too much memory: {peak / 1024 / 1024:.0f} MB"
         return report
 
 
@@ -128,7 +128,7 @@ async def test_admin_server_is_used_if_mntr_is_not_whitelisted() -> None:
     assert msgspec.structs.replace(report, source="mntr", snapshot_zxid=None, snapshot_at=None) == EXPECTED_REPORT
 
 
-async def test_missing_metrics_name_the_required_settings() -> None:
+async def test_report_lists_the_settings_that_enable_missing_metrics() -> None:
     report = await fetch_report(four_letter_word_server(mntr=NOT_WHITELISTED))
     assert (report.source, report.watches, report.snapshot_at) == ("", None, None)
     assert [missing.source for missing in report.missing_metrics] == ["mntr", "AdminServer"]
@@ -152,7 +152,7 @@ async def test_server_that_stopped_serving_has_no_report() -> None:
         assert await metrics_reader.fetch_report(member) is None
 
 
-# Maps each test ID to the response to mntr and the expected reason for the missing metrics.
+# Each value is the server's mntr response and the reason that the report must give for the missing metrics.
 HOSTILE_MNTR: dict[str, tuple[Handler | bytes, str]] = {
     "hangs": (hostile.hang, f"no response within {SHORT_TIMEOUT_SECONDS:g} s"),
     "sends one byte at a time": (hostile.drip, f"no response within {SHORT_TIMEOUT_SECONDS:g} s"),
@@ -174,12 +174,13 @@ async def test_hostile_mntr_response_is_reported(kind: str) -> None:
         four_letter_word_server(mntr=handler), admin_server(last_snapshot=SNAPSHOT), timeout_seconds
     )
     assert report.source == "" and report.watches is None
-    assert report.snapshot_zxid == 0x100000007, "AdminServer is still queried"
+    assert report.snapshot_zxid == 0x100000007, "AdminServer must be queried even if mntr fails"
     (missing,) = report.missing_metrics
     assert missing.source == "mntr" and reason in missing.reason and "whitelist" not in missing.setting
 
 
-# Maps each test ID to AdminServer's handler and the expected reason for the missing metrics ('' to skip that check).
+# Each value is a fake AdminServer handler and the reason that the report must give for the missing metrics. If the
+# reason is '', it is not checked.
 HOSTILE_ADMIN_SERVERS: dict[str, tuple[Handler, str]] = {
     "hangs": (hostile.hang, "timed out"),
     "sends the body one byte at a time": (hostile.drip_body, "timed out"),
@@ -341,7 +342,7 @@ async def test_rejected_mntr_is_retried_only_after_delay_or_restart() -> None:
         await metrics_reader.poll(reports.append)
         is_up = True
         await metrics_reader.poll(reports.append)
-        assert request_count == 3, "the server may have restarted with a different whitelist"
+        assert request_count == 3, "mntr must be retried after a restart, because the whitelist may have changed"
         await metrics_reader.close()
 
 

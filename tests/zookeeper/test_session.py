@@ -1,4 +1,4 @@
-"""The session and its connection, against missing and misbehaving servers."""
+"""Test how the ZooKeeper session and its connection handle unreachable and misbehaving servers."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ async def test_request_fails_with_connection_loss_if_disconnected() -> None:
     assert errors == [CONNECTION_LOSS]
 
 
-async def test_silent_server_is_dropped_after_third_of_timeout() -> None:
+async def test_silent_server_is_dropped_after_a_third_of_the_session_timeout() -> None:
     async with fake_server(never_respond) as port:
         connection = await open_connection(port)
         errors: list[int] = []
@@ -134,7 +134,7 @@ async def test_closing_before_the_handshake_logs_nothing(caplog: pytest.LogCaptu
     assert "never retrieved" not in caplog.text
 
 
-async def test_request_timeout_starts_at_previous_reply() -> None:
+async def test_request_timeout_is_measured_from_the_previous_reply() -> None:
     connection = WireConnection(clock, lambda event: None)
     connection.connection_made(FakeTransport())
     connection.data_received(CONNECT_RESPONSE)
@@ -143,14 +143,11 @@ async def test_request_timeout_starts_at_previous_reply() -> None:
     for xid in (1, 2, 3):
         connection.check_liveness(1.9, 6.0)
         connection.data_received(reply_frame(xid))
-        assert not connection.close_reason.done(), "each reply restarts the timeout of the next request"
+        assert not connection.close_reason.done(), "each reply must restart the timeout for the next request"
 
 
 async def test_server_that_sends_only_events_is_dropped_before_session_expires() -> None:
-    """If packets are lost only toward the server, events keep arriving although the session is about to expire.
-
-    The soak test found this case.
-    """
+    """If only the packets sent to the server are lost, events keep arriving while the session is about to expire."""
     connection = WireConnection(clock, lambda event: None)
     connection.connection_made(FakeTransport())
     connection.data_received(CONNECT_RESPONSE)
@@ -165,7 +162,7 @@ async def test_server_that_sends_only_events_is_dropped_before_session_expires()
     assert connection.close_reason.done() and "a request timed out after 4.0 s" in connection.close_reason.result()
 
 
-async def test_latency_is_that_of_last_reply_or_oldest_pending_request(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_latency_reflects_the_last_reply_or_the_oldest_pending_request(monkeypatch: pytest.MonkeyPatch) -> None:
     now = 10.0
     connection = WireConnection(clock, lambda event: None)
     connection.connection_made(FakeTransport())
@@ -262,14 +259,14 @@ async def test_dropped_sessions_cause_backoff() -> None:
         await asyncio.sleep(3.0)
         assert not task.done()
         task.cancel()
-    # The delays are 0.1, 0.2, 0.4, 0.8 and 1.0 s, reduced by up to half by jitter.
+    # The delays are 0.1, 0.2, 0.4, 0.8 and 1.0 s, and jitter shortens each by up to half.
     assert 3 <= peer.session_count <= 8
     assert session.problem is not None and session.problem.code == "connection-lost"
 
 
 @pytest.mark.parametrize("session_id", [0, 9])
-async def test_server_that_expires_every_session_is_tried_once_per_round(session_id: int) -> None:
-    """Retrying immediately would recurse until the stack overflows, without reporting a problem."""
+async def test_retries_are_limited_if_a_server_expires_every_session(session_id: int) -> None:
+    """If the client always retried immediately, it would recurse until the stack overflowed and report no problem."""
     peer = ExpiringServer()
     async with fake_server(peer) as port:
         client = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)

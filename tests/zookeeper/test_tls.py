@@ -1,4 +1,4 @@
-"""TLS connections to ZooKeeper, and the diagnosis of each way in which they fail."""
+"""Test TLS connections to ZooKeeper, and how Zooscope diagnoses each kind of failure."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def authority(tmp_path: Path) -> CertificateAuthority:
 
 
 async def grant_sessions(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Grant sessions, and answer srvr."""
+    """Act as a ZooKeeper server that accepts session requests and answers the srvr command."""
     prefix = await reader.readexactly(4)
     if prefix == b"srvr":
         writer.write(SRVR % (b"3.8.0", b"standalone"))
@@ -106,7 +106,7 @@ async def connected_session(hosts: str, tls: Tls | None) -> AsyncIterator[Sessio
 
 async def first_problem(hosts: str, tls: Tls | None) -> Problem:
     async with connected_session(hosts, tls) as session:
-        assert session.problem is not None, "the session connected unexpectedly"
+        assert session.problem is not None, "the session should have failed to connect"
         return session.problem
 
 

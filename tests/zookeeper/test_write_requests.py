@@ -1,4 +1,4 @@
-"""Encoding write and ACL requests, compared with kazoo, and parsing their replies."""
+"""Test the encoding of write and ACL requests, and the parsing of their replies. kazoo is the reference encoder."""
 
 from __future__ import annotations
 

@@ -22,7 +22,8 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 CHARTS = "charts?span=10m"
 
-# Unresponsive servers are detected within 2 s and a missing leader within the session timeout. The rule then waits 3 s.
+# Zooscope detects an unresponsive server within 2 s, and the loss of the leader within the session timeout.
+# The alert rule then waits another 3 s before it fires.
 MAX_ALERT_DELAY_SECONDS = 12.0
 
 
@@ -106,7 +107,7 @@ async def test_alerts_and_charts_survive_quorum_loss_and_a_bridge_restart(
         await page.until(
             "the topic lists the resolved alerts", lambda: len(page.values["alerts"].get("resolved", {})) >= 3
         )
-        # A message from just before the kill may be delivered twice, but only with the same ID.
+        # A message sent just before the bridge was killed may be delivered twice, so deduplicate the messages by ID.
         counts = Counter({body["id"]: (body["alert"], body["state"]) for _, body in receiver.received}.values())
         assert (counts["no-quorum", "firing"], counts["no-quorum", "resolved"]) == (1, 1)
         assert (counts["server-down", "firing"], counts["server-down", "resolved"]) == (2, 2)
@@ -119,7 +120,7 @@ async def test_alerts_and_charts_survive_quorum_loss_and_a_bridge_restart(
         # The last samples before the kill had not been saved, so a few buckets may be missing.
         assert len(earlier_buckets) >= len(buckets_before_kill) - 4 and page.values[CHARTS]["persistent"]
         assert min(number for number in bucket_numbers() if number > bridge_killed_at) - earlier_buckets[-1] > 2, (
-            "the downtime must have no buckets"
+            "the charts must have no data for the time when the bridge was down"
         )
     wait_for(
         "the metrics report that the bridge is up", lambda: scrape(monitored_stack, token)["zooscope_bridge_up"] == 1

@@ -1,4 +1,7 @@
-"""Two bridges for one ensemble, of which one sends the alerts."""
+"""Test alert failover between two bridges that monitor the same ensemble.
+
+The bridges hold a leader election in ZooKeeper. The elected bridge sends the alerts, and the other is a standby.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,7 @@ NO_WORKERS_ALERT = ("workers", WORKERS, "firing")
 
 
 class Bridge:
-    """A bridge without a web process, and with a webhook of its own."""
+    """A bridge process with its own webhook receiver. No web process is started."""
 
     def __init__(self, hosts: str) -> None:
         self._stack = Stack(hosts)
@@ -67,13 +70,13 @@ class Bridge:
 
     def read_firing(self) -> set[tuple[str, str]]:
         """Return the rule and subject of each alert that is firing on this bridge."""
-        snapshot = read_alert_state(self._stack.directory / "history" / "tested")
-        return {(alert.rule, alert.subject) for alert in snapshot.firing}
+        alert_state = read_alert_state(self._stack.directory / "history" / "tested")
+        return {(alert.rule, alert.subject) for alert in alert_state.firing}
 
 
 @contextlib.contextmanager
 def start_two_bridges(ensemble: RunningEnsemble) -> Iterator[tuple[Bridge, Bridge]]:
-    """Start two bridges. The first one is elected."""
+    """Start two bridges one after the other, so that the first one is elected to send the alerts."""
     started: list[Bridge] = []
     try:
         for _ in range(2):
@@ -168,7 +171,7 @@ def test_no_alert_is_lost_in_a_failover_with_or_without_a_quorum(
 
 
 @pytest.mark.thorough
-def test_paused_sender_stays_silent_after_another_is_elected(
+def test_paused_sender_sends_nothing_after_the_standby_is_elected(
     own_ensemble: RunningEnsemble, bridges: tuple[Bridge, Bridge]
 ) -> None:
     first, second = bridges
@@ -194,7 +197,7 @@ def test_paused_sender_stays_silent_after_another_is_elected(
 
 @pytest.mark.thorough
 def test_foreign_znodes_under_the_election_path_do_not_block_alerts(ensemble: RunningEnsemble) -> None:
-    """Tolerate a persistent copy of a candidate znode, and snapshots that are corrupt or oversized."""
+    """The bridge must tolerate a persistent candidate znode, and corrupt or oversized data in the ``alerts`` znode."""
     oversized = json.dumps({"transition_counts": {"x" * 1_048_000: 2}}).encode()
     with ensemble.client() as client:
         client.create(f"{ELECTION}/{CANDIDATE_PREFIX}0000000000", makepath=True)
@@ -205,9 +208,10 @@ def test_foreign_znodes_under_the_election_path_do_not_block_alerts(ensemble: Ru
 
         try:
             wait_for("the alert fires", lambda: has_received("firing", 1))
-            for number, snapshot in enumerate((b'{"a":' + b"[" * 100_000, b'{"run_id":"\xff"}', oversized), 1):
-                client.set(f"{ELECTION}/alerts", snapshot)
-                client.delete(f"{ELECTION}/{list_candidates(ensemble)[-1]}")  # The re-election reads the snapshot.
+            for number, bad_state in enumerate((b'{"a":' + b"[" * 100_000, b'{"run_id":"\xff"}', oversized), 1):
+                client.set(f"{ELECTION}/alerts", bad_state)
+                # Force a new election. The bridge reads the saved alert state when it is reelected.
+                client.delete(f"{ELECTION}/{list_candidates(ensemble)[-1]}")
                 client.create(f"{WORKERS}/{number}", ephemeral=True, makepath=True)
                 wait_for("the alert resolves", functools.partial(has_received, "resolved", number))
                 client.delete(f"{WORKERS}/{number}")

@@ -30,7 +30,10 @@ def clients(ensemble: RunningEnsemble) -> Iterator[list[KazooClient]]:
 
 
 def describe_groups(page: LiveClient) -> dict[str, str]:
-    """Describe each group by its layout and its members. The leader is prefixed with '*'."""
+    """Map each group's path to the name of the detected recipe or application, followed by the members' names.
+
+    The leader's name is prefixed with '*'.
+    """
     groups = page.values.get("groups", {}).get("groups", {})
     return {path: " ".join([group["layout"], *sorted(member_names(group))]) for path, group in groups.items()}
 
@@ -79,11 +82,11 @@ async def test_kazoo_recipes_are_detected(stack: Stack, ensemble: RunningEnsembl
 async def test_new_owner_of_the_leader_znode_becomes_the_leader(
     stack: Stack, ensemble: RunningEnsemble, clients: list[KazooClient]
 ) -> None:
-    """HBase's standby takes over by recreating the master znode and deleting its own."""
+    """HBase's standby takes over by recreating the master znode and deleting its own backup-masters znode."""
     ann, bob = clients
     backup = "/hbase/backup-masters/bob,16000,1797639612040"
 
-    def create_layout() -> None:
+    def create_znodes() -> None:
         ann.create("/hbase/master", b"", ephemeral=True, makepath=True)
         ann.create("/hbase/rs/ann,16020,1797639612041", b"", ephemeral=True, makepath=True)
         bob.create(backup, b"", ephemeral=True, makepath=True)
@@ -93,7 +96,7 @@ async def test_new_owner_of_the_leader_znode_becomes_the_leader(
         bob.create("/hbase/master", b"", ephemeral=True)
         bob.delete(backup)
 
-    await asyncio.to_thread(create_layout)
+    await asyncio.to_thread(create_znodes)
     async with LiveClient(stack, "diagram", "groups") as page:
 
         def leader() -> str:
@@ -104,14 +107,14 @@ async def test_new_owner_of_the_leader_znode_becomes_the_leader(
         await asyncio.to_thread(take_over)
         await page.until("bob leads", lambda: leader() == f"{bob.client_id[0]:#x}")
         states = {node["session"]: node["state"] for node in page.values["diagram"]["nodes"].values()}
-        assert sorted(states.values()) == ["alive", "dead"], "bob must keep the same slot"
+        assert sorted(states.values()) == ["alive", "dead"], "bob must appear only once in the diagram"
 
 
 @pytest.mark.thorough
 async def test_truncated_data_is_fetched_in_full(
     stack: Stack, ensemble: RunningEnsemble, clients: list[KazooClient]
 ) -> None:
-    """The mirror stores the first 1,024 bytes of each znode, and Solr's collection state is larger."""
+    """The mirror stores only the first 1,024 bytes of each znode, but Solr's collection state is larger than that."""
     ann, _ = clients
     path = "/solr/collections/products/state.json"
 
@@ -124,7 +127,7 @@ async def test_truncated_data_is_fetched_in_full(
         replicas["core_node0"]["leader"] = "true"
         return json.dumps({"products": {"shards": {"shard1": {"replicas": replicas}}}}).encode()
 
-    def create_layout() -> None:
+    def create_znodes() -> None:
         ann.create("/solr/live_nodes/ann:8983_solr", b"", ephemeral=True, makepath=True)
         ann.create("/solr/overseer_elect/leader", b"{}", ephemeral=True, makepath=True)
         ann.create(path, state("active"), makepath=True)
@@ -132,7 +135,7 @@ async def test_truncated_data_is_fetched_in_full(
     def get_message(page: LiveClient) -> str:
         return str(page.values.get("groups", {}).get("groups", {}).get("/solr", {}).get("message"))
 
-    await asyncio.to_thread(create_layout)
+    await asyncio.to_thread(create_znodes)
     async with LiveClient(stack, "groups") as page:
         healthy = "ann is the overseer. All 41 replicas are active."
         await page.until("all replicas are active", lambda: get_message(page) == healthy)
@@ -148,13 +151,13 @@ async def test_failover_is_described_in_the_terms_of_the_application(
     ann, bob = clients
     db = "/service/orders-db"
 
-    def create_layout() -> None:
+    def create_znodes() -> None:
         ann.create(f"{db}/initialize", b"7", makepath=True)
         for client, name in ((ann, b"pg1"), (bob, b"pg2")):
             client.create(f"{db}/members/{name.decode()}", b'{"state":"running"}', ephemeral=True, makepath=True)
         ann.create(f"{db}/leader", b"pg1", ephemeral=True)
 
-    await asyncio.to_thread(create_layout)
+    await asyncio.to_thread(create_znodes)
     async with LiveClient(stack, "groups", "summary", "sessions") as page:
 
         def leaders() -> list[str]:
@@ -169,14 +172,15 @@ async def test_failover_is_described_in_the_terms_of_the_application(
             return "orders-db" in str(entries) and not any(entry.get("open") for entry in entries)
 
         await page.until("pg1 leads", lambda: leaders()[-1:] == ["pg1"])
-        # An open entry about the members joining would absorb the failover.
+        # Wait until the summary entry about the joins is closed. Otherwise, the failover would be added to that entry.
         await page.until("the summary has settled", is_settled)
         await asyncio.to_thread(ann.stop)
         await page.until("there is no leader", lambda: leaders()[-2:] == ["pg1", ""])
         await asyncio.to_thread(bob.create, f"{db}/leader", b"pg2", ephemeral=True)
         await page.until("pg2 leads", lambda: leaders()[-3:] == ["pg1", "", "pg2"])
         pattern = r"(pg1's session ended|pg1 closed its session) 1 and pg2 became the primary of orders-db .+ later 2\."
-        pattern += r"( The election took .+ If the previous leader crashed, .+)?"  # Only if no server lists sessions.
+        # The summary includes these sentences only if no server lists its sessions.
+        pattern += r"( The election took .+ If the previous leader crashed, .+)?"
         await page.until("the summary reports the failover", lambda: re.fullmatch(pattern, headline()))
         (missing,) = page.values["groups"]["groups"][db]["missing"]
         assert missing["name"] == "pg1" and missing["since"]
@@ -189,15 +193,15 @@ async def test_failover_is_described_in_the_terms_of_the_application(
 
 @pytest.mark.thorough
 async def test_compression_bombs_do_not_stall_the_bridge(stack: Stack, clients: list[KazooClient]) -> None:
-    """Some of the documents exceed the byte budget, and the others together exceed the time budget."""
+    """Some documents are too large to decode. Decoding all the others would exceed the CPU time budget."""
     client, _ = clients
 
     def create_bombs() -> None:
         client.create("/k/brokers/ids", makepath=True)
         client.create("/k/controller_epoch")
         for number in range(300):
-            lists = 320_000 if number < 30 else 150_000
-            data = gzip.compress(b'{"a":[' + b"[]," * lists + b"[%d]]}" % number)
+            list_count = 320_000 if number < 30 else 150_000
+            data = gzip.compress(b'{"a":[' + b"[]," * list_count + b"[%d]]}" % number)
             client.create(f"/k/brokers/topics/t/partitions/{number}/state", data, makepath=True)
 
     async def create_election(page: LiveClient, path: str) -> None:
@@ -206,7 +210,7 @@ async def test_compression_bombs_do_not_stall_the_bridge(stack: Stack, clients: 
 
     async def check_responsive(root: str) -> None:
         async with LiveClient(stack, "groups") as page:
-            # The web process keeps the old value while the bridge starts, so wait for a new one before measuring.
+            # The web process serves stale groups while the bridge starts. Wait for an update before measuring.
             await create_election(page, f"{root}/first")
             started = time.monotonic()
             await create_election(page, f"{root}/second")

@@ -17,7 +17,7 @@ from tests.integration.datadir.support import (
 
 @pytest.fixture(scope="package")
 def sample_directory(tmp_path_factory: pytest.TempPathFactory) -> SampleDirectory:
-    """A data directory that a real server wrote over three epochs. Tests must damage only copies of it."""
+    """A data directory that a real server wrote over three epochs. Tests must copy it before corrupting it."""
     return generate_sample_directory(tmp_path_factory.mktemp("generated"))
 
 

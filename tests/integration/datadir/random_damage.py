@@ -1,4 +1,4 @@
-"""Damage generated directories at random, and compare `check` with ZooKeeper's own loading code.
+"""Fuzz test that corrupts data directories at random and compares `check` and `recover` with ZooKeeper's own loader.
 
 pytest collects this file only if it is named on the command line, as ``make test-datadir`` does. The environment
 variable DAMAGES sets the number of cases for each kind of directory, and SEED sets the random seed. A failure leaves
@@ -37,8 +37,7 @@ VARIANTS = {
 
 def damage_file(file: Path, generator: random.Random) -> str:
     used_bytes = len(file.read_bytes().rstrip(b"\0"))
-    # Choose the header and the trailer more often than their size would suggest, because they have the most special
-    # cases.
+    # Favor the file's header and trailer, because the code that reads them has the most special cases.
     first, end = generator.choice([(0, used_bytes)] * 4 + [(0, 200), (used_bytes - 70, used_bytes)])
     offset = generator.randrange(max(first, 0), max(min(end, used_bytes), 1))
     size = generator.choice([1, 4, 12, 100, 4096])
@@ -57,7 +56,10 @@ def damage_file(file: Path, generator: random.Random) -> str:
 
 
 def damage_directory(data_dir: Path, generator: random.Random) -> list[str]:
-    """Remove some of the newest snapshots, so that more logs matter, and then damage up to three files."""
+    """Damage up to three files, and return a description of each step.
+
+    Some of the newest snapshots may be deleted first, so that the server has to replay more of the logs.
+    """
     snapshots = list_files(data_dir, "snapshot")
     retained_count = generator.choice([len(snapshots), generator.randint(1, len(snapshots))])
     for snapshot in snapshots[retained_count:]:
@@ -107,7 +109,7 @@ def test_check_and_recover_agree_with_zookeeper(
             ):
                 mismatches.append("ZooKeeper does not load the recovered directory")
             mismatches += [warning for warning in recovery.warnings if not warning.startswith("A newer snapshot")]
-        # The loader can modify the directory, so it comes last.
+        # Run ZooKeeper's loader last, because it can modify the directory.
         outcome, reason = load_with_zookeeper(data_dir)
         if outcome != to_startup_outcome(report):
             mismatches.append(f"ZooKeeper: {outcome} {reason}; check: {to_startup_outcome(report)} {report.problems}")

@@ -47,7 +47,10 @@ Tree = dict[str, tuple[bytes | None, Any, Any]]
 
 
 class StartupOutcome(NamedTuple):
-    """Whether a server starts from a directory, and in which state. ``znode_count`` counts the root once."""
+    """The result of starting a server from a data directory.
+
+    ZooKeeper counts the root znode twice, but ``znode_count`` counts it only once.
+    """
 
     will_start: bool
     last_zxid: int | None = None
@@ -55,7 +58,7 @@ class StartupOutcome(NamedTuple):
 
 
 class Checkpoint(NamedTuple):
-    """The tree as a client read it while nothing was being written."""
+    """A copy of the tree that was read while no writes were in progress."""
 
     zxid: int
     time_ms: int
@@ -75,7 +78,7 @@ class SampleDirectory:
 
 
 class _CreateExtended(NamedTuple):
-    """A request for a container or, with ``ttl_ms``, a TTL znode. kazoo has neither."""
+    """A request to create a container znode, or a TTL znode if ``ttl_ms`` is set. kazoo supports neither type."""
 
     path: str
     ttl_ms: int = 0
@@ -95,7 +98,9 @@ class _CreateExtended(NamedTuple):
 def generate_sample_directory(
     directory: Path, *, epoch_count: int = 3, acl_count: int = 3, **settings: str
 ) -> SampleDirectory:
-    """Write to a server over several epochs, while it takes snapshots. Each epoch ends with a crash.
+    """Generate a data directory by writing to a real server while the server takes snapshots.
+
+    The writes span ``epoch_count`` epochs. The server is killed at the end of each epoch.
 
     Use a high ``acl_count`` only with a single epoch, because many ACLs can prevent a restart (ZOOKEEPER-4846).
     """
@@ -125,7 +130,7 @@ def generate_sample_directory(
 
 
 def _take_checkpoint(client: KazooClient, data_dir: Path) -> Checkpoint:
-    """Read the tree at a point where the newest log has some transactions after the newest snapshot."""
+    """Write until `MIN_FINAL_RECORDS` transactions follow the newest snapshot in the newest log. Return the tree."""
     while True:
         for _ in range(MIN_FINAL_RECORDS):
             client.set("/queue", b"x")
@@ -171,7 +176,7 @@ def _write_concurrently(clients: list[KazooClient], epoch: int, acl_count: int, 
 
 
 def read_tree(client: KazooClient) -> Tree:
-    """Read every znode except the configuration, which each ensemble sets itself."""
+    """Read every znode except /zookeeper/config, which differs between ensembles."""
     tree: Tree = {}
     paths = ["/"]
     while paths:
@@ -189,7 +194,10 @@ def read_tree(client: KazooClient) -> Tree:
 
 @contextlib.contextmanager
 def run_zookeeper_loader() -> Iterator[Callable[[Path], tuple[StartupOutcome, str]]]:
-    """Yield a function that loads a directory with ZooKeeper's own code, and also returns the reason for a failure."""
+    """Yield a function that loads a data directory with ZooKeeper's own code.
+
+    The function returns the outcome and an error message. The message is '' if the directory was loaded.
+    """
     java = find()
     options = ["-Dzookeeper.extendedTypesEnabled=true", "-Xmx512m", "-cp", java.classpath]
     command = [java.java, *JVM_FLAGS, *options, str(Path(__file__).with_name("LoadDatabase.java"))]
@@ -214,7 +222,7 @@ def run_zookeeper_loader() -> Iterator[Callable[[Path], tuple[StartupOutcome, st
 
 @contextlib.contextmanager
 def launch_ensemble_from(directory: Path, data_dir: Path, size: int) -> Iterator[RunningEnsemble]:
-    """Start servers on copies of ``data_dir``, without waiting for them."""
+    """Start ``size`` servers, each with its own copy of ``data_dir``. Do not wait until they are serving."""
     ensemble = RunningEnsemble(directory, size)
     ensemble.plan.write()
     try:
@@ -229,7 +237,7 @@ def launch_ensemble_from(directory: Path, data_dir: Path, size: int) -> Iterator
 
 
 def start_server(directory: Path, data_dir: Path) -> StartupOutcome:
-    """Start a server process on a copy of ``data_dir``, and return whether it starts and with how many znodes.
+    """Launch a server on a copy of ``data_dir``. Return whether the server starts and how many znodes it has.
 
     The last zxid is omitted, because the server begins a new epoch.
     """

@@ -1,4 +1,4 @@
-"""Compare ``zooscope datadir check`` with what a real server process does, for each known kind of damage."""
+"""Test that ``zooscope datadir check`` predicts whether a real server can start from a damaged data directory."""
 
 from __future__ import annotations
 
@@ -36,7 +36,8 @@ from zkbridge.datadir.recover import RecoveryOptions, recover
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
-# A function that damages a directory. It returns the file that the report must name, or None to skip that check.
+# A function that damages a data directory and returns the file that the report must name. If it returns None, the test
+# does not check the file name.
 Damage = Callable[[Path], Path | None]
 
 
@@ -84,12 +85,15 @@ def remove_log(data_dir: Path) -> Path:
     return logs[2]
 
 
-def remove_last_log_of_epoch(data_dir: Path) -> Path:
-    """Remove the end of the first epoch, so that neither the zxids nor the file names reveal the loss."""
+def remove_last_logs_of_epoch(data_dir: Path) -> Path:
+    """Remove the last logs of the first epoch.
+
+    The zxid counter restarts in each epoch, so neither the zxids nor the file names reveal this loss.
+    """
     keep_first_snapshot(data_dir)
     logs = list_files(data_dir, "log")
     index = [get_zxid(log) for log in logs].index(2 << 32 | 1)
-    # Remove two logs, because the last one can be so short that later changes overwrite all of its effects.
+    # Removing one log might leave no trace: if that log is short, later transactions can overwrite all of its changes.
     logs[index - 1].unlink()
     logs[index - 2].unlink()
     return logs[index]
@@ -147,7 +151,7 @@ CASES = {
     "corrupt snapshot": Case(corrupt_snapshot, "damaged-snapshot", starts_on_3_8=True, starts_on_3_9=True),
     "bad checksum in an old log": Case(corrupt_old_log, "damaged-log", starts_on_3_8=True, starts_on_3_9=True),
     "missing log": Case(remove_log, "gap", starts_on_3_8=True, starts_on_3_9=False),
-    "missing end of an epoch": Case(remove_last_log_of_epoch, "gap", starts_on_3_8=True, starts_on_3_9=True),
+    "missing end of an epoch": Case(remove_last_logs_of_epoch, "gap", starts_on_3_8=True, starts_on_3_9=True),
     "empty log": Case(add_empty_log, "empty-log", starts_on_3_8=False, starts_on_3_9=True),
     "bad checksum": Case(corrupt_log, "damaged-log", starts_on_3_8=False, starts_on_3_9=False),
     "no snapshot": Case(remove_snapshots, "no-snapshot", starts_on_3_8=False, starts_on_3_9=False),
@@ -236,10 +240,10 @@ def test_logs_can_be_in_a_separate_directory(sample_directory: SampleDirectory, 
     assert "specify it with --log-dir" in run_datadir("check", data_dir).stdout
 
 
-def test_missing_acl_in_a_fuzzy_snapshot_is_predicted_and_recovered(
+def test_check_and_recover_handle_a_fuzzy_snapshot_with_a_missing_acl(
     sample_directory: SampleDirectory, load_with_zookeeper: Callable[[Path], tuple[StartupOutcome, str]], tmp_path: Path
 ) -> None:
-    """The snapshot has /n1, but not the ACL that was created with it (ZOOKEEPER-4846)."""
+    """The snapshot contains /n1, but the ACL of /n1 is missing from the snapshot's ACL cache (ZOOKEEPER-4846)."""
     files = {
         "snapshot.0": encode_snapshot(encode_znode("/n1", acl_id=7, zxid=1), end_zxid=1),
         "log.1": encode_log(1) + encode_create(2, "/n1/child"),

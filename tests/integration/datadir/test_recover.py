@@ -87,11 +87,13 @@ def test_recover_to_point_in_time(sample_directory: SampleDirectory, tmp_path: P
 def test_recover_within_fuzzy_snapshot_succeeds_only_with_an_older_snapshot(
     sample_directory: SampleDirectory, tmp_path: Path
 ) -> None:
-    """`recover` verifies its result against the leader's digests, so the absence of a warning proves it correct."""
+    """`recover` checks its result against the leader's digests, so the result is correct if there is no warning."""
     directory = locate(sample_directory.data_dir)
     snapshots = [read_snapshot(file) for file in directory.snapshots if file.zxid >= directory.logs[1].zxid]
     fuzzy_snapshot = max(snapshots, key=lambda snapshot: snapshot.end_zxid - snapshot.file.zxid)
-    assert fuzzy_snapshot.end_zxid > fuzzy_snapshot.file.zxid, "no snapshot was taken under concurrent writes"
+    assert fuzzy_snapshot.end_zxid > fuzzy_snapshot.file.zxid, (
+        "the sample directory must contain a snapshot that was taken during concurrent writes"
+    )
     # Make a copy in which the fuzzy snapshot is the only starting point: delete the other snapshots and the first log.
     single_snapshot_dir = sample_directory.copy_to(tmp_path / "single-snapshot")
     for file in (*list_files(single_snapshot_dir, "snapshot"), list_files(single_snapshot_dir, "log")[0]):
@@ -114,7 +116,7 @@ def test_recover_within_fuzzy_snapshot_succeeds_only_with_an_older_snapshot(
     )
 
 
-def test_recovery_stops_before_the_missing_end_of_an_epoch(
+def test_recovery_stops_early_if_the_last_logs_of_an_epoch_are_missing(
     sample_directory: SampleDirectory, load_with_zookeeper: Callable[[Path], tuple[StartupOutcome, str]], tmp_path: Path
 ) -> None:
     data_dir = sample_directory.copy_to(tmp_path / "data")
@@ -172,7 +174,7 @@ def test_runbook_steps_recover_from_an_oversized_close_session_transaction(tmp_p
         report = json.loads(result.stdout)
         assert result.returncode == 1
         for server in report["servers"]:
-            # A server that was stopped while it rejoined can also have an incomplete snapshot.
+            # Ignore other problems. A server that was stopped while rejoining may also have an incomplete snapshot.
             (problem,) = (problem for problem in server["problems"] if problem["code"].startswith("oversized"))
             assert problem["code"] == ("oversized-session" if server["will_start"] else "oversized-record")
             assert f"ession {session:#x} " in problem["message"] and "12,000 ephemeral znodes" in problem["message"]
@@ -182,7 +184,7 @@ def test_runbook_steps_recover_from_an_oversized_close_session_transaction(tmp_p
         result = run_datadir("recover", leader_dir, "--output", tmp_path / "from-leader")
         assert "Recovered 6 znodes" in result.stdout and "Stopped early" not in result.stdout
 
-        # 2. Recover from the best copy, which may still have the session.
+        # 2. Recover from the directory that the check recommends. The session may still be open in that copy.
         result = run_datadir("recover", report["best"], "--output", tmp_path / "recovered")
         assert "Recovered 6 znodes" in result.stdout
 

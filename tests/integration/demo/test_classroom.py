@@ -26,7 +26,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(12
 PAGE = (ROOT / "docs/teaching/lesson.md").read_text()
 LEADER, SOLUTION, LOCK, REGISTRY = re.findall(r"^```python\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
 JAVA_LEADER, JAVA_SOLUTION = re.findall(r"^```java\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
-# Each row has the correct code, its incorrect replacement, and the message that Zooscope shows for it.
+# Each row has the correct code, an incorrect replacement, and the message that Zooscope shows for that mistake.
 MISTAKES = re.findall(r"^\| `(.+?)` \| `(.+?)` \| (.+?) \|", PAGE, re.MULTILINE)
 
 needs_javac = pytest.mark.skipif(

@@ -25,7 +25,7 @@ Run = Callable[..., Command]
 
 @pytest.fixture
 def run(tmp_path: Path) -> Iterator[Run]:
-    """Provide ``run("demo", ZOOSCOPE_SERVERS="1")``, which starts a command that is killed after the test."""
+    """Provide a function that starts a Zooscope command. Every command that it starts is killed after the test."""
     started: list[Command] = []
 
     def start(*arguments: str, terminal: bool = False, **environment: str) -> Command:
@@ -46,7 +46,9 @@ def test_demo_starts_and_respawns_its_helper_processes(run: Run) -> None:
     steps = ("  servers ", "  quorum ", "  nodes ", "  bridge ", "  web ")
     assert all(step in demo.output for step in steps), demo.output
     assert "/login/link/" in demo.link("Operator") and "/invite/" in demo.link("Viewers")
-    assert not any("/login/link/" in log.read_text() for log in (demo.path / "logs").iterdir()), "links are secrets"
+    assert not any("/login/link/" in log.read_text() for log in (demo.path / "logs").iterdir()), (
+        "sign-in links must not be logged"
+    )
     assert 0 < demo.http_status() < 500
 
     before = demo.running()
@@ -87,7 +89,7 @@ def test_concurrent_demos_clean_up_after_sigkill_and_hangup(run: Run) -> None:
     third_demo.wait_until_ready()
     assert f"Stopped {len(first_pids)} processes" in third_demo.output
     assert not path.exists() and not any(read_start_time(pid) for pid in first_pids.values())
-    assert origin(third_demo) == address and 0 < third_demo.http_status() < 500, "the port is free again"
+    assert origin(third_demo) == address and 0 < third_demo.http_status() < 500, "the third demo must reuse the port"
     assert second_demo.running() == second_pids, "a running demo must not be affected"
     assert second_demo.finish(signal.SIGTERM) == 0
     third_pids = third_demo.running()

@@ -1,4 +1,4 @@
-"""Tests of the node program, run as real processes on a real ensemble."""
+"""Test leader election among the lab's nodes (its client processes), with real processes and a real ensemble."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def test_stopped_leader_is_replaced_immediately_by_its_successor(ensemble: Runni
     nodes.wait_for_record("node-2", "unregistered")
     assert nodes.wait_for_record("node-3", "acknowledged", 2).path == elected.path
     assert nodes.find_records("node-2", "fired")
-    assert not nodes.find_records("node-3", "fired"), "only the successor's watch fires"
+    assert not nodes.find_records("node-3", "fired"), "only the successor's watch must fire"
 
 
 @pytest.mark.thorough
@@ -53,7 +53,7 @@ def test_a_killed_leader_is_replaced_when_its_session_expires(ensemble: RunningE
 
 
 @pytest.mark.thorough
-def test_a_middle_node_that_dies_is_skipped(ensemble: RunningEnsemble, nodes: Nodes) -> None:
+def test_successor_of_a_stopped_follower_watches_the_next_predecessor(ensemble: RunningEnsemble, nodes: Nodes) -> None:
     nodes.start_in_order(3)
     nodes.signal("node-2", signal.SIGTERM)
     first = nodes.wait_for_record("node-1", "joined").path

@@ -1,4 +1,4 @@
-"""Tests of classroom participants' sessions and election on real servers."""
+"""Test the classroom election on real servers. Each participant joins by phone and gets a ZooKeeper session."""
 
 from __future__ import annotations
 
@@ -59,13 +59,13 @@ def is_chain(election: ClassroomElection, length: int) -> bool:
 
 
 async def join_all(election: ClassroomElection, count: int = len(LOGINS)) -> dict[str, str]:
-    """Join ``count`` participants, wait for the chain, and return their logins by nickname."""
+    """Add ``count`` participants, wait until each watches its predecessor, and return their logins by nickname."""
     names = {election.join(login): login for login in LOGINS[:count]}
     await wait_until("the watch chain is complete", lambda: is_chain(election, count))
     return names
 
 
-async def test_crash_notifies_only_the_successor_and_leaving_is_immediate(
+async def test_crash_notifies_only_the_successor_and_leaving_takes_effect_immediately(
     election: ClassroomElection, ensemble: RunningEnsemble
 ) -> None:
     names = await join_all(election)
@@ -74,7 +74,7 @@ async def test_crash_notifies_only_the_successor_and_leaving_is_immediate(
 
     election.get_participant(names[first]).fall_silent("crashed")
     assert election.value().phones[first].state == "unresponsive"
-    assert election.value().leader == first, "the leader keeps its role while its znode exists"
+    assert election.value().leader == first, "the leader must keep its role while its znode exists"
     await wait_until("the successor is the leader", lambda: election.value().leader == second)
     departure = election.value().last
     assert departure is not None and departure.silent_since is not None
@@ -82,9 +82,11 @@ async def test_crash_notifies_only_the_successor_and_leaving_is_immediate(
     assert departure.reason == "crashed"
     assert departure.was_leader is True
     assert departure.notified == [second]
-    assert departure.at - departure.silent_since > SESSION_TIMEOUT_SECONDS * 1_000 / 3, "ZooKeeper waited for pings"
+    assert departure.at - departure.silent_since > SESSION_TIMEOUT_SECONDS * 1_000 / 3, (
+        "a crashed participant must remain until its session times out"
+    )
     notified = {name: phone.fired_by for name, phone in election.value().phones.items() if phone.fired_at is not None}
-    assert notified == {second: first}, "no other participant was notified"
+    assert notified == {second: first}, "only the successor should be notified"
 
     await election.get_participant(names[third]).leave("left")
     await wait_until("the watch chain is repaired", lambda: is_chain(election, len(LOGINS) - 2), 5)
@@ -99,14 +101,14 @@ async def test_crash_notifies_only_the_successor_and_leaving_is_immediate(
 
 
 @pytest.mark.thorough
-async def test_sleeping_participant_keeps_its_session_or_rejoins_last(
+async def test_sleeping_participant_keeps_its_place_until_its_session_expires(
     election: ClassroomElection,
 ) -> None:
     names = await join_all(election, 4)
     sleeper, *others = list_in_order(election)
     before = election.value().phones[sleeper]
 
-    def heartbeat_only(*logins: str) -> None:
+    def expire_heartbeats_except(*logins: str) -> None:
         """Let all heartbeats time out, and then record new ones for ``logins``."""
         expired_at = clock() - FIRST_HEARTBEAT_GRACE_MS - HEARTBEAT_TIMEOUT_MS - 1
         for participant in map(election.get_participant, names.values()):
@@ -114,14 +116,14 @@ async def test_sleeping_participant_keeps_its_session_or_rejoins_last(
             participant.last_heartbeat_at = expired_at
         election.record_heartbeats(logins)
 
-    heartbeat_only(*(names[name] for name in others))
+    expire_heartbeats_except(*(names[name] for name in others))
     assert election.value().phones[sleeper].state == "unresponsive"
     assert election.value().phones[sleeper].reason == "asleep"
     election.record_heartbeats([names[sleeper]])
     await wait_until("the participant is active again", lambda: election.value().phones[sleeper].state == "in")
     assert election.value().phones[sleeper].number == before.number and election.value().last is None
 
-    heartbeat_only(*(names[name] for name in others))
+    expire_heartbeats_except(*(names[name] for name in others))
     await wait_until("the participant's session has expired", lambda: election.value().phones[sleeper].state == "gone")
     election.record_heartbeats(names.values())
     await wait_until("the participant rejoins", lambda: is_chain(election, 4))
@@ -137,18 +139,18 @@ async def test_participant_rejoins_after_its_znode_is_deleted(
     with ensemble.client() as client:
         client.delete(f"{CLASSROOM_PATH}/c_{election.value().phones[first].number:010d}")
     await wait_until(
-        "the participant rejoins last",
+        "the participant rejoins at the end of the line",
         lambda: list_in_order(election) == [second, third, first] and is_chain(election, 3),
     )
     assert election.value().phones[first].reason == "lost"
 
 
-async def test_closed_class_rejects_newcomers_and_ending_dismisses_all(election: ClassroomElection) -> None:
+async def test_closing_a_class_rejects_newcomers_and_ending_it_dismisses_everyone(election: ClassroomElection) -> None:
     names = await join_all(election, 3)
     election.is_open = False
     with pytest.raises(CommandError, match="closed"):
         election.join(LOGINS[3])
-    assert election.join(LOGINS[0]) in names, "an admitted participant can rejoin"
+    assert election.join(LOGINS[0]) in names, "an existing participant must be able to rejoin a closed class"
     await election.get_participant(LOGINS[1]).leave("left")
     election.is_open = True
     await election.end()
@@ -169,11 +171,11 @@ async def test_departures_are_correct_after_sequence_numbers_restart(
     await join_all(election, 5)
     await election.end()
     await wait_until("all participants have left", lambda: not list_in_order(election))
-    wave = election.value().wave
-    assert wave is not None
-    assert wave.departed_count == 5
-    assert wave.notified_count == 0
-    assert wave.reason == "dismissed"
+    departures = election.value().wave
+    assert departures is not None
+    assert departures.departed_count == 5
+    assert departures.notified_count == 0
+    assert departures.reason == "dismissed"
     # ZooKeeper deletes empty containers once a minute, so it may already have deleted this one.
     with ensemble.client() as client, suppress(NoNodeError):
         client.delete(CLASSROOM_PATH)
@@ -182,7 +184,7 @@ async def test_departures_are_correct_after_sequence_numbers_restart(
         phone.join_requested_at = 0  # Bypass the rejoin rate limit.
     names = await join_all(election, 2)
     first, second = list_in_order(election)
-    assert election.value().phones[first].number == 0, "the sequence numbers restart"
+    assert election.value().phones[first].number == 0, "sequence numbers should restart at 0"
     await election.get_participant(names[first]).leave("left")
     await wait_until("the second participant is the leader", lambda: election.value().leader == second)
     last = election.value().last

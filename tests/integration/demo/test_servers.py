@@ -14,7 +14,7 @@ from zkbridge.lab.servers import HOST
 pytestmark = pytest.mark.ensemble
 
 
-def test_three_servers_have_one_leader_and_name_their_client_ports(ensemble: RunningEnsemble) -> None:
+def test_ensemble_elects_one_leader_and_its_config_lists_the_client_ports(ensemble: RunningEnsemble) -> None:
     assert sorted(ensemble.mode(server) for server in "123") == ["follower", "follower", "leader"]
     with ensemble.client() as client:
         config = client.get("/zookeeper/config")[0].decode()
@@ -22,7 +22,7 @@ def test_three_servers_have_one_leader_and_name_their_client_ports(ensemble: Run
         assert f"{HOST}:{ports.client}" in config
 
 
-def test_four_second_sessions_and_admin_server_are_available(ensemble: RunningEnsemble) -> None:
+def test_servers_allow_a_four_second_session_timeout_and_enable_the_admin_server(ensemble: RunningEnsemble) -> None:
     with ensemble.client(timeout=4.0) as client:
         assert client._session_timeout == 4000
     admin = ensemble.plan.ports[int(ensemble.leader()) - 1].admin

@@ -1,4 +1,7 @@
-"""Tests of the supervisor with real processes. It runs in a subprocess because it needs the main thread."""
+"""Test the demo lab's process supervisor with real child processes.
+
+The supervisor runs in a subprocess because it needs the main thread. A "node" is a client process of the lab.
+"""
 
 from __future__ import annotations
 
@@ -97,7 +100,7 @@ async def test_nodes_are_added_and_their_exits_recorded(lab: RunningSupervisor) 
     await lab.client.signal("node-1", "KILL")
     wait_for("the exit is recorded", lambda: lab.find_records("node-1", "exited"), 2)
     assert lab.find_records("node-1", "exited")[0].signal == signal.SIGKILL
-    assert await lab.client.add_nodes() == ["node-3"], "IDs are not reused"
+    assert await lab.client.add_nodes() == ["node-3"], "node IDs must not be reused"
 
 
 async def test_external_kill_is_recorded_within_250_ms(lab: RunningSupervisor) -> None:
@@ -141,7 +144,7 @@ async def test_invalid_commands_are_refused(lab: RunningSupervisor) -> None:
     assert await lab.client.add_nodes() == ["node-4"]
 
 
-async def test_concurrent_commands_all_run(lab: RunningSupervisor) -> None:
+async def test_concurrent_commands_are_all_executed(lab: RunningSupervisor) -> None:
     ids = [id for [id] in await asyncio.gather(*(lab.client.add_nodes() for _ in range(3)))]
     assert sorted(ids) == ["node-1", "node-2", "node-3"]
     await asyncio.gather(*(lab.client.signal(id, "KILL") for id in ids), lab.client.signal("1", "KILL"))
@@ -170,7 +173,7 @@ async def test_concurrent_starts_launch_a_server_once(lab: RunningSupervisor) ->
     assert lab.find_records("server-1", "spawned")[-1].pid in lab.pids()
 
 
-async def test_exited_node_restarts_under_its_name(lab: RunningSupervisor) -> None:
+async def test_exited_node_can_be_restarted_with_the_same_name(lab: RunningSupervisor) -> None:
     await lab.client.add_nodes(3)
     for signal_name in ("KILL", "TERM"):
         exit_count = len(lab.find_records("node-2", "exited"))
@@ -256,10 +259,12 @@ async def test_cleanup_kills_only_the_processes_of_a_dead_supervisor(lab: Runnin
         # Simulate pid reuse: an unrelated process has a registered pid, but a different start time.
         with (lab.path / "processes").open("ab") as file:
             file.write(b'{"name":"node-7","pid":%d,"start":"some other time"}\nnot json\n' % unrelated.pid)
-        assert other.leftover_count == 0 and lab.pids() == leftover_pids, "a live supervisor's processes are left alone"
+        assert other.leftover_count == 0 and lab.pids() == leftover_pids, (
+            "a running supervisor's processes must not be killed"
+        )
         lab.process.kill()
         lab.process.wait()
-        assert lab.pids() == leftover_pids, "the processes outlive their supervisor"
+        assert lab.pids() == leftover_pids, "the processes must keep running after their supervisor is killed"
         third = RunningSupervisor(tmp_path)
         try:
             assert third.leftover_count == len(leftover_pids)

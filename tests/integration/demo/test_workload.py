@@ -1,4 +1,8 @@
-"""Tests that the workload neither loses nor repeats a task on real servers and nodes, whatever is killed."""
+"""Test that the demo lab's master-worker workload completes each task exactly once, even if processes are killed.
+
+The tests use real ZooKeeper servers. A "node" is a client process of the lab, and the "leader" is the node that acts
+as the master.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +47,7 @@ from zkbridge.zookeeper.command_client import CommandClient
 pytestmark = pytest.mark.ensemble
 
 FAULT_INTERVAL_SECONDS = 3.0
-# Longer than the session timeout.
+# The pause is longer than the session timeout, so the session of a paused node expires.
 PAUSE_SECONDS = 7.0
 
 
@@ -53,7 +57,7 @@ def read_transactions_since(ensemble: RunningEnsemble, zxid: int) -> list[Op]:
 
 
 async def audit(lab: WorkloadLab, zxid: int, expected_tasks: range) -> list[str]:
-    """Return the exactly-once violations found in the tree, the transaction logs and the journal."""
+    """Return the exactly-once violations found in the tree, the transaction logs and the workers' journal."""
 
     def find() -> list[str]:
         with lab.ensemble.client() as client:
@@ -65,7 +69,7 @@ async def audit(lab: WorkloadLab, zxid: int, expected_tasks: range) -> list[str]
 async def inject_faults(lab: WorkloadLab) -> None:
     """Kill or pause the leader or a worker every 3 s, and replace each killed node.
 
-    A failover takes up to 6 s, so leader faults are spaced further apart to leave time for work.
+    A failover takes up to 6 s, so the leader is never targeted twice in a row. This leaves time to complete tasks.
     """
     faults = itertools.cycle(
         [
@@ -131,7 +135,7 @@ async def test_each_task_is_done_exactly_once_while_nodes_fail(ensemble: Running
 
 @pytest.mark.thorough
 async def test_audit_detects_non_atomic_workers(ensemble: RunningEnsemble, tmp_path: Path) -> None:
-    """These nodes write a result and release the task in separate steps."""
+    """The workers in this test write a task's result and delete its assignment in separate transactions."""
     async with workload_lab(ensemble, tmp_path, 3, "-m", "tests.support.non_atomic_worker") as lab:
         zxid = lab.mirrored.session.zxid
         started = await lab.commands.start(StartWorkload(tasks=60, work=5))
@@ -165,7 +169,7 @@ async def test_workload_can_be_stopped_and_cleared(ensemble: RunningEnsemble, tm
         await lab.mirrored.wait_until("the remaining tasks are done", lambda: lab.workload.state == "done")
         assert lab.workload.stopped and lab.workload.done == lab.workload.created == stopped.tasks
         second = await commands.start(StartWorkload(tasks=20_000, work=50))
-        assert second.first == stopped.tasks, "task numbers are not reused"
+        assert second.first == stopped.tasks, "task numbers must not be reused"
         await lab.mirrored.wait_until("workers are busy", lambda: lab.workload.assigned > 20)
         await commands.clear(StopWorkload())
         await lab.mirrored.wait_until("no workload is shown", lambda: lab.workload.state == "")
@@ -181,7 +185,7 @@ async def test_workload_can_be_stopped_and_cleared(ensemble: RunningEnsemble, tm
 
 @pytest.mark.thorough
 async def test_concurrent_starts_do_not_delete_each_others_tasks(ensemble: RunningEnsemble) -> None:
-    """Both starts clear the previous workload. The second must not mistake the tasks of the first for leftovers."""
+    """Each start command deletes old tasks. The second command must not delete the tasks that the first one created."""
     async with running_mirror(ensemble.hosts) as mirrored:
         await mirrored.wait_until_live()
         command_client = CommandClient(mirrored.session, lambda: Status("live", 0, "tested", 1), lambda: 0.0)
@@ -189,7 +193,7 @@ async def test_concurrent_starts_do_not_delete_each_others_tasks(ensemble: Runni
         await commands.start(StartWorkload(tasks=1))
         with ensemble.client() as client:
             results = [client.create_async(f"{STATUS_PATH}/task-{number:010d}") for number in range(1_500)]
-            # Blocking the event loop would stop the session's pings.
+            # Wait in a thread, because blocking the event loop would stop the mirror's session from sending pings.
             assert await asyncio.to_thread(lambda: all(result.get(20) for result in results))
         await commands.stop(StopWorkload())
         creation_task = asyncio.create_task(commands.run())
@@ -209,7 +213,7 @@ async def test_concurrent_starts_do_not_delete_each_others_tasks(ensemble: Runni
 
 @pytest.fixture
 def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
-    """Create two candidates, two workers and two tasks, one of which is assigned."""
+    """Create two election candidates, two workers and two tasks. One task is assigned to the first worker."""
     with ensemble.client() as client:
         client.ensure_path("/election")
         client.ensure_path("/service_registry")
@@ -227,7 +231,7 @@ def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
 
 
 class UnfencedMaster(Master):
-    """A master whose transactions do not check its candidate znode."""
+    """A master that commits transactions without checking that its election znode still exists."""
 
     def _commit(self, operations: list[Any]) -> None:
         if operations:
@@ -242,7 +246,7 @@ def test_deposed_leader_cannot_assign_tasks(client: KazooClient, master_class: t
     client.delete("/election/c_0000000000")
     paths = (TASKS_PATH, f"{ASSIGN_PATH}/n_0000000000", ASSIGN_PATH, STATUS_PATH)
     before = [client.get_children(path) for path in paths]
-    if master_class is UnfencedMaster:  # The control case, which shows that the assertion below can fail.
+    if master_class is UnfencedMaster:  # The control case: without fencing, a deposed leader does assign tasks.
         master.step()
         assert client.get_children(TASKS_PATH) != before[0]
         return
@@ -286,7 +290,7 @@ def make_worker(client: KazooClient, entry: str, journal: FakeJournal) -> Worker
 
 
 def test_reassigned_task_is_not_completed_by_its_old_worker(client: KazooClient) -> None:
-    """The leader reassigns the task after the worker has finished it but before the worker commits."""
+    """The leader reassigns a task that the worker has finished, before the worker has committed the result."""
     journal = FakeJournal()
     task = "task-0000000000"
     zombie = make_worker(client, "n_0000000000", journal)
@@ -308,7 +312,7 @@ def test_reassigned_task_is_not_completed_by_its_old_worker(client: KazooClient)
 
 
 def test_worker_abandons_its_task_when_its_role_changes(client: KazooClient) -> None:
-    """A long task must not keep a newly elected leader from assigning the other tasks."""
+    """A worker that is elected leader must start assigning tasks, without first finishing its own long task."""
     journal = FakeJournal()
     deadline = time.monotonic() + 0.3
     client.set(f"{ASSIGN_PATH}/n_0000000000/task-0000000000", encode_json(Task(60_000)))
@@ -323,4 +327,4 @@ def test_unregistered_worker_cannot_complete_tasks(client: KazooClient) -> None:
     client.delete("/service_registry/n_0000000000")
     make_worker(client, "n_0000000000", journal).step()
     assert ("refused", ["task-0000000000"]) in journal.lines and client.get_children(STATUS_PATH) == []
-    assert client.get_children(f"{ASSIGN_PATH}/n_0000000000") == ["task-0000000000"], "the task stays assigned"
+    assert client.get_children(f"{ASSIGN_PATH}/n_0000000000") == ["task-0000000000"], "the task must stay assigned"

@@ -1,4 +1,4 @@
-"""The displayed quorum follows ZooKeeper's own rules, such as weights, on real servers."""
+"""Test on real servers that the displayed quorum follows ZooKeeper's rules, including weights and observers."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from zkbridge.zookeeper.srvr import query_srvr
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
-# Server 1 has three of five votes, so it is a quorum on its own, and there is none without it.
+# Server 1 has three of the five votes. It forms a quorum on its own, and the other servers cannot form one without it.
 WEIGHTS = {"group.1": "1:2:3", "weight.1": "3", "weight.2": "1", "weight.3": "1", "4lw.commands.whitelist": "srvr"}
 
 
@@ -36,13 +36,13 @@ async def test_weighted_quorum_depends_on_one_server(make_ensemble: Factory) -> 
             missing = page.values["servers"]["details"]["1"]["missing"]
             assert [entry["source"] for entry in missing] == ["mntr", "AdminServer"]
 
-            # One of three servers is up, and has a quorum.
+            # Server 1 keeps the quorum when both other servers are down.
             for server in ("2", "3"):
                 ensemble.kill(server)
             await wait_for_quorum(page, "live", "needs 3 of 5 votes, can lose none", "1 of 3 up: can lose none")
             await asyncio.to_thread(write, ensemble, "1")
 
-            # Two of three servers are up, but have no quorum.
+            # Servers 2 and 3 have no quorum when server 1 is down, although they are a majority of the servers.
             for server in ("2", "3"):
                 ensemble.launch(server)
             await wait_for_quorum(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
@@ -67,7 +67,7 @@ async def test_observer_with_two_addresses_has_no_vote(make_ensemble: Factory, m
     ports = ensemble.plan.ports[2]
     addresses = "|".join(f"127.0.0.{n}:{ports.quorum}:{ports.election}" for n in (1, 2))
     with ensemble.client() as client:
-        with contextlib.suppress(ConnectionLoss):  # The server drops its clients when it changes its role.
+        with contextlib.suppress(ConnectionLoss):  # A server disconnects its clients when its role changes.
             client.reconfig(f"server.3={addresses}:observer;127.0.0.1:{ports.client}", None, None)
         config = client.retry(client.get, "/zookeeper/config")[0].decode()
         assert f"server.3={addresses}:observer;" in config
@@ -99,7 +99,7 @@ async def server_mode(ensemble: RunningEnsemble, server: str) -> str:
 
 
 async def test_probe_timeouts_are_not_reported_as_a_quorum_loss(make_ensemble: Factory) -> None:
-    """Both followers, one of which serves the bridge, are frozen for less than syncLimit."""
+    """Pause both followers for less than syncLimit. The bridge is connected to one of them."""
     ensemble = make_ensemble(3, syncLimit="120")
     leader = ensemble.leader()
     followers = [member for member in ensemble.plan.members if member.id != leader]

@@ -1,6 +1,6 @@
-"""Dynamic reconfiguration of a real ensemble.
+"""Tests for dynamic reconfiguration of a real ensemble.
 
-The tests share one ensemble, and each must leave it with three voters.
+The tests share one ensemble, which must have three voters again at the end of each test.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 
 class Bridge:
-    """Send reconfiguration commands through the dispatcher, while polling the servers in the background."""
+    """A minimal bridge that executes reconfiguration commands and polls the servers in the background."""
 
     def __init__(self, mirroring: MirrorHarness) -> None:
         self.mirroring = mirroring
@@ -84,7 +84,7 @@ class Bridge:
         return (await self._commands.read_configuration()).version_hex
 
     async def preview(self, **params: Any) -> Preview:
-        """Preview a change, retrying while the bridge reconnects after its server was killed."""
+        """Preview a change. Retry if the bridge is reconnecting, which happens after its server has been killed."""
         deadline = time.monotonic() + 20 * TIMEOUT_SCALE
         while True:
             try:
@@ -99,7 +99,7 @@ class Bridge:
         return result
 
     async def reconfig_when_live(self, **params: Any) -> Reconfigured:
-        """Apply a change, retrying while it is rejected before being sent."""
+        """Apply a change. Retry if the bridge rejects it because there is no connection or no quorum."""
         deadline = time.monotonic() + 20 * TIMEOUT_SCALE
         while True:
             try:
@@ -158,7 +158,7 @@ async def test_acl_error_explains_how_to_grant_write_access(bridge: Bridge, ense
     await asyncio.to_thread(
         set_acl, ensemble_of_three.hosts, ensemble_of_three.super_user, "/zookeeper/config", read_only_acl
     )
-    assert int(await bridge.version(), 16), "with reconfigEnabled, the configuration has a version"
+    assert int(await bridge.version(), 16), "the configuration must have a version if reconfigEnabled is set"
     refusal = (await bridge.preview(roles={"1": "observer"})).refused
     for problem in (refusal, await bridge.expect_error("ensemble.reconfig", roles={"1": "observer"})):
         assert problem is not None and problem.code == "acl-denied" and "does not let Zooscope write" in problem.message
@@ -212,7 +212,7 @@ async def test_disabled_reconfiguration_is_detected_with_one_request(
             assert refusal is not None and refusal.code == "unsupported" and "reconfigEnabled" in refusal.message, (
                 refusal
             )
-        assert len(requests) == 1, "the probe is sent only once"
+        assert len(requests) == 1, "the request that detects reconfigEnabled must be sent only once"
         problem = await bridge.expect_error("ensemble.reconfig", add=[spec], force=True)
         assert problem.code == "unsupported" and "reconfigEnabled" in problem.message, problem
         assert "every server" in problem.hint
@@ -294,9 +294,9 @@ async def test_leader_can_be_removed_and_added_again(bridge: Bridge, ensemble_of
         "The leader's removal, until the remaining servers are probed", time.monotonic() - started, 10.0
     )
     assert bridge.ensemble_state.leader in remaining and ensemble_of_three.processes[old_leader].poll() is None, (
-        "the removed leader's process keeps running"
+        "a remaining server must lead, and the removed leader's process must keep running"
     )
-    # The removed leader disconnects its clients, possibly including the bridge, and then follows as a non-member.
+    # The removed leader disconnects its clients, possibly including the bridge. It then becomes a non-voting follower.
     await asyncio.to_thread(
         wait_for, "the removed leader is a follower", lambda: ensemble_of_three.mode(old_leader) == "follower"
     )
@@ -320,7 +320,7 @@ async def test_change_that_would_lose_the_quorum_is_rejected(
     assert (await bridge.expect_error("ensemble.reconfig", remove=[second], force=True)).code == "would-lose-quorum"
     ensemble_of_three.launch(first)
     await bridge.wait_for_members("1", "2", "3")
-    assert await bridge.version() == version, "nothing was changed"
+    assert await bridge.version() == version, "the configuration must not change"
 
 
 @pytest.mark.thorough
@@ -390,7 +390,9 @@ async def test_restarted_server_learns_the_current_members(bridge: Bridge, ensem
 
 
 @pytest.mark.thorough
-async def test_change_with_a_lost_reply_is_resolved(bridge: Bridge, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_outcome_of_a_change_is_determined_after_a_lost_reply(
+    bridge: Bridge, monkeypatch: pytest.MonkeyPatch
+) -> None:
     await bridge.wait_for_members("1", "2", "3")
     version = await bridge.version()
     follower = bridge.list_followers()[0]
@@ -413,7 +415,7 @@ async def test_change_with_a_lost_reply_is_resolved(bridge: Bridge, monkeypatch:
     await bridge.wait_for_members("1", "2", "3", observers=follower)
     revert = {"version": result.version, "roles": {follower: "participant"}}
     assert (await bridge.expect_error("ensemble.reconfig", **revert)).code == "failed", (
-        "the same session resolves the outcome immediately"
+        "a lost request must be reported as failed immediately if the session is unchanged"
     )
     with pytest.raises(CommandError) as raised:
         await bridge.resolve_outcome(revert, clock())

@@ -1,4 +1,4 @@
-"""Writes and their reporting on servers with skipACL or local sessions."""
+"""Test editing, change reporting and session expiry on servers that use skipACL or local sessions."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 
 @pytest.mark.parametrize("skip_acl", [True, False])
-async def test_edit_is_available_only_if_acls_are_skipped(
+async def test_read_only_znode_is_editable_only_if_acls_are_skipped(
     make_ensemble: Factory, ensemble: RunningEnsemble, skip_acl: bool
 ) -> None:
     servers = make_ensemble(1, skipACL="yes") if skip_acl else ensemble
@@ -31,7 +31,9 @@ async def test_edit_is_available_only_if_acls_are_skipped(
     assert (second.data, second.stat, second.data_problem) == (b"kept", first.stat, first.data_problem)
 
 
-async def test_learner_logs_no_acl_change_when_a_znode_turns_out_readable(ensemble: RunningEnsemble) -> None:
+async def test_learner_logs_no_acl_change_when_a_restricted_znode_turns_out_to_be_readable(
+    ensemble: RunningEnsemble,
+) -> None:
     learner = LearnerHarness(ensemble)
     async with running_mirror(ensemble.hosts, learner_harness=learner) as mirrored, learner.running():
         await mirrored.wait_until(

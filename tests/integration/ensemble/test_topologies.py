@@ -1,4 +1,7 @@
-"""Real servers behind proxies, and connect strings that combine separate installations."""
+"""Test unusual topologies with real servers.
+
+These include servers behind proxies and load balancers, and connect strings that mix unrelated ZooKeeper installations.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,11 @@ HOST = "127.0.0.1"
 
 
 class StockEnsemble(RunningEnsemble):
-    """Servers that allow only ``srvr`` and advertise no client address. A single one runs standalone."""
+    """An ensemble with a near-default configuration.
+
+    The servers allow only the ``srvr`` command and do not advertise their client addresses. If there is only one
+    server, it runs in standalone mode.
+    """
 
     def launch(self, server: str) -> None:
         file = self.home(server) / "zoo.cfg"
@@ -36,7 +43,7 @@ class StockEnsemble(RunningEnsemble):
         super().launch(server)
 
     def wait_until_serving(self, timeout: float = 40.0) -> None:
-        # With leaderServes=no, the leader never serves clients, so wait only until any server accepts a session.
+        # With leaderServes=no, the leader never serves clients, so wait only until one server accepts a session.
         with connected(self.hosts):
             pass
 
@@ -120,7 +127,8 @@ async def test_session_never_moves_between_standalone_servers(start: EnsembleFac
         (shown,) = [name for name in servers if name in str(view.values["children?path=/"])]
         mirrored_server = servers.pop(shown)
         for server in servers.values():
-            # Raise the zxid of the other servers. Otherwise ZooKeeper itself would keep the session away from them.
+            # Advance the zxid of the other servers. ZooKeeper itself rejects a client that has seen a higher zxid
+            # than the server has, so the test would otherwise pass trivially.
             server.create("/busy", writes=200)
         mirrored_server.kill("1")
         await view.until("the stale alert fires", lambda: "stale:" in view.alerts, 30)
@@ -156,7 +164,7 @@ async def test_ensemble_mixed_with_another_installation_is_reported(start: Ensem
 
 
 @pytest.mark.parametrize("settings", [{}, {"localSessionsEnabled": "true"}])
-async def test_failure_behind_a_relay_that_accepts_and_closes_raises_alerts(
+async def test_server_failure_raises_alerts_even_if_its_proxy_still_accepts_connections(
     start: EnsembleFactory, settings: dict[str, str]
 ) -> None:
     ensemble = start(3, **settings)
@@ -206,29 +214,29 @@ async def test_leader_that_serves_no_clients_is_shown_as_the_leader(start: Ensem
         assert view.values["ensemble"]["leader"] != leader
 
 
-async def test_port_forward_follows_the_server_behind_it(start: EnsembleFactory) -> None:
+async def test_server_behind_a_port_forward_is_identified_when_the_target_changes(start: EnsembleFactory) -> None:
     ensemble = start(3)
     async with proxied(ensemble.ports[0]) as tunnel, watch(tunnel.port) as view:
         for server, port in zip("123", ensemble.ports, strict=True):
             tunnel.targets = deque([port])
             tunnel.reset()
 
-            def is_only_known(server: str = server) -> bool:
+            def is_the_only_known_server(server: str = server) -> bool:
                 known_ids = [server_id for server_id, value in view.servers.items() if value["role"] != "unknown"]
                 return known_ids == [server]
 
-            await view.until(f"server {server} is behind the tunnel", is_only_known)
+            await view.until(f"server {server} is behind the tunnel", is_the_only_known_server)
             await view.until_headline("Quorum holds: state of 2 of 3 voters unknown")
         view.assert_never_shown("'down'", "of 3 up", "can lose none", "'firing'")
 
 
-async def test_load_balancer_leaves_every_server_unknown(start: EnsembleFactory) -> None:
+async def test_state_of_every_server_is_unknown_behind_a_load_balancer(start: EnsembleFactory) -> None:
     async with proxied(*start(3).ports) as balancer, watch(balancer.port) as view:
         await view.until_headline("Quorum holds: state of 3 of 3 voters unknown")
         view.assert_never_shown("'down'", "of 3 up", "can lose none", "'firing'", "'foreign'")
 
 
-async def test_single_observer_shows_that_the_quorum_holds(tmp_path: Path) -> None:
+async def test_quorum_is_inferred_from_a_connection_to_an_observer(tmp_path: Path) -> None:
     class WithObserver(StockEnsemble):
         def launch(self, server: str) -> None:
             file = self.home(server) / "zoo.cfg"

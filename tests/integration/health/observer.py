@@ -1,4 +1,4 @@
-"""The health checks of a bridge, running in a thread of the test process."""
+"""Run Zooscope's health checks against an ensemble, in a background thread of the test process."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``zooscope doctor`` as a subprocess, against real servers."""
+"""Test ``zooscope doctor`` by running it in a subprocess against real servers."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def test_default_server_passes_and_nothing_is_written(server: RunningEnsemble, t
     assert "replica-divergence" in [skipped["check"] for skipped in report["skipped"]]
 
 
-def test_critical_finding_fails_the_run_with_only_srvr_allowed(server: RunningEnsemble) -> None:
+def test_critical_finding_fails_the_run_even_if_only_srvr_is_whitelisted(server: RunningEnsemble) -> None:
     with server.client() as client:
         client.create("/large", bytes(1_040_000))
     result = run_doctor("--zookeeper", server.hosts, "--format", "json")
@@ -102,7 +102,7 @@ def test_ascii_encoding_and_closed_stdout_do_not_change_the_exit_status(server: 
     assert process.returncode == 0
 
 
-def test_fail_on_lowers_the_threshold(server: RunningEnsemble) -> None:
+def test_fail_on_option_makes_warnings_fail_the_run(server: RunningEnsemble) -> None:
     result = run_doctor("--zookeeper", server.hosts, "--scan-acls", "--fail-on", "warning")
     assert result.returncode == 1, result.stderr
     assert "WARNING: World-writable znodes" in result.stdout
@@ -167,7 +167,8 @@ def test_tls_and_sasl_settings_are_used(tmp_path: Path) -> None:
         arguments = ("--zookeeper", f"127.0.0.1:{server.secure_port}", "--scan-acls", "--compare-replicas")
         accepted = run_doctor(*arguments, cwd=None, ZOOSCOPE_SASL_PASSWORD=PASSWORD, **variables)
         rejected = run_doctor(*arguments, cwd=None, ZOOSCOPE_SASL_PASSWORD=f"not {PASSWORD}", **variables)
-    # This message shows that the comparison's own session connected. A failure would report an unavailable server.
+    # --compare-replicas opens a separate session. If that session had failed to connect, the output would report an
+    # unavailable server instead of this message.
     assert "There is only one server." in accepted.stdout, accepted.stdout + accepted.stderr
     assert_cannot_run(rejected, "credentials")
 

@@ -1,4 +1,4 @@
-"""A finding on a real server, on its way to the WebSocket, the REST API, the metrics and a webhook."""
+"""Test that a health finding on a real server reaches the WebSocket, the REST API, /metrics and a webhook."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ async def test_critical_finding_is_reported_everywhere_and_can_be_silenced(
         (entry,) = (await asyncio.to_thread(operator.get, "/api/audit?action=health.silence"))["entries"]
         assert (entry["user"], entry["target"], entry["parameters"]) == ("operator", FINDING_ID, silence)
 
-        # A default server lets anyone write, which the ACL scan reports as a security finding.
+        # By default, anyone can write to any znode. The ACL scan reports this as a security finding.
         assert (await asyncio.to_thread(operator.post, "/api/health/scan", {"scan": "acls"}))[0] == 200
         async with LiveClient(operator, "security") as operator_page:  # type: ignore[arg-type]
             await operator_page.until(

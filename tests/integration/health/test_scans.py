@@ -1,4 +1,4 @@
-"""The ACL scan and the replica comparison, against real servers."""
+"""Test two health scans against real servers: the ACL scan, and the comparison that finds diverged replicas."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def no_cooldown(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @contextlib.asynccontextmanager
 async def run_bridge(hosts: str, *, digest: str = "", hidden: PathFilter = NO_FILTER) -> AsyncIterator[Bridge]:
-    """Run a bridge in this process, without its socket."""
+    """Run a bridge in this process, without opening the socket that web processes connect to."""
     credentials = ClusterCredentials(Cluster("test", digest_env="DIGEST" if digest else ""), {"DIGEST": digest})
     connection = ConnectionConfig(parse_connect_string(hosts), credentials=credentials)
     bridge = Bridge(BridgeConfig("test", Path("unused"), connection, hidden))
@@ -63,7 +63,7 @@ async def run_bridge(hosts: str, *, digest: str = "", hidden: PathFilter = NO_FI
 
 
 async def scan(bridge: Bridge, name: ScanName) -> dict[str, CheckResult]:
-    """Run a scan through its command, and return the results by check."""
+    """Run the ``health.scan`` command, wait for the scan to finish, and return the results keyed by check ID."""
     health = bridge.features.health
     await bridge.services.dispatcher.execute("health.scan", {"scan": name})
     await asyncio.to_thread(wait_for, "the scan ends", lambda: health.report.scans[name].state != "running", 60)
@@ -80,7 +80,7 @@ def list_subjects(result: CheckResult) -> list[str]:
 
 
 def diverge(ensemble: RunningEnsemble, server: str) -> None:
-    """Change a follower's tree by running it as a standalone server, and let it rejoin."""
+    """Make a follower's data diverge: run the follower as a standalone server, write to it, and let it rejoin."""
     address = ensemble.plan.members[int(server) - 1].address
     with connected(address) as client:
         client.sync("/")
@@ -99,8 +99,9 @@ def diverge(ensemble: RunningEnsemble, server: str) -> None:
                 client.set("/hidden", b"new")
         finally:
             standalone.kill()
-    # Move the leader's zxid past the diverged server's. The leader then sends it only the newer transactions instead
-    # of a full snapshot, so the server keeps its diverged data. It still receives the last write to /filler.
+    # Advance the leader's zxid past that of the diverged server. When the server rejoins, the leader then sends only
+    # the newer transactions instead of a full snapshot, so the server keeps its diverged data. The newer transactions
+    # include the last write to /filler, so /filler does not diverge.
     with ensemble.client() as client:
         for _ in range(30):
             client.set("/filler", b"")
@@ -108,7 +109,7 @@ def diverge(ensemble: RunningEnsemble, server: str) -> None:
     ensemble.wait_until_serving()
 
 
-async def test_diverged_server_is_found_until_it_is_repaired(make_ensemble: Factory) -> None:
+async def test_diverged_server_is_reported_until_it_is_repaired(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
     with ensemble.client() as client:
         for path in ("/app/missing", "/app/changed", "/app/acl", "/app/same", "/hidden", "/filler"):
@@ -182,7 +183,7 @@ async def test_heavy_writes_are_not_reported_as_differences(ensemble: RunningEns
             ]
             deadline = time.monotonic() + WRITE_SECONDS
             try:
-                # The test proves nothing until some reads have raced with writes.
+                # Continue until a read has raced with a write at least once. Otherwise, the test would prove nothing.
                 while time.monotonic() < deadline or not candidate_count:
                     result = await compare(bridge)
                     assert not result.findings and not result.skip_reason
@@ -227,7 +228,7 @@ async def test_canceled_comparison_closes_its_sessions(ensemble: RunningEnsemble
         )
 
 
-async def test_acl_findings_disappear_after_their_remedies(ensemble: RunningEnsemble) -> None:
+async def test_acl_findings_disappear_after_running_the_suggested_commands(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/site/solr/security.json", SECRET, makepath=True)
         client.create("/site/my app/a", makepath=True)

@@ -1,6 +1,7 @@
-"""The server health checks, against real servers.
+"""Test the server health checks against real ZooKeeper servers.
 
-Most tests provoke a problem, check that it is reported, then apply the suggested remedy and check that it resolves.
+Most tests cause a problem and check that it is reported. They then apply the suggested remedy and check that the
+finding disappears.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ from zkbridge.zookeeper.tls import TlsContext
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
-# By default, a server closes a connection that has no session after 10 s.
+# By default, a server closes a connection if the client does not open a session within 10 s.
 KEEP_IDLE_CONNECTIONS = {"nio.sessionlessCnxnTimeout": "600000"}
 
 
@@ -99,7 +100,7 @@ async def test_counters_and_settings_are_parsed(make_ensemble: Factory, words: s
     assert bool(report.settings.missing) == (source == "AdminServer")
 
 
-def test_zxid_rollover(make_ensemble: Factory) -> None:
+def test_imminent_zxid_rollover_is_reported(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1, **{"testingonly.initialZxid": str(2**32 - 100)})
     with HealthObserver(ensemble.hosts) as observer:
         before = observer.wait_for_finding("zxid-rollover", "critical")
@@ -107,13 +108,13 @@ def test_zxid_rollover(make_ensemble: Factory) -> None:
             for _ in range(100):
                 client.set("/", b"")
         observer.wait_for_finding("unrecoverable-errors", "warning")
-        # The setting applies to every new leader, so the next epoch is nearly used up too.
+        # initialZxid applies to every new leader, so the next epoch also starts close to the rollover.
         assert observer.wait_for_finding("zxid-rollover", "critical", "Epoch 2").subject_name != before.subject_name
         restart(ensemble, "1", "testingonly.initialZxid=0")
         observer.wait_until_passed("zxid-rollover")
 
 
-def test_file_descriptors(make_ensemble: Factory) -> None:
+def test_file_descriptor_exhaustion_is_reported(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1, **KEEP_IDLE_CONNECTIONS)
     server = psutil.Process(ensemble.processes["1"].pid)
     limit = 300
@@ -136,7 +137,7 @@ def read_log(ensemble: RunningEnsemble) -> str:
     return (ensemble.home("1") / "log").read_text(errors="replace")
 
 
-def test_rejected_connections(make_ensemble: Factory) -> None:
+def test_rejected_connections_are_reported(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1, maxClientCnxns="10")
 
     def count_granted_sessions() -> int:
@@ -157,7 +158,7 @@ def test_rejected_connections(make_ensemble: Factory) -> None:
         observer.wait_until_passed("rejected-connections")
 
 
-async def test_own_rejected_probes_are_counted_exactly(make_ensemble: Factory) -> None:
+async def test_zooscope_and_the_server_count_the_same_number_of_rejected_probes(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1, maxClientCnxns="3")
     (member,) = ensemble.plan.members
     probes = ServerProbes(lambda: (replace(member, admin_port=None),), clock)
@@ -173,7 +174,7 @@ async def test_own_rejected_probes_are_counted_exactly(make_ensemble: Factory) -
     assert rejected == after.rejected_probes - before.rejected_probes > 3
 
 
-def test_pause_is_a_possible_cause_of_expiries(make_ensemble: Factory) -> None:
+def test_jvm_pause_is_a_possible_cause_of_session_expiries(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1, **{"jvm.pause.monitor": "true"})
     with HealthObserver(ensemble.hosts) as observer, contextlib.ExitStack() as connections:
         observer.wait_until_passed("digest-mismatches")
@@ -192,7 +193,7 @@ def get_first_cause(observer: HealthObserver, kind: str) -> str:
 
 
 def test_oversized_session_is_the_likely_cause_of_the_outage(make_ensemble: Factory) -> None:
-    """The session ends right after its last write, without waiting for a finding."""
+    """The client closes its session right after the last write, so Zooscope may not have reported a finding yet."""
     ensemble = make_ensemble(3)
     with HealthObserver(ensemble.hosts) as observer:
         observer.wait_until_passed("quorum-lost")
@@ -209,12 +210,12 @@ def test_oversized_session_is_the_likely_cause_of_the_outage(make_ensemble: Fact
         assert cause.check == "session-close-size" and session in cause.message
 
 
-def test_session_churn_names_the_host(make_ensemble: Factory) -> None:
+def test_session_churn_finding_identifies_the_client_host(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1)
 
     def churn_until_named() -> bool:
         with connected(ensemble.hosts):
-            time.sleep(0.05)  # The client's work.
+            time.sleep(0.05)  # Simulate a short-lived client that does some work.
         finding = observer.health.findings.get("session-churn:ensemble")
         return finding is not None and finding.subject_name == HOST
 
@@ -222,7 +223,7 @@ def test_session_churn_names_the_host(make_ensemble: Factory) -> None:
         wait_for("the finding names the host", churn_until_named, 60)
 
 
-def test_data_directory_grows_until_autopurge_is_enabled(
+def test_data_directory_growth_is_reported_until_autopurge_is_enabled(
     make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(server_settings, "POLL_INTERVAL_MS", 0)
@@ -240,7 +241,7 @@ def test_data_directory_grows_until_autopurge_is_enabled(
         observer.wait_until_passed("data-directory-growth")
 
 
-def test_certificate_expiry(tmp_path: Path) -> None:
+def test_expiring_certificates_are_reported_until_they_are_renewed(tmp_path: Path) -> None:
     authority = CertificateAuthority(tmp_path / "ca")
     certificate, key = authority.issue("zooscope")
     tls = TlsContext(Tls(ca=str(authority.ca), certificate=str(certificate), key=str(key)))
@@ -263,7 +264,7 @@ def test_certificate_expiry(tmp_path: Path) -> None:
         observer.wait_until_passed("client-certificate-expiry")
 
 
-def test_settings_fault_tolerance_and_quorum(make_ensemble: Factory) -> None:
+def test_settings_mismatch_server_failure_and_quorum_loss_are_reported(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
     with HealthObserver(ensemble.hosts) as observer:
         observer.wait_until_passed("settings-mismatch")
@@ -281,7 +282,7 @@ def test_settings_fault_tolerance_and_quorum(make_ensemble: Factory) -> None:
             observer.wait_until_passed(check)
 
 
-def test_digest_mismatches(make_ensemble: Factory) -> None:
+def test_digest_mismatch_is_reported_until_the_server_is_resynced(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
     with ensemble.client() as client:
         for path in ("/app/missing", "/app/changed", "/app/acl", "/hidden", "/filler"):

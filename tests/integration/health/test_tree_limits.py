@@ -1,4 +1,4 @@
-"""The health checks on the limits of the tree, against real servers.
+"""Test the health checks for size limits, quotas, sequence counters and tree depth against real ZooKeeper servers.
 
 The tests check that a finding appears before a limit is reached, that ZooKeeper really fails beyond the limit, and that
 the suggested remedies work.
@@ -77,7 +77,10 @@ def delete_all(client: KazooClient, paths: Sequence[str]) -> None:
 
 
 def pad_paths(prefix: str, count: int, path_bytes: int) -> list[str]:
-    """Return paths with two-byte characters, so that counting characters would underestimate their size."""
+    """Return ``count`` paths that are each ``path_bytes`` bytes long.
+
+    The padding uses two-byte characters in order to detect code that counts characters instead of bytes.
+    """
     padding_bytes = path_bytes - len(prefix) - 5
     return [f"{prefix}{number:05}{'é' * (padding_bytes // 2)}{'x' * (padding_bytes % 2)}" for number in range(count)]
 
@@ -88,7 +91,7 @@ def make_paths_at_close_limit() -> list[str]:
 
 
 def run_java_client(ensemble: RunningEnsemble, *command: str, option: str = SMALL_BUFFER_OPTION) -> str:
-    """Run a command of zkCli.sh. Return its output if it fails, and '' otherwise."""
+    """Run a zkCli.sh command. Return its output if it fails, and '' otherwise."""
     java = find()
     main = ["org.apache.zookeeper.ZooKeeperMain", "-server", ensemble.hosts, *command]
     process = subprocess.run(
@@ -98,7 +101,7 @@ def run_java_client(ensemble: RunningEnsemble, *command: str, option: str = SMAL
 
 
 def relaunch(ensemble: RunningEnsemble, java_options: str) -> None:
-    """Kill and start all servers, without waiting for them."""
+    """Kill all servers and start them again. Do not wait until they are serving."""
     ensemble.stop()
     with pytest.MonkeyPatch.context() as monkeypatch:
         monkeypatch.setenv("JDK_JAVA_OPTIONS", java_options)
@@ -134,7 +137,7 @@ def dashboard(server: RunningEnsemble) -> Iterator[Dashboard]:
         yield running
 
 
-def test_znode_data_size(server: RunningEnsemble, dashboard: Dashboard) -> None:
+def test_large_znode_data_is_reported_before_writes_fail(server: RunningEnsemble, dashboard: Dashboard) -> None:
     path = "/" + "é" * 50
     largest = bytes(MAX_BUFFER_BYTES - 121)
     with server.client(20) as client:
@@ -154,7 +157,7 @@ def test_znode_data_size(server: RunningEnsemble, dashboard: Dashboard) -> None:
     dashboard.wait_until_passed("znode-data-size")
 
 
-def test_child_list_size(server: RunningEnsemble, dashboard: Dashboard) -> None:
+def test_large_child_list_is_reported_before_listing_fails(server: RunningEnsemble, dashboard: Dashboard) -> None:
     paths = [*pad_paths("/wide/", 499, 102), "/wide/" + "x" * 8]
     with server.client(20) as client:
         create_all(client, ["/wide", *paths])
@@ -168,7 +171,7 @@ def test_child_list_size(server: RunningEnsemble, dashboard: Dashboard) -> None:
         assert not run_java_client(server, "ls", "-s", "/wide")
 
 
-def test_quota(server: RunningEnsemble, dashboard: Dashboard) -> None:
+def test_quota_usage_is_reported_before_creates_fail(server: RunningEnsemble, dashboard: Dashboard) -> None:
     paths = [f"/tenant/{number}" for number in range(19)]
     with server.client(20) as client:
         client.create("/tenant")
@@ -187,7 +190,7 @@ def test_quota(server: RunningEnsemble, dashboard: Dashboard) -> None:
         dashboard.wait_until_passed("quota")
 
 
-def test_session_close_size(server: RunningEnsemble, dashboard: Dashboard) -> None:
+def test_session_that_is_too_large_to_close_is_reported(server: RunningEnsemble, dashboard: Dashboard) -> None:
     paths = make_paths_at_close_limit()
     with server.client(20) as owner:
         session = session_id(owner)
@@ -203,7 +206,8 @@ def test_session_close_size(server: RunningEnsemble, dashboard: Dashboard) -> No
         restart(server, f"{SMALL_BUFFER_OPTION} -Dzookeeper.closeSessionTxn.enabled=false")
         assert owner.retry(owner.exists, "/x")
         dashboard.wait_for_finding("session-close-size", session, "critical", 2 * MAX_BUFFER_BYTES + 6)
-    # The servers no longer write the close transaction, but Zooscope is not configured to know that.
+    # With closeSessionTxn disabled, the server closes the session safely. Zooscope has not been told about that
+    # setting, so it keeps reporting the finding.
     wait_for(
         "the finding outlasts the session",
         lambda: "cannot read at startup" in dashboard.find("session-close-size", session).get("message", ""),
@@ -223,7 +227,7 @@ def test_session_close_limit_is_exact(make_ensemble: Factory, monkeypatch: pytes
     assert_restart_fails(ensemble, SMALL_BUFFER_OPTION, "Unreasonable length = 100001")
 
 
-def test_12000_ephemerals_are_critical_before_they_break_the_quorum(make_ensemble: Factory) -> None:
+def test_session_with_12000_ephemerals_is_reported_before_closing_it_breaks_the_quorum(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3, **ONLY_SRVR)
     paths = pad_paths("/services/", 12_000, 203)
     with run_dashboard(ensemble) as dashboard:
@@ -247,7 +251,7 @@ def test_12000_ephemerals_are_critical_before_they_break_the_quorum(make_ensembl
     restart(ensemble, "-Djute.maxbuffer=4000000")
 
 
-def test_sequence_counter(make_ensemble: Factory) -> None:
+def test_sequence_counter_is_reported_before_it_overflows(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1, **ONLY_SRVR, **{"digest.enabled": "false"})
     with ensemble.client() as client:
         client.create("/queue/first", makepath=True)
@@ -267,7 +271,7 @@ def test_sequence_counter(make_ensemble: Factory) -> None:
         dashboard.wait_until_passed("sequence-counter")
 
 
-def test_tree_depth(make_ensemble: Factory) -> None:
+def test_deep_tree_is_reported_before_it_prevents_a_restart(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1, heap_mb=512, **ONLY_SRVR)
     paths = ["/a" * depth for depth in range(1, 5_001)]
     with run_dashboard(ensemble) as dashboard, ensemble.client(20) as client:

@@ -14,6 +14,6 @@ def is_recorded(user: SignedInUser, path: str) -> bool:
 
 
 def has_frames_after(user: SignedInUser, since: float) -> bool:
-    """Return whether the time travel recording extends past ``since`` (ms)."""
+    """Return whether the recording of the dashboard extends past ``since``, a Unix timestamp in milliseconds."""
     status, body = user.send("GET", f"/api/recording?at={time.time() * 1000:.0f}")
     return status == 200 and body["end"] > since

@@ -1,4 +1,4 @@
-"""Events, failovers, leader terms and charts survive restarts of ``zooscope serve`` with its default settings."""
+"""Test that events, failovers, leader terms and charts survive restarts of ``zooscope serve`` with default settings."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from zkbridge.storage.records import SAVE_INTERVAL_SECONDS
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(300 * TIMEOUT_SCALE)]
 
-# The application uses the same znodes as Patroni.
+# The simulated application creates the same znodes as Patroni.
 GROUP = "/service/orders"
 LOCK = f"{GROUP}/leader"
 
@@ -112,7 +112,7 @@ def dedicated_ensemble(make_ensemble: Factory) -> RunningEnsemble:
 
 @pytest.fixture
 def members(dedicated_ensemble: RunningEnsemble) -> Iterator[dict[str, KazooClient]]:
-    """Return the clients of two members of an application, by name. The leader is pg1."""
+    """Simulate an application with the members pg1 (the leader) and pg2. Yield their clients, keyed by name."""
     with dedicated_ensemble.client(20) as first, dedicated_ensemble.client(20) as second:
         first.create(f"{GROUP}/initialize", b"7", makepath=True)
         clients = {"pg1": first, "pg2": second}
@@ -179,7 +179,7 @@ def test_history_survives_sigterm_and_sigkill(
     )
     failover_sentence = next(sentence for sentence in first.sentences[1:] if "pg2" in sentence)
 
-    # A clean restart, with a failover that Zooscope misses.
+    # Restart Zooscope cleanly, and fail over while it is stopped.
     serve.stop()
     fail_over(members, "pg1")
     serve.start()
@@ -190,8 +190,8 @@ def test_history_survives_sigterm_and_sigkill(
     assert any(f"server {old_leader}" in sentence.lower() for sentence in second.sentences[:-1])
     assert second.group_terms[-1].failover is None
 
-    # A crash, after which the supervisor starts another bridge.
-    # Wait for the periodic save, because a crash loses unsaved records.
+    # Kill the bridge, which the supervisor then restarts.
+    # Wait for the periodic save first, because a crash loses unsaved records.
     time.sleep(3 * SAVE_INTERVAL_SECONDS * TIMEOUT_SCALE)
     os.kill(serve.command.running()["bridge"], signal.SIGKILL)
     third = serve.wait_for_view("the history resumes again", lambda view: view.has_resumed(2) and view.leader == "pg1")

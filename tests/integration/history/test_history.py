@@ -1,4 +1,8 @@
-"""The change history of a real ensemble through the API, including after the bridge is killed."""
+"""Test the change history API against a real ensemble, including recovery after the bridge is killed.
+
+The *baseline* is the state of the tree when the history begins. The bridge observes later changes either through
+watches or by connecting as a *learner*, which receives the ensemble's transaction stream.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +65,7 @@ def test_history_records_author_time_and_value(stack: Stack, ensemble: RunningEn
         session = f"0x{client.client_id[0]:x}"
 
         def wait_for_changes(count: int) -> None:
-            """Wait before the next write, because watches miss short-lived values."""
+            """Wait until ``count`` changes are recorded. Watches can miss a value that is overwritten too soon."""
             wait_for(f"change {count} is recorded", lambda: len(read_history(operator, "/app/config")) >= count, 20)
 
         wait_for_changes(1)
@@ -93,7 +97,10 @@ def test_history_records_author_time_and_value(stack: Stack, ensemble: RunningEn
 
 @pytest.fixture(scope="module")
 def learner_stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
-    """A stack that follows the transaction stream. Several tests share it, and the last of them deletes its history."""
+    """A Zooscope instance whose bridge connects as a learner.
+
+    Several tests share this instance. The last of those tests deletes the recorded history.
+    """
     stack = Stack(shared_ensemble.hosts)
     stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history"), "ZOOSCOPE_LEARNER": "plain"}
     with stack:
@@ -167,23 +174,23 @@ def test_deleted_subtree_is_restored_with_data_and_acls(
 def test_recreating_a_path_does_not_expose_values_of_the_deleted_protected_znode(
     learner_stack: Stack, api: ApiClient, ensemble: RunningEnsemble
 ) -> None:
-    """The znode was readable at first, then protected, and then deleted."""
+    """The znode is readable at first. It is then protected by an ACL, deleted, and recreated with an open ACL."""
     user = SignedInUser(learner_stack.links["viewer"])
 
-    def last() -> dict[str, Any]:
+    def read_last_change() -> dict[str, Any]:
         return (read_history(user, "/closed") or [{"kind": ""}])[-1]
 
     with ensemble.client() as client:
         client.add_auth("digest", "boss:boss")
         client.create("/closed", b"sesame")
-        wait_for("the change is recorded", lambda: last()["kind"] == "created", 60)
+        wait_for("the change is recorded", lambda: read_last_change()["kind"] == "created", 60)
         client.set_acls("/closed", [make_digest_acl("boss", "boss", all=True)])
-        wait_for("the ACL is recorded", lambda: last()["kind"] == "acl", 20)
+        wait_for("the ACL is recorded", lambda: read_last_change()["kind"] == "acl", 20)
         client.delete("/closed")
-        wait_for("the deletion is recorded", lambda: last()["kind"] == "deleted", 20)
-        before = last()["id"]
+        wait_for("the deletion is recorded", lambda: read_last_change()["kind"] == "deleted", 20)
+        before = read_last_change()["id"]
         assert api.post("/api/znodes", {"path": "/closed"})["result"] == "ok"
-        wait_for("the new znode is recorded", lambda: last()["kind"] == "created", 20)
+        wait_for("the new znode is recorded", lambda: read_last_change()["kind"] == "created", 20)
         assert [change["missing_reason"] for change in read_history(user, "/closed")] == ["acl-denied", "", "", ""]
         request = {"path": "/closed", "before": before, "existing": "overwrite", "acl": False}
         job = api.wait_for_job(api.post("/api/jobs/restore", request))
@@ -230,7 +237,7 @@ def write_until_stopped(client: KazooClient, writes: list[tuple[int, int]], stop
 
 
 @pytest.mark.thorough
-def test_killing_the_bridge_under_load_leaves_a_gap_and_counts_every_write(
+def test_history_has_a_gap_but_counts_every_write_if_the_bridge_is_killed_under_load(
     stack: Stack, ensemble: RunningEnsemble
 ) -> None:
     operator = SignedInUser(stack.links["operator"])
@@ -272,7 +279,8 @@ def test_killing_the_bridge_under_load_leaves_a_gap_and_counts_every_write(
     for path, (data, stat) in last.items():
         own_changes = [change for change in changes if change["path"] == path]
         assert (own_changes[-1]["version"], base64.b64decode(own_changes[-1]["data"])) == (stat.version, data)
-        # Coalesced rows carry their write count, so the sum proves that no write is missed or counted twice.
+        # One change can represent several writes. If the total equals the znode's version, then no write was missed or
+        # counted twice.
         assert sum(change["writes"] for change in own_changes if change["kind"] == "data") == stat.version
 
 
@@ -310,10 +318,10 @@ def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path,
         latest = "/api/history?path=/large&latest=true&limit=1000"
         wait_for("the last write is recorded", lambda: viewer.get(latest)[-1]["version"] == 350, 20)
         changes = read_history(viewer, "/large")[1:]
-    # Watches can coalesce writes. The learner reports each one.
+    # Watches can merge several writes into one change, whereas the learner reports every write separately.
     assert sum(change["writes"] for change in changes) == 350
     assert len(changes) == 350 or not learner
-    # In watch mode, a value can be overwritten before it is read. The history must then report that.
+    # With watches, a value can be overwritten before the bridge reads it. The history must mark such values as missing.
     overwritten = [] if learner else [change for change in changes[:-1] if change["missing_reason"] == "overwritten"]
     assert len(overwritten) < len(changes) / 2
     for change in changes:
@@ -335,9 +343,7 @@ def wait_for_values(viewer: SignedInUser, path: str, count: int) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("learner", ["", "plain"], ids=["watches", "learner"])
-def test_znodes_created_before_the_history_can_be_reverted_and_restored(
-    ensemble: RunningEnsemble, learner: str
-) -> None:
+def test_znodes_that_predate_the_history_can_be_reverted_and_restored(ensemble: RunningEnsemble, learner: str) -> None:
     sizes = (10, 300, 1_025, 42_000, 900_000)
     files = {f"/configs/file-{size}": random.Random(size).randbytes(size) for size in sizes}
     with ensemble.client() as client:

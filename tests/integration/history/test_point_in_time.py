@@ -1,4 +1,7 @@
-"""Past topic values equal what live clients received at that time."""
+"""Test that the history reproduces the values that a live client received at each point in time.
+
+A "topic" is a value that browsers subscribe to, such as the list of a znode's children.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,10 @@ def read_past_topic(user: SignedInUser, topic: str, at: float) -> Any:
 
 
 def has_changes(response: tuple[int, Any]) -> bool:
-    """Return whether the history responded with changes. It responds with an error until it is open."""
+    """Return whether a response from /api/history contains changes.
+
+    The endpoint returns an error until the history store has been opened.
+    """
     return response[0] == 200 and response[1] != []
 
 
@@ -46,7 +52,10 @@ def truncate_times(value: Any) -> Any:
 
 
 def list_changes(changes: Any) -> list[Any]:
-    """Return the comparable fields of each change. IDs restart with each run of the bridge."""
+    """Return the changes in order, without the fields that can differ between live and recorded values.
+
+    For example, change IDs start over whenever Zooscope restarts.
+    """
     ignored_fields = {"id", "delta", "session"}
     result = sorted(changes["changes"].values(), key=lambda item: item["id"])
     return [

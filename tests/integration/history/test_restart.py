@@ -1,4 +1,4 @@
-"""Chart data and firing alerts survive a restart of ``zooscope serve``."""
+"""Test that chart data and firing alerts survive a restart of ``zooscope serve``."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ Start = Callable[..., Command]
 @pytest.fixture
 def start(tmp_path: Path) -> Iterator[Start]:
     """Return a function that starts ``serve``, always with the same persistent state."""
-    (port,) = free_ports(1)  # The port selects the state directory within the home directory.
+    (port,) = free_ports(1)  # Each port has its own state directory, so every run must use the same port.
     started: list[Command] = []
 
     def start_serve(*arguments: str, **environment: str) -> Command:
@@ -39,7 +39,7 @@ def start(tmp_path: Path) -> Iterator[Start]:
 
 
 def read_bucket_numbers(directory: Path) -> list[int]:
-    """Return the numbers of the stored one-second buckets, in order."""
+    """Return the sorted keys of the stored chart buckets. Each bucket holds one second of chart data."""
     with copy_database(directory) as connection:
         rows = connection.execute("SELECT key FROM records WHERE collection = 'charts-10m'").fetchall()
     return sorted(int(key) for (key,) in rows)
@@ -66,9 +66,10 @@ clear_for = 0
 async def test_charts_and_alerts_survive_a_restart(
     shared_ensemble: RunningEnsemble, start: Start, receiver: Receiver, tmp_path: Path
 ) -> None:
-    """The reachable cluster stores charts. The unreachable one has no history, but its alert state must persist.
+    """The cluster "here" is reachable and provides the chart data. The cluster "away" triggers the alert.
 
-    Across the restart, that alert must fire exactly once and resolve exactly once.
+    "away" is unreachable until the end of the test. Its alert state must persist although its history is disabled.
+    The alert must fire once before the restart and resolve once afterward, with no duplicate notifications.
     """
     (port,) = free_ports(1)
     config = tmp_path / "zooscope.toml"

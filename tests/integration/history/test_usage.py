@@ -32,7 +32,7 @@ def stack(ensemble: RunningEnsemble, request: pytest.FixtureRequest) -> Iterator
 
 
 def wait_until_recording(user: SignedInUser, ensemble: RunningEnsemble, learner: bool) -> None:
-    """Wait until writes are recorded, with their sessions if there is a learner."""
+    """Wait until the history records writes. If ``learner`` is true, also wait until it records their session IDs."""
     with ensemble.client() as client:
 
         def is_recording() -> bool:
@@ -78,8 +78,8 @@ def test_usage_session_activity_and_diff_match_the_writes(
     if learner:
         assert subtrees["/beat"]["writers"][0]["session"] == session
 
-    # The total size must match the size of a snapshot file. To obtain a current one, wipe a follower, which then
-    # receives a snapshot from the leader.
+    # The total size must match the size of a snapshot file. To obtain a current snapshot, wipe a follower so that the
+    # leader sends it one.
     server = next(server for server in ensemble.processes if server != ensemble.leader())
     ensemble.kill(server)
     (ensemble.home(server) / "data/version-2").rename(tmp_path / "old")
@@ -89,7 +89,7 @@ def test_usage_session_activity_and_diff_match_the_writes(
     newest = max(files, key=lambda file: file.stat().st_mtime)
     assert usage["root"]["bytes"] == pytest.approx(newest.stat().st_size, rel=0.01)
 
-    # The activity of the closed session.
+    # Check the activity of the closed session.
     result = read_sessions(user, path="/member")
     assert set(result) == {session}
     if learner:
@@ -101,7 +101,7 @@ def test_usage_session_activity_and_diff_match_the_writes(
     else:
         assert user.get("/api/history/sessions")["unknown"] > 0
 
-    # The diff between two points in time.
+    # Check the diff between two points in time.
     with ensemble.client() as client:
         client.delete("/big")
         client.set("/jobs/done/7", b"other")
@@ -132,7 +132,7 @@ def ensemble_has(ensemble: RunningEnsemble, path: str) -> bool:
         return client.exists(path) is not None
 
 
-def test_killed_client_is_recorded_as_expired(ensemble: RunningEnsemble, tmp_path: Path) -> None:
+def test_session_of_killed_client_is_recorded_as_expired(ensemble: RunningEnsemble, tmp_path: Path) -> None:
     stack = Stack(ensemble.hosts)
     stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history"), "ZOOSCOPE_LEARNER": "plain"}
     nodes = Nodes(ensemble.hosts, tmp_path)

@@ -1,4 +1,4 @@
-"""One demo that the tests in this directory share. It is reset before each test."""
+"""Fixtures for the lab tests. Most of these tests share one demo, which is reset before each test."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def demo(running_demo: Command, lab_reset: LabReset) -> Command:
 
 @pytest.fixture
 def dedicated_demo(tmp_path: Path) -> Iterator[Command]:
-    """A demo for one test, which may replace its servers."""
+    """A separate demo for a test that adds, removes or replaces servers."""
     with run_demo(tmp_path) as demo:
         yield demo
 

@@ -1,4 +1,8 @@
-"""Tests of lab actions over HTTP, and of how soon their effects reach a browser."""
+"""Test the demo lab's actions, such as killing a process, and measure how soon their effects reach a browser.
+
+A "node" is a client process of the lab. The nodes hold their own election, and "the leader" is the winner of that
+election. The "bridge" is the Zooscope process that talks to ZooKeeper.
+"""
 
 from __future__ import annotations
 
@@ -119,21 +123,24 @@ async def test_changes_name_the_node_that_made_them(
         status, response = await post(operator, "/api/nodes")
         assert status == 201
 
-        def list_own_changes() -> list[tuple[str, str]]:
+        def list_changes_by_new_node() -> list[tuple[str, str]]:
             changes = browser.values["changes"]["changes"].values()
             return [
                 (change["kind"], change["path"]) for change in changes if change.get("session_name") == response["id"]
             ]
 
         await browser.until(
-            "the node has joined the election", lambda: any("/election/" in path for _, path in list_own_changes())
+            "the node has joined the election",
+            lambda: any("/election/" in path for _, path in list_changes_by_new_node()),
         )
         assert (await post(operator, f"/api/nodes/{response['id']}/stop"))[0] == 200
-        await browser.until("the node has left", lambda: any(kind == "deleted" for kind, _ in list_own_changes()))
+        await browser.until(
+            "the node has left", lambda: any(kind == "deleted" for kind, _ in list_changes_by_new_node())
+        )
 
 
 async def test_diagram_shows_the_watch_of_an_external_client(demo: Command, viewer: SignedInUser) -> None:
-    """The client joins last and watches the leader instead of its predecessor."""
+    """The client is last in the election, but it watches the leader rather than the preceding candidate."""
     client = KazooClient(description.read(demo.path).hosts)
     async with LiveClient(viewer, "status", "diagram") as browser:
         first = (await wait_for_leader(browser))["leader"]
@@ -141,20 +148,22 @@ async def test_diagram_shows_the_watch_of_an_external_client(demo: Command, view
         try:
             path = await asyncio.to_thread(client.create, "/election/c_", ephemeral=True, sequence=True)
 
-            def own_node() -> dict[str, Any]:
+            def get_client_node() -> dict[str, Any]:
                 nodes = browser.values["diagram"]["nodes"].values()
                 return next((node for node in nodes if node.get("znode") == path), {})
 
-            await browser.until("the client is a candidate", lambda: own_node().get("position", 0) > 2)
-            assert "watches" not in own_node()
+            await browser.until("the client is a candidate", lambda: get_client_node().get("position", 0) > 2)
+            assert "watches" not in get_client_node()
             await asyncio.to_thread(client.exists, browser.values["diagram"]["nodes"][first]["znode"], watch=print)
-            await browser.until("the client's watch is shown", lambda: own_node().get("watches") == [first])
+            await browser.until("the client's watch is shown", lambda: get_client_node().get("watches") == [first])
         finally:
             await asyncio.to_thread(client.stop)
 
 
 @pytest.mark.thorough
-async def test_losing_the_quorum_needs_force(demo: Command, operator: SignedInUser, viewer: SignedInUser) -> None:
+async def test_action_that_would_break_the_quorum_requires_force(
+    demo: Command, operator: SignedInUser, viewer: SignedInUser
+) -> None:
     async with LiveClient(viewer, "status", "ensemble") as browser:
         await browser.until(
             "three servers are serving", lambda: browser.values.get("ensemble", {}).get("quorum", {}).get("up") == 3

@@ -1,4 +1,4 @@
-"""Tests that other local users can read a demo's znodes and join its election, but cannot change or control it."""
+"""Test that other local users can read a demo's znodes and join its election, but cannot tamper with the demo."""
 
 from __future__ import annotations
 
@@ -97,7 +97,7 @@ def test_services_reject_unsigned_requests(demo: Command, anonymous: KazooClient
         connection.close()
     secret = (demo.path / "identity").read_text().strip()
     assert not any(secret.partition(":")[2] in argument for line in _list_command_lines(demo) for argument in line), (
-        "the password is visible in the process list"
+        "the password must not appear in the process list"
     )
 
 
@@ -111,17 +111,17 @@ def test_unauthenticated_server_cannot_join_the_ensemble(demo: Command, anonymou
             contextlib.suppress(ConnectionError),
             socket.create_connection(("127.0.0.1", port), 10 * TIMEOUT_SCALE) as peer,
         ):
-            # An OBSERVERINFO packet: type, zxid and data length, then the LearnerInfo, then no credentials.
+            # Build an OBSERVERINFO packet: a header (type, zxid, data length), a LearnerInfo, and a null authinfo list.
             packet = struct.pack(">iqi", 16, 0, 20) + struct.pack(">qiq", -1, 0x10000, 0) + struct.pack(">i", -1)
             peer.sendall(packet)
             responses.append(peer.recv(100))
-    assert responses == [b""], "only the leader listens, and it closes the connection"
+    assert responses == [b""], "only the leader should accept the connection, and it must close it without replying"
 
 
 def test_node_restores_the_acl_of_a_recreated_parent(
     demo: Command, operator: SignedInUser, anonymous: KazooClient
 ) -> None:
-    """Any client can delete an empty top-level znode and recreate it with its own ACL."""
+    """Any client can delete an empty top-level znode and recreate it with a different ACL."""
     anonymous.create("/election_herd", acl=[make_acl("world", "anyone", all=True)])
     status, node = operator.post("/api/nodes", {"variant": "herd"})
     assert status == 201

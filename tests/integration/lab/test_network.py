@@ -1,6 +1,7 @@
-"""Tests of network faults on real servers.
+"""Tests of network partitions, slow links and server restarts in a lab with real servers.
 
-``shared_lab`` is a demo with three servers, and ``single_lab`` is a separate demo with one server.
+``shared_lab`` is a demo with three servers, and ``single_lab`` is a separate demo with one server. A *node* is one of
+the lab's client processes. The *relay* is the proxy that forwards the lab's connections and injects network faults.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ class RunningLab:
         ]
 
     def modes(self) -> list[str]:
-        """Return the mode of each server, or '' for one that is not serving."""
+        """Return the mode of each server. The mode is '' if the server is not serving."""
 
         async def probe_all() -> list[str]:
             return await asyncio.gather(*(query_mode(member.host, member.port) for member in self.lab.members))
@@ -100,7 +101,7 @@ def test_partition_survives_a_relay_restart(shared_lab: RunningLab) -> None:
     wait_for("all servers are serving", lambda: all(shared_lab.modes()))
     wait_for("the other node reconnects", lambda: shared_lab.find_records(other_node, "connected", since))
     time.sleep(SESSION_TIMEOUT_SECONDS / 2)
-    assert not shared_lab.find_records(partitioned_node, "connected", since), "the node is still partitioned"
+    assert not shared_lab.find_records(partitioned_node, "connected", since), "the node must remain partitioned"
     shared_lab.run(shared_lab.client.heal(partitioned_node, "ensemble", both=True, actor="ann"))
     wait_for("the partitioned node reconnects", lambda: shared_lab.find_records(partitioned_node, "connected", since))
 
@@ -144,12 +145,12 @@ def test_one_way_partition_expires_the_session(single_lab: RunningLab, endpoints
     reconnection = single_lab.find_records("node-2", "connected", since)[0]
     assert reconnection.replaces_expired
     wait_for("the node registers again", lambda: single_lab.find_records("node-2", "registered", since))
-    # Search from the reconnection, because the leader's record can be older than node-2's 'registered' record.
+    # The leader may log 'members' before node-2 logs 'registered', so search all records since the reconnection.
     wait_for("the leader sees the new worker", lambda: single_lab.find_records("node-1", "members", reconnection.at))
 
 
 @pytest.mark.thorough
-def test_slow_link_keeps_the_session(shared_lab: RunningLab) -> None:
+def test_session_survives_a_slow_link(shared_lab: RunningLab) -> None:
     node = shared_lab.nodes[0]
     since = now_ms()
     link_settings = {"latency": 150.0, "jitter": 50.0, "rate": 64.0, "loss": 5.0}
@@ -160,7 +161,7 @@ def test_slow_link_keeps_the_session(shared_lab: RunningLab) -> None:
     fault = shared_lab.find_records(node, "fault", since)
     assert [(record.latency, record.jitter, record.rate, record.loss) for record in fault] == [(150, 50, 64, 5)]
     time.sleep(SESSION_TIMEOUT_SECONDS)
-    assert not shared_lab.find_records(node, "lost", since), "the session survives"
+    assert not shared_lab.find_records(node, "lost", since), "the session must survive the slow link"
     shared_lab.run(shared_lab.client.heal_all("ann"))
 
 
@@ -190,7 +191,7 @@ def test_partitioned_zab_leader_is_replaced_and_rejoins(shared_lab: RunningLab, 
 @pytest.mark.thorough
 @pytest.mark.parametrize("number", [1, 2, 3])
 def test_each_server_rejoins_after_a_restart(shared_lab: RunningLab, number: int) -> None:
-    """A server with a lower ID asks its peers to connect back, which must also work through the relay."""
+    """A server asks each peer with a higher ID to connect back to it. This must also work through the relay."""
     wait_for("all servers are serving", lambda: all(shared_lab.modes()), 20)
     shared_lab.run(shared_lab.client.signal(f"server-{number}", "KILL"))
     wait_for("the server is down", lambda: not shared_lab.modes()[number - 1])

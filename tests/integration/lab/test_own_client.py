@@ -20,7 +20,7 @@ pytestmark = pytest.mark.timeout(240 * TIMEOUT_SCALE)
 
 @contextmanager
 def run_student_client(address: str, strategy: str) -> Iterator[None]:
-    """Run a client from `tests.support.students` in its own election."""
+    """Run a client from `tests.support.students`. Each strategy uses a separate election path."""
     command = [sys.executable, "-m", "tests.support.students", strategy, address, f"/own/{strategy}", ""]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
         assert process.stdout is not None and process.stdout.readline() == b"joined\n"
@@ -31,7 +31,7 @@ def run_student_client(address: str, strategy: str) -> Iterator[None]:
 
 
 async def run_scenario(operator: SignedInUser) -> dict[str, Any]:
-    """Run the scenario and return the finished run."""
+    """Run the "Test my client" scenario, wait until it ends, and return its result."""
     async with LiveClient(operator, "scenario") as browser:  # type: ignore[arg-type]
         status, response = operator.post("/api/scenarios/my-client/run", {})
         assert status < 300, response
@@ -46,7 +46,7 @@ async def run_scenario(operator: SignedInUser) -> dict[str, Any]:
 
 
 @pytest.mark.thorough
-async def test_correct_client_passes_and_herd_client_fails(demo: Command, operator: SignedInUser) -> None:
+async def test_correct_client_passes_and_client_with_herd_effect_fails(demo: Command, operator: SignedInUser) -> None:
     def read_tracing() -> dict[str, Any]:
         return operator.get("/api/tracing")
 
@@ -61,7 +61,7 @@ async def test_correct_client_passes_and_herd_client_fails(demo: Command, operat
         wait_for("the client is traced", lambda: has_joined("/own/chain"))
         run = await run_scenario(operator)
         assert run["state"] == "passed", [run["message"], *run.get("checks", [])]
-        assert run["group"] == "/own/chain", "the diagram shows this election"
+        assert run["group"] == "/own/chain", "the run must select the client's election for the diagram"
         assert run["steps"][-2]["result"].endswith(" has the lowest sequence number, so it leads.")
     with run_student_client(address, "herd"):
         wait_for("the client is traced", lambda: has_joined("/own/herd"))

@@ -1,4 +1,8 @@
-"""Tests of the scenarios on real servers: they pass, they detect deviations, and they reset the lab."""
+"""Test that the lab's scenarios pass on real servers, detect unexpected behavior, and reset the lab afterward.
+
+A *node* is one of the lab's client processes. A run that is started with ``hold`` leaves the lab in its final state
+until a reset is requested.
+"""
 
 from __future__ import annotations
 
@@ -48,14 +52,14 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 SERVERS = 3
 SHARED_LAB_SCENARIOS = [scenario.name for scenario in SCENARIOS if not scenario.sizes or SERVERS in scenario.sizes]
 
-# The only scenario of this file that `make test` runs. A command line test covers "kinds", and a browser test
-# covers "kill-leader".
+# `make test` runs `test_scenario_passes_and_resets_the_lab` for this scenario only. It also covers "kinds" through a
+# command line test and "kill-leader" through a browser test.
 QUICK_SCENARIO = "two-leaders"
 
-# These run with pauses between steps, as they do from the dashboard.
+# These scenarios are run with pauses between steps, as if they had been started from the dashboard.
 SLOW_MODE_SCENARIOS = ("kinds", "zombie", "registry")
 
-COURSE = (
+SCENARIOS_IN_COURSE_ORDER = (
     "single-point",
     "quorum",
     "two-leaders",
@@ -116,13 +120,13 @@ def capture_state(demo: Command) -> tuple[set[str], int, set[str]]:
 
 
 def read_requests(demo: Command) -> list[ProcessRecord]:
-    """Return the requests in the process log, oldest first."""
+    """Return the process log's records of requested lab actions, oldest first."""
     lines = (demo.path / "records.jsonl").read_bytes().splitlines()
     return [msgspec.json.decode(line, type=ProcessRecord) for line in lines if b'"requested"' in line]
 
 
 def on_step(prefix: str, action: Callable[[ScenarioRun], object]) -> Callable[[ScenarioRun], None]:
-    """Build an update callback that calls ``action`` once, when a step starting with ``prefix`` begins."""
+    """Return an update callback that calls ``action`` at the first step whose description starts with ``prefix``."""
     has_fired: list[bool] = []
 
     def on_update(run: ScenarioRun) -> None:
@@ -134,7 +138,7 @@ def on_step(prefix: str, action: Callable[[ScenarioRun], object]) -> Callable[[S
 
 
 def test_scenarios_follow_the_course_order() -> None:
-    assert tuple(scenario.name for scenario in SCENARIOS) == COURSE
+    assert tuple(scenario.name for scenario in SCENARIOS) == SCENARIOS_IN_COURSE_ORDER
 
 
 NODE = r"node-\d+"
@@ -142,7 +146,8 @@ DURATION = r"[\d.]+ m?s"
 
 FAULT_ACTIONS = ("node.stop", "node.kill", "node.pause", "server.stop", "server.kill", "server.pause", "link.cut")
 
-# The headline at each scenario's key event, and its last headline, which remains after the reset.
+# Two patterns per scenario. The first matches the headline of the scenario's key event. The second matches the final
+# headline, which is still shown after the lab has been reset.
 EXPECTED_HEADLINES = {
     "quorum": (
         r"With 2 of 3 servers down \(1\) \(2\), a write was rejected\. Consensus needs a quorum of 2\.",
@@ -209,7 +214,7 @@ EXPECTED_TABLES = {
 async def test_scenario_passes_and_resets_the_lab(
     demo: Command, operator: SignedInUser, scenario_client: ScenarioClient, name: str
 ) -> None:
-    """Also check the scenario's questions, headlines and recording."""
+    """This test also checks the scenario's questions, headlines and recording."""
     before = await asyncio.to_thread(capture_state, demo)
     updates: list[ScenarioRun] = []
     final_run = await run_and_verify_playback(operator, scenario_client, name, updates)
@@ -221,18 +226,20 @@ async def test_scenario_passes_and_resets_the_lab(
     assert [write.verdict for write in final_run.writes] == (["accepted", "refused"] if name == "zombie" else [])
     assert all(step.state == "done" and step.duration_ms is not None for step in final_run.steps)
     scenario = next(candidate for candidate in SCENARIOS if candidate.name == name)
-    assert len(final_run.questions) == len(scenario.questions), "every question was asked"
+    assert len(final_run.questions) == len(scenario.questions), "every question must be asked"
     assert all(
         len(question.options) == 3 and question.correct is not None and question.explanation
         for question in final_run.questions
     )
-    assert len({run.steps[-1].description for run in updates if run.steps}) > 1, "steps are published as they happen"
+    assert len({run.steps[-1].description for run in updates if run.steps}) > 1, (
+        "steps must be published as they happen"
+    )
     fault_times = [
         record.at
         for record in read_requests(demo)
         if record.at >= final_run.started_at and record.action in FAULT_ACTIONS
     ]
-    assert not fault_times or fault_times[0] >= final_run.questions[0].at, "the first question precedes the first fault"
+    assert not fault_times or fault_times[0] >= final_run.questions[0].at, "a question must precede any fault"
     if name in SLOW_MODE_SCENARIOS:
         step_ends = [step.at + (step.duration_ms or 0.0) for step in final_run.steps]
         assert all(
@@ -269,7 +276,7 @@ async def test_single_server_scenario_passes(tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 async def test_scenario_fails_if_the_successor_is_killed(demo: Command, scenario_client: ScenarioClient) -> None:
-    """The successor dies before the leader's session expires, so the new leader never watched the old one."""
+    """The successor dies before the leader's session expires, so a node that never watched the leader takes over."""
     lab = LabClient(description.read(demo.path).supervisor_socket)
     kill_tasks: list[asyncio.Task[None]] = []
 
@@ -278,7 +285,7 @@ async def test_scenario_fails_if_the_successor_is_killed(demo: Command, scenario
             check.expected for check in run.checks if check.description == "Leader until the session expires"
         )
         kill_steps = [step for step in run.steps if step.description.startswith("Kill")]
-        assert leader_name in kill_steps[-1].description, "the step names the leader"
+        assert leader_name in kill_steps[-1].description, "the step must name the leader"
         kill_tasks.append(asyncio.create_task(_kill_next(lab, demo, leader_name)))
 
     before = await asyncio.to_thread(capture_state, demo)
@@ -287,17 +294,17 @@ async def test_scenario_fails_if_the_successor_is_killed(demo: Command, scenario
     )
     await asyncio.gather(*kill_tasks)
     assert final_run.state == "failed", final_run
-    # Either session may expire first. The next node in line is notified of the later expiry.
+    # The sessions of the leader and the successor may expire in either order, so two failure messages are possible.
     no_watch_pattern = (
         r"node-\d+ is the leader, but its watch on /election/c_\d{10} did not fire, and node-\d+ was next in line"
     )
     wrong_leader_pattern = r"Check failed: Leader after the kill: expected node-\d+, got node-\d+"
     assert re.match(f"{no_watch_pattern}|{wrong_leader_pattern}", final_run.message), final_run.message
-    assert await asyncio.to_thread(capture_state, demo) == before, "a failed run is also reset"
+    assert await asyncio.to_thread(capture_state, demo) == before, "the lab must be reset after a failed run"
 
 
 async def _kill_next(lab: LabClient, demo: Command, leader: str) -> None:
-    """Kill the node whose candidate comes after the leader's."""
+    """Kill the node that is next in line after the leader."""
     join_lines = [line for line in (demo.path / "records.jsonl").read_text().splitlines() if '"joined"' in line]
     joined = {
         match[1]: match[2]
@@ -322,8 +329,10 @@ async def test_cancel_resets_the_lab(demo: Command, scenario_client: ScenarioCli
 
 
 @pytest.mark.thorough
-async def test_next_bridge_resets_an_interrupted_run(demo: Command, scenario_client: ScenarioClient) -> None:
-    """The ensemble has no quorum, so the new bridge cannot even connect until it has restarted the servers."""
+async def test_restarted_bridge_resets_the_lab_after_an_interrupted_run(
+    demo: Command, scenario_client: ScenarioClient
+) -> None:
+    """The bridge is killed while there is no quorum. The new bridge must restart the servers before it can connect."""
     before = await asyncio.to_thread(capture_state, demo)
     with pytest.raises(ScenarioUnavailableError, match="The lab is reset when the bridge restarts"):
         on_update = on_step("Restart 2 servers", lambda _: os.kill(demo.running()["bridge"], signal.SIGKILL))
@@ -339,7 +348,7 @@ async def test_next_bridge_resets_an_interrupted_run(demo: Command, scenario_cli
 async def test_workload_resumes_after_a_bridge_crash(
     demo: Command, operator: SignedInUser, scenario_client: ScenarioClient
 ) -> None:
-    """The nodes finish the existing tasks, and the next bridge creates exactly the remaining ones."""
+    """The nodes finish the existing tasks, and the restarted bridge creates only the tasks that are still missing."""
     status, started = await asyncio.to_thread(operator.post, "/api/workload", {"rate": 100, "seconds": 3, "work": 5})
     assert (status, started.get("tasks")) == (201, 300), started
     with zookeeper(demo) as client:
@@ -349,7 +358,7 @@ async def test_workload_resumes_after_a_bridge_crash(
         os.kill(demo.running()["bridge"], signal.SIGKILL)
         await (await asyncio.wait_for(wait_for_bridge(demo), 30 * TIMEOUT_SCALE)).__aexit__()
         created_before_restart = count_created(client, started["first"])
-        assert created_before_restart < 300, "some tasks must remain for the next bridge"
+        assert created_before_restart < 300, "some tasks must remain for the restarted bridge to create"
         await asyncio.to_thread(wait_for, "all tasks are done", lambda: count_done(client) >= 300, 30)
         ledger = decode_json(client.get(STATUS_PATH)[0], CompletedTasks)
         results = sort_tasks(client.get_children(STATUS_PATH))
@@ -357,7 +366,7 @@ async def test_workload_resumes_after_a_bridge_crash(
         assert ledger.done + len(results) == 300
         assert not any(ledger.contains(parse_task_number(name) or 0) for name in results)
         assert all(client.exists(f"{STATUS_PATH}/{name}").version == 0 for name in results), (
-            "each result was written once"
+            "each result must be written only once"
         )
         assert client.get_children(TASKS_PATH) == []
         for worker in client.get_children(ASSIGN_PATH):
@@ -448,7 +457,9 @@ async def test_hold_keeps_the_final_state_until_reset(demo: Command, scenario_cl
 
 
 @pytest.mark.thorough
-async def test_next_bridge_resets_an_interrupted_hold(demo: Command, scenario_client: ScenarioClient) -> None:
+async def test_restarted_bridge_resets_the_lab_after_an_interrupted_hold(
+    demo: Command, scenario_client: ScenarioClient
+) -> None:
     before = await asyncio.to_thread(capture_state, demo)
 
     def on_update(run: ScenarioRun) -> None:
@@ -463,7 +474,7 @@ async def test_next_bridge_resets_an_interrupted_hold(demo: Command, scenario_cl
 
 
 @pytest.mark.thorough
-def test_cli_holds_until_enter(demo: Command) -> None:
+def test_cli_hold_option_delays_the_reset_until_enter_is_pressed(demo: Command) -> None:
     command = Command(
         demo.home, "scenario", "kinds", "--hold", terminal=True, ZOOSCOPE_TIMEOUT_SCALE=str(TIMEOUT_SCALE)
     )

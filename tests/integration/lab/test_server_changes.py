@@ -1,4 +1,4 @@
-"""Tests of adding, removing, restarting and wiping a lab's servers while nodes use them."""
+"""Test adding, removing, restarting and wiping the lab's servers while its nodes (client processes) are connected."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ async def test_server_is_added_and_removed(demo: Command, operator: SignedInUser
         await browser.until("three servers are serving", lambda: are_three_serving(browser))
         status, response = await post(operator, "/api/servers", {})
         assert status == 201, response
-        added_id = response["id"]  # IDs are not reused, so this depends on earlier tests.
+        added_id = response["id"]  # IDs are not reused, so the new ID depends on which tests ran earlier.
         assert response["message"] == "4 voters, quorum of 3, fault tolerance stays at 1"
         started_at = time.monotonic()
         assert read_member_ids(demo) == {"1", "2", "3", added_id}
@@ -76,7 +76,7 @@ async def test_server_is_added_and_removed(demo: Command, operator: SignedInUser
 
 
 @pytest.mark.thorough
-async def test_an_observer_is_added_and_the_leader_removed(dedicated_demo: Command) -> None:
+async def test_adding_an_observer_and_removing_the_leader(dedicated_demo: Command) -> None:
     operator = SignedInUser(dedicated_demo.link("Operator"))
     async with LiveClient(operator, "status", "ensemble", "summary") as browser:
         await browser.until("three servers are serving", lambda: are_three_serving(browser))
@@ -84,7 +84,7 @@ async def test_an_observer_is_added_and_the_leader_removed(dedicated_demo: Comma
         assert (await post(operator, "/api/servers/4/remove"))[0] == 200
         status, response = await post(operator, "/api/servers", {"role": "observer"})
         observer = response["id"]
-        assert status == 201 and int(observer) > 4, "IDs are not reused"
+        assert status == 201 and int(observer) > 4, "the ID of a removed server must not be reused"
         await browser.until(
             "the new server is an observer",
             lambda: shown_servers(browser).get(observer, {}).get("role") == "observing",
@@ -96,7 +96,7 @@ async def test_an_observer_is_added_and_the_leader_removed(dedicated_demo: Comma
         await browser.until(
             "there is a new leader", lambda: browser.values["ensemble"].get("leader", "") not in ("", old_leader), 15
         )
-        await browser.until("live", lambda: browser.values["status"]["state"] == "live", 15)
+        await browser.until("the bridge is live", lambda: browser.values["status"]["state"] == "live", 15)
         assert browser.values["ensemble"]["quorum"]["message"] == "needs 2 of 2, can lose none"
         voter = next(server_id for server_id in shown_servers(browser) if server_id != observer)
         status, response = await post(operator, f"/api/servers/{voter}/wipe")
@@ -128,7 +128,7 @@ async def test_rolling_restart_keeps_quorum_and_sessions(demo: Command, operator
         restart = browser.values["servers"]["restart"]
         assert {server["state"] for server in restart["servers"].values()} == {"restarted"}, restart
         assert restart["servers"][leader]["down_at"] == max(server["down_at"] for server in restart["servers"].values())
-        assert quorum_lost_samples == {False}, "the quorum was never lost"
+        assert quorum_lost_samples == {False}, "the ensemble must keep its quorum throughout the restart"
 
         def headline() -> str:
             summary = browser.values["summary"]
@@ -186,7 +186,7 @@ async def test_wiped_server_recovers_the_same_tree(demo: Command, operator: Sign
 
 
 @pytest.mark.thorough
-async def test_bridge_follows_a_complete_replacement_of_the_servers(dedicated_demo: Command) -> None:
+async def test_bridge_reconnects_after_every_server_is_replaced(dedicated_demo: Command) -> None:
     operator = SignedInUser(dedicated_demo.link("Operator"))
     async with LiveClient(operator, "status", "ensemble") as browser:
         await browser.until("three servers are serving", lambda: are_three_serving(browser))
@@ -195,7 +195,7 @@ async def test_bridge_follows_a_complete_replacement_of_the_servers(dedicated_de
             assert (await post(operator, "/api/servers", {}))[0] == 201
             status, response = await post(operator, f"/api/servers/{server_id}/remove")
             assert status == 200, response
-            await browser.until("live", lambda: browser.values["status"]["state"] == "live", 20)
+            await browser.until("the bridge is live", lambda: browser.values["status"]["state"] == "live", 20)
         await browser.until(
             "no original server is a member", lambda: not set(original_ids) & set(shown_servers(browser)), 5
         )

@@ -1,4 +1,4 @@
-"""``zooscope serve`` preserves users and their sessions from one run to the next."""
+"""Test that ``zooscope serve`` preserves users and their login sessions across restarts."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def serve(home: Path, port: int, *options: str, terminal: bool = False) -> Comma
 
 
 def test_explicit_port_in_use_is_an_error(tmp_path: Path) -> None:
-    """State is stored per port, so on another port the users and tokens would appear to be lost."""
+    """State is stored per port. If Zooscope fell back to another port, its users and tokens would appear to be lost."""
     with socket.create_server(("127.0.0.1", 0)) as occupying_socket:
         port = occupying_socket.getsockname()[1]
         command = Command(tmp_path, "serve", "--zookeeper", UNREACHABLE_HOSTS, ZOOSCOPE_PORT=str(port))
@@ -41,7 +41,10 @@ def test_explicit_port_in_use_is_an_error(tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 def test_users_and_sessions_survive_any_kind_of_exit(tmp_path: Path) -> None:
-    """A run after SIGKILL also stops the leftover processes. Runs are read-only unless changes are allowed."""
+    """Stop ``serve`` with SIGTERM, then with SIGKILL, and finally by closing its terminal.
+
+    This also checks that ``serve`` stops the processes left behind by SIGKILL, and that it is read-only by default.
+    """
     port, other = free_ports(2)
     first = serve(tmp_path, port)
     try:
@@ -52,13 +55,13 @@ def test_users_and_sessions_survive_any_kind_of_exit(tmp_path: Path) -> None:
         assert stat.S_IMODE(web.parent.stat().st_mode) == stat.S_IMODE(web.stat().st_mode) == 0o700
         assert first.finish(signal.SIGTERM) == 0
         assert sorted(entry.name for entry in tmp_path.iterdir()) == [".lock", f"kept-{port}"]
-        assert "ann" in manage(tmp_path, "users", "list"), "users can be listed while stopped"
+        assert "ann" in manage(tmp_path, "users", "list"), "listing users must work while Zooscope is stopped"
     finally:
         first.destroy()
     second = serve(tmp_path, port)
     try:
         me = user.get("/api/me")
-        assert me["role"] == "operator", "the session must survive"
+        assert me["role"] == "operator", "the login session must survive the restart"
         assert me["read_only"] and "znode.set" not in me["permissions"]
         assert "Read-only mode" in second.output
         path = second.path
@@ -75,7 +78,7 @@ def test_users_and_sessions_survive_any_kind_of_exit(tmp_path: Path) -> None:
         me = user.get("/api/me")
         assert me["role"] == "operator" and "ann" in manage(tmp_path, "users", "list")
         assert not me["read_only"] and "znode.set" in me["permissions"]
-        assert f":{port}/" in manage(tmp_path, "links"), "a running instance takes precedence"
+        assert f":{port}/" in manage(tmp_path, "links"), "the links command must prefer the running instance"
         pids = third.running()
         third.hang_up()
         third.process.wait(5 * TIMEOUT_SCALE)

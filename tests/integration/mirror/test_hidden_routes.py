@@ -1,4 +1,4 @@
-"""Every API route that takes a path treats a hidden znode like a missing one.
+"""Test that every API route that takes a path treats a hidden znode like a missing one.
 
 The tests use a real ensemble and real processes, and wait for jobs to finish.
 """
@@ -123,7 +123,10 @@ class TokenClient:
         self._token = stack.manage("users", "token", "operator", "--name", "a", *arguments).strip()
 
     def send(self, method: str, url: str, body: Any = None) -> tuple[int, str]:
-        """Return the status and body. If the request starts a job, the body is the finished job."""
+        """Send a request, and return the status and body of the response.
+
+        If the request starts a job, wait until the job finishes and return its final state as the body.
+        """
         request = Request(self.origin + url, method=method)
         request.add_header("Authorization", f"Bearer {self._token}")
         if isinstance(body, bytes):
@@ -151,7 +154,7 @@ class TokenClient:
 
 
 def normalize(text: str, path: str) -> str:
-    """Remove timestamps and ids from a response, and replace ``path`` with a placeholder."""
+    """Remove timestamps and IDs from a response, and replace ``path`` with a placeholder."""
     text = re.sub(r"\d{4}-\d\d-\d\dT[\d:.]+(\+00:00|Z)|0x[0-9a-f]+", "…", text)
     text = re.sub(r'"(id|started_at|ended_at|sha256|row|ticket)": ("[^"]*"|[\d.]+)', "…", text)
     text = text.replace(path, "/X").replace(quote(path, safe=""), "/X")
@@ -160,7 +163,7 @@ def normalize(text: str, path: str) -> str:
 
 @pytest.fixture(scope="module")
 def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
-    """A shared stack. Each test verifies that it has not changed the hidden and redacted znodes."""
+    """Start a bridge and a web process that all tests share. Tests must not change the hidden or redacted znodes."""
     shared_ensemble.clear()
     stack = Stack(shared_ensemble.hosts)
     stack.environment |= {
@@ -209,7 +212,7 @@ def routes_with_path() -> set[tuple[str, str]]:
 
 def test_every_route_with_path_is_covered() -> None:
     covered = {(method, url.partition("?")[0]) for method, url, _ in requests_for("/a")}
-    assert covered == routes_with_path(), "add the route to requests_for()"
+    assert covered == routes_with_path(), "requests_for() must cover exactly the routes that take a path"
 
 
 @pytest.mark.thorough
@@ -217,7 +220,7 @@ def test_hidden_and_missing_znodes_get_identical_responses(
     admin: TokenClient, shared_ensemble: RunningEnsemble
 ) -> None:
     with shared_ensemble.client() as client:
-        for path in ("/copy", "/moved"):  # Left over from another test.
+        for path in ("/copy", "/moved"):  # Another test may have left these behind.
             if client.exists(path):
                 client.delete(path, recursive=True)
     for suffix in ("", "/b"):
@@ -275,7 +278,7 @@ def test_redacted_data_is_never_returned(stack: Stack, admin: TokenClient, share
     texts.append(admin.send("PUT", "/api/znodes?path=/keys/one", {"data": TEXT_DATA, "version": 9})[1])
     assert not [text for text in texts if SECRET in text or "b3BlbnNlc2FtZQ" in text]
     assert "redacted" in texts[0] and '"length": 10' in texts[0]
-    # A diff does not reveal whether a guess was right.
+    # A diff against a file that contains a guess of the secret must not reveal whether the guess is right.
     guesses = [
         admin.send("POST", "/api/jobs/diff-file?path=/keys/one", EXPORT.replace('"x"}', f'"{guess}"}}'))[1]
         for guess in (SECRET, WRONG_GUESS)

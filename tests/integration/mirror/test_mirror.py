@@ -1,4 +1,8 @@
-"""The mirror in watch mode against a real ensemble: its tree equals a fresh read, and its log has every change."""
+"""Test the mirror, Zooscope's in-memory copy of the tree, against a real ensemble.
+
+In these tests, the mirror uses watches to stay up to date. Its tree must match a fresh read from ZooKeeper, and its
+change log must contain every change.
+"""
 
 from __future__ import annotations
 
@@ -94,7 +98,7 @@ async def test_tree_and_log_match_random_writes(ensemble: RunningEnsemble) -> No
             assert len(certain_zxids) > len(harness.changes) / 2
 
 
-async def test_first_walk_reads_whole_tree(ensemble: RunningEnsemble) -> None:
+async def test_initial_load_reads_the_whole_tree(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         await asyncio.to_thread(RandomWriter(client, seed=2).run, 300)
         for index in range(40):
@@ -222,12 +226,12 @@ async def test_chroot_can_be_created_later(ensemble: RunningEnsemble) -> None:
             await harness.wait_until("the child appears", lambda: harness.tree.get("/x") is not None)
             await harness.wait_until("the problem is cleared", lambda: harness.mirror.status.problem is None)
             assert sorted(path for path, _ in harness.tree.walk()) == ["/", "/x"]
-            assert len(harness.mirror.members) == 3, "the configuration is read outside the chroot"
+            assert len(harness.mirror.members) == 3, "the configuration must be read despite the chroot"
             result = await harness.mirror.read("/x")
             assert result is not None and result[1] == b"1"
 
 
-async def test_tree_keeps_preview_and_reads_full_data_on_demand(ensemble: RunningEnsemble) -> None:
+async def test_mirror_caches_a_prefix_of_the_data_and_reads_the_rest_on_demand(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/big", b"y" * 500_000)
         async with running_mirror(ensemble.hosts) as harness:
@@ -297,7 +301,7 @@ async def test_child_of_unreadable_znode_can_be_opened_by_path(ensemble: Running
             )
             harness.session.drop_connection("forced by the test")
             await harness.wait_until_live(2)
-            assert "/mid/open/deep" in harness.tree, "opened znodes survive a reconnect"
+            assert "/mid/open/deep" in harness.tree, "znodes opened by path must stay in the tree after a reconnect"
             client.set_acls("/mid", OPEN_ACL_UNSAFE)
             await harness.mirror.catch_up("/mid")
             assert set(harness.tree.names("/mid")) == {"open", "private"} and set(harness.tree.unreadable) == {
@@ -307,7 +311,7 @@ async def test_child_of_unreadable_znode_can_be_opened_by_path(ensemble: Running
 
 
 async def test_catch_up_finds_znode_that_was_created_unreadable(ensemble: RunningEnsemble) -> None:
-    """The server sends no watch event for such a znode, since the fix for CVE-2024-23944."""
+    """Servers with the fix for CVE-2024-23944 send no watch event for a znode that the client cannot read."""
     with ensemble.client() as client:
         client.create("/app")
         async with running_mirror(ensemble.hosts) as harness:
@@ -322,7 +326,10 @@ async def test_catch_up_finds_znode_that_was_created_unreadable(ensemble: Runnin
 
 
 async def test_hidden_znodes_are_excluded_from_tree_and_log(ensemble: RunningEnsemble) -> None:
-    """This covers live changes, changes during a gap, and the self-check's rereads of parents."""
+    """Hidden znodes must stay hidden whether they change while the mirror is connected or disconnected.
+
+    The self-check, which compares the mirror with ZooKeeper, must not count them as mismatches.
+    """
     with ensemble.client() as client:
         client.create("/app/hush/a", b"hush", makepath=True)
         client.create("/keys/one", b"secret", makepath=True)

@@ -1,4 +1,4 @@
-"""The mirror under server faults: it reports the problem, logs a gap, and recovers automatically."""
+"""Test that the mirror reports server faults, records the outage as a gap in its change log, and recovers."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.ensemble
 
 
 def server_of(harness: MirrorHarness, ensemble: RunningEnsemble) -> str:
-    """Return the id of the server that the session is connected to."""
+    """Return the ID of the server that the session is connected to."""
     port = int(harness.session.server.rpartition(":")[2])
     return next(member.id for member in ensemble.plan.members if member.port == port)
 
@@ -156,7 +156,7 @@ async def test_restored_ensemble_is_not_mirrored_until_data_loss_is_accepted(
 
 @pytest.mark.thorough
 async def test_restore_from_backup_is_reported_even_if_zxid_has_caught_up(make_ensemble: Factory) -> None:
-    """A restored ensemble can exceed the last zxid that was seen, through new transactions or an election."""
+    """After a restore, new transactions or an election can raise the zxid above the last one that the mirror saw."""
     ensemble = make_ensemble(1)
     data = ensemble.home("1") / "data/version-2"
     create_sequential_znodes(ensemble)
@@ -170,18 +170,21 @@ async def test_restore_from_backup_is_reported_even_if_zxid_has_caught_up(make_e
         shutil.rmtree(data)
         data.with_name("backup").rename(data)
         await restart_server(ensemble, "1")
-        create_sequential_znodes(ensemble, ZNODE_COUNT + 5)  # The same names at the same zxids, and a few more.
+        # Recreate the lost znodes with the same names and zxids, and add five more.
+        create_sequential_znodes(ensemble, ZNODE_COUNT + 5)
         await harness.wait_until_live(2)
         problem = harness.mirror.status.problem
         assert problem is not None and problem.code == "restored" and "/n" in problem.message, problem
         with ensemble.client() as client:
             client.create("/after")
             await harness.wait_until_equal(client)
-        assert harness.mirror.status.problem == problem, "the problem stays until it is accepted"
+        assert harness.mirror.status.problem == problem, "the problem must be reported until the data loss is accepted"
 
 
 @pytest.mark.thorough
-async def test_members_follow_reconfiguration(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_member_list_is_updated_after_reconfiguration(
+    make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.skipACL=yes")  # Otherwise reconfig needs a superuser.
     ensemble = make_ensemble(3, reconfigEnabled="true")
     async with running_mirror(ensemble.hosts) as harness:
@@ -212,7 +215,7 @@ async def test_members_follow_reconfiguration(make_ensemble: Factory, monkeypatc
 def reconfigure(
     ensemble: RunningEnsemble, via_server: str, joining: str | None, leaving: str | None, expected_ids: set[str]
 ) -> None:
-    """Reconfigure through ``via_server``, and wait until its configuration has ``expected_ids``."""
+    """Reconfigure through ``via_server``, and wait until that server lists exactly the members ``expected_ids``."""
     client = KazooClient(ensemble.hosts.split(",")[int(via_server) - 1])
     client.start()
     with contextlib.suppress(ConnectionLoss):  # Removing the leader drops all connections.
@@ -251,7 +254,7 @@ async def test_log_stays_intact_if_clock_jumps_during_gap(ensemble: RunningEnsem
                 await harness.wait_until_live(epoch + 1)
                 await harness.wait_until_equal(client)
                 assert harness.mirror.status.state == "live" and harness.mirror.self_check.mismatches == 0
-            assert [change.id for change in harness.log.latest()] == list(range(1, 10)), "nothing is purged"
+            assert [change.id for change in harness.log.latest()] == list(range(1, 10)), "no log entry may be purged"
             assert [change.kind for change in harness.changes] == ["created", "gap", "created"] * 3
             assert all(
                 change.gap_ms is not None and change.gap_ms >= 0 for change in harness.changes if change.kind == "gap"

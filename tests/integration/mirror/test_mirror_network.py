@@ -1,4 +1,8 @@
-"""The mirror under network faults, both between it and the servers and among the servers."""
+"""Test the mirror, Zooscope's in-memory copy of the tree, under connection resets, network partitions and slow links.
+
+A "walk" reads the whole tree. A "gap" is an entry in the change log that marks a period in which the mirror may have
+missed changes. A session's "epoch" counts its connections, and is unrelated to ZooKeeper's leader epoch.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +30,7 @@ SLOW_BYTES_PER_SECOND = 64_000
 
 
 async def write_until_stopped(client: KazooClient, stop: asyncio.Event) -> int:
-    """Create, write and delete at random until stopped, and return the number of operations."""
+    """Create, update and delete random znodes until ``stop`` is set, and return the number of operations."""
     rng = random.Random(5)
     count = 0
 
@@ -55,7 +59,7 @@ async def proxy_each_server(ensemble: RunningEnsemble) -> AsyncIterator[dict[int
 
 
 def gaps(harness: MirrorHarness) -> list[tuple[int, int]]:
-    """Return the zxid range of each gap in the log."""
+    """Return the zxid range of each gap in the change log."""
     return [(int(change.zxid, 16), int(change.until, 16)) for change in harness.changes if change.kind == "gap"]
 
 
@@ -87,7 +91,7 @@ async def test_each_connection_reset_logs_one_gap_and_tree_recovers(
             assert await writer_task > 100
             await harness.wait_until_equal(second)
             assert len(gaps(harness)) == harness.session.epoch - 1 >= RESET_COUNT
-            # Consecutive gaps can overlap: a walk may read a znode that is newer than the zxid of the whole tree.
+            # Consecutive gaps can overlap, because a walk may read a znode that changed after the mirror's latest zxid.
             starts, ends = map(list, zip(*gaps(harness), strict=True))
             assert starts == sorted(starts) and ends == sorted(ends)
             assert all(start <= end for start, end in gaps(harness))
@@ -184,7 +188,7 @@ async def test_mirror_recovers_from_partition_longer_than_session_timeout(ensemb
 
 @pytest.mark.thorough
 async def test_walk_finishes_over_slow_link(ensemble: RunningEnsemble) -> None:
-    """The link is so slow that both the child listing and the read requests take longer than the session timeout."""
+    """The link is so slow that listing the children exceeds the session timeout, and so does reading them."""
     with ensemble.client() as client:
         create_wide_directory(client, 1_000)
         async with proxied(ensemble.plan.ports[0].client) as proxy:
@@ -236,7 +240,7 @@ def recreate_repeatedly(client: KazooClient, times: int) -> None:
 
 @pytest.mark.thorough
 async def test_lagging_follower_is_rejected(make_ensemble: Factory) -> None:
-    """The follower is partitioned only from its leader, and it is the only server that the bridge can reach."""
+    """The mirror can reach only one server: a follower that is partitioned from its leader and has fallen behind."""
     # With reconfig enabled, every server would take the quorum addresses from the leader and bypass the proxies.
     ensemble = make_ensemble(3, reconfigEnabled="false")
     async with contextlib.AsyncExitStack() as stack:
@@ -251,12 +255,12 @@ async def test_lagging_follower_is_rejected(make_ensemble: Factory) -> None:
         config.write_text(text)
         ensemble.launch(lagging)
         await asyncio.to_thread(ensemble.wait_until_serving)
-        fast = ensemble.plan.ports[int(ensemble.leader()) - 1]
-        slow = ensemble.plan.ports[int(lagging) - 1]
-        proxy = await stack.enter_async_context(proxied(fast.client))
+        leader_ports = ensemble.plan.ports[int(ensemble.leader()) - 1]
+        follower_ports = ensemble.plan.ports[int(lagging) - 1]
+        proxy = await stack.enter_async_context(proxied(leader_ports.client))
         harness = await stack.enter_async_context(running_mirror(f"127.0.0.1:{proxy.port}"))
         await harness.wait_until_live()
-        writer = KazooClient(f"127.0.0.1:{fast.client}")
+        writer = KazooClient(f"127.0.0.1:{leader_ports.client}")
         stack.callback(writer.stop)
         await asyncio.to_thread(writer.start)
         for link in links:
@@ -264,7 +268,7 @@ async def test_lagging_follower_is_rejected(make_ensemble: Factory) -> None:
         path = await asyncio.to_thread(writer.create, "/unseen", b"")
         await harness.wait_until("the znode is mirrored", lambda: path in harness.tree)
         shown_zxid = harness.mirror.status.zxid
-        proxy.targets[0] = slow.client
+        proxy.targets[0] = follower_ports.client
         proxy.reset()
         await harness.wait_until("stale", lambda: harness.mirror.status.state == "stale")
         connection_count = proxy.connection_count

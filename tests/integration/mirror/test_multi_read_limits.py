@@ -1,4 +1,4 @@
-"""MultiRead against a real server, behind a proxy that enforces the limits of ZooKeeper 3.9.7."""
+"""Test MultiRead requests against a real server, through a proxy that enforces the size limits of ZooKeeper 3.9.7."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.ensemble
 
 
 class LimitingProxy:
-    """Replace the reply to a MultiRead that exceeds a limit with BADARGUMENTS."""
+    """A proxy that returns BADARGUMENTS if a MultiRead has too many operations or its reply is too large."""
 
     def __init__(self, ensemble: RunningEnsemble, max_operations: int = 1_000, max_reply_bytes: int = 64 << 20) -> None:
         self.rejections = 0
@@ -106,7 +106,7 @@ async def test_multi_read_is_sent_in_parts_of_1000_operations(ensemble: RunningE
     assert proxy.rejections == 0
 
 
-async def test_retried_read_keeps_its_position_and_omits_hidden_znodes(ensemble: RunningEnsemble) -> None:
+async def test_retried_read_preserves_reply_order_and_omits_hidden_znodes(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app/secret", b"password", makepath=True)
         client.create("/app/public", b"0123456789")

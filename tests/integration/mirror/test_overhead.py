@@ -21,7 +21,10 @@ DURATION_SECONDS = 3.0
 
 
 def count_watches(ensemble: RunningEnsemble) -> int:
-    """Return the number of persistent watches. A server counts each twice: as a data watch and as a child watch."""
+    """Return the number of persistent watches.
+
+    ZooKeeper counts each persistent watch twice: once as a data watch and once as a child watch.
+    """
     return sum(int(count) for count in re.findall(r"zk_watch_count\s+(\d+)", ensemble.four_letter_word("mntr"))) // 2
 
 
@@ -61,17 +64,17 @@ async def test_mirror_uses_one_watch_and_batches_reads_under_load(ensemble: Runn
             packets_before = count_received_packets(ensemble, harness)
             requests_before = harness.mirror.overhead.requests
             started_at = time.monotonic()
-            changes = await asyncio.to_thread(write_steadily, client, paths)
+            write_count = await asyncio.to_thread(write_steadily, client, paths)
             await harness.wait_until(
-                "all writes are logged", lambda: sum(change.writes for change in harness.changes) == changes
+                "all writes are logged", lambda: sum(change.writes for change in harness.changes) == write_count
             )
             elapsed_seconds = time.monotonic() - started_at
             packets = count_received_packets(ensemble, harness) - packets_before
-            own_count = harness.mirror.overhead.requests - requests_before
-            assert changes >= WRITES_PER_SECOND * DURATION_SECONDS * 0.9 / TIMEOUT_SCALE
-            # At most one MultiRead per batch interval, plus one self-check per second and pings.
+            reported_requests = harness.mirror.overhead.requests - requests_before
+            assert write_count >= WRITES_PER_SECOND * DURATION_SECONDS * 0.9 / TIMEOUT_SCALE
+            # Allow one MultiRead per batch interval and one self-check per second. The rest of the limit is for pings.
             assert packets <= elapsed_seconds * (1 / MIN_BATCH_INTERVAL_SECONDS + 2) + 3
-            assert abs(own_count - packets) <= 3
+            assert abs(reported_requests - packets) <= 3
             assert await asyncio.to_thread(count_watches, ensemble) == 1
             await harness.wait_until_equal(client)
 

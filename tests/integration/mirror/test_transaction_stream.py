@@ -1,4 +1,7 @@
-"""The mirror in stream mode against a real ensemble: its tree equals a fresh read, and its log has every change."""
+"""Test the mirror with the transaction stream of a real ensemble.
+
+The mirror's tree must match a fresh read from the servers, and its change log must contain every change.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +50,7 @@ def logged_changes(harness: MirrorHarness) -> list[tuple[str, str, str]]:
 
 
 async def test_every_change_is_applied_and_logged_once(ensemble: RunningEnsemble) -> None:
-    """The load starts before the switch from watches to the stream."""
+    """The background writes start before the mirror switches from watches to the stream."""
     async with contextlib.AsyncExitStack() as stack:
         with background_load(ensemble):
             harness, learner_harness = await stack.enter_async_context(streaming_mirror(ensemble))
@@ -72,7 +75,7 @@ async def test_every_change_is_applied_and_logged_once(ensemble: RunningEnsemble
 
 @pytest.mark.thorough
 async def test_every_change_is_logged_across_leader_changes(make_ensemble: Factory) -> None:
-    """The leader is killed, and then all servers. The mirror must not need another walk."""
+    """Kill the leader, and then all servers. The mirror must recover without reloading the tree."""
     ensemble = make_ensemble(3)
     async with streaming_mirror(ensemble) as (harness, learner_harness):
         with background_load(ensemble):

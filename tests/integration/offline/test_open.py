@@ -1,4 +1,7 @@
-"""``zooscope datadir open`` on the files of a real server, compared with what that server reported."""
+"""Test ``zooscope datadir open`` on the data directory of a real server.
+
+The results are compared with checkpoints, which record the tree as the server reported it while it was running.
+"""
 
 from __future__ import annotations
 
@@ -78,7 +81,7 @@ def read_status_at(api: ApiClient, at_ms: int) -> dict[str, Any]:
     return status
 
 
-def test_history_shows_who_deleted_a_znode_and_its_value(api: ApiClient, incident: Incident) -> None:
+def test_history_shows_the_value_of_a_deleted_znode_and_who_deleted_it(api: ApiClient, incident: Incident) -> None:
     created, deleted = read_history(api, "/app/database")
     assert base64.b64decode(created["data"]) == DELETED_VALUE
     assert (deleted["kind"], int(deleted["session"], 16)) == ("deleted", incident.culprit)
@@ -95,7 +98,7 @@ def test_history_contains_every_logged_write(api: ApiClient, incident: Incident)
     assert [write["version"] for write in writes] == list(range(writes[0]["version"], last_version + 1))
 
 
-def test_time_travel_matches_the_server(api: ApiClient, incident: Incident) -> None:
+def test_past_trees_match_what_the_server_reported(api: ApiClient, incident: Incident) -> None:
     for checkpoint in incident.checkpoints.values():
         assert_tree_at(api, checkpoint)
 
@@ -129,7 +132,7 @@ def test_zip_has_full_data(api: ApiClient, incident: Incident, tmp_path: Path) -
     assert LARGE_VALUE in values.values()
 
 
-def test_search_applications_and_usage_work_without_servers(api: ApiClient) -> None:
+def test_search_and_application_detection_and_usage_work_without_servers(api: ApiClient) -> None:
     assert "/app/large" in json.dumps(api.get("/api/search", q="needle", full_data="true"))
     wait_for("the election is detected", lambda: api.get("/api/applications"))
     (election,) = api.get("/api/applications")

@@ -1,4 +1,4 @@
-"""A failover after kill -9 reports its detection time separately from its election time."""
+"""Test that Zooscope distinguishes a failover after a crash from a failover after a graceful stop."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.support.stack import LiveClient, Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
-# These paths follow Patroni's layout, so that Zooscope recognizes the election.
+# These paths mimic the znodes that Patroni creates, so that Zooscope recognizes the election.
 CLUSTER = "/failover/db"
 LOCK = f"{CLUSTER}/leader"
 TIMEOUT_SECONDS = 6
@@ -53,13 +53,14 @@ async def test_crash_and_graceful_stop_are_distinguished(ensemble: RunningEnsemb
                     for row in page.values.get("sessions", {}).get("sessions", {}).values()
                 ),
             )
-            await asyncio.sleep(1.5)  # Wait for one more round of probes, so that they observe the session as leader.
+            # Give the bridge time to poll the servers once more while this session owns the leader znode.
+            await asyncio.sleep(1.5)
             if crash:
                 leader.kill()
         await page.until("the leader znode is deleted", lambda: get_last_term().get("leader") == "")
         await asyncio.to_thread(successor.create, LOCK, b"pg2", ephemeral=True)
         await page.until(
-            "the reason is known",
+            "the reason for the failover is known",
             lambda: get_last_term().get("leader") == "pg2" and get_last_term()["failover"]["reason"] != "unknown",
         )
         timing = dict(get_last_term()["failover"])

@@ -1,4 +1,7 @@
-"""A static ensemble on one host, whose configuration does not reveal which server uses which client port."""
+"""Test server discovery for a statically configured ensemble on one host.
+
+The ensemble's configuration does not reveal which server uses which client port.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
 
 class StaticEnsemble(RunningEnsemble):
-    """An ensemble with ``clientPort`` in each zoo.cfg instead of in ``server.N``, and the default command whitelist."""
+    """An ensemble that sets client ports with ``clientPort``, not ``server.N``, and uses the default 4lw whitelist."""
 
     def launch(self, server: str) -> None:
         file = self.home(server) / "zoo.cfg"
@@ -31,7 +34,7 @@ class StaticEnsemble(RunningEnsemble):
 
 @pytest.fixture
 def static(tmp_path: Path) -> Iterator[StaticEnsemble]:
-    # Followers must tolerate a suspended leader for longer than the alert takes to fire.
+    # Raise syncLimit so that the alert fires before the followers give up on the suspended leader.
     ensemble = StaticEnsemble(tmp_path, 3, syncLimit="12")
     try:
         ensemble.start()

@@ -1,4 +1,4 @@
-"""The summary text for a real ensemble with real node processes."""
+"""Test the text of the event summary, using a real ensemble and real lab nodes (client processes)."""
 
 from __future__ import annotations
 
@@ -100,7 +100,7 @@ class ObservedCluster:
 
 @pytest.fixture
 async def observed(ensemble: RunningEnsemble, nodes: Nodes) -> AsyncIterator[ObservedCluster]:
-    # Start the nodes first, so that a slow one is still part of the initial state.
+    # Start the nodes before observing the cluster, so that even a node that starts slowly is in the initial state.
     await asyncio.to_thread(nodes.start_in_order, 4)
     async with observe(ensemble, nodes) as observed:
         yield observed
@@ -171,15 +171,19 @@ async def test_kill_pause_and_stop_are_summarized(observed: ObservedCluster) -> 
         r"\(4\)\. node-2 still leads /election\."
     )
     observed.send_signal("node-2", "pause", signal.SIGSTOP)
-    zombie = r"node-2 was paused \(1\), its session expired \d\.\d s later \(2\), "
-    await observed.wait_for_headline(zombie + r"node-4's watch fired \(3\), and it leads /election \(4\)\.")
+    paused_and_expired = r"node-2 was paused \(1\), its session expired \d\.\d s later \(2\), "
+    await observed.wait_for_headline(paused_and_expired + r"node-4's watch fired \(3\), and it leads /election \(4\)\.")
     observed.send_signal("node-2", "resume", signal.SIGCONT)
-    await observed.wait_for_headline(zombie + r"node-4 leads /election \(3\), and node-2 was resumed .* later \(4\)\.")
+    await observed.wait_for_headline(
+        paused_and_expired + r"node-4 leads /election \(3\), and node-2 was resumed .* later \(4\)\."
+    )
     assert len(observed.summary) == 5, observed.summary
 
 
 @pytest.mark.thorough
-async def test_leader_and_successor_killed_together_are_never_named_as_leader(observed: ObservedCluster) -> None:
+async def test_summary_names_the_surviving_leader_when_leader_and_successor_are_killed(
+    observed: ObservedCluster,
+) -> None:
     await observed.wait_for_headline(r"node-1 leads .* is led by server .*")
     # The order in which the sessions expire depends on each node's last heartbeat.
     observed.send_signal("node-1", "kill", signal.SIGKILL)

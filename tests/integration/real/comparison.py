@@ -1,4 +1,4 @@
-"""Compare Zooscope's view of an application with the application's own."""
+"""Helpers that compare what Zooscope shows about an application with what the application itself reports."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from tests.support.stack import LiveClient, Stack
 
 
 class ApplicationState(NamedTuple):
+    # The kind of application that Zooscope recognizes from the znodes, such as "ClickHouse".
     layout: str
     name: str
     # The leader's member name, or '' if there is no leader.
@@ -24,11 +25,15 @@ class ApplicationState(NamedTuple):
 
 
 def get_shown_state(page: LiveClient, path: str, name_session: Callable[[str], str]) -> ApplicationState | None:
-    """Return Zooscope's view of the application. ``name_session`` names the members that have no label."""
+    """Return the state that Zooscope shows for the application at ``path``.
+
+    If a member has no label, ``name_session`` is called with the member's session ID to get a name.
+    """
     group = page.values.get("groups", {}).get("groups", {}).get(path)
     if group is None:
         return None
-    name = group["name"].rpartition("/")[2]  # A generic name such as 'lock' is prefixed with its parent's.
+    # Zooscope prefixes a generic name, such as 'lock', with the name of the parent znode. Remove that prefix.
+    name = group["name"].rpartition("/")[2]
     names = {member["session"]: member.get("label") or name_session(member["session"]) for member in group["members"]}
     return ApplicationState(
         group["layout"], name, names.get(group.get("leader_session"), ""), frozenset(names.values())
@@ -41,19 +46,22 @@ async def wait_for_agreement(
     fetch_state: Callable[[], ApplicationState | None],
     name_session: Callable[[str], str] = str,
 ) -> ApplicationState:
-    """Wait until Zooscope matches ``fetch_state``, which returns None until the application is ready."""
+    """Wait until Zooscope shows the state that ``fetch_state`` returns.
+
+    ``fetch_state`` must return None while the application is not ready.
+    """
     deadline = time.monotonic() + 90 * TIMEOUT_SCALE
     while True:
         actual = await asyncio.to_thread(fetch_state)
         shown = get_shown_state(page, path, name_session)
         if actual is not None and shown == actual:
             return actual
-        assert time.monotonic() < deadline, f"The application reports {actual}, Zooscope {shown}."
+        assert time.monotonic() < deadline, f"The application reports {actual}, but Zooscope shows {shown}."
         await asyncio.sleep(0.2)
 
 
 def read_table(stack: Stack, path: str, table: str) -> list[dict[str, Any]]:
-    """Return the rows of one of an application's tables from the REST API."""
+    """Fetch the rows of ``table`` for the application at ``path`` from Zooscope's REST API."""
     url = f"{stack.origin}/api/applications/table?{urlencode({'path': path, 'table': table})}"
     with urlopen(Request(url, headers={"Cookie": stack.cookie}), timeout=30 * TIMEOUT_SCALE) as response:
         rows: list[dict[str, Any]] = json.load(response)["rows"]
@@ -61,24 +69,24 @@ def read_table(stack: Stack, path: str, table: str) -> list[dict[str, Any]]:
 
 
 async def wait_for_equal_rows(fetch_actual: Callable[[], object], fetch_shown: Callable[[], object]) -> None:
-    """Wait until a table matches what the application reports."""
+    """Wait until the rows that Zooscope shows equal the rows that the application reports."""
     deadline = time.monotonic() + 60 * TIMEOUT_SCALE
     while True:
         actual = await asyncio.to_thread(fetch_actual)
         shown = await asyncio.to_thread(fetch_shown)
         if actual and shown == actual:
             return
-        assert time.monotonic() < deadline, f"The application reports {actual}, Zooscope {shown}."
+        assert time.monotonic() < deadline, f"The application reports {actual}, but Zooscope shows {shown}."
         await asyncio.sleep(0.5)
 
 
 async def wait_for_message(page: LiveClient, path: str, pattern: str) -> None:
-    """Wait until the application's status message matches."""
+    """Wait until the application's status message matches ``pattern``."""
     await _wait_for_match(page, pattern, lambda: [page.values["groups"]["groups"][path]["message"]])
 
 
 async def wait_for_summary(page: LiveClient, pattern: str) -> None:
-    """Wait until a summary entry matches."""
+    """Wait until an entry of the ``summary`` topic matches ``pattern``."""
 
     def entries() -> list[str]:
         summary = page.values["summary"]

@@ -1,4 +1,4 @@
-"""Start an application's processes, and kill them together with their children."""
+"""Start third-party programs for integration tests, and kill each program together with its child processes."""
 
 from __future__ import annotations
 
@@ -37,10 +37,10 @@ def find_package(name: str) -> Path:
 class Programs:
     """Run each program in its own directory, and kill all of them on exit.
 
-    The working directory identifies a program's children, which may have left its process group.
+    Child processes are identified by their working directory, because they may have left the program's process group.
 
     Args:
-        user: The user to run the programs as. Defaults to the current one.
+        user: The user to run the programs as. Defaults to the current user.
     """
 
     def __init__(self, user: str | None = None) -> None:
@@ -80,8 +80,11 @@ class Programs:
         wait_for(f"{name} has exited", lambda: self._processes[name].poll() is not None)
 
     def find_session_owner(self, session: str, ensemble: RunningEnsemble) -> str:
-        """Return the program that owns a session, or ''. The result is cached, so it outlives the session."""
-        # Servers list the port that each session comes from.
+        """Return the name of the program that owns a session, or '' if the owner is unknown.
+
+        The name is cached, so it remains available after the session has ended.
+        """
+        # The output of "cons" includes the source port of each session. Find the process that uses that port.
         match = re.search(rf"^ /[\d.]+:(\d+)\[.*\bsid={session}\b", ensemble.four_letter_word("cons"), re.MULTILINE)
         if match and session not in self._session_owners:
             for process in _processes_in(self.directory):
@@ -109,7 +112,7 @@ class Programs:
 
 def _processes_in(directory: Path) -> Iterator[psutil.Process]:
     for process in psutil.process_iter(["cwd", "status"]):
-        cwd = process.info["cwd"]  # None for the processes of other users.
+        cwd = process.info["cwd"]  # This is None if access to the process is denied.
         if cwd and Path(cwd).is_relative_to(directory) and process.info["status"] != psutil.STATUS_ZOMBIE:
             yield process
 

@@ -1,4 +1,4 @@
-"""Compare Zooscope's view with ClickHouse's own, before and after one of two servers is killed."""
+"""Test that Zooscope agrees with ClickHouse about its replicas, before and after a ClickHouse server is killed."""
 
 from __future__ import annotations
 
@@ -84,7 +84,10 @@ class ClickHouse:
         self.programs.kill(name)
 
     def fetch_state(self, active: int) -> ApplicationState | None:
-        """Return the state from ``system.replicas``, or None unless each table has ``active`` active replicas."""
+        """Return the state that ``system.replicas`` reports.
+
+        Return None if the number of active replicas of any table differs from ``active``.
+        """
         names = set()
         counts = set()
         for server in self._ports:
@@ -95,7 +98,7 @@ class ClickHouse:
         return ApplicationState("ClickHouse", "clickhouse", "", frozenset(names)) if counts == {active} else None
 
     def fill_queue(self, writer: str, paused: str, count: int) -> None:
-        """Insert parts that the server ``paused`` queues but does not fetch."""
+        """Stop fetches on the server ``paused``, and fill its replication queue by inserting rows on ``writer``."""
         self._query(paused, "SYSTEM STOP FETCHES")
         self.insert(writer, "hits", count)
 
@@ -105,7 +108,7 @@ class ClickHouse:
             self._query(server, f"INSERT INTO {table} VALUES ('2020-{month:02}-01', 1)")
 
     def fetch_rows(self, columns: str) -> set[tuple[str, ...]]:
-        """Return the table's path and ``columns`` from ``system.replicas`` of all running servers."""
+        """Query ``system.replicas`` on every running server. Each row has ``zookeeper_path`` and then ``columns``."""
         query = f"SELECT zookeeper_path, {columns} FROM system.replicas"
         return {tuple(row.split("\t")) for server in self._ports for row in self._query(server, query).splitlines()}
 
@@ -121,7 +124,10 @@ class ClickHouse:
 
 
 async def wait_for_tables(stack: Stack, clickhouse: ClickHouse) -> None:
-    """Compare both tables with ``system.replicas``, in which a server lists only its own replicas."""
+    """Wait until Zooscope's "replicas" and "shards" tables match ClickHouse's ``system.replicas``.
+
+    Inactive replicas are ignored, because each running server lists only its own replicas.
+    """
 
     def get_shown_rows(table: str, *columns: str) -> set[tuple[str, ...]]:
         return {
@@ -146,7 +152,9 @@ def clickhouse(ensemble: RunningEnsemble) -> Iterator[ClickHouse]:
         yield ClickHouse(programs, ensemble.hosts)
 
 
-async def test_clickhouse(stack: Stack, clickhouse: ClickHouse) -> None:
+async def test_replica_status_matches_clickhouse_before_and_after_a_server_is_killed(
+    stack: Stack, clickhouse: ClickHouse
+) -> None:
     for name in ("ch-1", "ch-2"):
         await asyncio.to_thread(clickhouse.start, name)
     async with LiveClient(stack, "groups", "summary") as page:

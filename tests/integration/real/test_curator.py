@@ -1,4 +1,4 @@
-"""Compare Zooscope's view of Curator's recipes with Curator's own, before and after the leader is killed."""
+"""Test that Zooscope and Curator agree on the state of Curator's recipes, before and after the leader is killed."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ from tests.support.findings import assert_no_critical_findings
 from tests.support.stack import LiveClient, Stack
 from tests.support.tracing import run_tracing
 
-# The expected layouts. GroupMember writes nothing that identifies the recipe.
+# Maps each recipe to the name under which Zooscope should report it. The name for GroupMember is empty, because that
+# recipe writes nothing that identifies it.
 RECIPES = {
     "latch": "Curator LeaderLatch",
     "selector": "Curator LeaderSelector or InterProcessMutex",
@@ -34,7 +35,7 @@ def programs() -> Iterator[Programs]:
 
 
 def read_state(programs: Programs, process_name: str, recipe: str, members: int) -> ApplicationState | None:
-    """Return the recipe's last logged state, or None unless it has the expected number of members."""
+    """Return the last state that a process logged for ``recipe``, or None if the member count is not ``members``."""
     lines = [line.split() for line in programs.log(process_name).splitlines(keepends=True) if line.endswith("\n")]
     last = next((line for line in reversed(lines) if line[:1] == [recipe]), None)
     if last is None or len(last) != members + 2:
@@ -50,7 +51,7 @@ def start(programs: Programs, name: str, hosts: str) -> None:
     programs.start(name, *arguments)
 
 
-def test_curator_recipes_are_not_flagged_by_tracing(
+def test_request_tracing_reports_no_misuse_in_curator_recipes(
     ensemble: RunningEnsemble, programs: Programs, tmp_path: Path
 ) -> None:
     with run_tracing(tmp_path, ensemble.hosts) as tracing:
@@ -69,7 +70,9 @@ def test_curator_recipes_are_not_flagged_by_tracing(
         assert not [verdict for verdict in verdicts if verdict.startswith("wrong")]
 
 
-async def test_curator(stack: Stack, ensemble: RunningEnsemble, programs: Programs) -> None:
+async def test_reported_state_matches_curator_before_and_after_failover(
+    stack: Stack, ensemble: RunningEnsemble, programs: Programs
+) -> None:
     for name in ("ann", "bob"):
         start(programs, name, ensemble.hosts)
     async with LiveClient(stack, "groups") as page:

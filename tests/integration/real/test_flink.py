@@ -1,4 +1,4 @@
-"""Compare Zooscope's view with Flink's own, before and after the leading JobManager is killed."""
+"""Test that Zooscope and Flink agree on the leader and members, before and after the leading JobManager is killed."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class Flink:
         self.programs.kill(name)
 
     def find_leader(self) -> str:
-        """Return the JobManager that logged its election, or '' if there is none."""
+        """Return the name of the running JobManager that has logged its election, or '' unless exactly one has."""
         granted = [name for name in self._addresses if "was granted leadership" in self.programs.log(name)]
         return granted[0] if len(granted) == 1 else ""
 
@@ -65,7 +65,10 @@ class Flink:
         return ApplicationState("Flink", "shop", leader, frozenset(self._addresses.values())) if leader else None
 
     def name_session(self, session: str) -> str:
-        """Name a session by its process, because only the leader writes its address to ZooKeeper."""
+        """Return the address of the JobManager that owns a session, or '' if the owner is unknown.
+
+        The address is looked up through the owning process, because only the leader writes its address to ZooKeeper.
+        """
         return self._addresses.get(self.programs.find_session_owner(session, self._ensemble), "")
 
 
@@ -75,7 +78,7 @@ def flink(ensemble: RunningEnsemble) -> Iterator[Flink]:
         yield Flink(programs, ensemble)
 
 
-async def test_flink(stack: Stack, flink: Flink) -> None:
+async def test_reported_state_matches_flink_before_and_after_failover(stack: Stack, flink: Flink) -> None:
     for name in ("jobmanager-1", "jobmanager-2"):
         flink.start(name)
     async with LiveClient(stack, "groups", "summary") as page:

@@ -1,4 +1,7 @@
-"""Compare Zooscope's view of kazoo's recipes with kazoo's own, before and after the leader closes its session."""
+"""Test that Zooscope and kazoo report the same members and leaders for kazoo's recipes.
+
+The comparison is repeated after the election's leader closes its session.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,8 @@ from tests.support.findings import assert_no_critical_findings
 from tests.support.stack import LiveClient, Stack
 
 NAMES = ("ann", "bob")
-# The expected layouts. Election and Lock use the same znode names.
+# The name that Zooscope should report for each recipe. Election and Lock use the same znode names, so Zooscope cannot
+# tell them apart.
 RECIPES = {
     "party": "kazoo Party",
     "readers": "kazoo Lock or Election",
@@ -35,7 +39,7 @@ def clients(ensemble: RunningEnsemble) -> Iterator[dict[str, KazooClient]]:
 
 
 def join_recipes(client: KazooClient, name: str) -> None:
-    """Join each recipe. Those that block run in threads."""
+    """Join each recipe. Blocking calls run in background threads."""
 
     def wait(*blocking: Callable[[], object]) -> None:
         with contextlib.suppress(KazooException):  # Raised when the test stops the client.
@@ -56,7 +60,7 @@ def join_recipes(client: KazooClient, name: str) -> None:
 
 
 def fetch_state(client: KazooClient, recipe: str, members: int) -> ApplicationState | None:
-    """Return kazoo's view of a recipe, or None unless it has the expected number of members."""
+    """Return kazoo's view of a recipe. Return None if the number of members differs from ``members``."""
     path = f"/kazoo/{recipe}"
     list_members = {
         "party": lambda: client.Party(path),
@@ -68,7 +72,9 @@ def fetch_state(client: KazooClient, recipe: str, members: int) -> ApplicationSt
     return ApplicationState(RECIPES[recipe], recipe, leader, frozenset(names)) if len(names) == members else None
 
 
-async def test_kazoo(stack: Stack, clients: dict[str, KazooClient]) -> None:
+async def test_zooscope_and_kazoo_report_the_same_members_and_leaders(
+    stack: Stack, clients: dict[str, KazooClient]
+) -> None:
     for name, client in clients.items():
         await asyncio.to_thread(join_recipes, client, name)
     async with LiveClient(stack, "groups", "summary") as page:
@@ -78,7 +84,9 @@ async def test_kazoo(stack: Stack, clients: dict[str, KazooClient]) -> None:
             )
         groups = page.values["groups"]["groups"]
         for path in ("/kazoo/barrier", "/kazoo/queue/taken"):
-            assert not groups[path]["layout"] and not groups[path].get("leader"), "this recipe has no leader"
+            assert not groups[path]["layout"] and not groups[path].get("leader"), (
+                f"{path} must have no layout or leader"
+            )
         await assert_no_critical_findings(stack)
         (other,) = clients.keys() - {election.leader}
         await asyncio.to_thread(clients[election.leader].stop)

@@ -1,4 +1,4 @@
-"""Compare Zooscope's view with Patroni's own, before and after the primary of three members is killed."""
+"""Test that Zooscope and ``patronictl`` agree on a three-member Patroni cluster, before and after a failover."""
 
 from __future__ import annotations
 
@@ -76,7 +76,10 @@ class Patroni:
         return subprocess.run(arguments, capture_output=True, text=True, timeout=60, check=True).stdout
 
     def fetch_state(self, members: int) -> ApplicationState | None:
-        """Return the state from ``patronictl list``, or None until all expected members are running with a leader."""
+        """Return the state that ``patronictl list`` reports.
+
+        Return None unless the cluster has a leader and exactly ``members`` members, all of which are running.
+        """
         rows = json.loads(self.control("list", "--format", "json"))
         leader = next((row["Member"] for row in rows if row["Role"] == "Leader"), None)
         if leader is None or len(rows) != members or any(row["State"] not in ("running", "streaming") for row in rows):
@@ -84,13 +87,16 @@ class Patroni:
         return ApplicationState("Patroni", rows[0]["Cluster"], leader, frozenset(row["Member"] for row in rows))
 
     def fetch_rows(self) -> set[tuple[object, ...]]:
-        """Return the columns of ``patronictl list``."""
+        """Return the rows that ``patronictl list`` prints."""
         columns = ("Member", "Role", "State", "Host", "TL", "Lag in MB")
         return {tuple(map(row.get, columns)) for row in json.loads(self.control("list", "--format", "json"))}
 
 
 def get_shown_rows(stack: Stack) -> set[tuple[object, ...]]:
-    """Return the table in the form of ``patronictl list``, which omits missing members."""
+    """Return Zooscope's member table in the format of `Patroni.fetch_rows`.
+
+    Missing members are left out, because ``patronictl list`` does not show them.
+    """
     return {
         (
             cells["member"],
@@ -108,7 +114,7 @@ def patroni(ensemble: RunningEnsemble) -> Iterator[Patroni]:
         yield Patroni(programs, ensemble.hosts)
 
 
-async def test_patroni(stack: Stack, patroni: Patroni) -> None:
+async def test_zooscope_agrees_with_patronictl(stack: Stack, patroni: Patroni) -> None:
     for name in ("pg1", "pg2", "pg3"):
         patroni.start(name)
     async with LiveClient(stack, "groups", "summary") as page:

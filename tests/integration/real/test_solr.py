@@ -1,4 +1,4 @@
-"""SolrCloud: two nodes that stop, start and crash, compared with CLUSTERSTATUS and OVERSEERSTATUS."""
+"""Compare Zooscope's view of SolrCloud with CLUSTERSTATUS and OVERSEERSTATUS as Solr nodes stop, start and crash."""
 
 from __future__ import annotations
 
@@ -47,7 +47,10 @@ class Solr:
             pytest.fail("Solr is not installed. Install micromamba, or set SOLR_TIP to its directory.", pytrace=False)
 
     def start(self, node: str) -> None:
-        """Start Jetty directly: bin/solr leaves the working directory, by which `Programs` finds its processes."""
+        """Start a Solr node by running Jetty directly.
+
+        `Programs` identifies its processes by their working directory, and bin/solr would change that directory.
+        """
         home = self.programs.home(node.replace(":", "-"))
         server_dir = self._install_dir / "server"
         properties = {
@@ -84,7 +87,7 @@ class Solr:
         _request(min(self.running), "CREATE", name=name, numShards=2, **parameters)
 
     def fetch_status(self) -> Status | None:
-        """Return Solr's own view, or None until it has noticed which nodes are running."""
+        """Return the status that Solr reports, or None if its list of live nodes is not up to date yet."""
         try:
             cluster = _request(min(self.running), "CLUSTERSTATUS")["cluster"]
             live_nodes = frozenset(node.removesuffix("_solr") for node in cluster["live_nodes"])

@@ -1,4 +1,4 @@
-"""Directory uploads and downloads, compared with ``solr zk upconfig`` and ``downconfig``."""
+"""Test that uploading and downloading a directory give the same results as ``solr zk upconfig`` and ``downconfig``."""
 
 from __future__ import annotations
 

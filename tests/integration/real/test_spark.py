@@ -51,7 +51,10 @@ class Spark:
         return f"127.0.0.1:{port}"
 
     def fetch_state(self, masters: int) -> ApplicationState | None:
-        """Return the masters' own view, or None until the expected number respond and the leader has two workers."""
+        """Return the state that the Spark masters report.
+
+        Return None unless exactly ``masters`` masters respond and the leading master has two live workers.
+        """
         statuses = {name: status for name in self._masters if (status := self._fetch_status(name))}
         leaders = [
             name for name, status in statuses.items() if status["status"] == "ALIVE" and status["aliveworkers"] == 2
@@ -61,7 +64,7 @@ class Spark:
         return ApplicationState("Spark", "spark", leaders[0], frozenset(statuses))
 
     def name_session(self, session: str) -> str:
-        """Name a session by its process, because masters do not write their names to ZooKeeper."""
+        """Return the name of the process that owns a session. Masters do not write their names to ZooKeeper."""
         return self.programs.find_session_owner(session, self._ensemble)
 
     def _fetch_status(self, name: str) -> dict[str, Any]:
@@ -78,7 +81,7 @@ def spark(ensemble: RunningEnsemble) -> Iterator[Spark]:
         yield Spark(programs, ensemble)
 
 
-async def test_spark(stack: Stack, spark: Spark) -> None:
+async def test_shown_state_matches_spark_before_and_after_failover(stack: Stack, spark: Spark) -> None:
     for name in ("master-1", "master-2"):
         spark.start_master(name)
     for name in ("worker-1", "worker-2"):

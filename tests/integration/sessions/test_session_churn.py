@@ -1,4 +1,4 @@
-"""Short-lived sessions on real servers are counted, both from the servers' counters and from their transactions."""
+"""Test that Zooscope counts short-lived sessions, using either the servers' mntr counters or their transactions."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def open_and_close_sessions(hosts: str, count: int) -> None:
             pass
 
 
-async def test_counters_count_sessions_but_not_probes(ensemble: RunningEnsemble) -> None:
+async def test_mntr_session_counters_exclude_request_size_probes(ensemble: RunningEnsemble) -> None:
     (leader,) = [member for member in ensemble.plan.members if member.id == ensemble.leader()]
 
     async def read_counters() -> tuple[int, int]:
@@ -65,6 +65,6 @@ async def test_sessions_topic_shows_churn(
                 value: dict[str, Any] = live_client.values.get("sessions", {}).get("churn", {})
                 return value
 
-            await live_client.until("a source is available", churn)
+            await live_client.until("session churn is being reported", churn)
             await asyncio.to_thread(open_and_close_sessions, ensemble.hosts, SESSION_COUNT)
             await live_client.until("every session is counted", lambda: churn().get("ended") == SESSION_COUNT)

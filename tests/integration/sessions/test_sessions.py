@@ -1,4 +1,4 @@
-"""Listing sessions, expiring them and listing watches, on real servers."""
+"""Test listing sessions, expiring sessions and listing watches against real servers."""
 
 from __future__ import annotations
 
@@ -30,7 +30,8 @@ from zkbridge.zookeeper.watches import WatchReader
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(90 * TIMEOUT_SCALE)]
 
-MAX_CLOSE_LATENCY_MS = 1_000  # From the close request until the session's ephemeral znodes are deleted.
+# The longest acceptable time between the request to close a session and the deletion of its ephemeral znodes.
+MAX_CLOSE_LATENCY_MS = 1_000
 
 
 def clock() -> float:
@@ -38,7 +39,7 @@ def clock() -> float:
 
 
 class RecordingClient:
-    """A kazoo client for one server that records its state changes."""
+    """A kazoo client that connects to one specific server and records the changes of its connection state."""
 
     def __init__(self, ensemble: RunningEnsemble, server: str) -> None:
         self.state_changes: list[tuple[float, str]] = []
@@ -75,7 +76,7 @@ async def close_session_via(ensemble: RunningEnsemble, session: int, server: str
     return await close_other_session(session, member.host, member.port, 6_000, clock, AsyncMock())
 
 
-def test_computed_session_password_matches_the_servers(ensemble: RunningEnsemble) -> None:
+def test_computed_session_password_matches_the_one_issued_by_the_server(ensemble: RunningEnsemble) -> None:
     with clients(ensemble, "1", "2", "3") as session_clients:
         for client in session_clients:
             assert compute_session_password(client.session) == client.kazoo.client_id[1]
@@ -103,7 +104,7 @@ async def test_close_via_another_server_ends_only_the_target_session(ensemble: R
         wait_for("the target client has a new session", lambda: target.states()[-2:] == ["LOST", "CONNECTED"])
         assert target.states() == ["CONNECTED", "SUSPENDED", "LOST", "CONNECTED"]
         assert target.session != session
-        assert "LOST" not in (*neighbor.states(), *other.states()), "no other session ends"
+        assert "LOST" not in (*neighbor.states(), *other.states()), "the other sessions must stay open"
         assert neighbor.kazoo.exists("/beside") and other.kazoo.exists("/other")
         with pytest.raises(NoSuchSessionError, match="already ended"):
             await close_session_via(ensemble, session, "2")
@@ -111,7 +112,7 @@ async def test_close_via_another_server_ends_only_the_target_session(ensemble: R
 
 async def test_closing_an_unknown_session_has_no_effect(ensemble: RunningEnsemble) -> None:
     with clients(ensemble, "1") as (target,):
-        # These are far from any ID that the server will assign soon.
+        # These session IDs are far from any ID that a server will assign during the test.
         for session in (target.session + (1 << 30), target.session ^ (1 << 60), 0, -1):
             with pytest.raises(NoSuchSessionError):
                 await close_session_via(ensemble, session, "2")
@@ -142,7 +143,7 @@ async def test_watch_reader_polls_all_servers_and_shares_the_result(ensemble: Ru
         target.kazoo.exists("/nope", watch=print)
         target.kazoo.get_children("/a", watch=print)
         while any(server.watchers is None for server in (await reader.get_listing()).servers):
-            # The first request to a new AdminServer is slow.
+            # The first request to a new AdminServer can time out. Retry with a new reader, which has no cached result.
             reader = WatchReader(lambda: ensemble.plan.members, clock)
         first, second = await asyncio.gather(reader.get_listing(), reader.get_listing())
         assert first is second and first is await reader.get_listing()
@@ -190,7 +191,7 @@ async def test_diagram_shows_watches_of_external_clients_after_a_watch_query(mak
             await live_client.until("the first candidate leads", lambda: diagram().get("leader") == first)
 
 
-async def test_connections_are_listed_with_cons_without_an_admin_server(ensemble: RunningEnsemble) -> None:
+async def test_connection_list_falls_back_to_cons_if_there_is_no_admin_server(ensemble: RunningEnsemble) -> None:
     members_without_admin_port = tuple(Member(member.id, member.host, member.port) for member in ensemble.plan.members)
     server_probes = ServerProbes(lambda: members_without_admin_port, clock)
     try:
@@ -243,7 +244,7 @@ async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
         own = live_client.values["status"]["session"]
         assert live_client.values["sessions"]["sessions"][own]["own"]
 
-        # The bridge may not have seen the others' znodes yet.
+        # The bridge may not have seen the znodes of the other two sessions yet.
         await live_client.until(
             "all ephemeral znodes are listed", lambda: live_client.values["sessions"].get("ephemerals") == 3
         )

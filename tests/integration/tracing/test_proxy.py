@@ -1,4 +1,4 @@
-"""The tracing proxy reports each election mistake, and never flags a correct client."""
+"""Test that the tracing proxy detects mistakes in a client's leader election code, and never flags a correct client."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ Join = Callable[..., Student]
 
 
 @pytest.mark.thorough
-def test_watch_chain_stays_correct_through_failovers(tracing: TracingApi, join: Join) -> None:
+def test_clients_that_watch_their_predecessor_are_not_flagged_during_failovers(tracing: TracingApi, join: Join) -> None:
     candidates = [join(students.chain) for _ in range(3)]
     tracing.wait_for_verdict(candidates[0], "right", "leads")
     tracing.wait_for_verdict(candidates[2], "right", f"Watches its predecessor, {candidates[1].candidate}")
@@ -61,7 +61,7 @@ def test_watch_chain_stays_correct_through_failovers(tracing: TracingApi, join: 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("behavior", [students.set_child_watch_on_predecessor, students.also_watch_leader])
-def test_alternative_ways_to_watch_the_predecessor_are_correct(
+def test_alternative_ways_to_watch_the_predecessor_are_accepted(
     tracing: TracingApi, join: Join, behavior: Callable[[Student], None]
 ) -> None:
     leader = join(students.chain)
@@ -71,7 +71,7 @@ def test_alternative_ways_to_watch_the_predecessor_are_correct(
     leader.close()
     tracing.wait_for_verdict(middle, "right", "leads")
     last.client.exists("/elsewhere")
-    time.sleep(SETTLE_MS / 1000)  # A mistake would be reported after this time.
+    time.sleep(SETTLE_MS / 1000)  # Wait long enough for any mistake to be reported.
     last.client.exists("/elsewhere")
     tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.candidate}")
     middle.close()
@@ -80,7 +80,7 @@ def test_alternative_ways_to_watch_the_predecessor_are_correct(
 
 @pytest.mark.thorough
 def test_unusual_but_correct_clients_are_not_flagged(tracing: TracingApi, ensemble: RunningEnsemble) -> None:
-    """Each client is second in its own election."""
+    """Each client under test joins a separate election, in which it is second in line."""
     behaviors = [students.delay_listing, students.poll_then_watch, students.own_several_candidates]
     with ExitStack() as exit_stack:
         elections = [
@@ -146,7 +146,7 @@ def test_mistake_is_reported(tracing: TracingApi, join: Join, mistake: Callable[
 
 
 @pytest.mark.thorough
-def test_taking_over_without_listing_is_reported(tracing: TracingApi, join: Join) -> None:
+def test_taking_over_without_listing_the_candidates_is_reported(tracing: TracingApi, join: Join) -> None:
     leader = join(students.chain)
     middle = join(students.chain)
     last = join(students.assume_leadership)
@@ -159,7 +159,7 @@ def test_taking_over_without_listing_is_reported(tracing: TracingApi, join: Join
 
 @pytest.mark.thorough
 def test_stale_candidate_is_reported(tracing: TracingApi, join: Join) -> None:
-    """The stale znode is left by a reconnection in the first case, and by a crash in the second."""
+    """The first client leaves a stale znode behind when it reconnects. The second leaves one when it crashes."""
     student = join(students.duplicate_candidate)
     tracing.wait_for_verdict(student, "wrong", "restarted, and left its stale znode")
     command = [sys.executable, "-m", "tests.support.students", "chain", tracing.address, PATH, "ann"]

@@ -1,4 +1,4 @@
-"""WebSocket origins that `serve` accepts: directly, through a tunnel, and behind a proxy."""
+"""Test which WebSocket origins ``zooscope serve`` accepts for direct, tunneled and proxied connections."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests for failover between two bridges of one cluster, which web processes reach over TLS."""
+"""Test failover between two bridges that serve the same cluster. The web processes connect to them over TLS."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ async def test_browser_fails_over_when_bridge_is_killed(stack: TwoBridges) -> No
 
 
 @pytest.mark.thorough
-async def test_quotas_viewer_count_and_sign_out_span_web_processes(stack: TwoBridges) -> None:
+async def test_web_processes_share_quotas_viewer_counts_and_sign_outs(stack: TwoBridges) -> None:
     """Quotas, viewer counts and sign-outs take effect on all web processes within 2 s.
 
     A web process that starts after a failover connects to the same bridge as the others.
@@ -107,7 +107,7 @@ async def test_redis_updates_follow_the_active_bridge(
 
 
 async def assert_failover(stack: TwoBridges, browser: LiveClient, name: str) -> None:
-    """Kill the active bridge ``name``, and assert that the browser switches within 2 s without seeing an outage."""
+    """Kill the active bridge ``name``. Assert that the other bridge takes over within 2 s with no visible outage."""
     run = browser.frames_of_type("hello")[-1]["run"]
     snapshot_count = len(browser.frames_of_type("snapshot"))
     stack.process(name).kill()

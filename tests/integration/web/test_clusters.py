@@ -1,4 +1,4 @@
-"""Tests for `serve` with several clusters: each has its own bridge, and no secret leaks."""
+"""Test ``zooscope serve`` with several clusters. Each cluster must get its own bridge, and secrets must not leak."""
 
 from __future__ import annotations
 
@@ -78,7 +78,10 @@ def serve(shared_ensemble: RunningEnsemble, tmp_path: Path) -> Iterator[Command]
 
 
 def collect_visible_text(serve: Command, viewer: Viewer) -> dict[str, str]:
-    """Return the terminal output, responses, run files and process command lines, keyed by source."""
+    """Return all text into which a secret could leak, keyed by its source.
+
+    This includes the terminal output, the responses, the files in the run directory and all process command lines.
+    """
     texts = {"the terminal": serve.output, "responses and frames": viewer.received_text}
     for file in serve.path.rglob("*"):
         if file.is_file():

@@ -1,4 +1,4 @@
-"""Run the shell examples of README.md and docs/reference/curl.md in order and compare their output."""
+"""Test that the shell examples in README.md and docs/reference/curl.md print the documented output."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ _BLOCK_PATTERN = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", r
 
 
 def parse_examples(document: str) -> list[tuple[str, str]]:
-    """Return each example's commands and expected output, in which `…` matches anything."""
+    """Return the commands and the expected output of each example. In the output, `…` matches any text."""
     return _BLOCK_PATTERN.findall(document)  # type: ignore[no-any-return]
 
 
@@ -62,7 +62,7 @@ REFERENCE_EXAMPLES = parse_examples((ROOT / "docs/reference/curl.md").read_text(
 
 
 class Shell:
-    """A bash session in ``home``, with a wrapper around curl that records its arguments."""
+    """A bash session in the directory ``home`` that records the arguments of every curl invocation."""
 
     def __init__(self, home: Path, origin: str, token: str) -> None:
         self._home = home
@@ -147,7 +147,7 @@ def shell(stack: Stack, tmp_path: Path) -> Iterator[Shell]:
     yield shell
     shell.close()
     assert "Authorization" not in shell.arguments and token not in shell.arguments
-    assert "-H\n@/dev/fd/" in shell.arguments, "the wrapper did not record the arguments"
+    assert "-H\n@/dev/fd/" in shell.arguments, "the wrapper must record curl's arguments"
 
 
 def list_descendants(client: KazooClient, root: str = "/") -> list[str]:
@@ -159,7 +159,7 @@ def list_descendants(client: KazooClient, root: str = "/") -> list[str]:
 
 
 def test_examples_print_documented_output(stack: Stack, shell: Shell, ensemble: RunningEnsemble) -> None:
-    assert len(README_EXAMPLES) == 2 and len(REFERENCE_EXAMPLES) > 10, "the examples were not parsed"
+    assert len(README_EXAMPLES) == 2 and len(REFERENCE_EXAMPLES) > 10, "the examples must be found in the documents"
     with ensemble.client() as client, ensemble.client() as worker:
         for commands, documented_output in [*README_EXAMPLES, *REFERENCE_EXAMPLES]:
             if "/app/worker" in commands:

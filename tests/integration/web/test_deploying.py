@@ -88,7 +88,8 @@ def test_container_runs_with_only_its_volume_writable(work_dir: Path, ensemble: 
     def build_command(container: dict[str, Any], *arguments: str) -> tuple[list[str], dict[str, str]]:
         """Return a command and environment that run the container with only its volume writable.
 
-        It keeps the capability to read all files, because Python may be installed in root's home directory.
+        The process keeps CAP_DAC_READ_SEARCH, which lets it read any file, because Python may be installed in root's
+        home directory.
         """
         sandbox_script = f"mount --bind {volume} {volume} && mount -o remount,ro,bind / && cd / && exec setpriv "
         sandbox_script += (

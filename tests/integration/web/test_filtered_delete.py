@@ -1,4 +1,4 @@
-"""Test on real servers that the dry run of a filtered delete predicts both the deletion and a later restore."""
+"""Test on real servers that the dry run of a filtered delete predicts what will be deleted and what can be restored."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.support.stack import Stack
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 URL = "/api/jobs/delete-filtered"
-# Enough znodes to need several pages of the history and several delete batches.
+# This many znodes fill several pages of history results and several delete batches.
 ZNODE_COUNT = 600
 
 
@@ -40,7 +40,7 @@ def test_dry_run_predicts_delete_and_restore(ensemble: RunningEnsemble, learner:
         wait_for(
             "the mirror has the znodes", lambda: api.get("/api/subtree", path="/q").get("znodes") == ZNODE_COUNT + 4
         )
-        client.set_acls("/q/n-secret", BOB_ONLY_ACL)  # No watch event reports this.
+        client.set_acls("/q/n-secret", BOB_ONLY_ACL)  # Changing an ACL does not trigger a watch event.
 
         too_recent = api.wait_for_job(api.post(URL, {"path": "/q", "older_than_seconds": 3_600, "dry_run": True}))
         assert too_recent["report"]["counts"]["delete"] == 0

@@ -1,7 +1,8 @@
-"""Fuzz the API on a real ensemble, bridge and web process. Responses must match the schema, and nothing may crash.
+"""Fuzz the REST API against a real ensemble. Responses must match the schema, and no process may crash.
 
-`make fuzz SECONDS=600 SEED=7` runs longer. Add a regression test for each defect that it finds. It is safe to
-fuzz every route, because the stack has no lab and therefore cannot stop the ensemble's processes.
+For a longer run, use `make fuzz SECONDS=600 SEED=7`. Add a regression test for each defect that the fuzzer finds.
+
+Every route is safe to fuzz. Zooscope runs without the demo lab here, so the API cannot stop the ZooKeeper servers.
 """
 
 from __future__ import annotations
@@ -23,8 +24,8 @@ from tests.support.fuzzing import fuzz
 from tests.support.stack import Stack
 from zkbridge.protocol.calls import PERMISSIONS
 
-# The total fuzzing time. An admin's API token gets half of it, a viewer a third, and an admin's browser session the
-# rest. The default of 0 selects a short run, with only a few examples per route.
+# The total fuzzing time. Half of it is spent with an admin's API token, a third as a viewer, and the rest with an
+# admin's browser session. The default of 0 selects a short run with only a few examples per route.
 DURATION_SECONDS = int(os.environ.get("FUZZ_SECONDS", "") or 0)
 
 SEED = int(os.environ.get("FUZZ_SEED", "") or 7)
@@ -56,7 +57,7 @@ UNLIKELY_TO_SUCCEED = {
     "POST /api/health/unsilence",
     "POST /api/health/scan/cancel",
 }
-# These POST requests do not modify the cluster. Viewers can cancel their own diff jobs.
+# Viewers may send these POST requests, which do not modify the cluster. They may cancel only their own diff jobs.
 VIEWER_OPERATIONS = {
     "POST /api/decode",
     "POST /api/encode",
@@ -108,7 +109,10 @@ def fuzzed_ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Runnin
 
 @pytest.fixture
 def ensemble(fuzzed_ensemble: RunningEnsemble) -> RunningEnsemble:
-    """Replace the shared ensemble. The fuzzer changes the root's data and ACL, and their versions cannot be reset."""
+    """Use a dedicated ensemble instead of the shared one.
+
+    The fuzzer changes the data and the ACL of the root znode, and the root's version counters cannot be reset.
+    """
     fuzzed_ensemble.clear()
     return fuzzed_ensemble
 
@@ -138,7 +142,7 @@ def list_operations(admin: ApiClient) -> set[str]:
 
 
 def fuzz_with_api_token(stack: Stack, admin: ApiClient, work_dir: Path, all_operations: set[str]) -> None:
-    """Use a token that has every permission. Tokens can never manage other tokens."""
+    """Fuzz with a token that has every permission. Even such a token must not be able to manage tokens."""
     scopes = [argument for name in PERMISSIONS for argument in ("--scope", name)]
     token = stack.manage("users", "token", "operator", "--name", "fuzz", *scopes).strip()
     # A short run skips the ensemble routes, because they are slow and have their own tests.
@@ -159,14 +163,14 @@ def fuzz_with_api_token(stack: Stack, admin: ApiClient, work_dir: Path, all_oper
         all_operations if DURATION_SECONDS else all_operations - ensemble_operations
     )
     token_operations = {operation for operation in all_operations if "/api/tokens" in operation}
-    # In a short run, each operation must succeed at least once, unless it needs a lab, a history or unlikely input.
-    # A run with FUZZ_SECONDS is exempt, because its time may run out first.
+    # Each operation must succeed at least once, unless it needs the demo lab, recorded history or very specific input.
+    # This is not checked when FUZZ_SECONDS is set, because the time may run out before an operation has succeeded.
     for operation in all_operations - token_operations - UNLIKELY_TO_SUCCEED:
         if operation.split()[1].startswith((*LAB_ROUTES, *HISTORY_ROUTES)) or operation in ensemble_operations:
             continue
         assert DURATION_SECONDS or count_successes(responses, operation), f"{operation}: {responses}"
     for operation in token_operations:
-        assert not count_successes(responses, operation), f"an API token was allowed to call {operation}"
+        assert not count_successes(responses, operation), f"an API token must not be able to call {operation}"
 
 
 def fuzz_as_viewer(stack: Stack, admin: ApiClient, work_dir: Path, all_operations: set[str]) -> None:
@@ -175,12 +179,12 @@ def fuzz_as_viewer(stack: Stack, admin: ApiClient, work_dir: Path, all_operation
     assert get_called_operations(responses) == all_operations
     for operation in all_operations - VIEWER_OPERATIONS:
         assert operation.startswith("GET ") or not count_successes(responses, operation), (
-            f"a viewer could call {operation}"
+            f"a viewer must not be able to call {operation}"
         )
 
 
 def fuzz_token_routes(stack: Stack, admin: ApiClient, work_dir: Path, all_operations: set[str]) -> None:
-    """Use an admin's browser session, which is required to manage tokens."""
+    """Fuzz /api/tokens with an admin's browser session, because these routes do not accept API tokens."""
     options = ("--phases", "coverage,fuzzing", "--include-path-regex", "^/api/tokens")
     responses = fuzz(stack.origin, get_browser_headers(admin), work_dir, SEED, DURATION_SECONDS // 6, *options)
     assert get_called_operations(responses) == {operation for operation in all_operations if "/api/tokens" in operation}

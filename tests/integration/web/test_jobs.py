@@ -68,7 +68,7 @@ def create_tree(client: KazooClient, root: str, count: int) -> None:
 
 
 def count_znodes(client: KazooClient, root: str) -> int:
-    """Count the remaining znodes of a tree from `create_tree`, including its root."""
+    """Count the znodes that remain of a subtree that `create_tree` created, including its root."""
     client.sync(root)
     if client.exists(root) is None:
         return 0
@@ -77,7 +77,7 @@ def count_znodes(client: KazooClient, root: str) -> int:
 
 
 def wait_for_mirror(api: ApiClient, path: str, count: int) -> None:
-    """Wait until the bridge's mirror has ``count`` znodes at ``path``."""
+    """Wait until the subtree at ``path`` has ``count`` znodes in the mirror, which is the bridge's copy of the tree."""
     wait_for(f"{count} znodes at {path}", lambda: api.get("/api/subtree", path=path).get("znodes") == count)
 
 
@@ -86,7 +86,7 @@ def start_delete(api: ApiClient, path: str, znodes: int, **options: Any) -> Any:
 
 
 def test_export_and_import_round_trip(api: ApiClient, client: KazooClient, tmp_path: Path) -> None:
-    # Some of these ACLs forbid creating children or changing the ACL, which the import must still reproduce.
+    # Some of these ACLs forbid creating children or changing the ACL. The import must reproduce those znodes anyway.
     client.create("/app", b"\x00\xff\xfe", acl=[*READ_DELETE_ACL, ACL(Permissions.CREATE, Id("ip", "127.0.0.1"))])
     client.create("/app/text", "ünï\r\n\t✓".encode())
     client.create("/app/large", bytes(range(256)) * 4_000)
@@ -178,7 +178,7 @@ def test_acknowledged_writes_are_immediately_readable(api: ApiClient, client: Ka
         client.create(f"/app/{number:02}", b"theirs")
         file = tmp_path / "export"
         api.download("/app", file)
-        assert len(file.read_bytes().splitlines()) == number + 4, f"znode {number} of another client is missing"
+        assert len(file.read_bytes().splitlines()) == number + 4, f"the export must include the new znode {number}"
     for number in range(20, 40):
         response = api.post("/api/znodes", {"path": f"/app/{number}", "data": {"encoding": "text", "value": "mine"}})
         assert response.get("result") == "ok", response
@@ -339,7 +339,7 @@ def test_bridge_crash_during_delete_reports_unknown_outcome(stack: Stack, api: A
     assert job["state"] == "unknown" and job["problem"]["code"] == "unknown", job
     assert job["message"].endswith(f"/app now has {remaining:,} znodes, including itself."), (job, remaining)
     deleted_count = 10_000 - remaining
-    assert job["done"] <= deleted_count <= job["done"] + 500, "the count may lag by at most one batch"
+    assert job["done"] <= deleted_count <= job["done"] + 500, "the reported count must be at most one batch behind"
     retry = api.wait_for_job(start_delete(api, "/app", remaining))
     assert retry["state"] == "done" and retry["done"] == remaining
 
@@ -359,9 +359,9 @@ def test_slow_export_download_uses_bounded_memory(stack: Stack, api: ApiClient, 
         host = f"Host: 127.0.0.1:{stack.port}\r\nCookie: {cookie}\r\nConnection: close\r\n\r\n"
         reader.sendall(f"GET /api/export?path=%2Fapp HTTP/1.1\r\n{host}".encode())
         assert reader.recv(1_000).startswith(b"HTTP/1.1 200")
-        time.sleep(2)  # Long enough to buffer the whole export, if there were no backpressure.
+        time.sleep(2)  # Without backpressure, the server would buffer the whole export in this time.
         growth_bytes = process.memory_info().rss - before
-        assert growth_bytes < 30_000_000, f"{growth_bytes:,} bytes of growth for an 80 MB response"
+        assert growth_bytes < 30_000_000, f"the 80 MB response must not be buffered: memory grew by {growth_bytes:,} B"
         received = bytearray()
         while chunk := reader.recv(1 << 16):
             received += chunk
@@ -372,7 +372,7 @@ def test_slow_export_download_uses_bounded_memory(stack: Stack, api: ApiClient, 
 def test_newly_unreadable_znode_is_not_exported_copied_or_moved(
     api: ApiClient, client: KazooClient, tmp_path: Path
 ) -> None:
-    """An ACL change triggers no watch, so the mirror still has the data."""
+    """An ACL change triggers no watch, so the bridge still has a copy of the data that it must not reveal."""
     client.add_auth("digest", BOB_CREDENTIALS)
     client.create("/app/pw", b"s3cret", makepath=True)
     client.create("/app/other", b"for all")
@@ -405,7 +405,7 @@ def test_unlistable_znodes_are_reported(api: ApiClient, client: KazooClient, tmp
     rejected = api.wait_for_job(start_delete(api, "/app", 4))
     assert rejected["problem"]["code"] == "acl-denied", rejected
     assert "/app: Zooscope is not allowed to list 3 znodes under it" in rejected["problem"]["message"], rejected
-    assert len(client.get_children("/app/mid")) == 3, "nothing was removed"
+    assert len(client.get_children("/app/mid")) == 3, "the rejected job must not delete anything"
     file = tmp_path / "export"
     api.download("/app", file)
     header, *lines, end = map(json.loads, file.read_bytes().splitlines())
@@ -414,7 +414,7 @@ def test_unlistable_znodes_are_reported(api: ApiClient, client: KazooClient, tmp
     denied = api.wait_for_job(start_delete(api, "/app", 4))
     assert denied["problem"]["code"] == "acl-denied" and "as fast as" not in denied["problem"]["message"], denied
     client.set_acls("/app/mid", [*BOB_ONLY_ACL, ACL(Permissions.DELETE, Id("world", "anyone"))])
-    # DELETE alone is not enough: the mirror drops the names that Zooscope can no longer list.
+    # The DELETE permission alone is not enough, because the bridge forgets the children that it can no longer list.
     denied = api.wait_for_job(start_delete(api, "/app", 4))
     assert denied["problem"]["code"] == "acl-denied", denied
     assert sorted(client.get_children("/app/mid")) == ["hers", "open"]

@@ -59,7 +59,7 @@ def test_json_logs_contain_no_invite_tokens() -> None:
         assert "secret" not in stack.log("web")
 
 
-async def test_shutdown_closes_every_websocket_with_service_restart(stack: Stack) -> None:
+async def test_shutdown_closes_every_websocket_with_the_service_restart_code(stack: Stack) -> None:
     async with contextlib.AsyncExitStack() as cleanup:
         browsers = [await cleanup.enter_async_context(LiveClient(stack)) for _ in range(60)]
         for browser in browsers:

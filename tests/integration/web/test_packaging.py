@@ -1,4 +1,4 @@
-"""Installing Zooscope from a clone."""
+"""Test building a wheel from a Git checkout and installing it with pip."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.thorough, pytest.mark.timeout(400 * TIMEOUT_SCALE)]
 
 
 def list_files(directory: Path) -> list[Path]:
-    """List all files except the caches of Python and of Twisted's plugins, which are optional."""
+    """List all files under ``directory``, ignoring Python's bytecode caches and Twisted's plugin cache."""
     return sorted(path for path in directory.rglob("*") if not {"__pycache__", "dropin.cache"} & set(path.parts))
 
 
@@ -42,7 +42,7 @@ def test_installed_demo_runs_inside_another_django_project(tmp_path: Path, monke
     installed_files = list_files(site_packages)
     version = subprocess.check_output([venv / "bin/zooscope", "--version"], text=True).strip()
     commit = subprocess.check_output(["git", "log", "-1", "--format=%h"], cwd=ROOT, text=True).strip()
-    assert version.endswith(f".{commit}"), "pip replaces an installed package only if the version differs"
+    assert version.endswith(f".{commit}"), "the version must include the commit, or pip would skip an upgrade"
     assert f"zooscope-{version}-" in wheel.name
     assert commit not in metadata.version("zooscope"), "the build must not change the version of the checkout"
 
@@ -76,7 +76,7 @@ def test_installed_demo_runs_inside_another_django_project(tmp_path: Path, monke
     assert list_files(site_packages) == installed_files
 
 
-def test_build_without_node_explains_what_to_install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_build_without_nodejs_explains_what_to_install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     command = [sys.executable, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", str(tmp_path), "."]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)

@@ -66,7 +66,7 @@ def stack() -> Iterator[Stack]:
 
 
 def count_connections(stack: Stack, expression: str) -> int:
-    """Evaluate ``expression`` for each database connection of the web process, and return the connection count."""
+    """Return the number of database connections of the web process, evaluating the SQL ``expression`` for each one."""
     password = Path(stack.environment["ZOOSCOPE_DATABASE_PASSWORD_FILE"]).read_text().strip()
     with psycopg.connect(stack.environment["DATABASE_URL"], password=password) as connection:
         cursor = connection.execute(
@@ -140,7 +140,7 @@ def test_database_outage_returns_503(stack: Stack) -> None:
 @pytest.mark.thorough
 @needs_postgres
 def test_commands_explain_database_errors_in_one_line(tmp_path: Path) -> None:
-    """The advice must match the cause, because migrating with a wrong setting would create a second database."""
+    """Commands must suggest ``migrate`` only if it helps. With a wrong setting, it could create a second database."""
     wrong_password_file = tmp_path / "password"
     wrong_password_file.write_text("wrong")
     commands = (["migrate"], ["users", "list"], ["audit"], ["links"], ["web", "--socket", str(tmp_path / "web.sock")])
@@ -200,7 +200,7 @@ class DatabaseProxy:
         writer.close()
 
     def drop_all_packets(self) -> None:
-        """Drop all packets of the existing connections in the kernel. New connections still work."""
+        """Make the kernel drop all incoming packets on the existing connections. New connections still work."""
         drop_all = ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))  # BPF: return 0
         for writer in self._writers:
             with contextlib.suppress(OSError):  # Some connections are already closed.

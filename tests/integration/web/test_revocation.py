@@ -1,4 +1,4 @@
-"""Running imports and open WebSockets react when another process revokes their user's permissions."""
+"""Test that revoking a user's permissions from another process affects imports in progress and open WebSockets."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 ZNODE_COUNT = 30_000
 
 
-# The test sends 1,500 values of this size before it deactivates the user. That is more than the socket buffers hold, so
-# the server must have authorized the request and started reading it.
+# The test sends 1,500 values of this size before it deactivates the user. They do not fit in the socket buffers, so by
+# the time they have been sent, the web process has authorized the request and started reading it.
 LARGE_VALUE_BYTES = 10_000
 
 
@@ -36,7 +36,7 @@ def build_export(znodes: int, size: int) -> bytes:
 
 
 def set_operator_active(stack: Stack, active: bool) -> None:
-    """Update the database directly, as any other process could."""
+    """Activate or deactivate the operator directly in the database, bypassing the web process."""
     with closing(sqlite3.connect(stack.directory / "web" / "zooscope.sqlite3", timeout=10)) as database, database:
         database.execute("UPDATE auth_user SET is_active = ? WHERE username = 'operator'", [active])
 
@@ -79,7 +79,7 @@ def test_import_fails_when_its_user_is_deactivated(stack: Stack, ensemble: Runni
     connection.send(body)
     assert connection.getresponse().status == 202
     with ensemble.client() as client:
-        assert client.exists("/half-sent") is None, "no znode may be created"
+        assert client.exists("/half-sent") is None, "the first import must not create any znodes"
         wait_for("some znodes are created", lambda: client.exists("/under-way/n00500") is not None)
         set_operator_active(stack, active=False)
         wait_for("the job ends", lambda: last_job(stack)["state"] != "running")
@@ -95,8 +95,8 @@ def test_import_fails_when_its_user_is_deactivated(stack: Stack, ensemble: Runni
         assert f"Imported {created_count + 1:,} of {ZNODE_COUNT:,} znodes" in job["message"]
 
 
-async def test_websocket_follows_permission_changes_within_seconds(stack: Stack) -> None:
-    """The changes are made by other processes than the one that serves the WebSocket."""
+async def test_permission_changes_apply_to_open_websocket_within_seconds(stack: Stack) -> None:
+    """The permissions are changed outside the process that serves the WebSocket."""
     operator = ApiClient(stack)
     stack.cookie = operator.cookie
     async with LiveClient(stack, "status") as browser:

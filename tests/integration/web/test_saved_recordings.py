@@ -30,7 +30,7 @@ LOCAL_ONLY_ACL = [ACL(Permissions.ALL, Id("ip", "127.0.0.1"))]
 
 PUBLIC_ACL = [ACL(Permissions.READ, Id("world", "anyone")), *LOCAL_ONLY_ACL]
 
-# These appear in all data and names that must not be exported.
+# Markers for the znode data and znode names that must not appear in a saved recording.
 SECRET_DATA = b"opensesame"
 SECRET_NAME = "hush7"  # noqa: S105
 
@@ -42,7 +42,7 @@ def decode_recording(file: str) -> str:
 
 
 def test_file_contains_only_world_readable_data(ensemble: RunningEnsemble, tmp_path: Path) -> None:
-    assert (Path(__file__).parents[3] / "static/dist/recording.html").exists(), "build the page: 'make test'"
+    assert (Path(__file__).parents[3] / "static/dist/recording.html").exists(), "run 'make test' to build the page"
     stack = Stack(ensemble.hosts)
     stack.environment |= {
         "ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept"),
@@ -64,7 +64,7 @@ def test_file_contains_only_world_readable_data(ensemble: RunningEnsemble, tmp_p
             wait_for("a file can start now", lambda: has_frames_after(operator, earliest_start), 60)
             begin = time.time() * 1000
             client.create("/app/new", b"seen by all")
-            for member in (client, other):  # Two members form a group, which appears in the diagram.
+            for member in (client, other):  # Zooscope shows two sibling ephemeral znodes as a group in the diagram.
                 member.create(
                     f"/closed/{SECRET_NAME}/member-", SECRET_DATA, ephemeral=True, sequence=True, acl=LOCAL_ONLY_ACL
                 )
@@ -119,7 +119,8 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
     if learner:
         stack.environment["ZOOSCOPE_LEARNER"] = learner
     root = f"/export-{learner}"
-    # The protected group sorts last so that it isn't the default group. Its path then appears in a topic name.
+    # The protected group is named to sort last, so that it is not the default group. The recording then has a topic
+    # whose name contains the group's path, and that name must not leak either.
     public_group = f"{root}/a-registry"
     protected_group = f"{root}/z-{SECRET_NAME}-registry"
     deleted_group = f"{root}/b-registry"
@@ -139,7 +140,8 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
                 )
 
             first.create(root)
-            first.set_acls(root, PUBLIC_ACL)  # A change before the history begins must not exclude the subtree.
+            # An ACL change that predates the history must not cause the subtree to be omitted from the file.
+            first.set_acls(root, PUBLIC_ACL)
             first.create(public_group)
             first.create(deleted_group)
             first.create(protected_group, acl=LOCAL_ONLY_ACL)

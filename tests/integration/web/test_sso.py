@@ -85,7 +85,7 @@ async def test_oidc_sign_in_maps_groups_to_roles(site: Site) -> None:
             (max_age,) = (int(cookie["max-age"]) for cookie in response.cookies.values())
             assert max_age < 12 * 3600, "starting another sign-in must not extend the session"
         provider.claims["groups"] = ["staff"]
-        assert await get_identity(browser) == "ann admin", "the role only changes at the next sign-in"
+        assert await get_identity(browser) == "ann admin", "the role must not change until the next sign-in"
         await get_text(browser, "/login/oidc")
         assert await get_identity(browser) == "ann viewer"
         provider.claims["groups"] = []
@@ -111,7 +111,7 @@ async def test_unconfirmed_oidc_sign_in_is_rejected_with_reason(site: Site) -> N
         callback_url = f"/login/oidc/callback?state={state[1]}"
         assert "did not confirm the sign-in" in await get_text(browser, f"{callback_url}&code=expired")
         assert "not started in this browser" in await get_text(browser, f"{callback_url}&code=expired"), (
-            "a state value can be used only once"
+            "a state value must not be accepted twice"
         )
         provider.issuer = "https://evil.example"
         assert "unexpected issuer" in await get_text(browser, "/login/oidc")
@@ -139,7 +139,7 @@ async def test_concurrent_first_requests_create_one_user(site: Site) -> None:
 async def test_identity_headers_cannot_be_forged_through_nginx(site: Site, tmp_path: Path) -> None:
     """Check docs/deploy/nginx.conf as shipped, and with the ``auth_request`` lines from sso.md.
 
-    Users must also not see the proxy's password, which oauth2-proxy adds to its responses for signed-in users.
+    oauth2-proxy adds the proxy's password to its responses for signed-in users. nginx must not pass that password on.
     """
 
     async def authenticate(request: web.Request) -> web.Response:

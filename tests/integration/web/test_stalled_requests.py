@@ -41,7 +41,10 @@ def operator(stack: Stack) -> ApiClient:
 
 
 async def timed_get(stack: Stack, path: str) -> tuple[int, float]:
-    """Return the status (0 if there was no response) and duration of a GET from the same IP address."""
+    """Send a GET request, and return its status and its duration in seconds. The status is 0 if there is no response.
+
+    The request comes from the same IP address as the stalled connections.
+    """
     started_at = time.monotonic()
     with contextlib.suppress(OSError, TimeoutError):
         async with asyncio.timeout(15 * TIMEOUT_SCALE):
@@ -60,13 +63,14 @@ async def test_stalled_requests_do_not_block_other_users(stack: Stack) -> None:
         results = await asyncio.gather(*(timed_get(stack, link) for _ in range(STUDENT_COUNT)))
     failed_count = sum(status != 200 for status, _ in results)
     assert not failed_count, (
-        f"{failed_count} of {STUDENT_COUNT} failed; the slowest took {max(seconds for _, seconds in results):.1f} s"
+        f"all requests must succeed, but {failed_count} of {STUDENT_COUNT} failed; "
+        f"the slowest took {max(seconds for _, seconds in results):.1f} s"
     )
 
 
 @pytest.mark.parametrize("is_signed_in", [False, True])
 async def test_stalled_uploads_do_not_block_other_uploads(stack: Stack, tmp_path: Path, is_signed_in: bool) -> None:
-    """Anonymous uploads are not buffered at all, and one user gets at most half of the capacity."""
+    """Anonymous uploads are never buffered, and a signed-in user can occupy at most half of the upload capacity."""
     file = tmp_path / "export"
     file.write_bytes(b"x" * MAX_UPLOAD_BYTES)
     greedy, other = [await asyncio.to_thread(ApiClient, stack, "viewer") for _ in range(2)]

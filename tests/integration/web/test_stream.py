@@ -26,7 +26,7 @@ ROOT_CHILDREN = "children?path=%2F"
 
 @pytest.fixture(scope="module")
 def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
-    """A stack shared by this module. A test that stops a process must restart it."""
+    """A bridge and a web process that all tests in this module share. A test that stops either must restart it."""
     with Stack(shared_ensemble.hosts) as stack:
         yield stack
 
@@ -86,10 +86,12 @@ async def test_commit_to_browser_latency(stack: Stack, ensemble: RunningEnsemble
         latency_targets.assert_within("commit to frame, p98", latencies_ms[int(len(latencies_ms) * 0.98)] / 1000, 0.05)
 
 
-async def test_bridge_crash_is_reported_and_snapshots_resume(stack: Stack, ensemble: RunningEnsemble) -> None:
+async def test_bridge_crash_is_reported_and_topics_are_resent_after_restart(
+    stack: Stack, ensemble: RunningEnsemble
+) -> None:
     async with LiveClient(stack, "status", ROOT_CHILDREN) as browser:
         await wait_until_live(browser)
-        run = browser.frames_of_type("hello")[-1]["run"]
+        old_run_id = browser.frames_of_type("hello")[-1]["run"]
         await browser.until("the tree arrives", lambda: ROOT_CHILDREN in browser.values)
         stack.process("bridge").kill()
         await browser.until("the browser is notified", lambda: browser.bridge_state() == "down", 2)
@@ -100,10 +102,10 @@ async def test_bridge_crash_is_reported_and_snapshots_resume(stack: Stack, ensem
         await browser.until("the missed change arrives", lambda: "meanwhile" in browser.values[ROOT_CHILDREN]["order"])
         await wait_until_live(browser)
         assert browser.bridge_state() == "up" and len(browser.frames_of_type("snapshot")) > before
-        assert browser.frames_of_type("hello")[-1]["run"] not in (run, "")
+        assert browser.frames_of_type("hello")[-1]["run"] not in (old_run_id, "")
 
 
-async def test_paused_bridge_is_unresponsive_within_five_seconds(stack: Stack) -> None:
+async def test_paused_bridge_is_reported_as_unresponsive_within_five_seconds(stack: Stack) -> None:
     async with LiveClient(stack, "status") as browser:
         await wait_until_live(browser)
         stack.process("bridge").send_signal(signal.SIGSTOP)

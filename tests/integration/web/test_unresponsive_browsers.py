@@ -1,4 +1,7 @@
-"""Tests for browsers that stop reading from a real daphne: memory use, isolation, recovery and disconnection."""
+"""Test backpressure on a real daphne server when browsers stop reading from their WebSockets.
+
+Here, a "snapshot" is a frame with the complete value of a topic, and a "delta" is a frame with a change to that value.
+"""
 
 from __future__ import annotations
 
@@ -65,8 +68,8 @@ async def feed(bridge: FakeBridge) -> None:
         await asyncio.sleep(SEND_INTERVAL_SECONDS)
 
 
-def get_delta_ages(browser: LiveClient) -> list[float]:
-    """Return the age in seconds of each delta on arrival."""
+def get_delta_latencies(browser: LiveClient) -> list[float]:
+    """Return how many seconds each delta took to reach the browser."""
     return [
         arrival_time - frame["patch"]["sent"]
         for arrival_time, frame in zip(browser.arrival_times, browser.frames, strict=True)
@@ -92,7 +95,7 @@ def count_sockets(web: psutil.Process) -> int:
 async def test_stalled_browsers_use_bounded_memory_and_do_not_delay_others(stack: Stack, bridge: FakeBridge) -> None:
     web = psutil.Process(stack.process("web").pid)
     async with LiveClient(stack, *TOPICS) as healthy:
-        await healthy.until("deltas arrive", lambda: len(get_delta_ages(healthy)) > 40)
+        await healthy.until("deltas arrive", lambda: len(get_delta_latencies(healthy)) > 40)
         baseline_rss = web.memory_info().rss
         baseline_sockets = count_sockets(web)
         stalled = [await asyncio.to_thread(open_stalled_browser, stack) for _ in range(STALLED_BROWSERS)]
@@ -110,13 +113,15 @@ async def test_stalled_browsers_use_bounded_memory_and_do_not_delay_others(stack
         )
         assert time.monotonic() - opened_at >= SHORT_ACK_TIMEOUT_SECONDS
         resumed.socket.close()
-        latency_targets.assert_within("frame age with 20 stalled browsers", max(get_delta_ages(healthy)), 1.0)
+        latency_targets.assert_within("frame age with 20 stalled browsers", max(get_delta_latencies(healthy)), 1.0)
         seqs = [frame["seq"] for frame in healthy.frames_of_type("delta") if frame["topic"] == "status"]
         assert seqs == list(range(seqs[0], seqs[0] + len(seqs)))
     for browser in stalled:
         browser.socket.close()
     buffered_bytes = len(msgspec.json.encode(frames[: get_frame_types(frames).index("snapshot")]))
-    assert bytes_per_browser + buffered_bytes <= 1e6, f"{bytes_per_browser:.0f} bytes held, {buffered_bytes} in transit"
+    assert bytes_per_browser + buffered_bytes <= 1e6, (
+        f"expected at most 1 MB per browser, got {bytes_per_browser:.0f} bytes held and {buffered_bytes} in transit"
+    )
     # For each topic, the resumed browser gets its backlog of deltas, then one new snapshot, and then new deltas.
     for topic in TOPICS:
         topic_frames = [frame for frame in frames if frame.get("topic") == topic]
@@ -130,7 +135,7 @@ async def test_stalled_browsers_use_bounded_memory_and_do_not_delay_others(stack
 
 
 def resume_reading(browser: RawClient) -> list[dict[str, Any]]:
-    """Read and acknowledge the backlog, until each topic has a new snapshot followed by deltas."""
+    """Read and acknowledge frames until each topic has a new snapshot followed by deltas."""
     frames: list[dict[str, Any]] = []
     deadline = time.monotonic() + 10 * TIMEOUT_SCALE
     browser.socket.settimeout(1 * TIMEOUT_SCALE)

@@ -25,7 +25,7 @@ from zkbridge.zookeeper.command_client import CommandClient
 
 
 class Commands:
-    """The bridge's write commands on a live mirror, without a web process."""
+    """Run Zooscope's write commands against an ensemble directly, without going through the web process."""
 
     def __init__(self, mirrored: Any, ensemble: RunningEnsemble) -> None:
         self.session = mirrored.session
@@ -52,7 +52,7 @@ class Commands:
         return await self._dispatcher.execute(method, msgspec.to_builtins(params))
 
     async def refusal(self, method: str, **params: Any) -> Problem:
-        """Run a command that must fail, and return its problem."""
+        """Run a command that is expected to fail, and return the `Problem` that describes the error."""
         with pytest.raises(CommandError) as raised:
             await self.call(method, **params)
         return raised.value.problem

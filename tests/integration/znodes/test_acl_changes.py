@@ -1,4 +1,4 @@
-"""Znodes that become unreadable disappear from the UI, although ACL changes fire no watch.
+"""Test that the UI stops showing the data of znodes that become unreadable, even though ACL changes fire no watch.
 
 The tree is so large that the mirror's periodic self-check would take minutes to notice the changes.
 """
@@ -25,7 +25,7 @@ SEARCH_TOPIC = format_topic("search", **{"q": SECRET.decode(), "in": "data"})
 
 @pytest.fixture(scope="module")
 def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
-    """A stack whose tree has /app/mid, which only Bob can list, with one public child and one private child."""
+    """Start Zooscope on a tree in which only Bob can list /app/mid. That znode has a public and a private child."""
     shared_ensemble.clear()
     with shared_ensemble.client() as client:
         client.add_auth("digest", BOB_CREDENTIALS)
@@ -100,7 +100,7 @@ async def test_unlistable_children_are_counted_and_reachable_by_path(
         await page.until("two children are unlisted", lambda: page.values.get(mid, {}).get("unlisted") == 2)
         await page.send({"op": "subscribe", "topic": grandchild})
         await page.until("the topic has a value", lambda: grandchild in page.values)
-        assert page.values[grandchild]["exists"], "the first value must not report it as missing"
+        assert page.values[grandchild]["exists"], "the topic's first value must not report the znode as missing"
         await page.until("the readable child is listed", lambda: page.values[mid]["order"] == ["open"])
         assert page.values[mid]["unlisted"] == 1
         with shared_ensemble.client() as client:

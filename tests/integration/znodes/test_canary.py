@@ -1,7 +1,8 @@
 """Test that restricted znodes never leak.
 
-Unique marker strings are planted in the names and values of hidden, redacted and protected znodes. No topic, API
-response or history file may contain them.
+The test plants unique marker strings in the names and values of hidden, redacted and protected znodes, and then
+searches topics, API responses and history files for those markers. A *protected* znode is one that Zooscope cannot read
+because of its ACL.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ from zkbridge.protocol.calls import PERMISSIONS
 
 @dataclass(frozen=True)
 class Area:
-    """A subtree with a marked name, a marked value, and an election whose members have a marked label."""
+    """A subtree that contains markers in a znode's name, in znode values, and in the label of an election member."""
 
     title: str
 
@@ -75,13 +76,13 @@ ACL_MARKER = PROTECTED.marker("acl")
 MARKED_ACL = [*BOB_ONLY_ACL, make_digest_acl(ACL_MARKER, "password", all=True)]
 MARKER_TITLES = {area.marker(kind): f"{kind} in {area.root}" for area in AREAS for kind in (*EVERYTHING, "acl")}
 
-# Endpoints that always fail here, because they need a lab, an application or a browser session. Their error responses
-# are still searched for markers.
-NEVER_SUCCEEDS = {"/api/phones", "/api/sessions/{id}", "/audit", "/", "/api/tokens", "/api/applications/table"}
+# These endpoints always fail in this test, because they need a lab, an application or a browser session. Their error
+# responses are still searched for markers.
+FAILING_ENDPOINTS = {"/api/phones", "/api/sessions/{id}", "/audit", "/", "/api/tokens", "/api/applications/table"}
 
 
 class Deployment:
-    """Zooscope with a history and a tracing proxy, and clients that connect through the proxy."""
+    """A Zooscope instance that records history, plus ZooKeeper clients that connect through its tracing proxy."""
 
     def __init__(self, stack: Stack, proxy_address: str, history: Path, cleanup: ExitStack) -> None:
         self.stack = stack
@@ -136,7 +137,11 @@ class Deployment:
         client.create(f"{area.election}/lock-", label, ephemeral=True, sequence=True, makepath=True)
 
     def exercise(self, area: Area) -> None:
-        """Produce changes, watches, traced requests, and writes elsewhere that are attributed to the label."""
+        """Generate changes, watches and traced requests in the area.
+
+        Also create a public znode from the area's session. Zooscope knows that session by the area's label, so this
+        write could leak the label.
+        """
         client = self.clients[area]
         client.set(area.child, f"{area.marker('value')} again".encode())
         client.create(f"{area.child}-deleted", area.marker("value").encode())
@@ -145,7 +150,7 @@ class Deployment:
         client.create(f"/public/{area.title}-", ephemeral=True, sequence=True)
 
     def wait_until_unreadable(self, *paths: str) -> None:
-        """Wait until Zooscope knows that these znodes are unreadable. No watch event reports that."""
+        """Wait until Zooscope knows that these znodes are unreadable. ACL changes do not trigger watches."""
         for path in paths:
             wait_for(f"{path} is unreadable", lambda: '"unreadable": 0' not in self.get(f"/api/subtree?path={path}"))  # noqa: B023
 
@@ -182,7 +187,7 @@ class Deployment:
         for endpoint in ("/api/history/sessions", "/api/watches", "/api/audit", "/api/audit.csv", "/api/audit.json"):
             urls[endpoint].append(endpoint)
         outputs, failed = await asyncio.to_thread(canary.read_endpoints, self.stack.origin, self.token, urls)
-        assert not failed - NEVER_SUCCEEDS, "these endpoints need valid arguments to be searched for markers"
+        assert not failed - FAILING_ENDPOINTS, "endpoints must succeed so that their output can be searched"
         return outputs | await canary.read_topics(self.user, topics)
 
 
@@ -211,7 +216,7 @@ def assert_absent(markers: set[str], outputs: canary.Outputs) -> None:
 
 
 def assert_present(marker: str, outputs: canary.Outputs, *prefixes: str) -> None:
-    """Assert that the marker appears in the outputs named by ``prefixes``, which proves that the search works."""
+    """Assert that the marker appears in each output named in ``prefixes``. This proves that the search works."""
     sources = {source.partition("?")[0] for source in canary.find_markers([marker], outputs).get(marker, [])}
     assert sources >= set(prefixes), f"{MARKER_TITLES[marker]} is missing from {set(prefixes) - sources}"
 
@@ -261,7 +266,7 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     assert_present(HIDDEN_LATER.marker("name"), outputs, "alerts", "/api/alerts", "/api/audit")
     assert_present(OPEN.marker("value"), outputs, "/api/recording/file")
 
-    # ACLs change while Zooscope runs.
+    # Change ACLs while Zooscope is running.
     leaves = LEAVES_PROTECTED_LATER
     paths = [PROTECTED_LATER.root, PROTECTED_THEN_DELETED.root]
     paths += [f"{leaves.election}/lock-0000000000"]
@@ -279,7 +284,7 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     assert_absent(restricted, outputs)
     assert_present(OPEN.marker("label"), outputs, "groups", "/api/history/sessions", "/api/recording")
 
-    # The configuration changes, which needs a restart.
+    # Hide and redact more paths. This requires a restart.
     deployment.stop_bridge()
     purged = HIDDEN_LATER.markers(*EVERYTHING) | REDACTED_LATER.markers(*DATA)
     assert canary.find_markers(purged, canary.read_files(deployment.history)).keys() == purged

@@ -1,4 +1,8 @@
-"""Writes to single znodes on real servers: successes, errors and lost replies."""
+"""Test writes to individual znodes on real servers, including rejected writes and writes whose reply is lost.
+
+When a reply is lost, the bridge compares the znode with a *baseline* that was read before the write. The result is a
+*verdict*, which says whether the write was applied.
+"""
 
 from __future__ import annotations
 
@@ -81,7 +85,7 @@ async def bridge(ensemble: RunningEnsemble) -> AsyncIterator[Bridge]:
 
 
 class SyncingClient:
-    """A kazoo client that syncs before each read, because it may be on a different server than the bridge."""
+    """A kazoo client that syncs before each read, because the bridge may write through a different server."""
 
     def __init__(self, client: KazooClient) -> None:
         self._client = client
@@ -238,7 +242,7 @@ async def test_acl_error_names_the_missing_permission(bridge: Bridge, client: Sy
     assert secret.exists and secret.unreadable and secret.data == b"" and secret.acl is None
     assert secret.stat is not None and secret.stat.data_length == 1
     for path in ("/a", "/secret"):
-        client.delete(path, recursive=True)  # Only this client has the permission.
+        client.delete(path, recursive=True)  # Only this client is allowed to delete these znodes.
 
 
 @pytest.mark.parametrize(
@@ -332,7 +336,7 @@ CASES: list[tuple[str, str, dict[str, Any]]] = [
 
 @pytest_asyncio.fixture
 async def proxied_bridge(ensemble: RunningEnsemble, client: SyncingClient) -> AsyncIterator[tuple[Bridge, Proxy]]:
-    """A bridge that reaches its server through a proxy."""
+    """A bridge that connects to ZooKeeper through a proxy, and that proxy."""
     client.create("/a", b"1")
     client.create("/p")
     async with proxied(ensemble.plan.ports[0].client) as proxy, running_mirror(f"127.0.0.1:{proxy.port}") as mirrored:
@@ -422,7 +426,7 @@ async def test_write_that_never_arrived_is_resolved_as_not_applied(
 
 
 async def test_verdict_waits_until_the_earlier_session_has_expired(bridge: Bridge, client: SyncingClient) -> None:
-    """After a bridge restart, a write of the old session may still be queued in a server."""
+    """After the bridge restarts, a write from its previous session may still be queued on a server."""
     client.create("/a", b"1")
     baseline = msgspec.structs.replace(await bridge.baseline("/a"), session="0x1234")
     arguments: tuple[Any, ...] = (baseline, "znode.set", "/a")
@@ -439,7 +443,7 @@ async def test_verdict_waits_until_the_earlier_session_has_expired(bridge: Bridg
 async def test_timed_out_write_is_resolved_on_the_same_connection(
     proxied_bridge: tuple[Bridge, Proxy], client: SyncingClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Requests on one connection are ordered, so the verdict needs no waiting period."""
+    """ZooKeeper processes a connection's requests in order, so the bridge can check the outcome without waiting."""
     monkeypatch.setattr("zkbridge.zookeeper.command_client.WRITE_TIMEOUT_SECONDS", 0.2)
     bridge, proxy = proxied_bridge
     baseline = await bridge.baseline("/a")

@@ -136,6 +136,6 @@ async def test_hidden_and_redacted_content_is_withheld_even_from_admins(
             assert json.loads(body)["znodes"] == 2, body
 
             frames = [json.dumps(frame) for frame in page.frames]
-            # The last two strings are the beginnings of the two markers in base64.
+            # The last two strings are prefixes of the base64-encoded markers.
             for text in (HIDDEN_MARKER, REDACTED_MARKER, "aHVzaD", "b3BlbnNlc2FtZ"):
                 assert not [frame for frame in frames if text in frame], text

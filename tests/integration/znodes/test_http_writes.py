@@ -1,4 +1,4 @@
-"""Editing znodes over HTTP through a real web process and bridge, including during failures."""
+"""Test editing znodes over HTTP with a real web process and bridge, both in normal operation and during failures."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.support.stack import Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
-# Used as data, and as znode names after replacing the characters that ZooKeeper does not allow.
+# Each string is used both as znode data and as a znode name. In names, illegal characters are replaced or removed.
 HOSTILE_STRINGS = [
     "<img src=x onerror=alert(1)>",
     "<script>alert(1)</script>",
@@ -56,7 +56,7 @@ def run_stack(hosts: str) -> Iterator[tuple[Stack, SignedInUser]]:
 
 @pytest.fixture(scope="module")
 def shared(shared_ensemble: RunningEnsemble) -> Iterator[tuple[Stack, SignedInUser]]:
-    """A stack that is shared by the tests that do not disrupt it."""
+    """A web process, bridge and signed-in operator, shared by all tests that do not inject failures."""
     yield from run_stack(shared_ensemble.hosts)
 
 
@@ -94,7 +94,7 @@ def test_create_read_update_and_delete(user: SignedInUser, ensemble: RunningEnse
         client.sync("/")
         assert client.get_acls("/a/b")[0][1].id.id == "anyone"
         client.add_auth("digest", "bob:hunter2")
-        client.set("/a/b", b"2")  # This succeeds only if resubmitting the masked digest preserved it.
+        client.set("/a/b", b"2")  # This succeeds only if submitting the masked ACL kept the original digest.
     assert user.send("PUT", url_for("/a/b"), {"data": text(""), "version": 2})[1]["problem"]["code"] == "acl-denied"
     assert user.send("DELETE", url_for("/a", version=0))[1]["problem"]["code"] == "not-empty"
     assert user.send("DELETE", url_for("/a/b", version=2))[0] == 200
@@ -168,7 +168,7 @@ def test_viewer_cannot_write_and_system_znodes_are_protected(
 
 @pytest_asyncio.fixture
 async def proxied_stack(ensemble: RunningEnsemble) -> AsyncIterator[tuple[Stack, SignedInUser, Proxy]]:
-    """A bridge that reaches its server through a proxy."""
+    """A web process and a bridge that connects to ZooKeeper through a proxy."""
     async with proxied(ensemble.plan.ports[0].client) as proxy:
         lifecycle = run_stack(f"127.0.0.1:{proxy.port}")
         stack, user = await asyncio.to_thread(next, lifecycle)

@@ -119,7 +119,7 @@ async def test_each_request_closes_its_session(read_as: ReadAs, client: KazooCli
         return ensemble.four_letter_word("cons").count("sid=")
 
     for number in range(MAX_LISTED_CHILDREN + 3):
-        # Blocking the event loop for all of these creates would expire the bridge's session on a busy machine.
+        # Use a thread. On a busy machine, these creates could block the event loop until the bridge's session expires.
         await asyncio.to_thread(client.create, f"/many/{number:04d}", makepath=True)
     before = count_sessions()
     results = await asyncio.gather(*(read_as("/many") for _ in range(12)))

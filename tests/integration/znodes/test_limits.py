@@ -1,4 +1,4 @@
-"""Large znodes on servers whose ``jute.maxbuffer`` is raised, or differs between servers."""
+"""Test large znodes when ``jute.maxbuffer`` is higher than the default or differs between servers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The commands that read subtrees and apply batches, on a real ensemble."""
+"""Test the commands that read subtrees and apply batches of writes, using a real ensemble.
+
+The "mirror" is Zooscope's in-memory copy of the tree.
+"""
 
 from __future__ import annotations
 
@@ -131,7 +134,7 @@ async def test_child_names_are_paged(ensemble: RunningEnsemble) -> None:
 
 
 async def test_container_and_ttl_znodes_are_reported_as_persistent(ensemble: RunningEnsemble) -> None:
-    """ZooKeeper hides their kind from clients (DataNode.getClientEphemeralOwner), so it cannot be exported."""
+    """ZooKeeper hides these two znode types from clients (DataNode.getClientEphemeralOwner), so exports lose them."""
     async with running_mirror(ensemble.hosts) as mirrored:
         await mirrored.wait_until_live()
         subtrees = SubtreeClient(mirrored)
@@ -153,7 +156,8 @@ def sample_tree(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
         for number in range(20):
             client.create(f"/app/many/{number}/x", b"x" * number, makepath=True)
         yield client
-        client.delete("/app/locked")  # It cannot be listed, and would break the cleanup for the next test.
+        # Delete this znode here, because the cleanup between tests fails if it cannot list a znode's children.
+        client.delete("/app/locked")
 
 
 async def test_page_has_current_data_even_if_the_mirror_is_behind(ensemble: RunningEnsemble) -> None:
@@ -274,20 +278,20 @@ async def test_batch_is_reported_as_lost_if_the_connection_drops(ensemble: Runni
             send = mirrored.session.send
             sent = []
 
-            def send_and_break(request: ZooKeeperRequest, done: ReplyCallback) -> None:
+            def send_and_drop_connection(request: ZooKeeperRequest, done: ReplyCallback) -> None:
                 send(request, done)
                 if isinstance(request, Multi | CreateRequest):
                     sent.append(request)
                 if len(sent) == (1 if atomic else 100):
                     mirrored.session.drop_connection("dropped by the test")
 
-            mirrored.session.send = send_and_break  # type: ignore[method-assign]
+            mirrored.session.send = send_and_drop_connection  # type: ignore[method-assign]
             ops = [Operation("create", f"/app/{number}") for number in range(100)]
             assert await SubtreeClient(mirrored).apply(*ops, atomic=atomic) == BatchResult(0, lost=100)
 
 
 async def test_page_omits_data_that_just_became_unreadable(ensemble: RunningEnsemble) -> None:
-    """ACL changes fire no watch, so the mirror still has the data."""
+    """An ACL change does not trigger a watch, so the mirror still holds data that is no longer readable."""
     with ensemble.client() as client:
         client.add_auth("digest", BOB_CREDENTIALS)
         for name in ("pw", "long", "admin"):

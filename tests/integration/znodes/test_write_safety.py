@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 def create_ephemerals(client: KazooClient, parent: str, total_bytes: int) -> list[str]:
     """Create ephemeral znodes whose paths add up to about ``total_bytes``, and return the paths.
 
-    The names have two-byte characters, so that counting characters would underestimate the size.
+    The names contain two-byte characters, in order to catch code that counts characters instead of bytes.
     """
     paths = [f"{parent}/{number:04}{'é' * 4_998}" for number in range(total_bytes // 10_000)]
     for result in [client.create_async(path, ephemeral=True) for path in paths]:
@@ -42,8 +42,8 @@ def restart(ensemble: RunningEnsemble) -> None:
     ensemble.wait_until_serving()
 
 
-# The sessions on the shared ensemble stay below the servers' real limit of 2 MiB, so that a failing test cannot corrupt
-# that ensemble.
+# The transaction that closes a session lists all of its ephemeral paths, and a server cannot read back a transaction
+# larger than 2 MiB. Tests that use the shared ensemble stay below that size, so that a failing test cannot corrupt it.
 
 
 async def test_expire_refuses_large_session_until_its_ephemerals_are_deleted(ensemble: RunningEnsemble) -> None:
@@ -76,7 +76,7 @@ async def test_expire_counts_ephemerals_that_are_not_visible(ensemble: RunningEn
             assert (await commands.call("znode.read", path="/visible" if chroot else "/app/visible")).exists
 
 
-async def test_own_ephemerals_are_capped_under_concurrent_requests(ensemble: RunningEnsemble) -> None:
+async def test_size_limit_for_zooscope_ephemerals_holds_under_concurrent_requests(ensemble: RunningEnsemble) -> None:
     async with commands_on(ensemble) as commands:
         creates = [commands.call("znode.create", path=f"/{n}{'x' * 15_000}", kind="ephemeral") for n in range(8)]
         results = await asyncio.gather(*creates, return_exceptions=True)
@@ -118,8 +118,8 @@ async def test_server_restarts_after_the_largest_allowed_writes(
 ) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.jute.maxbuffer.extrasize=1024 -Xss256k")
     ensemble = make_ensemble(1)
-    # Delay the owner's reconnection. On a single server, a client that reconnects at once would displace the connection
-    # through which Zooscope is closing its session.
+    # Delay the owner's reconnection. Zooscope closes the owner's session by connecting to that session. With only one
+    # server, an immediate reconnection by the owner would displace Zooscope's connection.
     owner = KazooClient(ensemble.hosts, timeout=20, connection_retry={"delay": 10, "max_tries": -1})
     with ExitStack() as cleanup:
         owner.start()
@@ -144,7 +144,9 @@ async def test_server_restarts_after_the_largest_allowed_writes(
 
 
 @pytest.mark.thorough
-async def test_expire_respects_a_lowered_limit(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_expire_respects_a_lowered_jute_maxbuffer(
+    make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Djute.maxbuffer=100000")
     ensemble = make_ensemble(1)
     with ensemble.client(20) as owner:

@@ -13,14 +13,17 @@ from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble, wait_for
 
 
 def write_marker(ensemble: RunningEnsemble, path: str) -> None:
-    """Create a znode that marks the end of the load."""
+    """Create a znode that marks the point at which a test has finished writing."""
     with ensemble.client() as client:
         client.retry(client.create, path)
 
 
 @contextlib.contextmanager
 def background_load(ensemble: RunningEnsemble) -> Iterator[None]:
-    """Run writers that use multis, ephemeral znodes and short sessions. Their errors are expected."""
+    """Write to the ensemble from background threads, using multi requests, ephemeral znodes and short-lived sessions.
+
+    ZooKeeper errors are ignored, because the tests kill servers while the threads are running.
+    """
     stop = threading.Event()
 
     def write(number: int) -> None:
@@ -43,7 +46,8 @@ def background_load(ensemble: RunningEnsemble) -> Iterator[None]:
                     else:
                         multi.check(path, 1)
                     multi.commit()
-                    client.create_async(path)  # This fails, which consumes a zxid in some versions.
+                    # The znode already exists, so this fails. In some ZooKeeper releases, it still consumes a zxid.
+                    client.create_async(path)
                     client.set_acls(path, BOB_ONLY_ACL if iteration % 3 == 0 else client.get_acls(path)[0])
                     if stop.is_set():
                         break

@@ -1,4 +1,4 @@
-"""Kerberos authentication against a real server and KDC. `make test-kerberos` installs the requirements."""
+"""Test Kerberos authentication against a real server and KDC. `make test-kerberos` installs the required packages."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ async def test_unknown_service_principal_is_reported(kerberos: Realm, cluster: C
         assert problem is not None and problem.code == "auth-refused" and "elsewhere" in problem.message, problem
 
 
-async def test_client_keytab_replaces_ticket(
+async def test_client_keytab_works_without_a_ticket(
     kerberos: Realm, cluster: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     kerberos.discard_ticket()

@@ -1,4 +1,4 @@
-"""The learner against real servers. Its stream is compared with the servers' transaction logs."""
+"""Test Zooscope's learner on real servers by comparing the transactions it receives with the servers' logs."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def to_log_format(transaction: Transaction) -> tuple[int, int, list[Op]]:
 
 
 def test_every_transaction_is_streamed_once_across_leader_changes(make_ensemble: Factory) -> None:
-    """Under load, the leader is killed and restarted, and then the whole ensemble."""
+    """While clients are writing, kill and restart the leader. Then kill and restart the whole ensemble."""
     ensemble = make_ensemble(3)
 
     async def main() -> LearnerHarness:
@@ -62,7 +62,7 @@ def test_every_transaction_is_streamed_once_across_leader_changes(make_ensemble:
         async with harness.running():
             await wait_until("the learner is connected", lambda: harness.items)
             with background_load(ensemble):
-                await wait_until("there is load", lambda: len(harness.items) > 300)
+                await wait_until("the background writes are being streamed", lambda: len(harness.items) > 300)
                 await asyncio.to_thread(kill_leader_then_all, ensemble)
                 count = len(harness.items)
                 await wait_until("the stream resumes", lambda: len(harness.items) > count + 300)
@@ -106,7 +106,10 @@ async def test_learner_connects_to_tls_quorum_port(
 
 
 def stream_state(harness: LearnerHarness) -> str:
-    """Return 'streaming', or the code of the latest problem other than the initial 'no-leader'."""
+    """Return 'streaming' if the learner has received anything, or else the code of its latest problem.
+
+    The 'no-leader' problem is ignored, because the learner reports it at startup until it has found the leader.
+    """
     if harness.items:
         return "streaming"
     codes = [problem.code for problem in harness.problems if problem is not None and problem.code != "no-leader"]
@@ -120,7 +123,9 @@ async def test_changes_and_history_name_the_writing_session(ensemble: RunningEns
         stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept")}
         with stack:
             async with LiveClient(stack, "changes", "status") as live_client:
-                await live_client.until("live", lambda: live_client.values.get("status", {}).get("state") == "live", 40)
+                await live_client.until(
+                    "the bridge is live", lambda: live_client.values.get("status", {}).get("state") == "live", 40
+                )
 
                 def change() -> None:
                     client.create("/app/a", b"1")
@@ -135,7 +140,8 @@ async def test_changes_and_history_name_the_writing_session(ensemble: RunningEns
 
                 operator = SignedInUser(stack.links["operator"])
                 await wait_until(
-                    "the history has the tree", lambda: operator.send("GET", "/api/history?path=/&recursive=true")[1]
+                    "the history has recorded the initial tree",
+                    lambda: operator.send("GET", "/api/history?path=/&recursive=true")[1],
                 )
                 await asyncio.to_thread(change)
                 assert client.client_id is not None

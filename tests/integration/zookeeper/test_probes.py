@@ -1,4 +1,4 @@
-"""Probes and metrics against a real ensemble."""
+"""Test server probes and metrics collection against a real ensemble."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ async def test_probes_report_modes_sessions_and_expiries(ensemble: RunningEnsemb
             session = client.client_id[0]
             probes = await server_probes.probe_all()
             deadline = time.monotonic() + 20 * TIMEOUT_SCALE
-            # The first response of a new AdminServer is slow.
+            # Retry, because a newly started AdminServer is slow to answer its first request.
             while any(probe.missing_hint for probe in probes):
                 assert time.monotonic() < deadline, probes
                 probes = await server_probes.probe_all()
@@ -94,7 +94,7 @@ async def test_metrics_are_read_from_mntr_and_admin_server(make_ensemble: Factor
             assert leader_report.outages.count >= 1
             assert all(report.elections is not None and report.elections.count for report in reports.values())
             assert leader_report.snapshot_at is not None and leader_report.snapshot_at < clock() + 1_000
-            # The server that received the requests counts them, with their latencies.
+            # The server that handles the following requests must report their number and total latency.
             before = {server: report.requests for server, report in reports.items()}
             for _ in range(50):
                 client.get("/seen")
@@ -106,7 +106,7 @@ async def test_metrics_are_read_from_mntr_and_admin_server(make_ensemble: Factor
                 assert first is not None and last is not None and last.total_ms >= first.total_ms
                 increases.append(last.count - first.count)
             assert max(increases) >= 100
-            # AdminServer's monitor reports the same values.
+            # AdminServer's monitor command must report the same values as mntr.
             member = next(member for member in ensemble.plan.members if member.id == leader_report.server)
             assert member.admin_port is not None
             metrics = await metrics_reader._admin.get_metrics(member.host, member.admin_port)
@@ -122,8 +122,11 @@ async def test_metrics_are_read_from_mntr_and_admin_server(make_ensemble: Factor
 
 
 @pytest.mark.thorough
-async def test_server_at_connection_limit_is_up(make_ensemble: Factory) -> None:
-    """Zooscope's own session holds the only connection. That session or AdminServer shows that the server is up."""
+async def test_server_at_its_connection_limit_is_reported_as_up(make_ensemble: Factory) -> None:
+    """Zooscope's own session uses the only allowed connection, so the server rejects probes.
+
+    Zooscope can still tell that the server is up, either from its own session or from AdminServer.
+    """
     ensemble = make_ensemble(1, maxClientCnxns="1")
     (member,) = ensemble.plan.members
     without_admin_port = msgspec.structs.replace(member, admin_port=None)
@@ -155,7 +158,7 @@ async def test_server_at_connection_limit_is_up(make_ensemble: Factory) -> None:
 
 
 @pytest.mark.thorough
-async def test_admin_server_replaces_missing_four_letter_words(make_ensemble: Factory) -> None:
+async def test_admin_server_is_used_if_four_letter_words_are_not_whitelisted(make_ensemble: Factory) -> None:
     """The cluster whitelists only ``srvr``, and its AdminServer port is configured."""
     ensemble = make_ensemble(1, **{"4lw.commands.whitelist": "srvr"})
     stack = Stack(ensemble.hosts)

@@ -1,4 +1,4 @@
-"""The bridge's session against a real server that requires client certificates and SASL."""
+"""Test the bridge's session against a real server that requires TLS client certificates and SASL."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ PASSWORD = 'a "quoted\\ pass=word, of ours'  # noqa: S105
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecuredServer]:
-    """A server that requires SASL, and a client certificate on its TLS port."""
+    """A server that requires SASL on both ports. Its TLS port also requires a client certificate."""
     directory = tmp_path_factory.mktemp("secured")
     with secured_server(
         directory, CertificateAuthority(directory / "ca"), password=PASSWORD, requires_sasl=True
@@ -43,7 +43,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecuredServer]:
 
 @pytest.fixture
 def cluster(server: SecuredServer, tmp_path: Path) -> Cluster:
-    """Settings with all credentials that the server requires."""
+    """Cluster settings that include all the credentials that the server requires."""
     assert server.authority is not None
     client_files = map(str, server.authority.issue("bridge"))
     (tmp_path / "password").write_text(PASSWORD + "\n")
@@ -179,7 +179,7 @@ async def test_closing_other_session_requires_credentials(server: SecuredServer,
             )
         tls = TlsContext(cluster.tls) if cluster.tls else None
         for _ in range(5):
-            # The session's own client can reconnect to this server at any time and take the session back.
+            # Retry, because the mirror may reconnect and take its session back before the session has been closed.
             with contextlib.suppress(CloseUnconfirmedError, SessionNotClosedError):
                 result = await close_other_session(
                     session_id, HOST, port_number, 6_000, clock, AsyncMock(), tls, ClusterCredentials(cluster)

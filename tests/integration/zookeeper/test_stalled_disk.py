@@ -1,4 +1,4 @@
-"""A real standalone server whose transaction log blocks."""
+"""Test that Zooscope diagnoses a stalled disk, using a real server whose writes to the transaction log block."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The soak test's transaction log parser, against logs written by real servers."""
+"""Check the soak test's transaction log parser against logs that real servers have written."""
 
 from __future__ import annotations
 

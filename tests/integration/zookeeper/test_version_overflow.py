@@ -1,4 +1,4 @@
-"""Editing znodes whose 32-bit version has overflowed."""
+"""Tests for editing and deleting znodes whose 32-bit version has overflowed."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def test_znodes_can_be_saved_and_deleted_at_any_version(
     with ensemble.client() as client:
         for path in versions:
             client.create(path, b"old")
-    for _ in range(2):  # A server writes a snapshot when it starts.
+    for _ in range(2):  # set_version() edits a snapshot, and restarting makes the server write one.
         ensemble.kill("1")
         ensemble.launch("1")
         ensemble.wait_until_serving()

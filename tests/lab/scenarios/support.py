@@ -1,4 +1,4 @@
-"""A scenario engine on a fake lab, and scripts for it."""
+"""Helpers for scenario tests: a fake lab, a harness that runs the scenario engine on it, and sample scripts."""
 
 from __future__ import annotations
 
@@ -34,6 +34,7 @@ class FakeLab:
         self.non_members: set[str] = set()
         self.down: set[str] = set()
         self.nodes = nodes
+        # The number of nodes in the election that demonstrates the herd effect.
         self.herd = 0
         self.foreign_sessions = 0
         self.znodes: set[str] = set()
@@ -115,7 +116,10 @@ class FakeLab:
 
 
 class EngineHarness:
-    """An engine with one scenario. Pass another harness's ``lab`` and ``records`` to simulate a bridge restart."""
+    """A scenario engine with a single scenario, whose script is ``body``.
+
+    To simulate a bridge restart, pass the ``lab`` and ``records`` of another harness.
+    """
 
     def __init__(
         self,
@@ -186,7 +190,7 @@ async def wait_forever(script: Script) -> None:
 
 
 async def abandon(harness: EngineHarness) -> None:
-    """Clean up the task of an engine that the test treats as killed."""
+    """Cancel the engine's task. Call this to clean up after a test has simulated a crash of the bridge."""
     assert harness.engine._task is not None
     for _ in range(3):
         harness.engine._task.cancel()

@@ -19,7 +19,7 @@ QUESTION = ScenarioQuestion("Who is the next leader?", ["node-5", "node-2"], 0.0
 
 
 class FakeClassroom:
-    """A classroom with one participant in ``state``, and a poll."""
+    """A classroom with a poll and one participant, whose state is ``state``. If that is '', there is no participant."""
 
     def __init__(self, state: str = "in") -> None:
         self.poll = Poll()
@@ -44,17 +44,17 @@ class FakeClassroom:
         return Result(call.id, value)
 
     async def start_voting(self) -> tuple[asyncio.Task[None], Question]:
-        """Ask the question, and return the scenario's waiting task and the published question."""
+        """Ask the question. Return the task that waits for the votes, and the question as participants see it."""
         voting = asyncio.create_task(self.audience.wait_for_votes(QUESTION))
         await asyncio.sleep(0.01)
         assert self.question is not None
         return voting, self.question
 
     async def publish_run(self, **changes: Any) -> Question | None:
-        """Publish a run, and return the question that participants then see.
+        """Report the state of the scenario run, and return the question that participants then see.
 
-        If ``changes`` are given, they are applied to the question of a run that is in progress. If there are none, the
-        run is published as failed.
+        With ``changes``, the run is reported as still running, and the changes are applied to its question. Without
+        ``changes``, the run is reported as failed.
         """
         question = msgspec.structs.replace(QUESTION, **changes)
         state = "running" if changes else "failed"
@@ -79,7 +79,9 @@ async def test_scenario_waits_for_the_lecturer_and_reveals_the_answer() -> None:
 async def test_revealed_answer_stays_until_the_lecturer_continues() -> None:
     classroom = FakeClassroom()
     voting, _ = await classroom.start_voting()
-    assert not await asyncio.wait_for(classroom.audience.wait_for_discussion(), 5), "no answer has been revealed"
+    assert not await asyncio.wait_for(classroom.audience.wait_for_discussion(), 5), (
+        "there must be no discussion before the answer is revealed"
+    )
     classroom.poll.close(CloseVoting())
     await asyncio.wait_for(voting, 5)
     await classroom.publish_run(correct=1, explanation="It was next in line.")
@@ -88,7 +90,9 @@ async def test_revealed_answer_stays_until_the_lecturer_continues() -> None:
     assert not discussion.done()
     classroom.poll.skip()
     assert await asyncio.wait_for(discussion, 5)
-    assert not await asyncio.wait_for(classroom.audience.wait_for_discussion(), 5), "each answer is discussed once"
+    assert not await asyncio.wait_for(classroom.audience.wait_for_discussion(), 5), (
+        "an answer must be discussed only once"
+    )
 
 
 async def test_revealed_answer_is_removed_when_the_run_ends() -> None:
@@ -108,7 +112,7 @@ async def test_unanswered_question_is_removed_when_the_run_ends() -> None:
     assert await classroom.publish_run() is None
 
 
-async def test_scenario_does_not_wait_without_awake_participants() -> None:
+async def test_scenario_does_not_wait_if_no_participant_is_active() -> None:
     for state in ("", "unresponsive", "gone"):
         classroom = FakeClassroom(state)
         await asyncio.wait_for(classroom.audience.wait_for_votes(QUESTION), 1)

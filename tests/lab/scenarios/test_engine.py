@@ -28,7 +28,7 @@ from zkbridge.protocol.lab import Fault
 from zkbridge.protocol.scenarios import CancelScenario, ScenarioRun
 
 
-async def test_passing_run_is_published_and_reset() -> None:
+async def test_passing_run_publishes_its_progress_and_resets_the_lab() -> None:
     harness = EngineHarness(break_lab)
     run = await harness.run_to_end()
     assert (run.state, run.message, run.user) == ("passed", "1 check passed.", "ann")
@@ -77,10 +77,10 @@ async def test_timeout_fails_the_run_and_resets_the_lab() -> None:
 
 
 async def test_refused_call_and_exception_fail_the_run_with_a_message() -> None:
-    async def get_refused(script: Script) -> None:
+    async def make_refused_call(script: Script) -> None:
         await script.driver.call("server.kill", id="1")
 
-    harness = EngineHarness(get_refused)
+    harness = EngineHarness(make_refused_call)
     harness.lab.refused_method = "server.kill"
     assert (await harness.run_to_end()).message == "server.kill was refused: It did not work."
 
@@ -97,7 +97,7 @@ async def test_incomplete_reset_fails_the_run(monkeypatch: pytest.MonkeyPatch) -
     run = await harness.run_to_end()
     assert run.state == "failed"
     assert "The reset was incomplete: Timed out after" in run.message and "all servers are up" in run.message
-    assert harness.lab.nodes == 3, "the other reset steps still run"
+    assert harness.lab.nodes == 3, "the remaining reset steps must still run"
 
 
 async def test_cancel_resets_the_lab() -> None:
@@ -163,7 +163,7 @@ def get_blocked_reason_after(harness: EngineHarness, elapsed_ms: float) -> str:
     return harness.published[-1].available["one"].blocked_reason
 
 
-async def test_blocked_reason_is_refreshed_each_second_after_activity_and_while_blocked() -> None:
+async def test_availability_is_rechecked_every_second_while_the_lab_is_active_or_unhealthy() -> None:
     harness = EngineHarness(break_lab)
     harness.lab.down = {"3"}
     harness.engine.on_activity()
@@ -173,7 +173,7 @@ async def test_blocked_reason_is_refreshed_each_second_after_activity_and_while_
     assert get_blocked_reason_after(harness, AVAILABILITY_INTERVAL_MS) == ""
 
 
-async def test_blocked_reason_is_refreshed_less_often_in_quiet_lab() -> None:
+async def test_availability_is_rechecked_less_often_while_the_lab_is_idle() -> None:
     harness = EngineHarness(break_lab)
     harness.lab.down = {"3"}
     assert get_blocked_reason_after(harness, AVAILABILITY_INTERVAL_MS) == ""
@@ -196,7 +196,7 @@ async def test_run_sees_only_records_written_after_its_start() -> None:
     assert (await harness.wait_for_end()).state == "passed" and [record.process_id for record in records] == ["node-2"]
 
 
-async def test_driver_attributes_calls_and_propagates_refusals() -> None:
+async def test_driver_sets_the_actor_on_calls_and_propagates_refusals() -> None:
     lab = FakeLab()
     calls: list[Call] = []
 
@@ -217,8 +217,8 @@ async def test_driver_attributes_calls_and_propagates_refusals() -> None:
 
 
 @pytest.mark.parametrize("method", EXPIRING_KINDS)
-async def test_scenario_faults_outlast_a_question_and_a_hold(method: str) -> None:
-    """A fault must not expire while the run waits for the lecturer, at a question or before the reset."""
+async def test_faults_do_not_expire_while_waiting_for_the_lecturer(method: str) -> None:
+    """A run can wait for the lecturer at a question and again before the reset. Faults must last through both waits."""
     lab = FakeLab()
     fault_durations = []
 
@@ -248,7 +248,7 @@ async def test_run_records_initial_state_and_completion() -> None:
     assert harness.engine._unfinished_record is None
 
 
-async def test_run_of_another_live_bridge_is_not_reset() -> None:
+async def test_bridge_does_not_reset_a_scenario_that_another_bridge_is_running() -> None:
     first = EngineHarness(wait_forever)
     await first.run()
     other = EngineHarness(break_lab, first.lab, first.records, lock=lambda: None)
@@ -277,7 +277,7 @@ async def test_next_bridge_resets_an_interrupted_run() -> None:
     await asyncio.sleep(0.02)
     assert first.lab.down == {"2"} and first.lab.nodes == 2
     successor = EngineHarness(break_lab, first.lab, first.records)
-    assert not successor.engine.is_running, "recovery waits until the log has been replayed"
+    assert not successor.engine.is_running, "recovery must not start until the log has been replayed"
     assert "has not been reset yet" in successor.published[-1].available["one"].blocked_reason
     with pytest.raises(CommandError, match="has not been reset yet"):
         await successor.run()
@@ -293,7 +293,7 @@ async def test_next_bridge_resets_an_interrupted_run() -> None:
     third = EngineHarness(break_lab, first.lab, first.records)
     third.engine.on_log_replayed()
     third.engine.tick()
-    assert not third.engine.is_running, "the lab is reset only once"
+    assert not third.engine.is_running, "the lab must be reset only once"
     assert (await third.run_to_end()).state == "passed"
     await abandon(first)
 
@@ -323,7 +323,7 @@ async def test_cancel_waits_for_the_call_in_progress() -> None:
     assert harness.lab.calls == ["server.kill 2", "server.start 2"] and harness.lab.down == set()
 
 
-async def test_reset_keeps_a_preexisting_herd() -> None:
+async def test_reset_restores_the_original_number_of_herd_variant_nodes() -> None:
     harness = EngineHarness(break_lab)
     harness.lab.herd = 2
     harness.lab.znodes = {"/election_herd", "/scenario"}
@@ -343,7 +343,7 @@ async def test_reset_keeps_a_preexisting_herd() -> None:
     assert second.lab.herd == 1
 
 
-async def test_reset_ignores_foreign_sessions() -> None:
+async def test_reset_ignores_sessions_of_external_clients() -> None:
     """Students' own clients may join and leave during a run."""
 
     async def lose_foreign_sessions(script: Script) -> None:
@@ -429,7 +429,10 @@ async def test_reset_stops_a_node_that_appears_late() -> None:
 
 
 def test_text_of_each_question_is_self_contained() -> None:
-    """The text is shown alone with the answer, so it must not refer to the future or to the introduction."""
+    """A question is shown again with its answer, but without its introduction.
+
+    Its text must therefore not use the future tense or refer to the introduction.
+    """
     for scenario in SCENARIOS:
         for question in scenario.questions:
             assert question.text.endswith("?")

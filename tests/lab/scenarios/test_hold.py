@@ -1,4 +1,8 @@
-"""Tests of holding a run's final state, and of the pauses in slow mode."""
+"""Tests for the ``hold`` and ``slow`` options of a teaching scenario.
+
+With ``hold``, the lab stays in the scenario's final state until it is reset. With ``slow``, the scenario pauses after
+each step.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +65,7 @@ async def test_hold_expires_automatically(monkeypatch: pytest.MonkeyPatch) -> No
     assert (await harness.wait_for_end()).state == "passed" and harness.lab.down == set()
 
 
-async def test_cancel_during_hold_resets_and_keeps_the_result() -> None:
+async def test_cancel_during_hold_resets_the_lab_but_keeps_the_result() -> None:
     harness = await start_and_hold()
     for _ in range(2):
         await harness.engine.cancel(CANCEL)
@@ -70,7 +74,7 @@ async def test_cancel_during_hold_resets_and_keeps_the_result() -> None:
     assert harness.lab.down == set() and harness.lab.nodes == 3
 
 
-async def test_failed_run_holds_and_stays_failed() -> None:
+async def test_failed_run_is_held_and_still_counts_as_failed() -> None:
     async def fail_check(script: Script) -> None:
         await break_lab(script)
         script.check("Woken", 1, 2)
@@ -82,7 +86,7 @@ async def test_failed_run_holds_and_stays_failed() -> None:
     assert (await harness.wait_for_end()).state == "failed"
 
 
-async def test_canceled_run_does_not_hold() -> None:
+async def test_canceled_run_is_not_held() -> None:
     harness = EngineHarness(wait_forever)
     await harness.run(hold=True)
     await asyncio.sleep(0.02)
@@ -121,7 +125,7 @@ async def test_reset_is_refused_outside_a_hold() -> None:
     await harness.wait_for_end()
 
 
-async def test_next_bridge_resets_after_shutdown_during_hold() -> None:
+async def test_next_bridge_resets_the_lab_after_shutdown_during_hold() -> None:
     first = await start_and_hold()
     await first.engine.close()
     assert first.lab.down == {"2"} and [record.kind for record in first.records] == ["scenario-started"]
@@ -132,7 +136,7 @@ async def test_next_bridge_resets_after_shutdown_during_hold() -> None:
     assert first.lab.down == set() and first.lab.nodes == 3
 
 
-async def test_next_bridge_resets_after_crash_during_hold() -> None:
+async def test_next_bridge_resets_the_lab_after_crash_during_hold() -> None:
     first = await start_and_hold()
     successor = EngineHarness(break_lab, first.lab, first.records)
     successor.engine.on_log_replayed()
@@ -163,7 +167,7 @@ async def test_slow_mode_pauses_after_each_step(monkeypatch: pytest.MonkeyPatch)
 
 
 async def test_no_pause_follows_a_question(monkeypatch: pytest.MonkeyPatch) -> None:
-    """During a pause after a question, the dashboard would show the previous step as running."""
+    """If the scenario paused after a question, the dashboard would show the previous step as still running."""
     monkeypatch.setattr("zkbridge.lab.scenarios.script.STEP_PAUSE_SECONDS", 0.2)
 
     async def ask_between_steps(script: Script) -> None:
@@ -179,7 +183,7 @@ async def test_no_pause_follows_a_question(monkeypatch: pytest.MonkeyPatch) -> N
     run = await harness.wait_for_end()
     (question,) = run.questions
     before, after, _ = run.steps
-    assert question.at - before.at >= 195, "the pause comes before the question"
+    assert question.at - before.at >= 195, "the pause must come before the question"
     assert after.at - question.at < 100
 
 

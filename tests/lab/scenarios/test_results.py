@@ -20,7 +20,7 @@ def test_unknown_event_tag_is_rejected() -> None:
 
 
 def test_scenarios_use_only_known_event_tags() -> None:
-    """Results are formatted during a run, so this reads the source to cover the branches that no test reaches."""
+    """Tags are validated only when a step runs. Scan the source code to cover the branches that no test executes."""
     tags = {
         tag
         for file in Path(scenarios.__file__).parent.glob("*.py")

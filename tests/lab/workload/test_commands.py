@@ -1,4 +1,4 @@
-"""Tests of the workload commands' validation and task creation loop."""
+"""Test the validation of workload commands, and the loop that creates a workload's tasks."""
 
 from __future__ import annotations
 
@@ -59,14 +59,14 @@ def test_request_outside_limits_is_rejected(start_request: StartWorkload, messag
 
 
 @pytest.mark.parametrize("hidden", [PathFilter(["/tasks"]), PathFilter(["/assign"]), PathFilter([], ["/status"])])
-async def test_commands_are_refused_if_a_root_is_hidden(hidden: PathFilter) -> None:
+async def test_commands_are_refused_if_a_workload_znode_is_hidden_or_redacted(hidden: PathFilter) -> None:
     for method in ("workload.stop", "workload.clear"):
         with pytest.raises(CommandError) as refused:
             await make_dispatcher(make_commands(hidden=hidden)).execute(method, {})
         assert refused.value.problem.code == "protected" and "/" not in refused.value.problem.message
 
 
-async def test_start_during_a_step_is_not_missed() -> None:
+async def test_task_loop_notices_a_workload_started_during_an_iteration() -> None:
     commands = make_commands()
     step_count = 0
     stepped_again = asyncio.Event()

@@ -1,4 +1,8 @@
-"""Tests of task assignment, the ledger of completed tasks, and the invariant checker."""
+"""Tests of task assignment, the ledger of completed tasks, and the invariant checker.
+
+The invariant is that each task is in exactly one location. A "suspect" is a task that appears to be lost or duplicated.
+It becomes a violation if it is still a suspect after a grace period.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +55,7 @@ def test_queues_are_balanced_and_bounded(tasks: list[str], queues: dict[str, int
     after = {worker: length + len(assignments.get(worker, [])) for worker, length in queues.items()}
     assert all(after[worker] <= max(depth, queues[worker]) for worker in queues)
     for worker_with_tasks in assignments:
-        # Each task went to a shortest queue.
+        # Each task must have gone to one of the shortest queues.
         assert all(after[worker_with_tasks] - 1 <= after[other] for other in queues)
     unassigned_count = len(tasks) - sum(map(len, assignments.values()))
     assert unassigned_count == 0 or all(length >= depth for length in after.values())
@@ -75,7 +79,7 @@ def test_task_names_are_parsed_and_invalid_data_decodes_to_defaults() -> None:
 
 
 @given(st.lists(st.integers(0, 500), unique=True, min_size=1), st.integers(0, 400))
-def test_truncated_ledger_is_reliable_up_to_the_reported_number(numbers: list[int], prefix_length: int) -> None:
+def test_truncated_ledger_is_accurate_below_the_returned_task_number(numbers: list[int], prefix_length: int) -> None:
     ledger = CompletedTasks().with_numbers(numbers)
     data = encode_json(ledger)
     assert read_ledger(data, is_complete=True, next_number=900) == (ledger, 900)
@@ -102,13 +106,15 @@ def test_lost_and_duplicated_tasks_are_suspects() -> None:
     assert find_suspects(make_locations(waiting={5})) == [(4, "lost")]
     assert find_suspects(make_locations(assigned={"n_1": {3}, "n_2": {3}})) == [(3, "double")]
     assert find_suspects(make_locations(results={1, 2})) == [(1, "double")], (
-        "task 1 is in the ledger and also has a result znode"
+        "a task that is in the ledger and also has a result znode must be reported as duplicated"
     )
     assert find_suspects(make_locations(ledger=CompletedTasks(), results={2})) == [(0, "lost"), (1, "lost")]
     assert not find_suspects(make_locations(ledger=CompletedTasks(), results={2}, ledger_complete_below=0)), (
-        "the ledger is truncated"
+        "tasks that may be in the truncated part of the ledger must not be reported as lost"
     )
-    assert not find_suspects(make_locations(first=2, ledger=CompletedTasks())), "tasks 0 and 1 are from an earlier run"
+    assert not find_suspects(make_locations(first=2, ledger=CompletedTasks())), (
+        "tasks from an earlier run must not be reported as lost"
+    )
 
 
 @given(st.permutations(range(30)), st.lists(st.integers(0, 29), min_size=4, max_size=4).map(sorted))
@@ -125,7 +131,7 @@ def test_any_distribution_is_valid_and_any_missing_task_is_found(order: list[int
         assert find_suspects(locations) == [(order[a - 1], "lost")]
 
 
-def test_only_persistent_suspects_become_violations() -> None:
+def test_suspect_becomes_a_violation_only_after_the_grace_period() -> None:
     checker = InvariantChecker()
     checker.check(make_locations(waiting={5}), 0)
     checker.check(make_locations(), GRACE_PERIOD_MS - 1)
@@ -134,7 +140,7 @@ def test_only_persistent_suspects_become_violations() -> None:
     checker.check(make_locations(waiting={5}), 2 * GRACE_PERIOD_MS)
     assert [(violation.task, violation.kind) for violation in checker.violations] == [(4, "lost")]
     checker.clear_suspects()
-    assert checker.violation_count == 1, "clearing the suspects keeps confirmed violations"
+    assert checker.violation_count == 1, "clearing the suspects must keep confirmed violations"
     checker.clear()
     assert checker.violation_count == 0
 

@@ -1,4 +1,9 @@
-"""Tests of the ``workload`` topic and its summary entries, on a simulated cluster."""
+"""Tests for how the demo lab's workload is reported to browsers, using a simulated cluster.
+
+The workload is a queue of tasks that the elected leader assigns to workers. The leader and the workers are "nodes", the
+lab's client processes. Progress is reported in the ``workload`` topic (a value that browsers subscribe to) and in the
+summary, which describes recent events in sentences.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +28,7 @@ def make_spec(state: Literal["creating", "stopped"]) -> WorkloadSpec:
 
 
 def set_created_count(cluster: SimulatedCluster, count: int) -> None:
-    """Give /tasks the Stat that it has after ``count`` tasks were created."""
+    """Update the Stat of /tasks as if ``count`` tasks had been created."""
     znode = cluster.tree.get("/tasks")
     assert znode is not None
     # Each task advances cversion twice: when it is created, and when it is deleted.
@@ -50,7 +55,7 @@ class WorkloadCluster(SimulatedCluster):
         return self.registry_entries[f"node-{number}"].rpartition("/")[2]
 
     def write_spec(self, spec: WorkloadSpec, created_count: int = 6) -> None:
-        """Write /tasks, with the Stat that it has after ``created_count`` tasks were created."""
+        """Write ``spec`` to /tasks, and update the Stat as if ``created_count`` tasks had been created."""
         self.put("/tasks", encode_json(spec))
         set_created_count(self, created_count)
 
@@ -72,7 +77,7 @@ def test_topic_is_empty_without_a_workload() -> None:
     assert foreign.advance(1_000).value("workload") == Workload("")
 
 
-def test_tasks_are_counted_by_location() -> None:
+def test_tasks_are_counted_as_waiting_assigned_or_done() -> None:
     cluster = WorkloadCluster()
     cluster.put(f"/status/{task_name(2)}", encode_json(TaskResult("node-2", cluster.entry(2))))
     value = cluster.advance(1_200).workload
@@ -99,7 +104,7 @@ def test_lost_and_duplicated_tasks_are_violations() -> None:
     cluster.advance(3_000)
     cluster.delete(f"/tasks/{task_name(4)}")
     cluster.put(f"/status/{task_name(3)}", encode_json(TaskResult()))
-    assert cluster.advance(3_000).workload.violation_count == 0, "still within the grace period"
+    assert cluster.advance(3_000).workload.violation_count == 0, "no violation may be reported during the grace period"
     value = cluster.advance(5_000).workload
     assert {(violation.task, violation.kind) for violation in value.violations} == {(3, "double"), (4, "lost")}
     assert value.violation_count == 2
@@ -140,19 +145,19 @@ def test_results_do_not_flood_the_summary() -> None:
 def test_topic_changes_at_most_twice_a_second() -> None:
     cluster = WorkloadCluster()
     cluster.advance(600)
-    stamps = set()
+    topic_revisions = set()
     for number in range(2, 102):
         cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult()))
         cluster.advance(50)
-        stamps.add(cluster.topics.stamp(parse_topic("workload")))
-    assert len(stamps) <= 11
+        topic_revisions.add(cluster.topics.stamp(parse_topic("workload")))
+    assert len(topic_revisions) <= 11
 
 
 # Summary entries
 
 
 def start_workload(cluster: SimulatedCluster) -> SimulatedCluster:
-    """Write the znodes of a ten-task workload, as the bridge does."""
+    """Write the znodes that Zooscope creates when it starts a workload of ten tasks."""
     cluster.put("/assign", encode_json(Reassignments()))
     cluster.put("/status", encode_json(CompletedTasks()))
     cluster.put("/tasks", encode_json(make_spec("creating")))
@@ -185,10 +190,10 @@ def test_summary_reports_start_and_completion() -> None:
     ]
     assert cluster.summary_entries[-1].at == last_result_at
     cluster.advance(20_000)
-    assert len(cluster.summary) == len(before) + 2, "the completion is reported only once"
+    assert len(cluster.summary) == len(before) + 2, "the completion must be reported only once"
 
 
-def test_summary_reports_stop_and_clear() -> None:
+def test_summary_reports_that_a_workload_was_stopped_and_cleared() -> None:
     cluster = make_idle_cluster()
     start_workload(cluster)
     set_created_count(cluster, 6)
@@ -216,7 +221,7 @@ def test_summary_reports_a_workload_that_was_already_running() -> None:
     )
 
 
-def test_manual_write_to_tasks_is_an_ordinary_change() -> None:
+def test_manual_write_to_the_tasks_znode_is_reported_as_an_ordinary_change() -> None:
     cluster = make_idle_cluster()
     cluster.put("/tasks", b"foreign data")
     cluster.advance(4_000)
