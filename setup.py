@@ -11,18 +11,21 @@ from setuptools.errors import ExecError
 
 ROOT = Path(__file__).resolve().parent
 
-# The front-end build renders this page.
+# The front end includes this documentation page, so its build needs a copy.
 HEALTH_REFERENCE = "docs/operations/health.md"
 
 
 class BuildWithFrontEnd(build_py):
-    """Copy ``templates/`` and a fresh build of ``static/`` into the package. Editable installs use them in place."""
+    """Copy ``templates/`` and a fresh build of ``static/`` into the package.
+
+    Editable installs skip this step, because they use both directories directly from the checkout.
+    """
 
     def run(self) -> None:
         if self.editable_mode:
             super().run()
             return
-        # setuptools would package files that are left over from an earlier build.
+        # Remove files that are left over from an earlier build, because setuptools would package them too.
         for package in ("dashboard", "zkbridge"):
             shutil.rmtree(Path(self.build_lib, package), ignore_errors=True)
         super().run()
