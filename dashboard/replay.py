@@ -90,7 +90,7 @@ def read_data(path: Path) -> str:
 
 
 class _RecordDecoder:
-    """Decode the records of one file, and limit their total decompressed size."""
+    """Decode the records of one file, and limit their total decompressed size to guard against a zip bomb."""
 
     def __init__(self) -> None:
         self._remaining_bytes = MAX_DECOMPRESSED_TOTAL_BYTES

@@ -52,7 +52,7 @@ handler500 = "dashboard.core.errors.server_error"
 def validate_prefix(prefix: str) -> None:
     """Raise `ImproperlyConfigured` if the path of ZOOSCOPE_URL has the same first segment as a Zooscope route.
 
-    In that case, Zooscope could not tell whether a reverse proxy has stripped the prefix from a request's path.
+    In that case, Zooscope could not determine whether a reverse proxy has stripped the prefix from a request's path.
     """
     first_segment = prefix.removeprefix("/").partition("/")[0]
     paths = [*health.HEALTH_VIEWS, *(f"/{route.pattern}" for route in urlpatterns)]

@@ -1,6 +1,6 @@
 """Test the bridge's features together: when topics are invalidated, and what ``status`` and ``changes`` report.
 
-A "topic" is a value that browsers subscribe to. Its "stamp" is a counter that increases when the topic is invalidated.
+A "topic" is a value that browsers subscribe to. Its "revision" increases when the topic is invalidated.
 """
 
 from __future__ import annotations
@@ -23,8 +23,8 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.topics import TOPIC_PARAMETERS, InvalidTopicError, parse_topic
 
 
-def get_stamp(cluster: SimulatedCluster, topic: str) -> int:
-    return cluster.topics.stamp(parse_topic(topic))
+def get_revision(cluster: SimulatedCluster, topic: str) -> int:
+    return cluster.topics.revision(parse_topic(topic))
 
 
 # The simulated cluster has no "search" topic, because zkbridge.znodes.publishing adds that topic separately.
@@ -84,9 +84,9 @@ def test_write_invalidates_only_nearby_paths() -> None:
         "children?path=%2Fother",
         "changes",
     ]
-    before = [get_stamp(cluster, topic) for topic in topics]
+    before = [get_revision(cluster, topic) for topic in topics]
     cluster.put("/a/b/d")
-    after = [get_stamp(cluster, topic) for topic in topics]
+    after = [get_revision(cluster, topic) for topic in topics]
     assert [new > old for old, new in zip(before, after, strict=True)] == [True, True, True, False, True]
 
 
@@ -95,26 +95,26 @@ def test_idle_cluster_does_not_invalidate_static_topics() -> None:
     cluster.advance(70_000)
     time_dependent = ("ensemble", "servers", "diagram", "status", "charts", "sessions", "session")
     topics = [name for name in TOPICS if name not in time_dependent]
-    before = [get_stamp(cluster, name + get_required_query(name)) for name in topics]
+    before = [get_revision(cluster, name + get_required_query(name)) for name in topics]
     cluster.advance(5_000)
-    assert [get_stamp(cluster, name + get_required_query(name)) for name in topics] == before
+    assert [get_revision(cluster, name + get_required_query(name)) for name in topics] == before
 
 
 def test_reloading_the_tree_invalidates_all_paths_and_groups() -> None:
     cluster = SimulatedCluster().start_nodes(1)
-    before = get_stamp(cluster, "children?path=%2Fx"), get_stamp(cluster, "groups")
+    before = get_revision(cluster, "children?path=%2Fx"), get_revision(cluster, "groups")
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
-    after = get_stamp(cluster, "children?path=%2Fx"), get_stamp(cluster, "groups")
+    after = get_revision(cluster, "children?path=%2Fx"), get_revision(cluster, "groups")
     assert all(new > old for old, new in zip(before, after, strict=True))
 
 
 def test_lab_node_report_invalidates_the_rows_of_the_znodes_it_owns() -> None:
     cluster = SimulatedCluster(lab=True)
     cluster.put("/election/c_0000000000", owner=0x77)
-    before = get_stamp(cluster, "children?path=%2Felection")
+    before = get_revision(cluster, "children?path=%2Felection")
     cluster.report("node-7", "connected", session="0x77", timeout=4000)
-    assert get_stamp(cluster, "children?path=%2Felection") > before
+    assert get_revision(cluster, "children?path=%2Felection") > before
     assert cluster.value("children?path=%2Felection").rows["c_0000000000"].owner_name == "node-7"
 
 
@@ -153,9 +153,9 @@ def test_status_reflects_the_session_state_while_there_is_a_quorum() -> None:
 def test_session_problem_takes_precedence_over_storage_problem_in_status() -> None:
     cluster = SimulatedCluster(lab=False)
     disk_full = Problem("not-recorded", "Changes are not being recorded: no space left on device.")
-    before = get_stamp(cluster, "status")
+    before = get_revision(cluster, "status")
     cluster.features.ensemble.set_storage_problem("changes", disk_full)
-    assert cluster.value("status").problem == disk_full and get_stamp(cluster, "status") > before
+    assert cluster.value("status").problem == disk_full and get_revision(cluster, "status") > before
     session_problem = Problem("restored", "The ensemble has lost changes.")
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, problem=session_problem), cluster.now)
     assert cluster.value("status").problem == session_problem

@@ -146,10 +146,10 @@ class Bridge:
             config.socket,
             self.features.znodes.published.values,
             hello=self._build_hello,
-            epoch=lambda: context.tree.epoch,
+            tree_epoch=lambda: context.tree.epoch,
             answer=self.services.dispatcher.dispatch,
             clock=clock,
-            bridges=config.remote,
+            remote_settings=config.remote,
         )
         context.topics.changed.connect(self._server.wake)
         context.inputs.tick.connect(lambda now_ms: self._server.tick())

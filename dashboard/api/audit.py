@@ -46,7 +46,7 @@ class AuditPageQuery(AuditQuery):
 
 
 class AuditEntry(Schema):
-    """An audit log entry. Times are in ISO 8601 format. Only the length and digest of znode data are recorded."""
+    """An audit log entry. Times are in ISO 8601 format. For znode data, only the length and digest are recorded."""
 
     id: int
     at: str

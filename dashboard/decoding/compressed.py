@@ -1,4 +1,4 @@
-"""Decoders for gzip, zlib and snappy, with bounded output."""
+"""Decoders for gzip, zlib and snappy, with bounded output to guard against zip bombs."""
 
 from __future__ import annotations
 
@@ -74,6 +74,7 @@ class _Member:
 
 
 def _inflate(data: bytes, limit: int, wbits: int, label: str) -> _Member:
+    """Decompress one stream. Stop at ``limit`` bytes, to guard against a zip bomb."""
     decompressor = zlib.decompressobj(wbits)
     try:
         output = decompressor.decompress(data, limit + 1)
@@ -174,6 +175,7 @@ class Snappy:
 
 
 def _decompress_block(data: bytes, limit: int) -> bytes:
+    """Decompress a raw snappy block. Check its declared size first, to guard against a zip bomb."""
     length = _read_declared_length(data)
     if not 0 <= length <= _MAX_SNAPPY_RATIO * len(data):
         raise DecodeError("Not snappy data.")

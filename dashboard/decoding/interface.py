@@ -9,7 +9,7 @@ from typing import Protocol
 # The maximum output of each decoding layer. A layer is one step, such as gzip or JSON.
 MAX_OUTPUT_BYTES = 1_000_000
 
-# The bounds that protect against decompression bombs. See `get_output_limit`.
+# The bounds that protect against decompression bombs (zip bombs). See `get_output_limit`.
 MIN_OUTPUT_LIMIT_BYTES = 65_536
 MAX_EXPANSION_RATIO = 200
 

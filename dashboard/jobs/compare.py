@@ -30,7 +30,7 @@ class SubtreeDiff:
 
     ACLs are compared only if both sources include them. The password digests in ACLs are compared only if the user is
     allowed to export both sources. A znode that cannot be read or listed on one side is reported as "unreadable",
-    because there is no way to tell whether it differs.
+    because its two versions cannot be compared.
     """
 
     def __init__(self, context: JobContext, left: Source, right: Source) -> None:

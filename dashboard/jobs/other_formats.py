@@ -15,7 +15,8 @@ from dashboard.jobs.export_format import InvalidExportError, check_data_length, 
 from dashboard.jobs.subtree import ZnodeItem, join_path, parent_of, sort_key
 from zkbridge.protocol.editing import AclEntry
 
-# These limits are needed because the whole decompressed file is held in memory for sorting.
+# These limits are needed because the whole decompressed file is held in memory for sorting. They also guard against
+# a zip bomb.
 MAX_FILE_BYTES = 32_000_000
 MAX_ZNODES = 200_000
 

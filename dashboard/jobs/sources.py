@@ -154,7 +154,11 @@ class FileSource:
         return batch
 
     def _read_lines(self, file: BinaryIO | gzip.GzipFile) -> Iterator[bytes]:
-        """Yield lines. Raise `InvalidExportError` if a gzip file is corrupt or expands beyond the upload limit."""
+        """Yield lines.
+
+        Raises:
+            InvalidExportError: A gzip file is corrupt, or expands beyond the upload limit as a zip bomb would.
+        """
         line_number = 1
         try:
             while line := file.readline(MAX_LINE_BYTES + 1):

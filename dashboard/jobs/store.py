@@ -103,6 +103,7 @@ def _try_mark_abandoned(job: Job) -> bool:
 
 @sync_to_async
 def request_cancel(pk: UUID) -> None:
+    """Set the flag that is used to cancel a job. The job stops at its next `JobContext.raise_if_canceled` call."""
     Job.objects.filter(pk=pk, state=Job.State.RUNNING).update(canceling=True)
 
 

@@ -33,7 +33,7 @@ MACOS_METADATA_DIRECTORY = "__MACOSX"
 MAX_ZNODES = 50_000
 MAX_INDEX_BYTES = 16_000_000
 
-# These limits protect against decompression bombs, which could fill the memory of the servers.
+# These limits protect against decompression bombs (zip bombs), which could fill the memory of the servers.
 MAX_EXPANDED_BYTES = 100_000_000
 MAX_COMPRESSION_RATIO = 100
 RATIO_EXEMPT_BYTES = 10_000_000

@@ -197,9 +197,9 @@ def test_idle_cluster_does_not_update_the_alerts_topic() -> None:
         "separate-installations",
         "health",
     }
-    before = cluster.topics.stamp(parse_topic("alerts"))
+    before = cluster.topics.revision(parse_topic("alerts"))
     cluster.advance(20_000)
-    assert cluster.topics.stamp(parse_topic("alerts")) == before
+    assert cluster.topics.revision(parse_topic("alerts")) == before
 
 
 def test_restored_alert_fires_until_an_evaluation_resolves_it() -> None:

@@ -1,7 +1,8 @@
 """Test how `ApplicationDetector` finds groups in the znode tree, and how it updates and removes them.
 
 A "group" is a set of related znodes, such as an election, a lock or a service registry. Its "layout" names the recipe
-or application that the znodes belong to. The "course" layout comes from the course that the demo lab accompanies.
+or application that the znodes belong to. The layout named "course" is the plain election and registry that the demo
+lab's nodes use, with znodes such as c_0000000001 and n_0000000001 (see `zkbridge.applications.course`).
 """
 
 from __future__ import annotations
@@ -231,7 +232,7 @@ def test_stray_ephemeral_is_not_a_candidate() -> None:
     assert [member.number for member in detect_group(tree, "/e").members] == [1, 2]
 
 
-def test_empty_election_is_kept_while_its_parent_znode_exists() -> None:
+def test_empty_election_is_retained_while_its_parent_znode_exists() -> None:
     tree = build_tree(("/e/c_0000000001", 1, b""))
     detector = run_detector(tree)
     for path, is_present in (("/e/c_0000000001", True), ("/e", False)):

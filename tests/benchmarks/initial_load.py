@@ -102,7 +102,7 @@ def compare_caches(hosts: str, znode_count: int) -> list[Metric]:
     for name, result in cache_results.items():
         label = f"  {name}" + ("" if result.is_complete else " (timed out)")
         if 0 < result.znodes < znode_count:
-            label += f" (holds only {result.znodes:,})"
+            label += f" (loaded only {result.znodes:,} of {znode_count:,} znodes)"
         min_ratio = 60 if name.startswith("kazoo") else None
         metrics.append(Metric(label, result.seconds, "s", median_seconds, "the mirror", min_ratio=min_ratio))
     return metrics + make_interference_metrics(
@@ -145,7 +145,7 @@ def run_rounds() -> Rounds:
 
 def run_large_znode_rounds() -> Rounds:
     """Load znodes with large data. Replies must stay near one megabyte to protect the servers' heap."""
-    label = " and ".join(f"{count:,} of {size // 1_000:,} KB" for count, size in LARGE_ZNODE_SETS)
+    label = " and ".join(f"{count:,} znodes of {size // 1_000:,} KB each" for count, size in LARGE_ZNODE_SETS)
     with temporary_ensemble(3, heap_mb=1_200) as ensemble, ensemble.client(20.0) as client:
         for number, (count, size) in enumerate(LARGE_ZNODE_SETS):
             create_znodes(client, generate_large_znodes(f"/large-{number}", count, size), batch_size=1_000_000 // size)

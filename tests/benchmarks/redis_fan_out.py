@@ -64,10 +64,10 @@ async def measure_cpu_fraction(redis_url: str) -> float:
             Path(directory, "run", "bridge.sock"),
             TopicCache(state),
             hello=lambda: Hello("run", "here", time.time() * 1000),
-            epoch=lambda: 1,
+            tree_epoch=lambda: 1,
             answer=answer,
             clock=lambda: time.time() * 1000,
-            bridges=Bridges("", "", "", redis_url=redis_url),
+            remote_settings=Bridges("", "", "", redis_url=redis_url),
         )
         await server.open()
         command = (sys.executable, "-m", "tests.benchmarks.redis_fan_out", str(server.path), redis_url)

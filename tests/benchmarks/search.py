@@ -85,10 +85,10 @@ class TimestampSource:
 
     def __init__(self) -> None:
         self.sent = 0.0
-        self.stamps = 0
+        self.revisions = 0
 
-    def stamp(self, topic: Topic) -> int:
-        return self.stamps
+    def revision(self, topic: Topic) -> int:
+        return self.revisions
 
     def value(self, topic: Topic, now: Ms) -> Message:
         return Timestamp(self.sent)
@@ -185,7 +185,7 @@ async def measure_stream_latency(tree: Tree, is_searching: bool) -> tuple[float,
             socket,
             TopicCache(searches, searches.release),
             hello=lambda: Hello("", "", 0),
-            epoch=lambda: 1,
+            tree_epoch=lambda: 1,
             answer=answer,
             clock=lambda: time.time() * 1000,
         )
@@ -204,7 +204,7 @@ async def measure_stream_latency(tree: Tree, is_searching: bool) -> tuple[float,
                 due += 0.043
                 await asyncio.sleep(max(0.0, due - time.monotonic()))
                 source.sent = due
-                source.stamps += 1
+                source.revisions += 1
                 server.wake()
 
         tasks = [

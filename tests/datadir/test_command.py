@@ -117,7 +117,7 @@ def test_intact_directory_passes(suffix: str, compress: Callable[[bytes], bytes]
         "missing end of log",
         "zeroed block",
         "old gap",
-        "uncovered fuzzy snapshot",
+        "log ends before the last zxid in the snapshot",
         "no logs",
     ],
 )
@@ -221,9 +221,10 @@ def test_recovery_stops_at_a_gap_and_lists_the_omitted_transactions(run: Run, tm
 def test_recovery_to_a_point_within_a_fuzzy_snapshot_requires_an_older_snapshot(
     end_zxid: int | None, run: Run, tmp_path: Path
 ) -> None:
-    """The snapshot lacks /n2, as if /n2 had been deleted while the snapshot was being written.
+    """A snapshot is *fuzzy*: it may include transactions that were committed while it was being written.
 
-    No zxid in the snapshot reveals that it already includes this later transaction.
+    Here, snapshot.2 was written from zxid 2 to zxid 4, so it cannot be used to recover to zxid 3. None of its znodes
+    has a later zxid, so only the trailer or the file's modification time shows when the snapshot was completed.
     """
     files = {"snapshot.2": encode_snapshot(end_zxid=end_zxid), "log.2": encode_log(2, 3, 4, 5, 6)}
     data_dir = write_data_dir(tmp_path / "data", files)
@@ -288,9 +289,10 @@ def test_gap_at_the_end_of_an_epoch_is_detected_within_a_single_log(run: Run, tm
 
 
 @pytest.mark.parametrize(("highest_zxid", "status"), [(1, 0), (2, 2)], ids=["complete logs", "incomplete logs"])
-def test_recovery_past_the_end_of_the_logs_fails_if_a_snapshot_shows_missing_transactions(
+def test_recovery_fails_if_a_later_snapshot_proves_that_the_logs_are_incomplete(
     highest_zxid: int, status: int, run: Run, tmp_path: Path
 ) -> None:
+    """The log ends at zxid 1, before the requested time. A znode with zxid 2 proves that a transaction is missing."""
     leader_snapshot = encode_snapshot(encode_znode("/n1", zxid=highest_zxid), end_zxid=0)
     files = {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1), f"snapshot.{NEXT_EPOCH:x}": leader_snapshot}
     data_dir = write_data_dir(tmp_path / "data", files)
@@ -305,7 +307,7 @@ def test_recovery_past_the_end_of_the_logs_fails_if_a_snapshot_shows_missing_tra
         ({"log.1": encode_log(1), "log.2": b"\xff" * 999, "log.100000001": encode_log(NEXT_EPOCH + 1)}, "log.2"),
         ({"log.1": encode_log(1), "log.2": b"", "log.100000001": encode_log(NEXT_EPOCH + 1)}, "log.2"),
     ],
-    ids=["from before the snapshot", "overwritten log", "emptied log"],
+    ids=["damaged end of a log that starts before the snapshot", "overwritten log", "emptied log"],
 )
 def test_damage_that_can_hide_transactions_stops_recovery(
     files: dict[str, bytes], damaged_name: str, run: Run, tmp_path: Path

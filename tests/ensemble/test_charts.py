@@ -176,7 +176,7 @@ def test_24_hour_chart_is_updated_only_when_a_time_bucket_ends() -> None:
     change_counters = set()
     for _ in range(120):
         cluster.advance_one_second()
-        change_counters.add(cluster.topics.stamp(parse_topic("charts?span=24h")))
+        change_counters.add(cluster.topics.revision(parse_topic("charts?span=24h")))
     assert len(change_counters) <= 3
 
 

@@ -40,9 +40,9 @@ def test_series_is_dropped_when_its_last_row_expires() -> None:
     add_samples(ring, [(1_000, {LATENCY_1: 1, LATENCY_2: 2}), (2_000, {LATENCY_2: 3}), (3_000, {LATENCY_2: 4})])
     ring.tick(4_000)
     assert ring.rows() == {"1": "1 2", "2": "- 3", "3": "- 4"}
-    before = ring.stamp
+    before = ring.revision
     ring.tick(5_000)
-    assert ring.rows() == {"2": "3", "3": "4"} and ring.lines == (LATENCY_2,) and ring.stamp > before
+    assert ring.rows() == {"2": "3", "3": "4"} and ring.lines == (LATENCY_2,) and ring.revision > before
     ring.tick(60_000)
     assert ring.rows() == {} and ring.lines == ()
 

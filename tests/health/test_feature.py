@@ -50,7 +50,7 @@ def test_report_is_current_only_after_an_evaluation_of_the_live_tree() -> None:
     assert cluster.advance(1_000).value("health").current
 
 
-def test_start_time_is_kept_until_the_finding_resolves(cluster: SimulatedCluster) -> None:
+def test_start_time_is_retained_until_the_finding_resolves(cluster: SimulatedCluster) -> None:
     monitor = FakeMonitor(cluster.features, make_finding(severity="warning"))
     since = cluster.advance(1_000).value("health").findings[FINDING.id].since
     monitor.report(FINDING)
@@ -65,10 +65,10 @@ def test_unchanged_results_do_not_invalidate_the_topics(cluster: SimulatedCluste
     FakeMonitor(cluster.features, FINDING, OPEN_ACL.build_finding("warning", "/app", "It is open."))
     cluster.advance(1_000)
     topics = [parse_topic(key) for key in ("health", "security", "finding?id=x")]
-    # A topic's stamp is a counter that increases whenever the topic's value may have changed.
-    stamps = list(map(cluster.topics.stamp, topics))
+    # A topic's revision is a counter that increases whenever the topic's value may have changed.
+    revisions = list(map(cluster.topics.revision, topics))
     cluster.advance(5_000)
-    assert list(map(cluster.topics.stamp, topics)) == stamps
+    assert list(map(cluster.topics.revision, topics)) == revisions
 
 
 def test_trend_covers_the_last_hour_and_is_discarded_when_the_finding_resolves() -> None:

@@ -98,7 +98,7 @@ def test_only_the_worst_findings_are_reported() -> None:
     assert sorted(cluster.get_severities("znode-data-size")) == paths[-20:]
 
 
-def test_existing_finding_is_kept_when_worse_ones_fill_the_list() -> None:
+def test_existing_finding_is_retained_when_worse_ones_fill_the_list() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     cluster.put("/first", data_length=8_000)
     cluster.evaluate()

@@ -78,7 +78,7 @@ async def test_lost_batch_result_stops_the_delete_and_reports_confirmed_progress
     assert await job.describe_current_state() == "/a now has 2 znodes, including itself."
 
 
-async def test_znode_that_cannot_be_deleted_is_kept_with_its_ancestors() -> None:
+async def test_znode_that_cannot_be_deleted_is_retained_with_its_ancestors() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.is_denied = lambda op: op.path == "/a/b/d"
     job = Deletion(make_context(tree), "/a", 8)

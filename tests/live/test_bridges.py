@@ -73,10 +73,10 @@ async def start_bridge(
         directory / run / "bridge.sock",
         TopicCache(source),
         hello=lambda: Hello(run, "here", clock()),
-        epoch=lambda: 1,
+        tree_epoch=lambda: 1,
         answer=handle_call,
         clock=clock,
-        bridges=listening,
+        remote_settings=listening,
     )
     await server.open()
     return server

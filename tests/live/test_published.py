@@ -33,10 +33,10 @@ class RedisDeployment:
             directory / "run" / "bridge.sock",
             TopicCache(self.source),
             hello=lambda: Hello("run", "here", time.time() * 1000),
-            epoch=lambda: 1,
+            tree_epoch=lambda: 1,
             answer=self._handle_call,
             clock=lambda: time.time() * 1000,
-            bridges=bridges,
+            remote_settings=bridges,
         )
         cluster = Cluster("here", socket=str(self.server.path), bridges=bridges)
         self.hubs = [Hub(cluster) for _ in range(hub_count)]
@@ -136,10 +136,10 @@ def count_published_deltas(deployment: RedisDeployment, drop: bool = False) -> l
 
     If ``drop`` is true, the deltas are discarded instead of being sent to Redis.
     """
-    channel = deployment.server.channel
+    publisher = deployment.server.redis_publisher
     counter = [0]
-    assert channel is not None
-    publish = channel._redis.publish
+    assert publisher is not None
+    publish = publisher._redis.publish
 
     async def counting_publish(name: str, text: bytes) -> None:
         is_delta = b'"delta"' in text
@@ -147,5 +147,5 @@ def count_published_deltas(deployment: RedisDeployment, drop: bool = False) -> l
         if not (drop and is_delta):
             await publish(name, text)
 
-    channel._redis.publish = counting_publish  # type: ignore[method-assign]
+    publisher._redis.publish = counting_publish  # type: ignore[method-assign]
     return counter

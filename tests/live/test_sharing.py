@@ -45,12 +45,12 @@ def test_greedy_user_does_not_starve_300_users_at_one_address(address: str) -> N
 
 def test_address_with_many_logins_is_evicted_in_favor_of_other_addresses() -> None:
     pool = FairPool[str](100, max_per_user=100)
-    fill(pool, *(Claimant(f"again-{n}", OTHER_ADDRESS) for n in range(75)))
+    fill(pool, *(Claimant(f"repeat-login-{n}", OTHER_ADDRESS) for n in range(75)))
     students = [Claimant(f"student-{n}", LOCAL_ADDRESS) for n in range(37)]
     fill(pool, *students)
     assert all(pool.count_held(student) for student in students)
     with pytest.raises(CapacityError):
-        pool.acquire("again", Claimant("again", OTHER_ADDRESS))
+        pool.acquire("more", Claimant("another-login", OTHER_ADDRESS))
 
 
 def test_quarter_of_pool_is_reserved_for_writers() -> None:
@@ -91,7 +91,8 @@ def test_trim_evicts_slots_above_lowered_user_limit() -> None:
     assert pool.trim() == [] and pool.acquire("more", ann) is None
 
 
-def test_greedy_login_is_evicted_in_favor_of_another_login_that_shares_its_quota() -> None:
+def test_viewer_cannot_monopolize_a_shared_quota() -> None:
+    """Two viewers count as one claimant. When one holds the whole quota, the other takes over its newest slot."""
     pool = FairPool[str](1_000, max_per_user=400)
     greedy, student = (Claimant("viewer-0a1b2c", LOCAL_ADDRESS, login=name) for name in ("greedy", "student"))
     fill(pool, greedy, slots_each=400)
@@ -110,7 +111,7 @@ async def test_queue_is_fair_by_user_then_address_and_reserves_slots_for_writers
             order.append(claimant.name)
 
     greedy = Claimant("greedy", LOCAL_ADDRESS)
-    repeat_logins = [Claimant(f"again-{n}", LOCAL_ADDRESS) for n in range(3)]
+    repeat_logins = [Claimant(f"repeat-login-{n}", LOCAL_ADDRESS) for n in range(3)]
     claimants = [
         *[greedy] * 5,
         *repeat_logins,
@@ -123,7 +124,7 @@ async def test_queue_is_fair_by_user_then_address_and_reserves_slots_for_writers
         await asyncio.sleep(0)
     gate.set()
     await asyncio.gather(*tasks)
-    assert order[:4] == ["greedy", "greedy", "again-0", "admin"]
+    assert order[:4] == ["greedy", "greedy", "repeat-login-0", "admin"]
     assert order[4] == "ann" and order[-3:] == ["greedy"] * 3
 
 
@@ -173,7 +174,7 @@ def test_repeated_logins_do_not_evict_the_topics_of_students_at_the_same_address
     for topic in range(2):
         for number, claimant in enumerate(repeat_logins):
             with contextlib.suppress(CapacityError):
-                pool.acquire(("again", number, topic), claimant)
+                pool.acquire(("repeat-login", number, topic), claimant)
     student_topics = [("student", number, topic) for topic in range(2) for number in range(len(students))]
     for slot in student_topics:
         pool.acquire(slot, students[slot[1]])

@@ -129,7 +129,7 @@ def assert_log_matches(log: list[ChangeEntry], history: list[tuple[str, str, int
     assert zxids == sorted(zxids)
 
 
-def test_single_event_has_certain_zxid() -> None:
+def test_single_event_has_exact_zxid() -> None:
     model = FakeZooKeeper()
     tree = Tree()
     reconciler = Reconciler()

@@ -81,7 +81,7 @@ def test_gap_at_the_end_of_an_epoch_is_detected_from_the_next_snapshot() -> None
     assert history.list_changes("gone") == [(2, "created", b""), (2 * EPOCH, "deleted", None)]
 
 
-def test_transactions_after_a_gap_are_kept_even_without_a_later_snapshot() -> None:
+def test_transactions_after_a_gap_are_retained_even_without_a_later_snapshot() -> None:
     history = History({10: {"/a": make_znode(1)}}, make_write(11), make_write(20, Write("deleted", "/a")))
     assert history.gaps == [(11, 20)]
     assert history.list_changes("a") == [(1, "created", b""), (20, "deleted", None)]

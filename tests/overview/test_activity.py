@@ -54,8 +54,8 @@ def test_burst_ends_and_topic_stops_changing_after_idle_timeout(cluster: Simulat
         cluster.put("/app/config/limits")
         cluster.advance(IDLE_TIMEOUT_MS + 1_000)
     assert [(burst.count, burst.ongoing) for burst in cluster.value("activity").bursts.values()] == [(1, False)] * 2
-    change_counter = cluster.topics.stamp(parse_topic("activity"))
-    assert cluster.advance(5_000).topics.stamp(parse_topic("activity")) == change_counter
+    change_counter = cluster.topics.revision(parse_topic("activity"))
+    assert cluster.advance(5_000).topics.revision(parse_topic("activity")) == change_counter
 
 
 def test_burst_of_ephemerals_is_not_listed_until_it_has_20_changes(cluster: SimulatedCluster) -> None:

@@ -485,10 +485,10 @@ def test_participant_state_follows_the_classroom_topic() -> None:
     cluster.inputs.probes.send((probe,), cluster.now)
     assert states() == dict.fromkeys(paths.values(), ("alive", ""))
 
-    before = cluster.topics.stamp(parse_topic("diagram?group=%2Fclass"))
+    before = cluster.topics.revision(parse_topic("diagram?group=%2Fclass"))
     crashed = phones | {"ember": Phone("unresponsive", cluster.now, 0, reason="crashed")}
     cluster.lab.classroom_reported.send(Classroom("open", SESSION_TIMEOUT_MS, crashed, "ember"))
-    assert cluster.topics.stamp(parse_topic("diagram?group=%2Fclass")) != before, "subscribers must be notified"
+    assert cluster.topics.revision(parse_topic("diagram?group=%2Fclass")) != before, "subscribers must be notified"
     assert states() == {paths["ember"]: ("unresponsive", "crashed"), paths["basil"]: ("alive", "")}
 
     cluster.delete(paths["ember"])

@@ -16,17 +16,17 @@ class FakeTopicSource:
 
     def __init__(self) -> None:
         self.values: dict[str, Numbers | Exception] = {}
-        self.stamps: dict[str, int] = {}
+        self.revisions: dict[str, int] = {}
         self.compute_count = 0
         self.cpu_seconds = 0.0
 
     def put(self, key: str, note: str = "", **numbers: int) -> None:
         self.values[key] = Numbers(numbers, note)
-        self.stamps[key] = self.stamps.get(key, 0) + 1
+        self.revisions[key] = self.revisions.get(key, 0) + 1
 
     def fail(self, key: str) -> None:
         self.values[key] = RuntimeError("a broken view")
-        self.stamps[key] = self.stamps.get(key, 0) + 1
+        self.revisions[key] = self.revisions.get(key, 0) + 1
 
     def value(self, topic: Topic, now: Ms) -> Message:
         self.compute_count += 1
@@ -37,6 +37,6 @@ class FakeTopicSource:
             raise value
         return value
 
-    def stamp(self, topic: Topic) -> int:
+    def revision(self, topic: Topic) -> int:
         """Return a counter that increases whenever the topic's value is replaced."""
-        return self.stamps.get(topic.key, 0)
+        return self.revisions.get(topic.key, 0)

@@ -51,7 +51,7 @@ class ServerHarness:
             path,
             TopicCache(self.source),
             hello=lambda: Hello("run", "here", clock()),
-            epoch=lambda: self.epoch,
+            tree_epoch=lambda: self.epoch,
             answer=self.answer,
             clock=clock,
         )

@@ -39,5 +39,5 @@ def test_signal_invalidates_only_its_dependents_and_wakes_the_publisher_once() -
     topics.register("servers", lambda topic, now_ms: Message(), depends_on=[signal])
     topics.register("groups", lambda topic, now_ms: Message())
     signal.send()
-    assert [topics.stamp(parse_topic(name)) for name in ("status", "servers", "groups")] == [1, 1, 0]
+    assert [topics.revision(parse_topic(name)) for name in ("status", "servers", "groups")] == [1, 1, 0]
     assert topics.changed.count == 1

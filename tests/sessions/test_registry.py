@@ -469,11 +469,11 @@ def test_timeline_is_updated_when_polling_reveals_the_end_cause() -> None:
         return {event.label for event in cluster.timeline.events.values()}
 
     assert any("session ended" in label for label in labels()), labels()
-    before = cluster.topics.stamp(parse_topic("timeline"))
+    before = cluster.topics.revision(parse_topic("timeline"))
     leader = probe("2", mode="leader", expiries={B: 0}, now=cluster.now)
     cluster.inputs.probes.send((leader,), cluster.now)
     assert any("closed its session" in label for label in labels()), labels()
-    assert cluster.topics.stamp(parse_topic("timeline")) > before
+    assert cluster.topics.revision(parse_topic("timeline")) > before
 
 
 def test_request_rate_is_averaged_over_a_window() -> None:

@@ -20,7 +20,7 @@ from tests.support import latency_targets
 
 
 async def soak(seconds: float, seed: int, rate: float, follow: bool) -> bool:
-    """Run the soak test and return whether it passed. After a failure, the logs and the servers' data are kept."""
+    """Run the soak test and return whether it passed. After a failure, keep the logs and the data directories."""
     directory = Path(tempfile.mkdtemp(prefix="zooscope-soak-"))
     ensemble = create_ensemble(directory, 3)
     try:

@@ -188,7 +188,7 @@ class FaultInjector:
         await self._expect_within("recovery: the client reconnects", lambda: self.client.connection_count > before, 15)
 
     async def wait_until_live(self) -> None:
-        """Wait until the system has recovered by itself and the client shows live data again."""
+        """Wait until the system has recovered automatically and the client shows live data again."""
         try:
             await self.client.until("live again", self.client.is_live, 60)
         except TimeoutError as error:
@@ -276,7 +276,7 @@ FAULTS = (
 def generate_schedule(seed: int) -> Iterator[tuple[float, str, random.Random]]:
     """Yield an endless sequence of (delay in seconds, fault name, random generator for the fault).
 
-    The faults come in shuffled rounds, each of which contains every fault once.
+    The faults are injected in shuffled rounds, each of which contains every fault once.
     """
     rng = random.Random(f"faults {seed}")  # noqa: S311
     while True:

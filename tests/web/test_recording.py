@@ -9,7 +9,7 @@ import json
 import msgspec
 
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
-from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMark
+from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMarker
 
 BODY = json.dumps({"begin": 10, "end": 20, "complete": True, "frames": []}).encode()
 
@@ -31,7 +31,7 @@ async def test_concurrent_segment_requests_share_one_bridge_call(viewer: SignedI
 
 
 async def test_overview_is_returned_and_cached(viewer: SignedInUser, hub: FakeHub) -> None:
-    overview = Overview(1, 9, [0, 3], [(2, 4)], [RecordedMark(5, "leader", "node-1 leads /election", "/election")])
+    overview = Overview(1, 9, [0, 3], [(2, 4)], [RecordedMarker(5, "leader", "node-1 leads /election", "/election")])
     hub.outcome = msgspec.to_builtins(overview)
     response = await viewer.browser.get("/api/recording/overview?from=1&to=9&parts=2")
     assert msgspec.convert(response.json(), Overview) == overview

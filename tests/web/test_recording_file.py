@@ -19,7 +19,7 @@ from zkbridge.protocol.base import Sources
 from zkbridge.protocol.events import Part, Summary, SummaryEntry
 from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member, Node
 from zkbridge.protocol.health import Evidence, Health, Incident, Silence
-from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMark
+from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMarker
 from zkbridge.protocol.recording_export import FIELDS, TopicExporter
 from zkbridge.protocol.tree_playback import ExportScope, RecordedTree
 
@@ -63,7 +63,7 @@ def recording_hub(hub: FakeHub, tmp_path: Path, settings: Any) -> FakeHub:
     settings.STATIC_ROOT = tmp_path
     (tmp_path / "recording.html").write_text(PAGE)
     segment = {"begin": 10, "end": 20, "complete": False, "frames": FRAMES}
-    marks = [RecordedMark(11, "leader", "a leads", path, Sources([path])) for path in ("/secret", "/app")]
+    marks = [RecordedMarker(11, "leader", "a leads", path, Sources([path])) for path in ("/secret", "/app")]
     hub.outcomes = {
         "recording.read": msgspec.to_builtins(EncodedSegment(10, 20, False, compress(segment))),
         "recording.overview": msgspec.to_builtins(Overview(-1_000, 20, [1], [], marks, 1_000)),

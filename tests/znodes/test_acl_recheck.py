@@ -13,7 +13,7 @@ from zkbridge.znodes.acl_recheck import RECHECK_INTERVAL_MS, AclRecheck
 
 
 class FakeSource:
-    def stamp(self, topic: Topic) -> int:
+    def revision(self, topic: Topic) -> int:
         return 1
 
     def value(self, topic: Topic, now: Ms) -> Message:
@@ -85,6 +85,6 @@ def test_failed_check_withholds_data_only_from_new_topics() -> None:
     recheck.ready(new)
     recheck.finish_check(recheck.due_paths(RECHECK_INTERVAL_MS), succeeded=False)
     assert recheck.ready(new) and published_data(recheck, new) == "" and published_data(recheck, existing) == "eA=="
-    stamp = recheck.stamp(new)
+    revision = recheck.revision(new)
     recheck.finish_check(recheck.due_paths(2 * RECHECK_INTERVAL_MS), succeeded=True)
-    assert recheck.stamp(new) > stamp and published_data(recheck, new) == "eA=="
+    assert recheck.revision(new) > revision and published_data(recheck, new) == "eA=="

@@ -77,10 +77,10 @@ def test_deleted_child_leaves_a_tombstone_for_ten_seconds() -> None:
     assert [(tombstone.name, tombstone.kind, tombstone.owner_name) for tombstone in tombstones.values()] == [
         ("c_0000000001", "ephemeral", "node-2")
     ]
-    # A topic's stamp is a counter that increases whenever the topic's value may have changed.
-    initial_stamp = cluster.topics.stamp(topic)
-    assert cluster.advance(9_500).topics.stamp(topic) == initial_stamp
-    assert cluster.advance(1_000).topics.stamp(topic) > initial_stamp
+    # A topic's revision is a counter that increases whenever the topic's value may have changed.
+    initial_revision = cluster.topics.revision(topic)
+    assert cluster.advance(9_500).topics.revision(topic) == initial_revision
+    assert cluster.advance(1_000).topics.revision(topic) > initial_revision
     assert children_of(cluster, path="/election").deleted == {}
 
 

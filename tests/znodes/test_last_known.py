@@ -137,7 +137,7 @@ def test_last_known_state_applies_only_while_the_ensemble_is_unavailable(
     assert cluster.value("status").stale_since == stale_since
 
 
-def test_last_seen_zxid_is_kept_while_a_server_reports_no_zxid() -> None:
+def test_last_seen_zxid_is_retained_while_a_server_reports_no_zxid() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(2, **UP)
     assert cluster.ensemble.servers["1"].last_seen is None

@@ -29,7 +29,7 @@ class FakeSource:
     def value(self, topic: Topic, now: Ms) -> Message:
         return self.znode
 
-    def stamp(self, topic: Topic) -> int:
+    def revision(self, topic: Topic) -> int:
         return 5
 
 
@@ -48,9 +48,9 @@ def published_preview(loader: PreviewLoader) -> tuple[str, int]:
 def test_missing_data_is_requested_and_then_published_when_it_arrives() -> None:
     _, loader, requested_paths = make_loader()
     assert published_preview(loader) == (b64encode(b"0123").decode(), 4) and requested_paths == ["/a"]
-    before = loader.stamp(TOPIC)
+    before = loader.revision(TOPIC)
     loader.store("/a", 1, b"0123456789")
-    assert loader.stamp(TOPIC) > before and loader.stamp(parse_topic("status")) == 5
+    assert loader.revision(TOPIC) > before and loader.revision(parse_topic("status")) == 5
     assert published_preview(loader) == (b64encode(b"0123456789").decode(), 10) and requested_paths == ["/a"]
 
 

@@ -1,6 +1,6 @@
 """Test that incremental search agrees with a naive search, and that the results are updated when the tree changes.
 
-A search runs in short *steps*. A topic's *stamp* is a counter that increases whenever its value may have changed.
+A search runs in short *steps*. A topic's *revision* is a counter that increases whenever its value may have changed.
 """
 
 from __future__ import annotations
@@ -215,7 +215,7 @@ def test_match_reports_its_span_and_excerpt() -> None:
 
 
 class FakeSource:
-    def stamp(self, topic: Topic) -> int:
+    def revision(self, topic: Topic) -> int:
         return 7
 
     def value(self, topic: Topic, now: Ms) -> Message:
@@ -311,16 +311,16 @@ def flat_tree(count: int = 500) -> Tree:
 def test_search_publishes_partial_results_until_it_is_done() -> None:
     harness = SearchHarness(flat_tree())
     assert harness.value("n00") == Search({}, 0, 502) and harness.wakeups == 1
-    stamps = [harness.searches.stamp(topic("n00"))]
+    revisions = [harness.searches.revision(topic("n00"))]
     values = []
     while harness.step():
-        stamps.append(harness.searches.stamp(topic("n00")))
+        revisions.append(harness.searches.revision(topic("n00")))
         values.append(harness.value("n00"))
     last = harness.value("n00")
     assert last.done and not last.truncated and last.searched == last.total == 502
     assert hit_paths(last) == [f"/a/n00{n:02}" for n in range(100)]
     assert any(0 < len(value.hits) < 100 and not value.done for value in values)
-    assert stamps == sorted(set(stamps))
+    assert revisions == sorted(set(revisions))
     assert harness.wakeups == 1
 
 
@@ -357,10 +357,10 @@ def test_results_follow_changes_to_the_tree() -> None:
     assert hit_paths(value) == ["/a/n0000", "/a/n0001", "/a/n0002", *(f"/a/n000{n}" for n in range(4, 10)), "/n000"]
     assert "3" not in value.hits and "10" in value.hits
     assert "/a/other" in hit_paths(harness.value("value 1", in_="data"))
-    stamp = harness.searches.stamp(topic("n000"))
+    revision = harness.searches.revision(topic("n000"))
     harness.change("/a/n0001", b"something else")
     harness.finish()
-    assert harness.searches.stamp(topic("n000")) == stamp
+    assert harness.searches.revision(topic("n000")) == revision
     assert "/a/n0001" not in hit_paths(harness.value("value 1", in_="data"))
     harness.change("/a/n0002", b"has value 1")
     harness.finish()
@@ -411,7 +411,7 @@ def test_released_search_stops() -> None:
     harness.step()
     harness.searches.release(topic("n"))
     harness.searches.release(topic("n"))
-    assert not harness.step() and harness.searches.stamp(topic("n")) == 0
+    assert not harness.step() and harness.searches.revision(topic("n")) == 0
 
 
 def test_invalid_search_schedules_no_work() -> None:
@@ -481,7 +481,7 @@ def test_search_restarts_if_it_falls_too_far_behind() -> None:
 
 def test_other_topics_are_delegated() -> None:
     harness = SearchHarness(flat_tree())
-    assert harness.searches.stamp(parse_topic("status")) == 7
+    assert harness.searches.revision(parse_topic("status")) == 7
     assert harness.searches.value(parse_topic("status"), 0) == Search({})
 
 

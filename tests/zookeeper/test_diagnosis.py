@@ -117,7 +117,7 @@ async def test_digest_md5_refusal_mentions_fips_mode() -> None:
     assert "zookeeper.fips-mode=false" in problem.hint
 
 
-async def test_specific_diagnosis_is_kept_if_later_errors_are_generic() -> None:
+async def test_specific_diagnosis_is_retained_if_later_errors_are_generic() -> None:
     handler = auth_server(lambda number, token: (SASL_REQUIRED, b""), [])
     async with fake_server(lambda reader, writer: handler(reader, writer)) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)

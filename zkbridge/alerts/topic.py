@@ -80,7 +80,7 @@ class AlertsTopic:
         # When a user last saved the rules in the dashboard.
         self.rules_edited_at: Ms | None = None
         # Maps each rule name to its receivers. The entries of deleted rules are kept, because their receivers must
-        # still be told that the alerts have resolved.
+        # still be notified that the alerts have resolved.
         self._receivers: dict[str, tuple[str, ...]] = {}
         self._inputs: RuleInputs | None = None
         self._value = Value()

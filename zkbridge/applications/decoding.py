@@ -34,7 +34,8 @@ class Decoded(NamedTuple):
 def decompress(data: bytes, max_bytes: int) -> bytes:
     """Decompress a gzip or zlib stream, and return at most ``max_bytes`` of the output.
 
-    ``max_bytes`` must be positive. The input may be truncated. Uncompressed or corrupt data is returned unchanged.
+    ``max_bytes`` guards against a zip bomb and must be positive. The input may be truncated. Uncompressed or corrupt
+    data is returned unchanged.
     """
     if not data.startswith(_COMPRESSION_HEADERS):
         return data

@@ -48,7 +48,7 @@ def _address(document: Mapping[str, object]) -> str:
 
 CURATOR = (
     Declaration("Curator LeaderLatch", rf"_c_{UUID}-latch-{SEQUENCE}", "election", is_ordered=True),
-    # LeaderSelector and InterProcessMutex use the same znode names, so they cannot be told apart.
+    # LeaderSelector and InterProcessMutex use the same znode names, so they cannot be distinguished.
     Declaration(
         "Curator LeaderSelector or InterProcessMutex",
         rf"_c_{UUID}-lock-{SEQUENCE}",

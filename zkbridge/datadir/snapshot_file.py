@@ -322,7 +322,10 @@ def _read_gzip(raw: BinaryIO) -> Iterator[bytes]:
 
 
 def _read_snappy(raw: BinaryIO) -> Iterator[bytes]:
-    """Read the stream format of snappy-java: a header followed by length-prefixed blocks."""
+    """Read the stream format of snappy-java: a header followed by length-prefixed blocks.
+
+    The size of each block is limited, to guard against a zip bomb.
+    """
     raw.seek(_SNAPPY_HEADER_BYTES)
     while len(prefix := raw.read(_INT.size)) == _INT.size:
         (length,) = _INT.unpack(prefix)

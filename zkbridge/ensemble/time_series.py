@@ -62,13 +62,13 @@ class BucketRing:
     """A ring buffer of the last ``size`` buckets, each of which covers ``step_ms``.
 
     A bucket keeps the minimum, mean and maximum, so that spikes are not averaged away. A bucket without samples has no
-    row, and appears as a gap. ``stamp`` is a counter that increases whenever rows are added or removed.
+    row, and appears as a gap. ``revision`` is a counter that increases whenever rows are added or removed.
     """
 
     def __init__(self, step_ms: int, size: int) -> None:
         self.step_ms = step_ms
         self.size = size
-        self.stamp = 1
+        self.revision = 1
         self.lines: tuple[SeriesKey, ...] = ()
         self._rows: dict[int, Row] = {}  # Ordered by bucket number.
         self._last_bucket_by_series: dict[SeriesKey, int] = {}
@@ -112,7 +112,7 @@ class BucketRing:
                 self._store(row)
         self._rows = dict(sorted(self._rows.items()))
         self._current_bucket = max(self._current_bucket, number)
-        self.stamp += 1
+        self.revision += 1
 
     def rows(self) -> dict[str, str]:
         """Return the text of each row by bucket number, oldest first."""
@@ -124,7 +124,7 @@ class BucketRing:
     def _close_bucket(self) -> None:
         text = " ".join(aggregate.cell() for aggregate in self._aggregates.values())
         row = Row(self._current_bucket, tuple(self._aggregates), text)
-        self.stamp += 1
+        self.revision += 1
         self._store(row)
 
     def _store(self, row: Row) -> None:
@@ -147,13 +147,13 @@ class BucketRing:
         for bucket in expired:
             del self._rows[bucket]
         self._drop_series({key for key, last in self._last_bucket_by_series.items() if last < number})
-        self.stamp += 1
+        self.revision += 1
 
     def _drop_from(self, number: int) -> None:
         for bucket in [bucket for bucket in self._rows if bucket >= number]:
             del self._rows[bucket]
         self._last_bucket_by_series = {key: min(last, number) for key, last in self._last_bucket_by_series.items()}
-        self.stamp += 1
+        self.revision += 1
 
     def _drop_series(self, keys: set[SeriesKey]) -> None:
         """Remove series that have no samples left, and their cells in every row."""
@@ -197,15 +197,15 @@ class TimeSeries:
         }
         self._is_persisted = False
         self.problem: Problem | None = None
-        self._stamps: dict[str, int] = {}
+        self._revisions: dict[str, int] = {}
 
     def add(self, samples: Mapping[SeriesKey, float], now: Ms) -> list[str]:
         """Add samples taken at ``now``, and return the spans that have changed."""
         for ring in self.rings.values():
             ring.add(samples, now)
-        stamps = {span: ring.stamp for span, ring in self.rings.items()}
-        changed_spans = [span for span, stamp in stamps.items() if stamp != self._stamps.get(span)]
-        self._stamps = stamps
+        revisions = {span: ring.revision for span, ring in self.rings.items()}
+        changed_spans = [span for span, revision in revisions.items() if revision != self._revisions.get(span)]
+        self._revisions = revisions
         return changed_spans
 
     def persist(self, records: RecordStore, clock: Callable[[], Ms]) -> None:
@@ -227,7 +227,7 @@ def _create_collection(span: str, ring: BucketRing, clock: Callable[[], Ms]) -> 
         Row,
         list_records=ring.list_records,
         restore=lambda rows, observed_until_ms: ring.load(rows.values(), clock()),
-        get_version=lambda: ring.stamp,
+        get_version=lambda: ring.revision,
     )
 
 

@@ -378,39 +378,38 @@ def _format_workload(event: ev.WorkloadUpdated) -> str:
     report = event.report
     created = format_count(report.created_tasks, "task")
     if event.leader and event.worker_count:
-        assignment = f"{event.leader} assigns them to {format_count(event.worker_count, 'worker')}"
+        assignment = f"{event.leader} assigns the tasks to {format_count(event.worker_count, 'worker')}"
     elif event.leader:
         assignment = f"{event.leader} leads, but has no workers"
     else:
-        assignment = "there is no leader to assign them"
+        assignment = "There is no leader to assign the tasks"
     task_duration = f" of {report.task_duration_ms:,} ms each" if report.task_duration_ms else ""
     rate = f", {report.tasks_per_second:,} per second," if report.tasks_per_second else ""
     subject = f"A workload of {format_count(report.requested_tasks, 'task')}{task_duration}{rate}"
     match report.phase:
         case "ordered":
-            return f"{subject} was requested: {assignment}"
+            return f"{subject} was requested. {assignment}"
         case "found":
-            verb = _was_or_were(report.created_tasks)
-            progress = f"{created} {verb} created so far, and {report.completed_tasks:,} of them done"
-            return f"{subject} is running: {progress}; {assignment}"
+            progress = f"So far, it has created {created} and completed {report.completed_tasks:,}"
+            return f"{subject} is running. {progress}. {assignment}"
         case "stopped":
-            backlog = f"the {report.created_tasks:,} of {report.requested_tasks:,} tasks that exist will still be done"
-            return f"The workload was stopped: no new tasks are created, and {backlog}"
+            progress = f"{report.created_tasks:,} of {format_count(report.requested_tasks, 'task')}"
+            return f"The workload was stopped after creating {progress}. Existing tasks will still be completed"
         case "cleared":
             progress = f"{report.completed_tasks:,} of its {created} were done"
             return f"The workload was cleared. At the last count, {progress}"
-    text = f"All {created} of the workload are done"
+    text = f"The workload completed {created}"
     if report.requested_at is not None:
-        text += f", {format_duration(report.at - report.requested_at)} after the workload was requested"
+        text += f" in {format_duration(report.at - report.requested_at)}"
     if report.created_tasks < report.requested_tasks:
-        text += f"; it was stopped before all {report.requested_tasks:,} were created"
+        text += f". It was stopped before all {report.requested_tasks:,} were created"
     if reassigned := report.reassigned_tasks:
-        text += f"; {reassigned:,} {_was_or_were(reassigned)} reassigned after a worker failed"
+        text += f". {format_count(reassigned, 'task')} {_was_or_were(reassigned)} reassigned after a worker failed"
     if report.violations:
         violations = format_count(report.violations, "task")
-        text += f"; {violations} {_was_or_were(report.violations)} lost, duplicated or run twice"
+        text += f". {violations} {_was_or_were(report.violations)} lost, duplicated or run twice"
     elif report.verified_tasks >= report.created_tasks:
-        text += "; each has one result"
+        text += ". Each task has one result"
     return text
 
 

@@ -56,7 +56,7 @@ class Action(Event, kw_only=True):
     """An event that a user can request."""
 
     user: str = ""
-    # True if the lab performed this action by itself, to undo an injected fault whose time limit had passed.
+    # True if the lab performed this action automatically, to undo an injected fault whose time limit had passed.
     is_automatic: bool = False
 
 

@@ -130,8 +130,8 @@ class GrowthTracker:
                 if total := added.pop(path, 0) + count:
                     added[path] = total
         if len(added) > MAX_CANDIDATES:
-            kept = sorted(added, key=added.__getitem__)[-MAX_CANDIDATES // 2 :]
-            self._added_since_sample = {path: added[path] for path in (*kept, *self._subtrees) if path in added}
+            largest = sorted(added, key=added.__getitem__)[-MAX_CANDIDATES // 2 :]
+            self._added_since_sample = {path: added[path] for path in (*largest, *self._subtrees) if path in added}
         return bool(self._pending)
 
     def sample(self, now_ms: Ms) -> None:

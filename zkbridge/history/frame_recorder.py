@@ -27,7 +27,7 @@ from zkbridge.history.frame_store import Chunk, FrameStore
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import CommandError, Ms, Problem
 from zkbridge.protocol.patch import Json, create_patch
-from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, RecordedMark
+from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, RecordedMarker
 from zkbridge.protocol.sessions import SESSIONS_FIRST_PAGE
 from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.znodes import Change
@@ -126,7 +126,7 @@ class FrameRecorder:
         values: TopicCache,
         clock: Callable[[], Ms],
         report_problem: Callable[[Problem | None], None],
-        collect_markers: Callable[[Ms], Sequence[RecordedMark]] = lambda now: (),
+        collect_markers: Callable[[Ms], Sequence[RecordedMarker]] = lambda now: (),
         *,
         is_detailed: bool,
         list_sources: Callable[[], Collection[str]] = tuple,
@@ -149,8 +149,8 @@ class FrameRecorder:
         self._has_changes = asyncio.Event()
         self._store = FrameStore(database)
         self._topics = {key: parse_topic(key) for key in RECORDED_TOPICS}
-        # The last seen stamp of each topic. A stamp is a counter that increases whenever the value may have changed.
-        self._stamps: dict[str, int] = {}
+        # The last seen revision of each topic. A revision increases whenever the value may have changed.
+        self._revisions: dict[str, int] = {}
         # The last recorded value of each topic.
         self._latest: dict[str, Json] = {}
         self._recorded_at_ms: dict[str, Ms] = {}
@@ -203,7 +203,7 @@ class FrameRecorder:
                 # The last recorded values may contain data from the unreadable znodes, so start a new segment with
                 # freshly computed values.
                 self._latest.clear()
-                self._stamps.clear()
+                self._revisions.clear()
                 self._segment_limit_bytes = -1
                 await self._record_topics()
 
@@ -265,7 +265,7 @@ class FrameRecorder:
             await asyncio.sleep(RETRY_DELAY_SECONDS)
 
     async def _record(self) -> None:
-        self._stamps = {}
+        self._revisions = {}
         self._latest = {}
         self._chunks = []
         self._segment_start_ms = 0
@@ -335,8 +335,8 @@ class FrameRecorder:
         """Record the topics whose inputs have changed."""
         self._advance_time(int(self._clock()))
         for topic in list(self._topics.values()):
-            stamp = self._values.stamp(topic)
-            if self._stamps.get(topic.key) == stamp:
+            revision = self._values.revision(topic)
+            if self._revisions.get(topic.key) == revision:
                 continue
             cpu_start = time.thread_time()
             now = self._clock()
@@ -363,7 +363,7 @@ class FrameRecorder:
             for key in self._topics.keys() - keys:
                 self._values.discard_unused(self._topics.pop(key))
                 self._latest.pop(key, None)
-                self._stamps.pop(key, None)
+                self._revisions.pop(key, None)
             self._topics |= {key: parse_topic(key) for key in keys - self._topics.keys()}
 
     def _on_topic_computed(self, topic: Topic, computed: ComputedValue, now: Ms) -> None:
@@ -377,8 +377,8 @@ class FrameRecorder:
         value = computed.json
         if not self._recorded_until_ms or topic.key not in self._topics:
             return
-        is_new = self._stamps.get(topic.key) != computed.stamp
-        self._stamps[topic.key] = computed.stamp
+        is_new = self._revisions.get(topic.key) != computed.revision
+        self._revisions[topic.key] = computed.revision
         if not is_new or computed.problem is not None:
             return
         if not self._is_detailed and topic.name in TRANSIENT_FIELDS:

@@ -26,7 +26,7 @@ from zkbridge.protocol.recording import (
     MarkerKind,
     Overview,
     ReadOverview,
-    RecordedMark,
+    RecordedMarker,
 )
 from zkbridge.protocol.recording_export import TopicExporter, export_frames
 from zkbridge.storage.database import Database
@@ -68,7 +68,7 @@ class Chunk(msgspec.Struct, frozen=True):
     is_contiguous: bool = False
     # Maps the start of each second, in milliseconds, to the number of znode changes in that second.
     change_counts: dict[int, int] = {}
-    markers: Sequence[RecordedMark] = ()
+    markers: Sequence[RecordedMarker] = ()
     # Znodes whose data or child names the frames may show.
     sources: Collection[str] = ()
 
@@ -156,7 +156,7 @@ class FrameStore:
             withheld_marks = [
                 (rowid,)
                 for rowid, mark in marks.fetchall()
-                if not scope.allows(msgspec.json.decode(mark, type=RecordedMark).sources)
+                if not scope.allows(msgspec.json.decode(mark, type=RecordedMarker).sources)
             ]
             database.executemany("DELETE FROM marks WHERE rowid = ?", withheld_marks)
             return True
@@ -206,7 +206,7 @@ class FrameStore:
             query = f"""SELECT mark FROM marks WHERE at BETWEEN :since AND :until
                 ORDER BY severity DESC, at DESC LIMIT {MAX_OVERVIEW_MARKERS}"""
             marks = [
-                msgspec.json.decode(mark, type=RecordedMark) for (mark,) in database.execute(query, values).fetchall()
+                msgspec.json.decode(mark, type=RecordedMarker) for (mark,) in database.execute(query, values).fetchall()
             ]
             (size,) = database.execute(_ESTIMATE_SIZE, values).fetchone()
         return Overview(first, now, parts, gaps, sorted(marks, key=lambda mark: mark.at), int(size or 0))

@@ -12,7 +12,7 @@ from zkbridge.events.descriptions import event_sources, format_sentence, is_impl
 from zkbridge.events.types import Event
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
-from zkbridge.protocol.recording import MarkerKind, RecordedMark
+from zkbridge.protocol.recording import MarkerKind, RecordedMarker
 
 # The delay before an event becomes a marker. It allows time to learn the event's cause and the names of its sessions.
 SETTLE_DELAY_MS = 2_000
@@ -49,7 +49,7 @@ class MarkerCollector:
         self._correlator = correlator
         self._events = deque[Event](maxlen=MAX_PENDING_EVENTS)
         self._alerts = deque[AlertEvent](maxlen=MAX_PENDING_EVENTS)
-        self._leader_markers = deque[RecordedMark](maxlen=MAX_PENDING_EVENTS)
+        self._leader_markers = deque[RecordedMarker](maxlen=MAX_PENDING_EVENTS)
         self._classroom_leader = ""
         correlator.log.listeners.append(self._on_event)
         alerts.listeners.append(self._alerts.append)
@@ -59,7 +59,7 @@ class MarkerCollector:
             self._events.append(event)
 
     def retain(self, is_visible: Callable[[Event], bool], is_allowed: Callable[[Sources], bool]) -> None:
-        """Forget the pending events and alerts that may no longer be shown."""
+        """Keep only the pending events and alerts that viewers are still allowed to see."""
         self._events = deque(filter(is_visible, self._events), MAX_PENDING_EVENTS)
         for alert in list(self._alerts):
             if not is_allowed(Sources([alert.subject]) if alert.subject.startswith("/") else alert.sources):
@@ -72,7 +72,7 @@ class MarkerCollector:
             elected_at_ms = participant.since if participant.fired_at is None else participant.fired_at
             if elected_at_ms >= self._correlator.started_at:
                 self._leader_markers.append(
-                    RecordedMark(
+                    RecordedMarker(
                         elected_at_ms,
                         "leader",
                         f"{classroom.leader} leads {CLASSROOM_PATH}",
@@ -82,21 +82,23 @@ class MarkerCollector:
                 )
         self._classroom_leader = classroom.leader
 
-    def collect(self, now: Ms) -> list[RecordedMark]:
+    def collect(self, now: Ms) -> list[RecordedMarker]:
         """Return the markers that have become ready since the last call."""
         markers = list(self._leader_markers)
         self._leader_markers.clear()
         while self._alerts:
             alert = self._alerts.popleft()
-            # The text of an alert about a znode can depend on any descendant, so its sources are unknown (None).
+            # `sources` lists the znodes that a marker's text reveals. An alert whose subject is a path may reveal any
+            # znode in that subtree, so use None (unknown). Such a marker is deleted if any znode recorded before it
+            # becomes unreadable.
             sources = None if alert.subject.startswith("/") else alert.sources
-            markers.append(RecordedMark(alert.at, "alert", alert.message, "", sources))
+            markers.append(RecordedMarker(alert.at, "alert", alert.message, "", sources))
         unsettled = [event for event in self._events if 0 <= now - event.at < SETTLE_DELAY_MS]
         for event in self._events:
             if event not in unsettled and self._is_notable(event):
                 text = format_sentence(event, self._correlator)
                 sources = event_sources(event, self._correlator)
-                markers.append(RecordedMark(event.at, MARKER_KINDS[type(event)], text, event.group, sources))
+                markers.append(RecordedMarker(event.at, MARKER_KINDS[type(event)], text, event.group, sources))
         self._events = deque(unsettled, MAX_PENDING_EVENTS)
         return markers
 

@@ -65,6 +65,7 @@ class FaultyLink(Link):
 
     @property
     def is_partitioned(self) -> bool:
+        """Whether a network partition blocks this link. `zkbridge.tracing.forwarding` then holds back the data."""
         return self._get_state().cut
 
     def split(self, data: bytes) -> Iterable[bytes]:
@@ -150,7 +151,7 @@ class RelayedConnection(ProxiedConnection):
         while True:
             upstream = self._get_upstream_state()
             downstream = self._get_downstream_state()
-            if upstream.cut or downstream.cut:
+            if upstream.cut or downstream.cut:  # A network partition also blocks new connections.
                 await self._link_changed.wait()
                 started_at = loop.time()
                 continue

@@ -26,7 +26,7 @@ from zkbridge.protocol.recording import (
     MarkerKind,
     Overview,
     ReadOverview,
-    RecordedMark,
+    RecordedMarker,
 )
 from zkbridge.protocol.status import Status
 
@@ -55,7 +55,7 @@ class Timeline:
         self._znode_counts = array("q")
         self._change_totals = array("q")
         self._change_total = 0
-        self._markers: list[RecordedMark] = []
+        self._markers: list[RecordedMarker] = []
 
     @property
     def last_ms(self) -> int:
@@ -81,7 +81,7 @@ class Timeline:
     def mark(self, kind: MarkerKind, message: str) -> None:
         """Add a marker at the time of the most recent transaction."""
         if kind != "session" or len(self._markers) < MAX_SESSION_MARKERS:
-            self._markers.append(RecordedMark(self.last_ms, kind, message, "", Sources()))
+            self._markers.append(RecordedMarker(self.last_ms, kind, message, "", Sources()))
 
     def read_segment(self, at: float, status: Status) -> EncodedSegment:
         """Return the segment that contains the time ``at``.

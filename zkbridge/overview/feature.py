@@ -168,7 +168,9 @@ class OverviewFeature:
 
             topic = parse_topic(topic_name)
             records.register(
-                Collection(name, value_type, list_records, restore_visible, lambda: self._context.topics.stamp(topic))
+                Collection(
+                    name, value_type, list_records, restore_visible, lambda: self._context.topics.revision(topic)
+                )
             )
 
         register(

@@ -47,7 +47,7 @@ MarkerKind = Literal["session", "fault", "server", "leader", "gap", "alert", "qu
 """The types of notable events, in order of increasing severity."""
 
 
-class RecordedMark(Message, frozen=True):
+class RecordedMarker(Message, frozen=True):
     """A notable event in the recording."""
 
     at: Ms
@@ -70,6 +70,6 @@ class Overview(Message, frozen=True):
     last: Ms
     parts: list[int]
     gaps: list[tuple[Ms, Ms]]
-    marks: list[RecordedMark]
+    marks: list[RecordedMarker]
     size: int = 0
     enabled: bool = True

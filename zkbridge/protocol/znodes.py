@@ -60,10 +60,10 @@ class DeletedChild(Message, frozen=True):
 
 
 class Children(Message, frozen=True):
-    """One page of the children of ``path``. ``order[i]`` is the name of the child at position ``offset + i``.
+    """One page of the children of ``path``.
 
-    The parameters are ``path``, ``offset`` (0 by default), ``limit`` (200 by default, at most 500), ``order``
-    (``name``, ``number``, ``newest`` or ``size``) and ``filter`` (a substring of the name).
+    The topic's parameters are ``path``, ``offset`` (0 by default), ``limit`` (200 by default, at most 500), ``order``
+    (the sort key: ``name``, ``number``, ``newest`` or ``size``) and ``filter`` (a substring of the name).
     """
 
     path: Path
@@ -72,6 +72,7 @@ class Children(Message, frozen=True):
     """The number of children that match the filter."""
     offset: int
     order: list[str]
+    """The sorted names of the children on this page, starting at ``offset``. This is not the ``order`` parameter."""
     rows: dict[str, Row]
     deleted: dict[str, DeletedChild] = {}
     unlisted: int = 0
@@ -159,7 +160,11 @@ class Change(Message, frozen=True):
     This happens after a gap, and for changes for which the server sends no event.
     """
     gap_ms: float | None = None
-    """For a gap, its duration. For a deletion detected after a gap, the maximum time from the deletion to ``at``."""
+    """The duration of a gap, which is a period in which Zooscope missed changes.
+
+    It is set on the 'gap' entry and on deletions during the gap. Such a deletion happened at most this long before
+    ``at``.
+    """
     until: Hex = ""
     """The zxid at which a gap ends. Changes up to ``zxid`` precede the gap, and changes after ``until`` follow it."""
     overloaded: bool = False
@@ -177,10 +182,11 @@ class Changes(Message, frozen=True):
     writes: int = 0
     """The total number of writes since Zooscope started, including writes that were coalesced."""
     earlier: list[Change] = []
-    """Changes from before Zooscope started, newest first. They pad the list while the log has fewer than 50 changes.
+    """Changes from before Zooscope started, newest first.
 
-    They are derived from each znode's Stat, have the ID 0, and use the ensemble's clock. The list is empty if the tree
-    has more than 10,000 znodes.
+    If ``changes`` has fewer than 50 entries, this list supplies older ones, up to a combined total of 50 or ``limit``,
+    whichever is lower. They are derived from each znode's Stat, have the ID 0, and use the ensemble's clock. The list
+    is empty if the tree has more than 10,000 znodes.
     """
     problem: Problem | None = None
     """Why the transaction stream is unavailable although it is enabled."""

@@ -84,9 +84,11 @@ class StreamServer:
 
     Args:
         hello: Returns the first frame of a connection.
-        epoch: Returns the tree's epoch. When it changes, the complete value of every topic is sent again.
+        tree_epoch: Returns `Tree.epoch`, which numbers the bridge's connections to ZooKeeper and is unrelated to
+            ZooKeeper's leader epoch. When it changes, the complete value of every topic is sent again.
         answer: Executes a call and returns the result. It must not raise an exception.
-        bridges: The settings for remote web processes, if there are any.
+        remote_settings: The TLS listener and Redis settings for remote web processes, from the cluster's ``bridges``
+            table. None if all web processes are local.
     """
 
     def __init__(
@@ -95,19 +97,19 @@ class StreamServer:
         values: TopicCache,
         *,
         hello: Callable[[], Hello],
-        epoch: Callable[[], int],
+        tree_epoch: Callable[[], int],
         answer: Callable[[Call], Awaitable[Result]],
         clock: Callable[[], Ms],
-        bridges: Bridges | None = None,
+        remote_settings: Bridges | None = None,
     ) -> None:
         self.path = path
-        self._bridges = bridges
+        self._remote_settings = remote_settings
         self.values = values
         self.hello = hello
-        self.epoch = epoch
+        self.tree_epoch = tree_epoch
         self.answer = answer
         self.clock = clock
-        self.channel: RedisPublisher | None = None
+        self.redis_publisher: RedisPublisher | None = None
         self._redis_task: asyncio.Task[None] | None = None
         self._hubs: set[_HubConnection] = set()
         self._usage_by_user: dict[str, QuotaUsage] = {}  # Summed over all hubs.
@@ -130,27 +132,27 @@ class StreamServer:
         listener = bind(self.path)
         self._inode = self.path.stat().st_ino
         self._servers = [await unix_serve(self._serve, sock=listener, **options)]
-        if self._bridges is not None and self._bridges.listen:
-            address = split_host_port(self._bridges.listen)
-            context = create_tls_context(self._bridges)
+        if self._remote_settings is not None and self._remote_settings.listen:
+            address = split_host_port(self._remote_settings.listen)
+            context = create_tls_context(self._remote_settings)
             assert address is not None
             try:
                 self._tls_listener = _TlsListener(address)
             except OSError as error:
-                message = f"Cannot listen on {self._bridges.listen}: {error.strerror or error}."
+                message = f"Cannot listen on {self._remote_settings.listen}: {error.strerror or error}."
                 raise ListenError(f"{message} Check 'listen' in the cluster's 'bridges' table.") from None
             tls_server = await serve(
                 self._serve, sock=self._tls_listener, ssl=context, open_timeout=HANDSHAKE_TIMEOUT_SECONDS, **options
             )
             self._servers.append(tls_server)
-            logger.info("Listening for remote web processes on %s", self._bridges.listen)
-        if self._bridges is not None and self._bridges.redis_url:
+            logger.info("Listening for remote web processes on %s", self._remote_settings.listen)
+        if self._remote_settings is not None and self._remote_settings.redis_url:
             from zkbridge.runtime.channel_layer import RedisPublisher  # redis-py is an optional dependency.
 
-            self.channel = RedisPublisher(
-                self._bridges.redis_url, self.hello().run, self.values, self.clock, self.epoch
+            self.redis_publisher = RedisPublisher(
+                self._remote_settings.redis_url, self.hello().run, self.values, self.clock, self.tree_epoch
             )
-            self._redis_task = asyncio.create_task(self.channel.run())
+            self._redis_task = asyncio.create_task(self.redis_publisher.run())
 
     def wake(self) -> None:
         """Make every writer check for changed topics."""
@@ -178,7 +180,7 @@ class StreamServer:
 
     def _list_writers(self) -> list[FrameWriter]:
         writers = [hub.writer for hub in self._hubs]
-        return writers if self.channel is None else [*writers, self.channel.writer]
+        return writers if self.redis_publisher is None else [*writers, self.redis_publisher.writer]
 
     async def close(self) -> None:
         """Stop listening and close all connections.
@@ -220,9 +222,9 @@ class StreamServer:
     def get_limits(self, hub: _HubConnection) -> dict[str, QuotaUsage]:
         """Return one hub's limits for the users who have reached their quota.
 
-        At each hub, a user may use whatever part of the quota is not in use at other hubs. However, each hub always
-        gets at least an equal share of the quota. This minimum is needed because several viewers can count as one user,
-        and one of those viewers may have used up the whole quota at another hub.
+        A user's limit is the quota minus the user's usage at the other hubs, but at least the quota divided by the
+        number of hubs that the user is on. Several viewers can share one quota. Without the minimum, a viewer who uses
+        all of it at one hub would lock out the viewers at the other hubs.
         """
         hub_limits = {}
         for name in self._users_at_quota:
@@ -265,7 +267,7 @@ class _HubConnection:
         self._limits: dict[str, QuotaUsage] = {}
         self._server = server
         self._connection = connection
-        self.writer = FrameWriter(server.values, server.clock, server.epoch, self._build_heartbeat, self._send)
+        self.writer = FrameWriter(server.values, server.clock, server.tree_epoch, self._build_heartbeat, self._send)
         self._enqueue = self.writer.enqueue
         self._running_call_count = 0
 
@@ -278,8 +280,8 @@ class _HubConnection:
             writer.cancel()
             self._server.update_usage(self, dict.fromkeys(self.usage_by_user, NO_QUOTA_USAGE))
             self.writer.subscriptions.close()
-            if self._server.channel is not None:
-                self._server.channel.unsubscribe_all(self.writer)
+            if self._server.redis_publisher is not None:
+                self._server.redis_publisher.unsubscribe_all(self.writer)
             with contextlib.suppress(asyncio.CancelledError, ConnectionClosed):
                 await writer
 
@@ -328,8 +330,8 @@ class _HubConnection:
                 self._enqueue(ErrorFrame(invalid.problem, frame.topic))
         elif isinstance(frame, Unsubscribe):
             self.writer.subscriptions.unsubscribe(frame.topic)
-            if self._server.channel is not None:
-                self._server.channel.unsubscribe(frame.topic, self.writer)
+            if self._server.redis_publisher is not None:
+                self._server.redis_publisher.unsubscribe(frame.topic, self.writer)
         elif isinstance(frame, Presence):
             self.viewers = frame.viewers
             self._server.update_usage(self, frame.users)
@@ -346,15 +348,15 @@ class _HubConnection:
         The new subscription starts before the old one ends, because a topic's cached value is dropped as soon as the
         topic has no subscribers.
         """
-        channel = self._server.channel
-        if channel is not None and frame.published:
-            channel.subscribe(frame.topic, frame.priority, self.writer)
+        redis_publisher = self._server.redis_publisher
+        if redis_publisher is not None and frame.published:
+            redis_publisher.subscribe(frame.topic, frame.priority, self.writer)
             self.writer.subscriptions.unsubscribe(frame.topic)
             return
         self.writer.subscriptions.subscribe(frame.topic, frame.priority)
         self.writer.wake()
-        if channel is not None:
-            channel.unsubscribe(frame.topic, self.writer)
+        if redis_publisher is not None:
+            redis_publisher.unsubscribe(frame.topic, self.writer)
 
     async def _call(self, call: Call) -> None:
         try:
@@ -384,7 +386,7 @@ class _TlsListener(socket.socket):
         """Accept a connection on behalf of asyncio."""
         connection, address = super().accept()
         _peer_address.set(address[0])
-        self.end_handshake(descriptor=-1)  # Forget the connections that have been closed.
+        self._forget_closed_connections()
         self._pending_handshakes[connection] = address[0]
         if len(self._pending_handshakes) > MAX_PENDING_HANDSHAKES:
             ((busiest_host, _),) = Counter(self._pending_handshakes.values()).most_common(1)
@@ -395,14 +397,15 @@ class _TlsListener(socket.socket):
         return connection, address
 
     def end_handshake(self, descriptor: int) -> None:
-        """Stop tracking the connection with this file descriptor.
-
-        Also forget closed connections, whose descriptor is -1.
-        """
+        """Stop counting the connection with this file descriptor as pending, because it has completed its handshake."""
+        self._forget_closed_connections()
         self._pending_handshakes = {
-            pending: host
-            for pending, host in self._pending_handshakes.items()
-            if pending.fileno() not in (descriptor, -1)
+            pending: host for pending, host in self._pending_handshakes.items() if pending.fileno() != descriptor
+        }
+
+    def _forget_closed_connections(self) -> None:
+        self._pending_handshakes = {
+            pending: host for pending, host in self._pending_handshakes.items() if pending.fileno() != -1
         }
 
 
@@ -429,19 +432,19 @@ def _log_rejection(client: str, reason: str, period: int) -> None:
     logger.warning("Rejected the web process at %s: %s", client, reason)
 
 
-def create_tls_context(bridges: Bridges) -> ssl.SSLContext:
-    """Return a context that accepts only clients with a certificate from ``bridges.ca``.
+def create_tls_context(settings: Bridges) -> ssl.SSLContext:
+    """Return a context that accepts only clients with a certificate from ``settings.ca``.
 
     The files are reread for each connection, because certificates are renewed while a bridge runs.
 
     Raises:
         ListenError: A file cannot be loaded.
     """
-    context = _load_tls_context(bridges)
+    context = _load_tls_context(settings)
 
     def renew(connection: ssl.SSLObject, name: str | None, old: ssl.SSLContext) -> None:
         try:
-            connection.context = _load_tls_context(bridges)
+            connection.context = _load_tls_context(settings)
         except ListenError as error:
             logger.warning("Keeping the previously loaded certificates. %s", error)
 
@@ -450,14 +453,14 @@ def create_tls_context(bridges: Bridges) -> ssl.SSLContext:
     return context
 
 
-def _load_tls_context(bridges: Bridges) -> ssl.SSLContext:
+def _load_tls_context(settings: Bridges) -> ssl.SSLContext:
     try:
-        for file in (bridges.ca, bridges.certificate, bridges.key):
+        for file in (settings.ca, settings.certificate, settings.key):
             Path(file).read_bytes()  # If this fails, the error names the file. Errors from the ssl module do not.
-        context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=bridges.ca)
-        context.load_cert_chain(bridges.certificate, bridges.key, "")
+        context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=settings.ca)
+        context.load_cert_chain(settings.certificate, settings.key, "")
     except OSError as error:
-        file = error.filename or f"{bridges.ca}, {bridges.certificate} or {bridges.key}"
+        file = error.filename or f"{settings.ca}, {settings.certificate} or {settings.key}"
         raise ListenError(f"Cannot load {file} from the 'bridges' table: {error.strerror or error}.") from None
     context.verify_mode = ssl.CERT_REQUIRED
     return context

@@ -4,7 +4,7 @@ A hub is the part of a web process that subscribes to topics on behalf of browse
 when its connection is ready to send them. This provides backpressure: a slow hub skips intermediate values and does not
 delay other hubs. `TopicCache` computes each value once for all hubs.
 
-A topic's "stamp" is a counter that increases whenever the topic's value may have changed.
+A topic's "revision" is a counter that increases whenever the topic's value may have changed.
 """
 
 from __future__ import annotations
@@ -45,13 +45,13 @@ Frame = Snapshot | Delta | ErrorFrame
 class ComputedValue(msgspec.Struct, frozen=True):
     """A topic's value as JSON objects, or the problem that prevented computing it."""
 
-    stamp: int
+    revision: int
     json: Json
     problem: Problem | None = None
 
 
 class TopicCache:
-    """Cache the value of each subscribed topic until the topic's stamp changes.
+    """Cache the value of each subscribed topic until the topic's revision changes.
 
     Args:
         on_release: Called when a topic loses its last subscriber.
@@ -82,26 +82,26 @@ class TopicCache:
         """Record a sequence number that a delta has used, so that later snapshots get a higher one."""
         self._last_seq = max(self._last_seq, seq)
 
-    def stamp(self, topic: Topic) -> int:
-        return self._source.stamp(topic)
+    def revision(self, topic: Topic) -> int:
+        return self._source.revision(topic)
 
     def latest(self, topic: Topic, now: Ms) -> ComputedValue:
         """Return the topic's current value.
 
-        If the computation fails, the result has a ``problem``. The computation is retried when the stamp changes.
+        If the computation fails, the result has a ``problem``. The computation is retried when the revision changes.
         """
-        stamp = self._source.stamp(topic)
+        revision = self._source.revision(topic)
         entry = self._latest.get(topic.key)
-        if entry is None or entry.stamp != stamp:
+        if entry is None or entry.revision != revision:
             try:
                 json: Any = msgspec.to_builtins(self._source.value(topic, now))
-                entry = ComputedValue(stamp, json)
+                entry = ComputedValue(revision, json)
             except InvalidTopicError as error:
-                entry = ComputedValue(stamp, {}, error.problem)
+                entry = ComputedValue(revision, {}, error.problem)
             except Exception:
                 logger.exception("Cannot compute topic %s", topic.key[:200])
                 message = f"Zooscope could not compute the topic {topic.key[:200]!r}."
-                entry = ComputedValue(stamp, {}, Problem("failed", message, "See the bridge's log for details."))
+                entry = ComputedValue(revision, {}, Problem("failed", message, "See the bridge's log for details."))
             self._latest[topic.key] = entry
             self.on_computed(topic, entry, now)
         return entry
@@ -133,7 +133,7 @@ class _Subscription:
     cost_seconds: float = 0.0  # The CPU time that it took to build the last frame.
     sent: Json | None = None  # The last value sent, or None if the next frame must be a snapshot.
     has_new_subscriber: bool = False
-    stamp: int = -1
+    revision: int = -1
     epoch: int = -1
     seq: int = 0
     due_at: Ms = 0
@@ -162,7 +162,7 @@ class HubSubscriptions:
             return
         if subscription is not None:
             subscription.sent = None
-            subscription.stamp = -1
+            subscription.revision = -1
             subscription.due_at = 0
             return
         topic = parse_topic(key)
@@ -180,7 +180,7 @@ class HubSubscriptions:
             self.subscribe(key, priority)
         else:
             subscription.has_new_subscriber = True
-            subscription.stamp = -1
+            subscription.revision = -1
             subscription.priority = min(subscription.priority, priority)
 
     def mark_unsent(self, key: str) -> None:
@@ -255,7 +255,7 @@ class HubSubscriptions:
         return frames, next_due_at
 
     def _is_current(self, subscription: _Subscription, epoch: int) -> bool:
-        return subscription.epoch == epoch and subscription.stamp == self._values.stamp(subscription.topic)
+        return subscription.epoch == epoch and subscription.revision == self._values.revision(subscription.topic)
 
     def _build_frame(self, subscription: _Subscription, now: Ms, epoch: int) -> Frame | None:
         topic = subscription.topic
@@ -263,7 +263,7 @@ class HubSubscriptions:
         if subscription.epoch != epoch:
             subscription.epoch = epoch
             subscription.sent = None
-        subscription.stamp = computed.stamp
+        subscription.revision = computed.revision
         if computed.problem is not None:
             return ErrorFrame(computed.problem, topic.key)
         if subscription.sent is None:

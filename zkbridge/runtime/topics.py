@@ -16,7 +16,8 @@ from zkbridge.runtime.signals import Signal
 
 MessageT = TypeVar("MessageT", bound=Message)
 
-# The values of the lab's topics on a cluster that has no lab. Clients can subscribe to these topics on any cluster.
+# Only the demo lab registers these topics, but clients can subscribe to them on any cluster. A cluster without a lab
+# serves these empty values.
 PLACEHOLDERS: dict[str, Message] = {
     "lab": Lab({}, {}, {}),
     "workload": Workload(""),
@@ -31,7 +32,7 @@ class TopicSource(Protocol):
     def value(self, topic: Topic, now: Ms) -> Message:
         """Compute the topic's value. Raise `InvalidTopicError` if its parameters are invalid."""
 
-    def stamp(self, topic: Topic) -> int:
+    def revision(self, topic: Topic) -> int:
         """Return a counter that increases whenever the topic's value may have changed."""
 
 
@@ -70,9 +71,9 @@ class TopicRegistry:
             name: A key of `zkbridge.protocol.topics.TOPIC_PARAMETERS`.
             compute: Returns the value for the topic's parameters and the current time.
             depends_on: The signals that indicate that the value may have changed.
-            version: Returns a counter that increases when the value may have changed. Use this instead of
-                ``depends_on`` if the dependency varies with the topic's parameters. The caller is then responsible for
-                sending the `changed` signal.
+            version: Returns the change count of a dependency that varies with the topic's parameters, such as one
+                znode, and therefore has no signal for ``depends_on``. The count is added to the topic's `revision`.
+                The caller must send the `changed` signal when the count increases.
             reveals: Returns the paths of the znodes whose data or children appear in the value. The ACLs of these
                 znodes are rechecked periodically.
         """
@@ -87,7 +88,8 @@ class TopicRegistry:
         declaration = self._declarations.get(topic.name)
         return declaration.compute(topic, now) if declaration else PLACEHOLDERS[topic.name]
 
-    def stamp(self, topic: Topic) -> int:
+    def revision(self, topic: Topic) -> int:
+        """Return the sum of the topic's ``version`` and the number of times that its signals have been sent."""
         declaration = self._declarations.get(topic.name)
         if declaration is None:
             return 0

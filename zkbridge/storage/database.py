@@ -48,7 +48,8 @@ CREATE TABLE IF NOT EXISTS state (name TEXT PRIMARY KEY, value BLOB);
 -- Chart rows, events and leader terms (zkbridge.storage.records).
 CREATE TABLE IF NOT EXISTS records (collection TEXT, key TEXT, at REAL, value BLOB, PRIMARY KEY (collection, key));
 
--- Playback frames (zkbridge.history.frame_store). After a gap, `gap` is the end of the previous segment.
+-- Playback frames (zkbridge.history.frame_store). `gap` is NULL if the segment continues the previous one. Otherwise,
+-- it is the time at which recording was interrupted: the previous segment's `until`, or 0 if there was none.
 CREATE TABLE IF NOT EXISTS segments (number INTEGER PRIMARY KEY, begin INTEGER, until INTEGER, gap INTEGER, body BLOB);
 CREATE INDEX IF NOT EXISTS segments_by_time ON segments (begin, until);
 CREATE INDEX IF NOT EXISTS gaps ON segments (begin, gap) WHERE gap IS NOT NULL;
@@ -58,7 +59,9 @@ CREATE TABLE IF NOT EXISTS marks (at REAL, severity INTEGER, mark TEXT);
 CREATE INDEX IF NOT EXISTS marks_by_severity ON marks (severity, at);
 -- The znodes whose data or child names appear in frames, with the times of their first and last appearance.
 CREATE TABLE IF NOT EXISTS sources (path TEXT PRIMARY KEY, first INTEGER, last INTEGER) WITHOUT ROWID;
--- Znodes that have become unreadable, and the segments that may show them.
+-- Znodes that became unreadable after they were recorded. Playback removes the subtree at `path` from the segments that
+-- begin at or after the time `since` and whose `number` is at most `last_number`. That is the number of the segment
+-- that was the newest when the znode became unreadable.
 CREATE TABLE IF NOT EXISTS protected (path TEXT, since INTEGER, last_number INTEGER);
 """
 

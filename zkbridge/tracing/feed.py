@@ -54,7 +54,7 @@ class ClientFeed:
 
     Args:
         publishes_pings: Whether to publish a client if only its ``last_seen`` has changed.
-            `zkbridge.tracing.verdict` needs these updates to tell how long a client has been idle.
+            `zkbridge.tracing.verdict` needs these updates to measure how long a client has been idle.
     """
 
     def __init__(

@@ -34,6 +34,7 @@ class Link:
 
     @property
     def is_partitioned(self) -> bool:
+        """Whether a network partition blocks all traffic in this direction."""
         return False
 
     def split(self, data: bytes) -> Iterable[bytes]:
@@ -114,7 +115,10 @@ class Pipe:
         self.sink = None
 
     def flush(self) -> None:
-        """Forward the data that is due, and set a timer for the next segment."""
+        """Forward the data that is due, and set a timer for the next segment.
+
+        This is where a network partition blocks traffic: the data stays queued until the link is healed.
+        """
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None

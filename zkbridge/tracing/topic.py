@@ -136,7 +136,7 @@ class TracingTopic:
 
     def assess_clients(self) -> bool:
         """Assess all clients against the tree, and return whether any result changed. The tree must be up to date."""
-        queues: dict[Path, verdict.CandidateQueue | None] = {}
+        rankings: dict[Path, verdict.Ranking | None] = {}
         self._disconnected_at = {
             client.session: client.disconnected_at
             for client in self.clients.values()
@@ -147,7 +147,7 @@ class TracingTopic:
         self._results = {key: result for key, result in self._results.items() if key in self.clients}
         for key, client in self.clients.items():
             if not client.disconnected_at:
-                self._results[key] = self._assess_client(client, self._results.get(key), queues)
+                self._results[key] = self._assess_client(client, self._results.get(key), rankings)
         return previous != {key: msgspec.structs.astuple(result) for key, result in self._results.items()}
 
     @property
@@ -207,7 +207,7 @@ class TracingTopic:
         return client.map_paths(show)
 
     def _assess_client(
-        self, client: ClientTrace, previous: _ClientResult | None, queues: dict[Path, verdict.CandidateQueue | None]
+        self, client: ClientTrace, previous: _ClientResult | None, rankings: dict[Path, verdict.Ranking | None]
     ) -> _ClientResult:
         if client.untraceable_reason:
             return _ClientResult(Assessment("unknown", f"It {client.untraceable_reason}."))
@@ -215,28 +215,28 @@ class TracingTopic:
         results: list[_ClientResult] = []
         for path in sorted(own_paths, key=_sequence_key, reverse=True):
             parent = parent_of(path)
-            if parent not in queues:
-                queues[parent] = self._build_queue(parent)
-            queue = queues[parent]
-            if queue is None or path not in queue.positions:
+            if parent not in rankings:
+                rankings[parent] = self._build_ranking(parent)
+            ranking = rankings[parent]
+            if ranking is None or path not in ranking.positions:
                 results.append(_ClientResult(_MAYBE_HERD if parent in client.child_watches else _NOT_AN_ELECTION))
                 continue
             activity = client.queues.get(parent)
             last_activity_at = activity.last_activity_at if activity is not None else 0.0
-            stale_paths, suspects = self._find_stale_znodes(client, path, queue)
+            stale_paths, suspects = self._find_stale_znodes(client, path, ranking)
             is_known_election = parent in self._elections
             has_helper = partial(self._has_helper, client)
             assessment = verdict.assess(
-                client, path, queue, stale_paths, is_known_election=is_known_election, has_helper=has_helper
+                client, path, ranking, stale_paths, is_known_election=is_known_election, has_helper=has_helper
             )
-            assessment = verdict.qualify_for_stale_znodes(assessment, suspects)
+            assessment = verdict.downgrade_if_stale_znodes_suspected(assessment, suspects)
             if previous is not None and previous.path == path:
                 still_applies = previous.assessment.is_sticky and previous.last_activity_at == last_activity_at
                 if assessment is None or still_applies:
                     assessment = previous.assessment
                     last_activity_at = previous.last_activity_at
             results.append(
-                _ClientResult(assessment or _JUST_JOINED, parent, queue.positions[path] + 1, last_activity_at, path)
+                _ClientResult(assessment or _JUST_JOINED, parent, ranking.positions[path] + 1, last_activity_at, path)
             )
         for preferred in ("wrong", "right"):
             for result in results:
@@ -256,7 +256,7 @@ class TracingTopic:
                     own_paths.add(path)
         return own_paths
 
-    def _build_queue(self, parent: Path) -> verdict.CandidateQueue | None:
+    def _build_ranking(self, parent: Path) -> verdict.Ranking | None:
         """Return the candidates under ``parent``, or None if ``parent`` is not a known election or lock."""
         names = self._tree.names(parent)
         if len(names) > MAX_CANDIDATES:
@@ -272,7 +272,7 @@ class TracingTopic:
         ):
             self._elections.add(parent)
         if group is not None and group.line:
-            return verdict.CandidateQueue(candidates) if group.kind in ("election", "lock") else None
+            return verdict.Ranking(candidates) if group.kind in ("election", "lock") else None
         is_election = None
         if group is None or not group.kind:
             is_election = verdict.is_election_by_name(parent, [name_of(path) for path in paths])
@@ -280,7 +280,7 @@ class TracingTopic:
             is_election = parent in self._elections
         if not is_election:
             return None
-        return verdict.CandidateQueue(
+        return verdict.Ranking(
             [candidate._replace(is_reader=verdict.is_reader_name(candidate.path)) for candidate in candidates]
         )
 
@@ -314,7 +314,7 @@ class TracingTopic:
         return False
 
     def _find_stale_znodes(
-        self, client: ClientTrace, path: Path, queue: verdict.CandidateQueue
+        self, client: ClientTrace, path: Path, ranking: verdict.Ranking
     ) -> tuple[list[Path], list[Path]]:
         """Find the candidates ahead of ``path`` that the same client created earlier and then abandoned.
 
@@ -332,35 +332,35 @@ class TracingTopic:
         if activity is not None and activity.created_after_reconnect and not activity.has_multiple_znodes:
             stale_paths = [
                 znode
-                for znode in self._candidates_ahead(client.session, path, queue)
-                if not self._is_still_in_use(client, znode, queue)
+                for znode in self._candidates_ahead(client.session, path, ranking)
+                if not self._is_still_in_use(client, znode, ranking)
             ]
         suspects = [
             znode
             for session, lost_at in self._disconnected_at.items()
             if lost_at <= client.first_connected_at
-            for znode in self._candidates_ahead(session, path, queue)
-            if self._looks_like_same_client(client, path, queue.candidates[queue.positions[znode]])
+            for znode in self._candidates_ahead(session, path, ranking)
+            if self._looks_like_same_client(client, path, ranking.candidates[ranking.positions[znode]])
         ]
         own_znode = self._tree.get(path)
         if not suspects or own_znode is None or not own_znode.data:
             return stale_paths, suspects
         is_ambiguous = any(
             candidate.path not in suspects and self._looks_like_same_client(client, path, candidate)
-            for candidate in queue.candidates
+            for candidate in ranking.candidates
         )
         return (stale_paths, suspects) if is_ambiguous else (stale_paths + suspects, [])
 
-    def _candidates_ahead(self, session: int, path: Path, queue: verdict.CandidateQueue) -> list[Path]:
+    def _candidates_ahead(self, session: int, path: Path, ranking: verdict.Ranking) -> list[Path]:
         """Return the session's candidates that are ahead of ``path``."""
-        own_position = queue.positions[path]
+        own_position = ranking.positions[path]
         owned = self._tree.owners.get(session, ())
-        return [znode for znode in owned if znode in queue.positions and queue.positions[znode] < own_position]
+        return [znode for znode in owned if znode in ranking.positions and ranking.positions[znode] < own_position]
 
-    def _is_still_in_use(self, client: ClientTrace, own_path: Path, queue: verdict.CandidateQueue) -> bool:
+    def _is_still_in_use(self, client: ClientTrace, own_path: Path, ranking: verdict.Ranking) -> bool:
         """Return whether the client still uses ``own_path``. The evidence is a watch on that znode's predecessor."""
-        position = queue.positions[own_path]
-        return position > 0 and verdict.is_notified_of_deletion(client, queue.candidates[position - 1].path)
+        position = ranking.positions[own_path]
+        return position > 0 and verdict.is_notified_of_deletion(client, ranking.candidates[position - 1].path)
 
     def _looks_like_same_client(self, client: ClientTrace, path: Path, candidate: verdict.Candidate) -> bool:
         """Return whether another session's candidate has the same data, name prefix and host as the one at ``path``."""

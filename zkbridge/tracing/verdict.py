@@ -19,7 +19,8 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import ElectionVerdict
 from zkbridge.protocol.znodes import get_sequence_number
 
-# A client is assumed to have set all its watches once it has sent pings but no election requests for this long.
+# If a client makes no request about the election for this long, assume that it has set all its watches. Idle time is
+# measured up to the client's latest packet, usually a ping, so it does not grow while the client is paused.
 SETTLE_MS: Ms = 2_500
 
 # If a client is idle for this long after reconnecting, assume that it will not delete its stale znode.
@@ -62,7 +63,7 @@ class Candidate(NamedTuple):
     is_reader: bool = False
 
 
-class CandidateQueue:
+class Ranking:
     """The candidates of an election or lock, ordered by sequence number."""
 
     def __init__(self, candidates: Sequence[Candidate]) -> None:
@@ -137,13 +138,14 @@ def is_notified_of_deletion(client: ClientTrace, path: Path) -> bool:
 
 def select_watched(client: ClientTrace, paths: Collection[Path]) -> list[Path]:
     """Return the paths whose deletion would notify the client."""
-    # Fast path: the diagram checks every pair of members, and most clients have only data watches.
+    # Most clients have only data watches. This fast path matters because the ``diagram`` topic, which shows who watches
+    # whom on the overview page, checks every pair of members.
     if not (client.child_watches or client.persistent_watches or client.recursive_watches):
         return [path for path in paths if path in client.data_watches]
     return [path for path in paths if is_notified_of_deletion(client, path)]
 
 
-def qualify_for_stale_znodes(assessment: Assessment | None, suspects: Collection[Path]) -> Assessment | None:
+def downgrade_if_stale_znodes_suspected(assessment: Assessment | None, suspects: Collection[Path]) -> Assessment | None:
     """Downgrade a 'right' verdict to 'unknown' if there are ``suspects``.
 
     ``suspects`` are znodes that the client may have left behind when it crashed.
@@ -160,7 +162,7 @@ def qualify_for_stale_znodes(assessment: Assessment | None, suspects: Collection
 def assess(
     client: ClientTrace,
     path: Path,
-    queue: CandidateQueue,
+    ranking: Ranking,
     stale_paths: Collection[Path] = (),
     *,
     is_known_election: bool = True,
@@ -171,9 +173,9 @@ def assess(
     Args:
         client: The client's traced state.
         path: The client's znode.
-        queue: All candidates, including ``path``.
-        stale_paths: Znodes in the same queue that the client left behind when it crashed or reconnected.
-        is_known_election: Whether any client has watched its predecessor in this queue.
+        ranking: All candidates, including ``path``.
+        stale_paths: Znodes in the same election that the client left behind when it crashed or reconnected.
+        is_known_election: Whether any client has watched its predecessor in this election.
         has_helper: Returns whether another session may be watching the given znode on the client's behalf.
 
     Returns:
@@ -182,12 +184,12 @@ def assess(
     parent = parent_of(path)
     activity = client.queues.get(parent)
     if activity is None:
-        assessment = _assess(client, QueueActivity(), path, queue, (), is_known_election, has_helper)
+        assessment = _assess(client, QueueActivity(), path, ranking, (), is_known_election, has_helper)
         if assessment is not None and assessment.verdict == "right":
             return assessment
         return Assessment("unknown", _UNTRACED_MESSAGE)
     is_known_election = is_known_election or is_election_by_name(parent, ()) is True
-    assessment = _assess(client, activity, path, queue, stale_paths, is_known_election, has_helper)
+    assessment = _assess(client, activity, path, ranking, stale_paths, is_known_election, has_helper)
     if assessment is None or assessment.verdict != "wrong":
         return assessment
     if LIBRARY_ZNODE_NAME.match(name_of(path)):
@@ -199,13 +201,13 @@ def _assess(
     client: ClientTrace,
     activity: QueueActivity,
     path: Path,
-    queue: CandidateQueue,
+    ranking: Ranking,
     stale_paths: Collection[Path],
     is_known_election: bool,
     has_helper: Callable[[Path], bool],
 ) -> Assessment | None:
     if activity.own_znodes.get(path) == "persistent":
-        if not is_known_election and not any(candidate.session for candidate in queue.candidates):
+        if not is_known_election and not any(candidate.session for candidate in ranking.candidates):
             return Assessment(
                 "unknown", "Creates persistent znodes, which is correct for a queue but not for an election."
             )
@@ -213,16 +215,16 @@ def _assess(
         return Assessment("wrong", message, advice="Make it ephemeral.")
     parent = parent_of(path)
     watched = [znode for znode in client.data_watches | client.child_watches if parent_of(znode) == parent]
-    if any(znode not in queue.positions and get_sequence_number(name_of(znode)) is not None for znode in watched):
+    if any(znode not in ranking.positions and get_sequence_number(name_of(znode)) is not None for znode in watched):
         return None  # A watched candidate was deleted, and the client has not received the event yet.
     if stale_paths:
         if _is_busy(client, activity, CLEANUP_TIMEOUT_MS):
             return None
         message = f"Reconnected or restarted, and left its stale znode {_format_names(stale_paths)} in the election."
         return Assessment("wrong", message, advice="Check for an existing znode before creating another.")
-    ahead = _blocking_candidates(path, queue)
+    ahead = _blocking_candidates(path, ranking)
     # A reader may watch any writer ahead of it. All other candidates have to watch their direct predecessor.
-    blockers = ahead if queue.candidates[queue.positions[path]].is_reader else ahead[-1:]
+    blockers = ahead if ranking.candidates[ranking.positions[path]].is_reader else ahead[-1:]
     watched_predecessor = next(
         (candidate for candidate in reversed(blockers) if _watches_znode(client, candidate.path)), None
     )
@@ -238,7 +240,7 @@ def _assess(
         return _sticky_mistake(HERD_MESSAGE, _WATCH_PREDECESSOR)
     herd_note = " It also watches all children, so it is notified of every change." if watches_all_children else ""
     if not ahead:
-        if queue.positions[path]:
+        if ranking.positions[path]:
             return Assessment("right", "Shares the lock with its predecessors.")
         return _assess_first(client, activity, herd_note, has_helper(path))
     if watched_predecessor is not None:
@@ -248,7 +250,7 @@ def _assess(
         return Assessment("right", message + herd_note)
     if _is_busy(client, activity) and not _is_polling(activity):
         return None
-    return _assess_without_predecessor_watch(client, activity, path, queue, ahead, is_known_election, has_helper)
+    return _assess_without_predecessor_watch(client, activity, path, ranking, ahead, is_known_election, has_helper)
 
 
 def _assess_first(client: ClientTrace, activity: QueueActivity, herd_note: str, has_helper: bool) -> Assessment | None:
@@ -273,7 +275,7 @@ def _assess_without_predecessor_watch(
     client: ClientTrace,
     activity: QueueActivity,
     path: Path,
-    queue: CandidateQueue,
+    ranking: Ranking,
     ahead: Sequence[Candidate],
     is_known_election: bool,
     has_helper: Callable[[Path], bool],
@@ -293,7 +295,7 @@ def _assess_without_predecessor_watch(
         return _sticky_mistake(f"{_describe_takeover(activity)}, although {first} is still ahead of it.", _LIST_AGAIN)
     watched = [
         candidate.path
-        for candidate in queue.candidates
+        for candidate in ranking.candidates
         if candidate.path != path and _watches_znode(client, candidate.path)
     ]
     if watched:
@@ -308,7 +310,7 @@ def _assess_without_predecessor_watch(
             return Assessment(
                 "unknown", f"{message} That is correct if it shares a lock with the candidates in between."
             )
-        if any(znode in watched for znode in _predecessors_by_text(path, queue)):
+        if any(znode in watched for znode in _predecessors_by_text(path, ranking)):
             message = f"Sorts names as text, not by sequence number: {message[0].lower()}{message[1:]}"
             return _sticky_mistake(message, _SORT_NUMERICALLY)
         return _sticky_mistake(message, _WATCH_PREDECESSOR)
@@ -327,7 +329,7 @@ def _assess_without_predecessor_watch(
     own = [znode for znode in (path, parent_of(path)) if _watches_znode(client, znode)]
     message = f"Watches only {_format_names(own)}" if own else "Has no watch"
     message += f", so it will never notice when {name_of(predecessor)} is deleted."
-    if activity.last_read_at and None in _predecessors_by_text(path, queue):
+    if activity.last_read_at and None in _predecessors_by_text(path, ranking):
         message += " It may be sorting names as text, which would put it first."
         return _sticky_mistake(message, _SORT_NUMERICALLY)
     return _sticky_mistake(f"{message} It must not act as the leader: {first} is first in line.", _WATCH_PREDECESSOR)
@@ -372,7 +374,7 @@ def name_prefix(path: Path) -> str:
     return name_of(path)[:-10]
 
 
-def _predecessors_by_text(path: Path, queue: CandidateQueue) -> list[Path | None]:
+def _predecessors_by_text(path: Path, ranking: Ranking) -> list[Path | None]:
     """Return the predecessors that a client would pick if it mistakenly sorted the candidates as text.
 
     The first entry results from sorting by full name, and the second from sorting by sequence number without leading
@@ -380,16 +382,16 @@ def _predecessors_by_text(path: Path, queue: CandidateQueue) -> list[Path | None
     """
     predecessors: list[Path | None] = []
     for sort_key in (name_of, lambda znode: str(get_sequence_number(name_of(znode)))):
-        before = [candidate.path for candidate in queue.candidates if sort_key(candidate.path) < sort_key(path)]
+        before = [candidate.path for candidate in ranking.candidates if sort_key(candidate.path) < sort_key(path)]
         predecessors.append(max(before, key=sort_key, default=None))
     return predecessors
 
 
-def _blocking_candidates(path: Path, queue: CandidateQueue) -> Sequence[Candidate]:
+def _blocking_candidates(path: Path, ranking: Ranking) -> Sequence[Candidate]:
     """Return the candidates that the candidate at ``path`` has to wait for."""
-    position = queue.positions[path]
-    ahead = queue.candidates[:position]
-    if queue.candidates[position].is_reader:
+    position = ranking.positions[path]
+    ahead = ranking.candidates[:position]
+    if ranking.candidates[position].is_reader:
         return [candidate for candidate in ahead if not candidate.is_reader]
     return ahead
 

@@ -89,9 +89,9 @@ class AclRecheck:
         for key in self._in_flight_keys:
             self._waiting.pop(key, None)
 
-    def stamp(self, topic: Topic) -> int:
-        stamp = self._source.stamp(topic)
-        return stamp + self._check_version if topic.name == "znode" else stamp
+    def revision(self, topic: Topic) -> int:
+        revision = self._source.revision(topic)
+        return revision + self._check_version if topic.name == "znode" else revision
 
     def value(self, topic: Topic, now: Ms) -> Message:
         value = self._source.value(topic, now)

@@ -286,18 +286,18 @@ class _ChangedPathLog:
 class _LiveSearch:
     """One open search: its scan, its hits, and its position in the shared ``log``.
 
-    ``stamp`` is a number that increases whenever the results may have changed.
+    ``revision`` is a number that increases whenever the results may have changed.
     """
 
     def __init__(
-        self, topic: Topic, tree: TreeReader, preview_bytes: int, stamps: Iterator[int], log: _ChangedPathLog
+        self, topic: Topic, tree: TreeReader, preview_bytes: int, revisions: Iterator[int], log: _ChangedPathLog
     ) -> None:
         target = topics.get_choice_parameter(topic, "in", ("path", "data"))
         mode = topics.get_choice_parameter(topic, "mode", ("substring", "glob", "regex"))
         self._limit = topics.get_int_parameter(topic, "limit", 200, 1, 1_000)
         self._preview_bytes = preview_bytes if target == "data" else 0
         self._tree = tree
-        self._stamps = stamps
+        self._revisions = revisions
         self._log = log
         self.query = Query(topic.parameters["q"], target, mode)  # type: ignore[arg-type]
         self.restart()
@@ -417,7 +417,7 @@ class _LiveSearch:
         return self.is_caught_up and not self.unverified
 
     def _publish(self) -> None:
-        self.stamp = next(self._stamps)
+        self.revision = next(self._revisions)
         self._published_done = self._is_done
 
     def _add(self, match: Match) -> None:
@@ -477,21 +477,21 @@ class SearchTopics:
         self._preview_bytes = preview_bytes
         self._on_work = on_work
         self._searches: dict[str, _LiveSearch] = {}
-        self._stamps = count(1)
+        self._revisions = count(1)
         self._log = _ChangedPathLog()
 
-    def stamp(self, topic: Topic) -> int:
+    def revision(self, topic: Topic) -> int:
         if topic.name != "search":
-            return self._source.stamp(topic)
+            return self._source.revision(topic)
         search = self._searches.get(topic.key)
-        return search.stamp if search is not None else 0
+        return search.revision if search is not None else 0
 
     def value(self, topic: Topic, now: Ms) -> Message:
         if topic.name != "search":
             return self._source.value(topic, now)
         search = self._searches.get(topic.key)
         if search is None:
-            search = _LiveSearch(topic, self._tree, self._preview_bytes, self._stamps, self._log)
+            search = _LiveSearch(topic, self._tree, self._preview_bytes, self._revisions, self._log)
             self._searches[topic.key] = search
             self._on_work()
         return search.value()

@@ -149,8 +149,8 @@ class RedactionMarker:
         self._source = source
         self._hidden = hidden
 
-    def stamp(self, topic: Topic) -> int:
-        return self._source.stamp(topic)
+    def revision(self, topic: Topic) -> int:
+        return self._source.revision(topic)
 
     def value(self, topic: Topic, now: Ms) -> Message:
         return mark_redacted(self._source.value(topic, now), self._hidden)
@@ -183,9 +183,9 @@ class PreviewLoader:
         self._cache: OrderedDict[Path, tuple[int, bytes]] = OrderedDict()
         self._cache_version = 0
 
-    def stamp(self, topic: Topic) -> int:
-        stamp = self._source.stamp(topic)
-        return stamp + self._cache_version if topic.name == "znode" else stamp
+    def revision(self, topic: Topic) -> int:
+        revision = self._source.revision(topic)
+        return revision + self._cache_version if topic.name == "znode" else revision
 
     def value(self, topic: Topic, now: Ms) -> Message:
         value = self._source.value(topic, now)

@@ -55,7 +55,7 @@ async def shares_zxids(session: Session, zxid_before: int, sample: SessionSample
     ``zxid_before`` is the zxid that ``session`` saw before the probe.
 
     Closing the probe session is a transaction, which advances the zxid of only the probed installation. Two idle
-    installations can therefore be told apart even if they had the same zxid before the probe.
+    installations can therefore be distinguished even if they had the same zxid before the probe.
 
     Raises:
         ProbeSessionError: If the session cannot sync with a leader.

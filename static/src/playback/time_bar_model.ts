@@ -1,4 +1,4 @@
-import type { Overview, RecordedMark } from "../api/endpoints";
+import type { Overview, RecordedMarker } from "../api/endpoints";
 import type { ViewState } from "../live/view";
 import type { Player } from "./player";
 import type { Recording } from "./recording";
@@ -77,7 +77,7 @@ export class TimeBarModel {
   }
 
   /** Finds the previous (-1) or next (1) event, even if it is outside the window. */
-  async findEvent(direction: -1 | 1, now: number): Promise<RecordedMark | null> {
+  async findEvent(direction: -1 | 1, now: number): Promise<RecordedMarker | null> {
     const origin = this.player.eventAt ?? this.player.at ?? now;
     // Start with a short range, because the overview of a long one includes only the most severe events.
     for (let rangeMs = MINUTE_MS; ; rangeMs *= 10) {

@@ -1,6 +1,6 @@
 import { html, nothing, svg, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
-import type { Overview, RecordedMark } from "../api/endpoints";
+import type { Overview, RecordedMarker } from "../api/endpoints";
 import { escapeInvisible } from "../format/names";
 import { formatTimeOfDay } from "../format/times";
 import { AppComponent } from "../ui/app_component";
@@ -39,7 +39,7 @@ const PAGE_STEP_FRACTION = 0.1;
 @customElement("zs-time-track")
 export class TimeTrack extends AppComponent {
   @property({ attribute: false }) model!: TimeBarModel;
-  @state() private hover: { at: number; event: RecordedMark | null } | null = null;
+  @state() private hover: { at: number; event: RecordedMarker | null } | null = null;
 
   constructor() {
     super();
@@ -124,7 +124,7 @@ export class TimeTrack extends AppComponent {
   private hitTest({ clientX, currentTarget }: MouseEvent, width: number, { from, to } = this.window) {
     const { left } = (currentTarget as Element).getBoundingClientRect();
     const at = from + Math.min(1, Math.max(0, (clientX - left) / width)) * (to - from);
-    const distancePx = (event: RecordedMark): number => (Math.abs(event.at - at) / (to - from)) * width;
+    const distancePx = (event: RecordedMarker): number => (Math.abs(event.at - at) / (to - from)) * width;
     const [event = null] = (this.model.overview?.marks ?? [])
       .filter((candidate) => distancePx(candidate) <= EVENT_SNAP_DISTANCE_PX)
       .sort((a, b) => distancePx(a) - distancePx(b));

@@ -1,6 +1,6 @@
 // The SVG shapes of the time bar's track. All coordinates are in pixels.
 import { nothing, svg, type SVGTemplateResult } from "lit";
-import type { RecordedMark } from "../api/endpoints";
+import type { RecordedMarker } from "../api/endpoints";
 import { textWidth, truncateToWidth } from "../ui/text_width";
 
 export interface TrackLayout {
@@ -55,7 +55,7 @@ export function drawHistogram(
 }
 
 /** Draws a diamond for a leader change, a triangle for a severe event, and a dot for any other event. */
-export function drawEventMarker({ kind }: RecordedMark, x: number): SVGTemplateResult {
+export function drawEventMarker({ kind }: RecordedMarker, x: number): SVGTemplateResult {
   if (kind === "leader") return svg`<path class="time-mark leader" d="M${x} 1l4.5 4.5l-4.5 4.5l-4.5 -4.5z"></path>`;
   if (SEVERE_EVENT_KINDS.has(kind)) return svg`<path class="time-mark is-severe" d="M${x} 1.5l5 8.5h-10z"></path>`;
   return svg`<circle class="time-mark" cx=${x} cy="6" r="2.5"></circle>`;

@@ -206,7 +206,7 @@ def test_session_that_is_too_large_to_close_is_reported(server: RunningEnsemble,
         restart(server, f"{SMALL_BUFFER_OPTION} -Dzookeeper.closeSessionTxn.enabled=false")
         assert owner.retry(owner.exists, "/x")
         dashboard.wait_for_finding("session-close-size", session, "critical", 2 * MAX_BUFFER_BYTES + 6)
-    # With closeSessionTxn disabled, the server closes the session safely. Zooscope has not been told about that
+    # With closeSessionTxn disabled, the server closes the session safely. Zooscope is not configured with that
     # setting, so it keeps reporting the finding.
     wait_for(
         "the finding outlasts the session",

@@ -149,7 +149,7 @@ def test_topic_changes_at_most_twice_a_second() -> None:
     for number in range(2, 102):
         cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult()))
         cluster.advance(50)
-        topic_revisions.add(cluster.topics.stamp(parse_topic("workload")))
+        topic_revisions.add(cluster.topics.revision(parse_topic("workload")))
     assert len(topic_revisions) <= 11
 
 
@@ -176,7 +176,7 @@ def test_summary_reports_start_and_completion() -> None:
     start_workload(cluster)
     assert cluster.summary == [
         *before,
-        "A workload of 10 tasks of 20 ms each was requested: node-1 assigns them to 2 workers (1).",
+        "A workload of 10 tasks of 20 ms each was requested. node-1 assigns the tasks to 2 workers (1).",
     ]
     set_created_count(cluster, 10)
     for number in range(10):
@@ -185,8 +185,8 @@ def test_summary_reports_start_and_completion() -> None:
     last_result_at = cluster.now
     cluster.advance(3_000)
     assert cluster.summary[len(before) + 1 :] == [
-        "All 10 tasks of the workload are done, 1.0 s after the workload was requested; 3 "
-        "were reassigned after a worker failed; each has one result (1)."
+        "The workload completed 10 tasks in 1.0 s. 3 tasks "
+        "were reassigned after a worker failed. Each task has one result (1)."
     ]
     assert cluster.summary_entries[-1].at == last_result_at
     cluster.advance(20_000)
@@ -202,7 +202,7 @@ def test_summary_reports_that_a_workload_was_stopped_and_cleared() -> None:
     set_created_count(cluster, 6)
     cluster.notify_changes([entry])
     assert cluster.advance(1_000).headline == (
-        "The workload was stopped: no new tasks are created, and the 6 of 10 tasks that exist will still be done (1)."
+        "The workload was stopped after creating 6 of 10 tasks. Existing tasks will still be completed (1)."
     )
     cluster.put("/tasks", encode_json(WorkloadSpec()))
     assert cluster.advance(1_000).headline == (
@@ -216,8 +216,8 @@ def test_summary_reports_a_workload_that_was_already_running() -> None:
     cluster.put(f"/tasks/{task_name(6)}", encode_json(Task(20)))
     cluster.advance(1_000)
     assert cluster.headline == (
-        "A workload of 10 tasks of 20 ms each is running: 6 tasks were created so far, and "
-        "2 of them done; node-1 assigns them to 2 workers (1)."
+        "A workload of 10 tasks of 20 ms each is running. So far, it has created 6 tasks and completed 2. "
+        "node-1 assigns the tasks to 2 workers (1)."
     )
 
 
@@ -238,5 +238,5 @@ def test_summary_reports_violations_on_completion() -> None:
         cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult("node-2", "n_0000000000")))
     cluster.put(f"/status/{task_name(4)}", encode_json(TaskResult("node-3", "n_0000000001")))
     assert cluster.advance(8_000).headline.endswith(
-        "after the workload was requested; 1 task was lost, duplicated or run twice (1)."
+        "The workload completed 10 tasks in 1.0 s. 1 task was lost, duplicated or run twice (1)."
     )

@@ -13,10 +13,7 @@ would for a paused process. A participant that wakes up before the expiry keeps 
 gets a new session and rejoins as the last candidate.
 
 The bridge connects to this process over a Unix socket and sends one request per connection. The response to a
-``follow`` request is a stream of values of the ``classroom`` topic.
-
-Two names in this module are unrelated to ZooKeeper's server roles. A *follower* is a connection that has sent a
-``follow`` request, and the *observer* is an extra session that watches all candidate znodes.
+``follow`` request is a stream of values of the ``classroom`` topic, and such a connection is a *subscriber*.
 """
 
 from __future__ import annotations
@@ -186,9 +183,9 @@ class Candidate:
         self._tasks: list[asyncio.Task[None]] = []
 
     def update(self, *, immediate: bool = True, **fields: Any) -> None:
-        """Change the published state, and notify followers either immediately or with the next batch."""
+        """Change the published state, and notify subscribers either immediately or with the next batch."""
         self.phone = msgspec.structs.replace(self.phone, **fields)
-        self._election.notify_followers(immediate=immediate)
+        self._election.notify_subscribers(immediate=immediate)
 
     # The participant's actions
 
@@ -274,7 +271,7 @@ class Candidate:
     async def _keep_connected(self, session: Session) -> None:
         """Reconnect whenever the participant is awake.
 
-        During an outage, only the observer session tries to reconnect. Connection attempts from hundreds of clients
+        During an outage, only the watcher session tries to reconnect. Connection attempts from hundreds of clients
         would delay the servers' leader election.
         """
         while True:
@@ -384,7 +381,7 @@ async def list_candidates(session: Session) -> list[str]:
 class ClassroomElection:
     """The state of the class: its participants, their election and the poll.
 
-    The election has a ZooKeeper session of its own, the observer, which is notified when a candidate znode is deleted.
+    The election has a ZooKeeper session of its own, the *watcher session*, which watches all candidates for deletion.
     """
 
     def __init__(self, session_factory: SessionFactory) -> None:
@@ -396,28 +393,28 @@ class ClassroomElection:
         self._saved_json = b""
         self._notify_timer: asyncio.TimerHandle | None = None
         # One event for each ``follow`` request. All these events are set whenever the state changes.
-        self.followers: set[asyncio.Event] = set()
+        self.subscribers: set[asyncio.Event] = set()
         self._by_login: dict[str, Candidate] = {}
         self._by_path: dict[str, Candidate] = {}
         # The most recent departures, by znode path.
         self._departures: dict[str, Departure] = {}
-        # Set while the observer session is connected.
+        # Set while the watcher session is connected.
         self.connected = asyncio.Event()
         self._disconnected_at: Ms = 0
-        self._observer: Session | None = None
+        self._watcher_session: Session | None = None
         self._tasks: set[asyncio.Task[None]] = set()
 
-    def notify_followers(self, *, immediate: bool = True) -> None:
-        """Notify the followers, immediately or within `JOIN_BATCH_SECONDS`."""
+    def notify_subscribers(self, *, immediate: bool = True) -> None:
+        """Notify the subscribers, immediately or within `JOIN_BATCH_SECONDS`."""
         if not immediate:
             if self._notify_timer is None:
-                self._notify_timer = asyncio.get_running_loop().call_later(JOIN_BATCH_SECONDS, self.notify_followers)
+                self._notify_timer = asyncio.get_running_loop().call_later(JOIN_BATCH_SECONDS, self.notify_subscribers)
             return
         if self._notify_timer is not None:
             self._notify_timer.cancel()
             self._notify_timer = None
-        for follower in self.followers:
-            follower.set()
+        for subscriber in self.subscribers:
+            subscriber.set()
 
     def value(self) -> Classroom:
         now = clock()
@@ -445,7 +442,11 @@ class ClassroomElection:
         )
 
     def _is_unreachable(self, now: Ms) -> bool:
-        if self._observer is None or self.connected.is_set() or now - self._disconnected_at < UNREACHABLE_AFTER_MS:
+        if (
+            self._watcher_session is None
+            or self.connected.is_set()
+            or now - self._disconnected_at < UNREACHABLE_AFTER_MS
+        ):
             return False
         # Consider only awake participants, because a session that sends no pings does not notice a connection loss.
         awake_sessions = [
@@ -479,7 +480,7 @@ class ClassroomElection:
             message = "The class is closed, so only participants who have already joined can vote."
             raise CommandError("invalid-state", message, "Ask the lecturer to open the class.")
         self.poll.answer(answer)
-        self.notify_followers()
+        self.notify_subscribers()
 
     def join(self, login: str) -> str:
         """Add ``login`` to the election and return its nickname. Raise `CommandError` if the user cannot join."""
@@ -497,7 +498,7 @@ class ClassroomElection:
             candidate = Candidate(self, login, choose_nickname(login, taken))
             self._by_login[login] = candidate
         candidate.join_requested_at = now
-        self._start_observer()
+        self._start_watcher_session()
         candidate.join()
         return candidate.name
 
@@ -554,10 +555,10 @@ class ClassroomElection:
     def tick(self) -> None:
         """Refresh the server list, and then publish and save the state. Call this about once a second."""
         hosts = self.session_factory.reload_hosts()
-        for session in (self._observer, *(participant.session for participant in self._by_login.values())):
+        for session in (self._watcher_session, *(participant.session for participant in self._by_login.values())):
             if session is not None:
                 session.hosts = hosts
-        self.notify_followers()
+        self.notify_subscribers()
         self.save()
 
     def save(self) -> None:
@@ -588,8 +589,8 @@ class ClassroomElection:
     async def close(self) -> None:
         """Close all sessions."""
         await asyncio.gather(*(participant.leave("left") for participant in self._by_login.values()))
-        if self._observer is not None:
-            await self._observer.close()
+        if self._watcher_session is not None:
+            await self._watcher_session.close()
 
     def _prune_departed(self, now: Ms) -> None:
         """Release the nicknames of participants who left long ago.
@@ -653,19 +654,19 @@ class ClassroomElection:
         while len(self._departures) > MAX_PARTICIPANTS:
             del self._departures[next(iter(self._departures))]
 
-    # The observer session
+    # The watcher session
 
-    def _start_observer(self) -> None:
-        if self._observer is None:
-            self._observer = self.session_factory.create_session()
-            self._observer.listener = self
+    def _start_watcher_session(self) -> None:
+        if self._watcher_session is None:
+            self._watcher_session = self.session_factory.create_session()
+            self._watcher_session.listener = self
             self._disconnected_at = clock()
-            self._spawn(self._observer.run())
+            self._spawn(self._watcher_session.run())
 
     def on_connected(self) -> None:
-        assert self._observer is not None
+        assert self._watcher_session is not None
         self.connected.set()
-        self._spawn(self._reconcile(self._observer))
+        self._spawn(self._reconcile(self._watcher_session))
 
     def event(self, event: WatchEvent) -> None:
         if event.kind == "deleted":
@@ -678,13 +679,13 @@ class ClassroomElection:
     def on_problem_changed(self) -> None:
         """Ignore connection problems, which the ``status`` topic already reports."""
 
-    async def _reconcile(self, observer: Session) -> None:
-        """Restore the watch on the election, and detect the deletions that the observer missed while disconnected."""
+    async def _reconcile(self, session: Session) -> None:
+        """Restore the watch on the election, and detect the deletions that the session missed while disconnected."""
         with contextlib.suppress(ZooKeeperError, TimeoutError):  # This method runs again after reconnecting.
-            await observer.request(AddWatch(CLASSROOM_PATH))
+            await session.request(AddWatch(CLASSROOM_PATH))
             known_paths = list(self._by_path)
             try:
-                existing_paths = {join(CLASSROOM_PATH, name) for name in await list_candidates(observer)}
+                existing_paths = {join(CLASSROOM_PATH, name) for name in await list_candidates(session)}
             except ZooKeeperError as error:
                 if error.code != NO_NODE:
                     raise
@@ -770,7 +771,7 @@ class RequestHandler:
     async def _follow(self, writer: asyncio.StreamWriter) -> NoReturn:
         """Send the topic's value after each change, until the client disconnects."""
         changed = asyncio.Event()
-        self._election.followers.add(changed)
+        self._election.subscribers.add(changed)
         try:
             last_sent: Classroom | None = None
             while True:
@@ -784,7 +785,7 @@ class RequestHandler:
                 await changed.wait()
                 changed.clear()
         finally:
-            self._election.followers.discard(changed)
+            self._election.subscribers.discard(changed)
 
     async def _join(self, params: dict[str, Any]) -> Message:
         login = msgspec.convert(params, ParticipantRequest).actor
@@ -829,28 +830,28 @@ class RequestHandler:
         if url and not LOCAL_URL.fullmatch(url):
             raise CommandError("bad-request", "The URL must be a path that starts with a single '/'.")
         self._election.shown_url = url
-        self._election.notify_followers()
+        self._election.notify_subscribers()
         return Message()
 
     async def _open_question(self, params: dict[str, Any]) -> Message:
         question_id = self._election.poll.ask(msgspec.convert(params, AskQuestion))
-        self._election.notify_followers()
+        self._election.notify_subscribers()
         return QuestionOpened(question_id)
 
     async def _close_question(self, params: dict[str, Any]) -> Message:
         self._election.poll.close(msgspec.convert(params, CloseVoting))
-        self._election.notify_followers()
+        self._election.notify_subscribers()
         return Message()
 
     async def _skip(self, params: dict[str, Any]) -> Message:
         self._election.poll.skip()
-        self._election.notify_followers()
+        self._election.notify_subscribers()
         return Message()
 
     def _set_open(self, *, is_open: bool) -> Message:
         self._election.is_open = is_open
         self._election.save()
-        self._election.notify_followers()
+        self._election.notify_subscribers()
         return Message()
 
 

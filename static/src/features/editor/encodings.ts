@@ -3,7 +3,7 @@ import { TEXT_DECODER_PREFIX } from "../../api/decoded_data";
 import { bytesEqual, fromBase64, fromHex, toBase64, toHex } from "../../format/bytes";
 import { decodeText, textWithBom } from "./text_layout";
 
-/** Data that decompresses to more than this is edited in its compressed form. */
+/** Data that decompresses to more than this is edited in its compressed form. This guards against a zip bomb. */
 const MAX_DECOMPRESSED_BYTES = 1_048_576;
 
 export interface EncodingLayer {

@@ -69,7 +69,7 @@ async function readEntry(zip: Blob, { method, compressedBytes, bytes, offset }: 
   const start = offset + LOCAL_HEADER.bytes + header.getUint16(26, true) + header.getUint16(28, true);
   const content = zip.slice(start, start + compressedBytes);
   if (method === STORED) return new Uint8Array(await content.slice(0, bytes).arrayBuffer());
-  // Stop at the declared size, because the web process has checked only that much.
+  // Stop at the declared size, because the web process has checked only that much. This guards against a zip bomb.
   const data = new Uint8Array(bytes);
   const reader = content.stream().pipeThrough(new DecompressionStream("deflate-raw")).getReader();
   for (let length = 0; length < bytes;) {
