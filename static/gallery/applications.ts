@@ -1,10 +1,15 @@
-// Samples of production clusters with no, one, nine and a hundred applications, and one without a quorum.
+// Sample data with which the gallery previews production clusters that have 0, 1, 9 or about 100 applications.
+//
+// The protocol calls an application a `Group`, and its `layout` is the name of the product or recipe. The status line
+// of an application joins its `subject` (the leader's name), its `description` and its `problems`.
 import type { Group, Groups, Leadership, Member } from "../src/live/protocol";
 import { ensemble, NOW, server, buildDiagram, type SampleParts } from "./samples";
 
 const HOUR_MS = 3_600_000;
 
-/** Returns an application with the members `names`. Without a `leaderIndex`, it is a registry. */
+/**
+ * Returns an application with the members `names`. It is an election, or a service registry if `leaderIndex` is null.
+ */
 export function application(
   path: string,
   layout: string,
@@ -38,7 +43,8 @@ function leaderHistory(...terms: [leader: string, hours: number][]): Leadership[
     const since = NOW - hours * HOUR_MS;
     const nextTerm = terms[i + 1];
     if (nextTerm) return { leader, since, session: leader && `0x${i}`, until: NOW - nextTerm[1] * HOUR_MS };
-    // The current leader has the session of the member whose number ends its name.
+    // `application` derives a member's session ID from its position. Use the number at the end of the leader's name as
+    // that position, so that the leader "pg3" gets the session of the third member.
     const memberNumber = Number(/\d+$/.exec(leader)?.[0] ?? 1);
     return { leader, since, session: leader && `0x1000${memberNumber.toString(16)}` };
   });
@@ -105,6 +111,7 @@ function nineApplications(): Groups {
         description: "42 tables, all 126 replicas are active.",
       }),
       application("/apps/payments", "Curator LeaderLatch", ["worker-7", "worker-2", "worker-9", "worker-4"], 0, {
+        // The members form a queue, ordered by sequence number.
         line: true,
         subject: "worker-7",
         description: "leads. worker-2 is next in line.",
@@ -130,6 +137,7 @@ function nineApplications(): Groups {
   );
 }
 
+/** Returns 48 elections, one of which has no leader, 52 service registries, and one unrecognized application. */
 function hundredApplications(): Groups {
   const kinds = ["Patroni", "Curator LeaderLatch", "kazoo election", "HDFS", "Solr collection"];
   const list = Array.from({ length: 48 }, (_, i) =>
@@ -150,8 +158,9 @@ function hundredApplications(): Groups {
       { description: `${2 + (i % 9)} members.` },
     ),
   );
-  list[11] = {
-    ...list[11]!,
+  const leaderlessIndex = 11;
+  list[leaderlessIndex] = {
+    ...list[leaderlessIndex]!,
     leader: "",
     leader_session: "",
     subject: "",
@@ -163,7 +172,7 @@ function hundredApplications(): Groups {
     Object.fromEntries(
       list.map((group, i) => [
         group.path,
-        i === 11
+        i === leaderlessIndex
           ? leaderHistory(["node-3", 20], ["", 0.02])
           : leaderHistory([`node-${(i % 3) + 1}`, 2 + ((i * 7) % 22)]),
       ]),
@@ -200,6 +209,7 @@ function productionCluster(applications: Groups, overrides: SampleParts = {}): S
 }
 
 export const APPLICATION_SAMPLES: Record<string, () => SampleParts> = {
+  // Only the HDFS application, which is at index 4.
   "systems-1": () =>
     productionCluster(
       groups([Object.values(nineApplications().groups)[4]!], {

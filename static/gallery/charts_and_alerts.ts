@@ -5,8 +5,19 @@ import { NOW } from "./samples";
 import type { TopicKey } from "../src/live/topics";
 
 const SPAN_LENGTHS_MS = { "10m": 600_000, "2h": 7_200_000, "24h": 86_400_000 } as const;
+/** The time between two data points. */
 const SPAN_STEPS_MS = { "10m": 1_000, "2h": 10_000, "24h": 60_000 } as const;
 
+/**
+ * The situation that the charts show:
+ *
+ * - "full": data for the whole time span.
+ * - "gaps": two periods without any data, and one in which server 2 is down.
+ * - "young": data for only the last tenth of the span.
+ * - "empty": no data.
+ * - "problem": the data cannot be saved to disk.
+ * - "average": the servers report only their long-term average latency.
+ */
 export type ChartSample = "full" | "gaps" | "young" | "empty" | "problem" | "average";
 
 /** Returns a deterministic pseudorandom number between 0 and 1. */
@@ -36,10 +47,14 @@ const PERSISTENCE_FIELDS: Partial<Record<ChartSample, Partial<Charts>>> = {
   },
 };
 
+/**
+ * Builds the chart data. Each of the `rows` is one point in time, keyed by that time divided by `step`. A row is a
+ * space-separated string with one cell for each of the `lines`, and "-" marks a missing value.
+ */
 function buildCharts(span: keyof typeof SPAN_STEPS_MS, servers: number, sample: ChartSample): Charts {
   const step = SPAN_STEPS_MS[span];
-  const size = SPAN_LENGTHS_MS[span] / step;
-  const last = Math.floor(NOW / step) - 1;
+  const rowCount = SPAN_LENGTHS_MS[span] / step;
+  const lastRowKey = Math.floor(NOW / step) - 1;
   const ids = Array.from({ length: servers }, (_, index) => String(index + 1));
   const kinds = ["latency", "lag", "connections", "outstanding"] as const;
   const lines: NonNullable<Charts["lines"]> = [
@@ -50,8 +65,8 @@ function buildCharts(span: keyof typeof SPAN_STEPS_MS, servers: number, sample: 
   ];
   const rows: Record<string, string> = {};
   const spread = span === "10m" ? 0 : 0.25;
-  for (let index = 0; index < size; index += 1) {
-    const progress = index / size;
+  for (let index = 0; index < rowCount; index += 1) {
+    const progress = index / rowCount;
     if (sample === "empty" || (sample === "young" && progress < 0.9)) continue;
     if (sample === "gaps" && ((progress > 0.2 && progress < 0.34) || (progress > 0.7 && progress < 0.715))) continue;
     const spike = noise(index) > 0.994 ? 60 : 0;
@@ -75,7 +90,7 @@ function buildCharts(span: keyof typeof SPAN_STEPS_MS, servers: number, sample: 
         cells.push(isDown ? "-" : cellsByKind[kind]);
       }
     }
-    rows[String(last - size + 1 + index)] = cells.join(" ");
+    rows[String(lastRowKey - rowCount + 1 + index)] = cells.join(" ");
   }
   const persistence = PERSISTENCE_FIELDS[sample];
   return { span, step, length: SPAN_LENGTHS_MS[span], lines: sample === "empty" ? [] : lines, rows, ...persistence };
@@ -115,6 +130,7 @@ const resolvedAlert = (
   message,
 });
 
+/** Two alert states. In "quiet", nothing is wrong. In "firing", two servers are down and the quorum is lost. */
 export const ALERTS: Record<string, Alerts> = {
   quiet: { rules: RULES },
   firing: {

@@ -1,4 +1,7 @@
-// A sample classroom whose leader has just crashed, with a few unresponsive participants.
+// A sample classroom, in which students' phones take part in a leader election.
+//
+// Participant 0 was the leader and crashed 3 s ago. The watch of participant 1 fired, and it now leads. Each later
+// participant watches its predecessor, and one in 70 is unresponsive.
 import type { Classroom, Phone, Question } from "../src/live/protocol";
 
 const NAMES = ["fern", "otter", "maple", "heron", "birch", "lynx", "wren", "tansy"];
@@ -19,7 +22,10 @@ const QUESTION: Question = {
   participant_count: 200,
 };
 
-/** Builds the `classroom` topic. `questionState` is "open", "closed", "answered", or null for no question. */
+/**
+ * Builds the classroom's state. `participantCount` excludes the crashed leader. `questionState` is "open", "closed",
+ * "answered", or null for no question.
+ */
 export function classroom(now: number, participantCount: number, questionState: string | null): Classroom {
   const participants = Array.from({ length: participantCount + 1 }, (_, i): [string, Phone] => {
     const at = now - 60_000;

@@ -1,4 +1,7 @@
-// Samples for the Servers page: ensembles of various sizes, with failures, groups and missing metrics.
+// Sample data with which the gallery previews the Servers page: ensembles of various sizes, with failures, hierarchical
+// quorums and missing metrics. A topic is a value that the page would normally receive from the backend.
+//
+// The metrics are arbitrary but plausible. Times are in milliseconds, relative to the fixed time `NOW`.
 import type {
   QuorumSummary,
   ServerDetail,
@@ -22,6 +25,7 @@ const ADMIN_PORT_UNKNOWN: MissingMetrics = {
   setting: "admin_port in Zooscope's cluster settings (ZooKeeper's default is 8080)",
 };
 
+/** Returns the metrics of the server with the given number, which starts at 1. */
 function detail(number: number, overrides: Overrides<ServerDetail> = {}): ServerDetail {
   const defaults: ServerDetail = {
     latency_min: 0,
@@ -30,6 +34,7 @@ function detail(number: number, overrides: Overrides<ServerDetail> = {}): Server
     watches: [3, 41, 5, 2, 8, 0, 1][number - 1] ?? 0,
     ephemerals: 14,
     data_size: 48_213,
+    // When the server started serving, which is the start of the current term in `leaderTerms`.
     serving: NOW - 3_900_000,
     open_files: 46 + number,
     max_files: 20_000,
@@ -39,7 +44,7 @@ function detail(number: number, overrides: Overrides<ServerDetail> = {}): Server
   return withOverrides(defaults, overrides);
 }
 
-/** Summarizes a majority quorum in the bridge's wording. */
+/** Summarizes a majority quorum in the same words as the backend. `sentences` are the explanation of the quorum. */
 function majorityQuorum(
   servers: readonly Server[],
   sentences: string[],
@@ -54,7 +59,7 @@ function majorityQuorum(
     status: `${up.length} of ${voters.length} up`,
     verdict: hasQuorum ? `can lose ${up.length - required || "none"}` : "no quorum",
     sentences,
-    // This is the number of groups that are required. A majority quorum is a single group.
+    // This `required` counts groups of servers. A majority quorum is modeled as a single group.
     required: 1,
     groups: [
       {
@@ -69,6 +74,12 @@ function majorityQuorum(
   };
 }
 
+/**
+ * Returns two past leader terms and the current one.
+ *
+ * `gap_low` and `gap_high` bound the time without a leader before a term. `election` and `outage` are durations that
+ * the new leader measured. `exact` means that the leader itself reported `since`.
+ */
 const leaderTerms = (): Record<string, LeaderTerm> => ({
   1: {
     epoch: 3,
@@ -236,7 +247,10 @@ function noQuorum(): SampleParts {
   };
 }
 
-/** Three groups. One server outweighs the rest of its group, and one has no weight. */
+/**
+ * A hierarchical quorum of three groups. Server 1 outweighs the rest of its group, server 5 is down, and server 7 has
+ * no weight.
+ */
 function weightedGroups(): SampleParts {
   const groupAndWeight: Record<string, [string, number]> = {
     1: ["1", 3],
@@ -270,6 +284,7 @@ function weightedGroups(): SampleParts {
         status: "6 of 7 up",
         verdict: "can lose none",
         required: 2,
+        // The smallest set of servers whose failure would break the quorum.
         worst: ["1"],
         groups: [
           { name: "1", weight: 5, required: 3, up_weight: 5, weights: weights("1") },
@@ -292,14 +307,15 @@ function weightedGroups(): SampleParts {
   );
 }
 
-/** A cluster that responds only to `srvr`. */
+/** A cluster outside the demo lab that responds only to `srvr`, so that most metrics are missing. */
 function srvrOnly(): SampleParts {
+  // The destructuring drops `recent_latency` and `requests`, which this cluster does not report.
   const servers = buildServers({ count: 3, leader: 1 }).map(({ recent_latency, requests, ...member }, i) => ({
     ...member,
     address: `zk-${i + 1}.internal.example:2181`,
     process: "" as const,
     actions: [],
-    version: i ? "3.9.2" : "3.8.4",
+    version: i > 0 ? "3.9.2" : "3.8.4",
   }));
   const details = Object.fromEntries(
     servers.map((member, i) => [

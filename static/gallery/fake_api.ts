@@ -16,12 +16,15 @@ export const ZNODE_PERMISSIONS = [
 
 export interface FakeRequest {
   method: string;
+  /** The path of the URL, such as "/api/znodes". */
   pathname: string;
+  /** The znode path from the query parameter `path`, or "". */
   path: string;
   query: URLSearchParams;
   body: unknown;
 }
 
+/** Returns a body for status 200, a status with a body, or undefined to leave the request to the next handler. */
 export type RequestHandler = (request: FakeRequest) => object | [status: number, body: object] | undefined;
 
 /** Records requests and responds with the first handler that returns a value. */
@@ -52,6 +55,7 @@ export class FakeApi {
   }) as typeof fetch;
 }
 
+/** The response of `/api/me` for a user who may change any znode except those under /zookeeper. */
 export const OPERATOR = {
   user: "ann",
   role: "operator",

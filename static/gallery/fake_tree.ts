@@ -1,4 +1,7 @@
-// An in-memory znode tree that serves topics like the bridge does.
+// An in-memory znode tree that stands in for the backend in the gallery and the tests.
+//
+// Components subscribe to topics, which are named live values such as "znode?path=%2F". The tree answers each
+// subscription with a snapshot (the topic's complete value), and sends another whenever the value may have changed.
 import { TopicStore } from "../src/live/store";
 import type { Children, DeletedChild, Hit, Row, Search, Znode } from "../src/live/protocol";
 import { sequenceNumber } from "../src/format/names";
@@ -18,6 +21,9 @@ interface ChangeOptions {
 /** How long a deleted znode stays in its parent's list. */
 const DELETED_CHILD_LIFETIME_MS = 10_000;
 
+/** How much of a znode's data the `znode` topic includes. */
+const PREVIEW_BYTES = 65_536;
+
 export class FakeTree {
   readonly store: TopicStore;
   /** The currently subscribed topics. */
@@ -26,10 +32,13 @@ export class FakeTree {
   searchDurationMs = 300;
   /** Supplies the data of other topics. Returns null for a topic that it does not know. */
   getOtherTopic: (name: string, query: URLSearchParams) => object | null = () => null;
+  /** All znodes, by the parent's path and then by name. */
   private readonly children = new Map<string, Map<string, StoredZnode>>([["/", new Map()]]);
   private readonly deletedChildren = new Map<string, Map<string, DeletedChild>>();
   private readonly sortCache = new Map<string, { revision: number; names: string[] }>();
+  /** A counter for each parent that increases when a child changes. It invalidates `sortCache`. */
   private readonly revisions = new Map<string, number>();
+  /** The sequence number of the last frame of each topic. */
   private readonly seqs = new Map<string, number>();
   private createdCount = 0;
 
@@ -229,6 +238,7 @@ export class FakeTree {
     const cached = this.sortCache.get(key);
     if (cached?.revision === revision) return cached.names;
     const znodes = [...(this.children.get(path)?.values() ?? [])].filter(({ row }) => row.name.includes(filter));
+    // Ties are broken by name below. `|| 0` replaces the NaN that results if neither name has a sequence number.
     const comparators: Record<string, (a: StoredZnode, b: StoredZnode) => number> = {
       name: () => 0,
       number: (a, b) => (sequenceNumber(a.row.name) ?? Infinity) - (sequenceNumber(b.row.name) ?? Infinity) || 0,
@@ -250,7 +260,7 @@ export class FakeTree {
     const znode = path === "/" ? root : this.children.get(parentOf(path))?.get(nameOf(path));
     if (!znode) return { path, exists: false };
     const { row, data, creationIndex } = znode;
-    const preview = data.subarray(0, 65_536);
+    const preview = data.subarray(0, PREVIEW_BYTES);
     const children = row.children ?? 0;
     return {
       path,
@@ -304,7 +314,7 @@ export class FakeTree {
     };
   }
 
-  /** Builds the demo's tree, plus a parent with 100,000 children and one with hostile names. */
+  /** Builds a tree like the demo's. /tasks has 100,000 children, and /hostile has names that need escaping. */
   static sample(now: () => number): FakeTree {
     const tree = new FakeTree(now);
     for (const path of [
@@ -375,6 +385,7 @@ export class FakeTree {
   }
 }
 
+/** Returns a plausible zxid in epoch 5. */
 const zxid = (counter: number): string => `0x5${(0x1a21 + counter).toString(16).padStart(8, "0")}`;
 
 /** Converts a glob to a regular expression: "*" matches within one path segment, and "?" matches one character. */

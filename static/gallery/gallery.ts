@@ -1,5 +1,14 @@
-// Renders the diagram and the timeline from a sample. Example:
-// ?sample=failover&theme=dark&w=912&chapter=c6&select=node-3&events=log
+// A development page that renders the diagram and the timeline from sample data. Its query parameters are:
+//
+// - `sample`: the name of the sample. Without it, the page also lists all samples.
+// - `theme`: "light" or "dark".
+// - `w`: the width in pixels.
+// - `chapter`: the ID of the chain of events to highlight.
+// - `select`: the ID of the selected node, or empty to select nothing.
+// - `events`: "log" shows the table of changes instead of the timeline.
+// - `run`: makes the clock run, and redraws this many times per second.
+//
+// Example: ?sample=failover&theme=dark&w=912&chapter=c6&select=node-3&events=log
 import { html, nothing, render } from "lit";
 import "../src/ui/styles/tokens.css";
 import "./gallery.css";
@@ -52,6 +61,7 @@ function draw(): void {
       ></zs-timeline>`,
     root,
   );
+  // Expose the rendering time in ms, for profiling.
   root.dataset["took"] = (performance.now() - start).toFixed(2);
 }
 

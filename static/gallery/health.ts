@@ -1,4 +1,4 @@
-// Sample results of the health checks.
+// Sample results of the health checks. A finding is a problem that a check has found.
 import type { Finding, FindingTrend, Health } from "../src/live/protocol";
 import type { TopicStore } from "../src/live/store";
 import { encode, type TopicKey } from "../src/live/topics";
@@ -131,7 +131,7 @@ export interface HealthSample {
   security?: Health;
 }
 
-/** Returns an hour of growth that ends at `value`. */
+/** Returns one sample per minute for the last hour. The samples grow quadratically from 10% of `value` to `value`. */
 function buildTrend(value: number): FindingTrend {
   const fractions = Array.from({ length: TREND_SAMPLE_COUNT }, (_, index) => index / (TREND_SAMPLE_COUNT - 1));
   return {
@@ -140,9 +140,10 @@ function buildTrend(value: number): FindingTrend {
   };
 }
 
-/** Subscribes to the health topics as `App` does, and fills them. */
+/** Puts a sample into the store as if the server had sent it. A topic is a value that the page subscribes to. */
 export function feedHealth(store: TopicStore, sample: HealthSample): void {
   const feed = (topic: TopicKey, data: object): void => {
+    // Subscribe first, as `App` does, because the store keeps only the topics that have a subscriber.
     store.subscribe(topic, () => {});
     store.handleFrame({ type: "snapshot", topic, epoch: 1, seq: 1, data });
   };

@@ -1,9 +1,10 @@
-// Reconfiguration previews for a three-server ensemble.
+// A fake API endpoint that previews the effect of a reconfig on a three-server ensemble, in which server 2 leads.
 import { describeVoterChange } from "../src/features/overview";
 import type { ReconfigRequest, ServerSpec } from "../src/api/endpoints";
 import type { MemberRole } from "../src/features/ensemble/new_server";
 import type { RequestHandler } from "./fake_api";
 
+/** The version of the ensemble's configuration. */
 export const VERSION = "0x500001a2d";
 
 export const MEMBERS: ServerSpec[] = [1, 2, 3].map((n) => ({

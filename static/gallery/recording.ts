@@ -5,7 +5,7 @@ import { ApiClient } from "../src/api/client";
 
 const HOUR_MS = 3_600_000;
 
-/** Returns a recording that ends at `now`. */
+/** Returns a recording that ends at `now`. `frames` are its recorded updates, and `marks` are its events. */
 export function sampleRecording(
   now: number,
   frames: readonly Frame[] = [],
@@ -13,13 +13,14 @@ export function sampleRecording(
 ): Recording {
   const first = now - 21 * HOUR_MS;
   const gap = [now - 9 * HOUR_MS, now - 8.2 * HOUR_MS] as [number, number];
-  const request = (url: RequestInfo | URL) => {
+  // Answers both requests of `Recording`: for the overview (histogram, gaps and events) and for the recorded frames.
+  const fakeFetch = (url: RequestInfo | URL) => {
     const { pathname, searchParams: params } = new URL(url instanceof Request ? url.url : url, "http://zoo.test");
     const from = Number(params.get("from"));
     const to = Number(params.get("to"));
     const bucketCount = Number(params.get("parts"));
-    // The number of changes in each bucket follows two overlaid waves.
-    const parts = Array.from({ length: bucketCount }, (_, i) => {
+    // The histogram's counts are the sum of two sine waves. The numbers are arbitrary and only make it look natural.
+    const changeCounts = Array.from({ length: bucketCount }, (_, i) => {
       const at = from + ((to - from) * (i + 0.5)) / bucketCount;
       const isRecorded = at >= first && at <= now && !(at > gap[0] && at < gap[1]);
       return isRecorded ? Math.round(40 + 25 * Math.sin(at / 4e6) + 12 * Math.sin(i * 1.7)) : 0;
@@ -27,14 +28,15 @@ export function sampleRecording(
     const overview: Overview = {
       first,
       last: now,
-      parts,
+      parts: changeCounts,
       gaps: [gap],
       marks: marks.filter(({ at }) => at >= from && at <= to),
     };
     const value = pathname.endsWith("/overview") ? overview : { begin: first, end: now, complete: false, frames };
     return Promise.resolve(Response.json(value));
   };
-  return new Recording(new ApiClient(() => {}, request));
+  const ignoreBusyChange = () => {};
+  return new Recording(new ApiClient(ignoreBusyChange, fakeFetch));
 }
 
 const sampleMarks = (now: number): Overview["marks"] => [

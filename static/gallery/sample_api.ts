@@ -7,6 +7,7 @@ const ACL = [
   { scheme: "auth", id: "", perms: "cdrwa" },
 ];
 
+/** Builds a job, which is a long operation on a subtree. By default, it has finished successfully. */
 const job = (id: string, kind: string, path: string, overrides: object) => ({
   id,
   kind: `subtree.${kind}`,
@@ -48,6 +49,7 @@ export const JOBS = [
       hint: "Check the current state. If you start again, the job continues from there.",
     },
   }),
+  // This path contains HTML, to show that names are escaped.
   job("w4", "acl", "/hostile/<img src=x onerror=alert(1)>", {
     state: "failed",
     done: 3,
@@ -59,6 +61,7 @@ export const JOBS = [
       hint: "Give the bridge's user admin rights there.",
     },
   }),
+  // A dry run, whose report lists what would change.
   job("w5", "import", "/config", {
     done: 431,
     total: 431,
@@ -113,6 +116,7 @@ export const JOBS = [
   }),
 ];
 
+/** Each handler returns a response body, or undefined to leave the request to the next handler. */
 const handlers: RequestHandler[] = [
   operatorHandler,
   ({ pathname, method }) => (pathname === "/api/jobs" && method === "GET" ? { jobs: JOBS } : undefined),
@@ -139,6 +143,7 @@ export function createSampleApi(refusalCode: string | null): FakeApi {
     hint: "Sign the bridge in as a user who may.",
   };
   if (refusalCode)
+    // The code "unknown" means that the outcome of the write is unknown, which the backend reports as a timeout (504).
     api.handlers.push(({ method }) =>
       method === "GET" ? undefined : [refusalCode === "unknown" ? 504 : 409, { problem }],
     );

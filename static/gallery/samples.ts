@@ -1,4 +1,13 @@
-// Sample view states for the gallery and the tests.
+// Sample view states for the gallery and the tests. `sample(name)` returns one of the `SAMPLES` at the end of the file.
+//
+// Most samples show the demo lab, whose nodes (ZooKeeper client processes) run a leader election. A view state has:
+//
+// - `diagram`: the nodes. A node's `slot` is its position in the drawing, and `number` is its znode's sequence number.
+// - `timeline`: one lane (row) per node, with events and spans (periods in one state). An event's `cause` is the ID of
+//   an earlier event, and `delta` is the delay in ms that is displayed with it.
+// - `summary`: sentences about chains of events. Each consists of `parts`, and refers to numbered steps (`marks`).
+// - `groups`: the detected applications. `layout` names the recipe, and "course" is the lab's own election. `line`
+//   means that members are ranked by sequence number, and `certain` is false if the recipe is ambiguous.
 import { TopicStore } from "../src/live/store";
 import { ENSEMBLE_SAMPLES } from "./ensembles";
 import { APPLICATION_SAMPLES } from "./applications";
@@ -36,6 +45,7 @@ const TIMEOUT_MS = 4000;
 /** Formats a sequence number with ten digits, as ZooKeeper does. */
 export const pad = (number: number): string => String(number).padStart(10, "0");
 
+/** Returns a healthy candidate. Slot 0 is named "node-1", slot 1 "node-2", and so on. */
 export function node(slot: number, overrides: Overrides<Node> = {}): Node {
   const name = overrides.name ?? `node-${slot + 1}`;
   const number = overrides.number ?? slot;
@@ -64,7 +74,7 @@ export function node(slot: number, overrides: Overrides<Node> = {}): Node {
   return withOverrides(defaults, overrides);
 }
 
-/** Gives each candidate its queue position and predecessor, in order of sequence number. */
+/** Ranks the candidates by sequence number. The first becomes the leader, and each other watches its predecessor. */
 export function chain(nodes: Node[]): Node[] {
   const queue = nodes
     .filter((node) => node.state !== "dead" && node.znode && node.number !== undefined)
@@ -73,7 +83,7 @@ export function chain(nodes: Node[]): Node[] {
   return nodes.map((node) => {
     const position = queue.indexOf(node) + 1;
     if (!position) return node;
-    const predecessor = queue[position - 2];
+    const predecessor = queue[position - 2]; // Positions start at 1.
     return {
       ...node,
       position,
@@ -104,6 +114,7 @@ export function buildDiagram(nodes: Node[], overrides: Partial<Diagram> = {}): D
   };
 }
 
+/** Returns a healthy follower whose ID is `number`. */
 export function server(number: number, overrides: Overrides<Server> = {}): Server {
   const defaults: Server = {
     id: String(number),
@@ -126,11 +137,12 @@ export function server(number: number, overrides: Overrides<Server> = {}): Serve
   return withOverrides(defaults, overrides);
 }
 
+/** Returns an ensemble whose quorum and leader are derived from the servers' roles. */
 export function ensemble(servers: Server[], overrides: Partial<Ensemble> = {}): Ensemble {
-  const up = servers.filter((server) => !["down", "looking", "unknown"].includes(server.role)).length;
+  const serving = servers.filter((server) => !["down", "looking", "unknown"].includes(server.role)).length;
   const required = Math.floor(servers.length / 2) + 1;
   const running = servers.filter((server) => !["down", "unknown"].includes(server.role)).length;
-  const hasQuorum = up >= required;
+  const hasQuorum = serving >= required;
   const quorum: Quorum = {
     size: servers.length,
     required,
@@ -184,6 +196,7 @@ function indexEvents(list: TimelineEvent[]): Record<string, TimelineEvent> {
   return Object.fromEntries(list.map((event) => [event.id, event]));
 }
 
+/** Indexes spans by ID, and adds one for the ensemble's lane. */
 function spans(list: Span[]): Record<string, Span> {
   const ensemble: Span = { id: "seen", lane: "ensemble", start: NOW - 600_000, kind: "alive" };
   return Object.fromEntries([ensemble, ...list].map((span) => [span.id, span]));
@@ -219,6 +232,7 @@ function lanes(nodes: Node[]): Lane[] {
   ];
 }
 
+/** Returns a timeline in which nothing happens to the nodes. */
 function quietTimeline(nodes: Node[]): Timeline {
   return {
     lanes: lanes(nodes),
@@ -448,6 +462,7 @@ function pausedSummary(id: string): Summary {
 
 const EMPTY_SUMMARY: Summary = { entries: {}, order: [] };
 
+/** Converts the timeline's writes to a change list. For variety, some are marked as uncertain or as several writes. */
 function listChanges(timeline: Timeline | null): Changes {
   const writeEvents = Object.values(timeline?.events ?? {})
     .filter((event) => event.path && ["created", "deleted", "data", "gap"].includes(event.kind))
@@ -465,6 +480,7 @@ function listChanges(timeline: Timeline | null): Changes {
   return { changes: Object.fromEntries(list.map((change) => [String(change.id), change])), last: list.length };
 }
 
+/** The parts of a view state that a sample sets. `view` supplies defaults for the rest. */
 export interface SampleParts {
   diagram?: Diagram | null;
   ensemble?: Ensemble | null;
@@ -476,7 +492,7 @@ export interface SampleParts {
   selection?: Selection;
   playback?: ViewState["playback"];
   now?: number;
-  /** Data of additional topics, for panels that have their own subscriptions. */
+  /** Data of additional topics (named live values), for panels that have their own subscriptions. */
   topics?: Record<string, object>;
 }
 
@@ -600,7 +616,7 @@ function links(): SampleParts {
   };
 }
 
-/** Enough nodes to fill two rows. The last one has just joined, and Zooscope has just reconnected. */
+/** Enough nodes to fill two rows. Two are dead, the last has just joined, and Zooscope has just reconnected. */
 function crowdedDiagram(count: number): SampleParts {
   const last = `node-${count}`;
   const at = NOW - 3_000;
@@ -685,6 +701,7 @@ function failover(): SampleParts {
   };
 }
 
+/** The leader, node-1, is paused. `expiry` says whether the server reported the session's expiry time. */
 function paused(expiry: "server" | "estimated"): SampleParts {
   const nodes = chain(
     [0, 1, 2, 3, 4].map((i) =>
@@ -793,6 +810,7 @@ function wiped(): SampleParts {
   };
 }
 
+/** An ensemble of `count` servers, in which server 5 leads, server 6 is down and server 7 is an observer. */
 function servers(count: number): SampleParts {
   const parts = manyNodes(7);
   const overridesByNumber: Record<number, Overrides<Server>> = {
@@ -804,6 +822,7 @@ function servers(count: number): SampleParts {
   return { ...parts, ensemble: ensemble(all) };
 }
 
+/** A real cluster instead of the lab. Three clients compete for a lock, and server 3 refuses monitoring commands. */
 function externalCluster(): SampleParts {
   const names = ["10.0.3.17:8080", "10.0.3.18:8080", "10.0.3.21:8080"];
   const nodes = chain(
@@ -902,21 +921,23 @@ function hostile(): SampleParts {
   };
 }
 
+/** The timeline has a gap, because Zooscope lost its connection for 3.2 s. */
 function gap(): SampleParts {
   const parts = manyNodes(5);
   const timeline = parts.timeline!;
-  const gap = NOW - 8_200;
-  timeline.spans["g"] = { id: "g", lane: "znodes", start: gap - 3_200, end: gap, kind: "gap" };
+  const reconnectedAt = NOW - 8_200;
+  timeline.spans["g"] = { id: "g", lane: "znodes", start: reconnectedAt - 3_200, end: reconnectedAt, kind: "gap" };
   timeline.events["g1"] = {
     id: "g1",
     lane: "znodes",
-    at: gap,
+    at: reconnectedAt,
     kind: "gap",
     label: "connection lost 3.2 s; 2 changes found after reconnecting",
   };
   return parts;
 }
 
+/** The failover sample, followed by five events within 30 ms. */
 function bursts(): SampleParts {
   const parts = failover();
   const timeline = parts.timeline!;
@@ -970,6 +991,7 @@ export function workload(diagram: Diagram | null, overrides: Partial<Workload> =
   };
 }
 
+/** The samples by name. A number word is the count of nodes, and "foreign" means a cluster other than the lab. */
 export const SAMPLES: Record<string, () => SampleParts> = {
   failover,
   zero: () => manyNodes(0),

@@ -1,4 +1,5 @@
-// Sample scenario runs in every state.
+// Sample scenario runs in every state. A scenario is a scripted experiment in the demo lab, and a run is one execution
+// of it. A run consists of steps, and each step can have checks, which compare an actual value with an expected one.
 import type { Check, ScenarioRun, Scenario, Scenarios, Step } from "../src/live/protocol";
 import { NOW } from "./samples";
 
@@ -55,6 +56,7 @@ const availableScenarios = (overrides: Partial<Scenario> = {}): Record<string, S
 
 const STARTED_AT = NOW - 9_400;
 
+/** Builds a step that starts `offsetMs` after the start of the run. `durationMs` is null while the step is running. */
 const step = (
   description: string,
   offsetMs: number,
@@ -77,6 +79,7 @@ const check = (stepIndex: number, description: string, actual: string, expected 
   step: stepIndex,
 });
 
+// A complete run of "Kill the leader" consists of STEPS (indexes 0 to 2), WAIT_STEP (index 3) and RESET_STEP.
 const STEPS: Step[] = [
   step("Identify the leader and who is next in line", 0, 1, "node-1 leads; node-2 is next."),
   step("Stop node-1 with SIGTERM, so that it closes its session", 4, 41, "node-2 leads 10 ms later; 1 client woke."),
@@ -119,6 +122,7 @@ const finishedRun = (overrides: Partial<ScenarioRun>): ScenarioRun => ({
   message: "7 checks passed.",
   ...overrides,
 });
+/** Builds a run that has not ended, so it has no end time and, by default, no result message. */
 const activeRun = (overrides: Partial<ScenarioRun>): ScenarioRun => {
   const { ended_at: _, message: __, ...rest } = finishedRun({});
   return { ...rest, ...overrides };
@@ -155,6 +159,7 @@ export const SCENARIOS: Record<string, () => Scenarios> = {
       }),
       available: availableScenarios(),
     }),
+  // The run has finished, and keeps the lab in its end state until the automatic reset at `until`.
   holding: () =>
     scenarios({
       current: activeRun({
@@ -195,6 +200,7 @@ export const SCENARIOS: Record<string, () => Scenarios> = {
       }),
       past: pastRuns("canceled", "The scenario was canceled."),
     }),
+  // A run whose result includes a table.
   table: () =>
     scenarios({
       current: finishedRun({

@@ -3,10 +3,14 @@ import type { GroupImpact, ExpiryPreview, GroupRole, Session, Sessions } from ".
 import type { RequestHandler } from "./fake_api";
 import { NOW, pad } from "./samples";
 
+/** Returns the ID of session `n`. As in ZooKeeper, it starts with the ID of the server, which is 1, 2 or 3. */
 const sessionId = (n: number): string =>
   `0x${((n % 3) + 1).toString(16)}0003a7c5e${(n + 16).toString(16).padStart(4, "0")}`;
 
-/** The first sessions belong to the nodes of the election. Of the others, every fourth holds or waits for a lock. */
+/**
+ * This many sessions, starting at index 0, are candidates in an election. Of the others, every fourth holds or waits
+ * for a lock.
+ */
 const CANDIDATE_COUNT = 7;
 /** The index of Zooscope's own session. */
 const OWN_SESSION = 90_000;
@@ -25,7 +29,7 @@ function getIdentity(n: number): { name: string; roles: GroupRole[] } {
   return { name: `10.0.${n % 7}.${n % 250}:9092`, roles: [lock] };
 }
 
-/** Returns the session with the index `n`. */
+/** Returns the session with the index `n`. Its times and addresses are arbitrary values that vary with `n`. */
 export function session(n: number, overrides: Partial<Session> = {}): Session {
   const lastSeenAt = NOW - ((n * 377) % 3100) - 120;
   const isCandidate = n < CANDIDATE_COUNT;
@@ -50,10 +54,14 @@ export function session(n: number, overrides: Partial<Session> = {}): Session {
   };
 }
 
-/** Returns `count` sessions and Zooscope's own. The kind "bare" omits what only AdminServer provides. */
+/**
+ * Returns `count` sessions and Zooscope's own. `kind` selects the kind of cluster: "bare" omits the fields that only
+ * AdminServer provides.
+ */
 export function sampleSessions(count: number, kind = ""): Session[] {
   const sessions = Array.from({ length: count }, (_, n) => session(n));
   if (count > 2) {
+    // Session 2 is unresponsive, and session 1 is disconnected.
     sessions[2] = session(2, { last_seen_at: NOW - 3_100, expires_at: NOW + 1_340, name: "node-3" });
     sessions[1] = session(1, {
       connected: false,
@@ -76,6 +84,7 @@ export function sampleSessions(count: number, kind = ""): Session[] {
         expires_at: NOW + 5_200,
       }),
     );
+  // Session 8 has just started.
   if (count > 8) sessions[8] = session(8, { since: NOW - 1_200 });
   if (kind !== "bare") return sessions;
   return sessions.map(({ last_seen_at: _h, expires_at: _e, connected: _c, client: _a, ...entry }) => ({
@@ -84,13 +93,14 @@ export function sampleSessions(count: number, kind = ""): Session[] {
   }));
 }
 
+/** Besides "all" and "unconnected", the subsets are "owning" (has ephemeral znodes) and "members" (is in a group). */
 function isInSubset(entry: Session, subset: string): boolean {
   if (subset === "all") return true;
   if (subset === "unconnected") return entry.connected === false;
   return Boolean(subset === "owning" ? entry.ephemeral_count : entry.role_count);
 }
 
-/** Returns the value of the `sessions` topic. The kind "bare" simulates a cluster without AdminServer. */
+/** Returns one page of the session list. The kind "bare" simulates a cluster without AdminServer. */
 export function querySessions(sessions: readonly Session[], query: URLSearchParams, kind = ""): Sessions {
   const filter = (query.get("filter") ?? "").toLowerCase();
   const show = query.get("show") ?? "all";
@@ -107,6 +117,7 @@ export function querySessions(sessions: readonly Session[], query: URLSearchPara
     total: sessions.length,
     unconnected: sessions.filter((entry) => entry.connected === false).length,
     ephemerals: sessions.reduce((sum, entry) => sum + (entry.ephemeral_count ?? 0), 0),
+    // Larger samples include a session that a user expired two seconds ago.
     ended:
       sessions.length > 5
         ? { [sessionId(500)]: { id: sessionId(500), at: NOW - 2000, cause: "ended", user: "ann" } }
@@ -130,6 +141,7 @@ function describeImpact(group: string, kind: string, isLeader = false): string {
   return `1 of 7 members in ${group} goes.`;
 }
 
+/** Returns a preview of what expiring the session `id` would do. */
 export function previewExpiry(sessions: readonly Session[], id: string): ExpiryPreview {
   const target = sessions.find((session) => session.id === id);
   if (!target) return { id, exists: false };
@@ -168,7 +180,7 @@ export function previewExpiry(sessions: readonly Session[], id: string): ExpiryP
   };
 }
 
-/** Responds to `/api/watches`. */
+/** Responds to `/api/watches`. Six candidates each watch their predecessor's znode, and Zooscope watches the root. */
 export const watchesHandler: RequestHandler = ({ pathname, query }) => {
   if (pathname !== "/api/watches") return undefined;
   const sessions = Object.fromEntries(
@@ -190,6 +202,7 @@ export const watchesHandler: RequestHandler = ({ pathname, query }) => {
   return {
     at: NOW - 4_000,
     duration_ms: 21,
+    // The numbers of watched znodes, of watching sessions and of watches.
     znodes: 7,
     watchers: 7,
     watches: 7,

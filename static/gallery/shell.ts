@@ -1,4 +1,7 @@
-// Renders the whole page from a sample. Example: ?sample=failover&theme=dark&dialog=keys&page=tree&present
+// Renders the whole application from sample data, without a backend, so that its design can be reviewed.
+//
+// Query parameters choose what is shown. The comments below that start with "&" describe them.
+// Example: ?sample=failover&theme=dark&dialog=keys&page=znodes&present
 import "../src/ui/styles/buttons.css";
 import "../src/ui/styles/tokens.css";
 import type { ActionMethod } from "../src/api/actions";
@@ -53,7 +56,8 @@ tree.getOtherTopic = (name, params) => {
   if (name === "session") return previewExpiry(sessions, params.get("id") ?? "");
   return null;
 };
-// These pages read their topics from the sample instead of the tree.
+// A store holds topics, the values that components subscribe to. These three pages need the sample's store. The other
+// pages use the store of the fake znode tree.
 const store = page === "servers" || page === "alerts" || page === "lab" ? sampleView.store : tree.store;
 // &plots=full|gaps|young|empty|problem|average&servers=7&alerts=quiet|firing&span=24h fills the charts and alerts.
 if (query.has("plots"))
@@ -63,6 +67,7 @@ if (query.has("plots"))
     query.get("plots") as ChartSample,
     ALERTS[query.get("alerts") ?? "quiet"]!,
   );
+// &refuse=CODE makes every write fail with that problem code.
 const api = createSampleApi(query.get("refuse"));
 api.handlers.unshift(watchesHandler);
 const services = createServices({
@@ -107,8 +112,11 @@ if (scenario) {
   store.handleFrame({ type: "snapshot", topic: "scenario", epoch: 1, seq: 1, data: { ...scenario() } });
   view = { ...view, permissions: new Set([...view.permissions, "scenario.run"]) };
 }
-// &page=classroom&phones=200 shows a class. With it, &asked=open|closed|answered adds a question, &own=maple names the
-// user's own phone, &lecturer makes the user the lecturer, and &follow shows that the lecturer is presenting.
+// &page=classroom&phones=200 shows a class of 200 students. These parameters can be added:
+// - &asked=open|closed|answered adds a question.
+// - &own=maple names the user's own phone.
+// - &lecturer makes the user the lecturer.
+// - &follow shows that the lecturer is presenting.
 if (query.has("phones")) {
   const participation = {
     phone: query.get("own") ?? "",
@@ -157,6 +165,7 @@ function showUnknownOutcome(method: string, id: string): void {
   );
 }
 
+/** A simplified stand-in for `App.dispatch`, which applies a command to `view`. */
 function dispatch(command: Command): void {
   if (command.type === "select" || command.type === "close-inspector") {
     const selection = command.type === "select" ? command.selection : null;
@@ -192,6 +201,7 @@ function dispatch(command: Command): void {
 }
 
 function draw(): void {
+  // Time travel becomes available once the time bar has loaded its overview of the recording.
   view = { ...view, recording: timeBar.overview && recording };
   shell.tabs = tabs;
   publishView(view);
@@ -217,12 +227,16 @@ if (workloadVariant !== null) {
   // The delay lets the fake tree respond to its subscriptions first.
   setTimeout(() => store.handleFrame({ type: "snapshot", topic: "workload", epoch: 1, seq: 9, data: value }), 50);
 }
+// &select=/config, &select=1 and &select=node-3 select a znode, a server and a client process, respectively.
 const selectedId = query.get("select");
 if (selectedId) dispatch({ type: "select", selection: parseSelection(selectedId) });
+// &dialog=keys|share opens that dialog.
 if (query.get("dialog") === "keys" || query.get("dialog") === "share")
   dispatch({ type: "open-dialog", name: query.get("dialog") as "keys" | "share" });
+// &act=server.kill+1 opens the confirmation dialog for an action, given as its method and its target.
 const actionParts = query.get("act")?.split(" ");
 if (actionParts) dispatch({ type: "run-action", method: actionParts[0] as ActionMethod, id: actionParts[1] ?? "" });
+// &toast shows an error notification.
 if (query.has("toast"))
   toasts.add(
     "problem",
@@ -231,8 +245,10 @@ if (query.has("toast"))
   );
 draw();
 
-// &may grants write permissions. With it, &action=create&on=/a,/b opens that action's dialog,
-// &action=menu|reconfig|tray opens that element, and &job=1 opens a job.
+// &may grants write permissions. These parameters can be added:
+// - &action=create&on=/a,/b opens the dialog of that action for those znodes.
+// - &action=menu|reconfig|tray opens the context menu, the reconfiguration dialog or the list of jobs.
+// - &job=1 opens the dialog of the job at that index.
 if (query.has("may")) void showZnodeActions();
 
 function buildWorkload(variant: string): Workload {
@@ -242,7 +258,7 @@ function buildWorkload(variant: string): Workload {
   return workload(null, { state: "done", created: 5_000, done: 5_000, checked: 5_000, waiting: 0, rate: 0 });
 }
 
-/** Parses a znode's path, a server's number or a node's name. */
+/** Parses a znode's path, a server's ID or the name of a node (a client process). */
 function parseSelection(id: string): Selection {
   if (id.startsWith("/")) return { kind: "znode", path: id };
   return /^\d/.test(id) ? { kind: "server", id } : { kind: "node", id };
@@ -270,6 +286,7 @@ async function showZnodeActions(): Promise<void> {
   else if (action === "reconfig") services.dialogs.open(new ReconfigDialog());
   else if (action === "tray") services.jobs.setTrayOpen(true);
   else if (action) znodeActions.run(action as ZnodeActionId, targets, view);
+  // Without &job, the index is NaN, which matches no job.
   const job = services.jobs.all[Number(query.get("job") ?? NaN)];
   if (job) dialogs.open(new JobDialog(job.id, { isNew: false }));
   requestAnimationFrame(draw);

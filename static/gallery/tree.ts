@@ -1,4 +1,6 @@
-// Renders the tree and the znode inspector from a sample tree. Example: ?theme=dark&path=/config&live
+// A development page that renders the tree and the znode inspector from an in-memory sample tree.
+//
+// Example query: ?theme=dark&path=/config&live. `path` selects a znode, and `live` simulates changes to the tree.
 import { html, render } from "lit";
 import "../src/ui/styles/tokens.css";
 import "./tree.css";
@@ -58,9 +60,9 @@ setInterval(draw, 1000);
 // Lets a developer change the tree from the browser's console.
 Object.assign(window, { fakeTree: tree });
 if (query.has("live")) {
-  let next = 20;
+  let taskNumber = 20;
   setTimeout(() => tree.remove("/election/c_0000000007"), 300);
   setTimeout(() => tree.write("/config", '{"batch_size": 30}'), 400);
   setTimeout(() => tree.create(`/election/c_${formatSequence(10)}`, { kind: "ephemeral", owner_name: "node-2" }), 500);
-  setInterval(() => tree.create(`/tasks/task-${formatSequence(100_000 + (next += 1))}`), 700);
+  setInterval(() => tree.create(`/tasks/task-${formatSequence(100_000 + (taskNumber += 1))}`), 700);
 }

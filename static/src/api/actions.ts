@@ -1,4 +1,5 @@
-// Named actions, such as "node.kill", and their endpoints. The bodies are typed from the OpenAPI document.
+// Named actions, such as "node.kill", and their endpoints. The types of their request bodies are generated from the
+// OpenAPI document.
 import type { ApiPath, BodyOf } from "./types";
 
 const ACTION_PATHS = {
@@ -31,6 +32,7 @@ const ACTION_PATHS = {
   "workload.clear": "/api/workload/clear",
 } as const satisfies Record<string, ApiPath<"POST">>;
 
+/** The name of an action. It is not an HTTP method: all actions use POST. */
 export type ActionMethod = keyof typeof ACTION_PATHS;
 
 export type ActionBody<Method extends ActionMethod = ActionMethod> = BodyOf<(typeof ACTION_PATHS)[Method]>;

@@ -6,7 +6,10 @@ import type { Problem } from "../live/protocol";
 import type { ActionResult, Me } from "./endpoints";
 import type { ApiPath, Failure, HttpMethod, Outcome, RequestOf, ResponseOf } from "./types";
 
-/** Must exceed the 10 s that the web process waits for the bridge, so that the web process reports a timeout first. */
+/**
+ * The web server waits up to 10 s for the bridge, which is the process that talks to ZooKeeper. This timeout must be
+ * longer, so that the web server can report its own timeout first.
+ */
 const DEFAULT_TIMEOUT_MS = 15_000;
 
 const FILE_TIMEOUT_MS = 600_000;
@@ -43,7 +46,7 @@ export function withQuery(url: string, query: Query): string {
 
 /** Sends requests to the REST API. A failed request resolves to a `Failure` instead of throwing. */
 export class ApiClient {
-  /** The running actions, each as "METHOD ID". */
+  /** The running actions, each as its name and the ID of its target: "node.kill node-3". */
   readonly busy = new Set<string>();
 
   constructor(
@@ -51,7 +54,7 @@ export class ApiClient {
     private readonly fetcher: typeof fetch = (...request) => fetch(...request),
   ) {}
 
-  /** Runs a named action such as "node.kill". Returns null if the same action is already running. */
+  /** Runs a named action, such as "node.kill", on the target `id`. Returns null if it is already running there. */
   async run<Method extends ActionMethod>(
     method: Method,
     id: string,
@@ -134,7 +137,7 @@ export class ApiClient {
     const value = typeof json === "object" && json !== null ? (json as Record<string, unknown>) : {};
     if (!response.ok)
       return failure(parseProblem(value) ?? problemForStatus(response.status, noResponseProblem), value);
-    // A truncated response is treated like a missing one.
+    // A body that cannot be parsed was truncated, and counts as no response. Only "204 No Content" has no body.
     return json === null && response.status !== 204
       ? failure(noResponseProblem)
       : { ok: true, problem: null, value: json as Value, auditId: null };
@@ -167,6 +170,7 @@ const NO_RESPONSE: Problem = {
 
 /** Builds a failed outcome. The second argument is the body of the error response, whose other fields are kept. */
 function failure(problem: Problem, { problem: _, ...value }: Record<string, unknown> = {}): Failure {
+  // If the outcome is unknown, the caller can poll this entry of the audit log to learn whether the write was applied.
   const auditId = problem.code === "unknown" && typeof value["audit_id"] === "number" ? value["audit_id"] : null;
   return { ok: false, problem, value, auditId };
 }
@@ -185,14 +189,14 @@ function problemForStatus(status: number, noResponseProblem: Problem): Problem {
       hint: "Reload the page, or open your link again.",
     };
   if (status === 413) return { code: "too-large", message: "The request is too large.", hint: "" };
-  // A gateway error comes from a proxy, and means that Zooscope did not respond to it.
+  // A gateway error comes from a proxy, and means that Zooscope did not respond to the proxy.
   if (status >= 502 && status <= 504) return noResponseProblem;
   return { code: "failed", message: `Zooscope returned HTTP ${status}.`, hint: "" };
 }
 
 /**
- * Generates a version 4 UUID. `crypto.randomUUID` is unavailable on pages that came over plain HTTP from another
- * machine.
+ * Generates a version 4 UUID. It does not use `crypto.randomUUID`, which is unavailable on pages that were loaded over
+ * plain HTTP from another machine.
  */
 function generateRequestId(): string {
   const bytes = crypto.getRandomValues(new Uint8Array(16));

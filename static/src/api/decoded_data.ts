@@ -1,13 +1,19 @@
 import { formatJson } from "../format/json";
 import type { Choice, Decoded } from "./endpoints";
 
-/** The response of `GET /api/decoded` and `POST /api/decode`. Either `text` or `hex` is set. */
+/**
+ * Decoded znode data, as returned by `GET /api/decoded` and `POST /api/decode`. Either `text` or `hex` is set.
+ *
+ * A `Choice` is the name and label of a decoder. `layers` are the decoders that were applied, outermost first, such as
+ * gzip and then JSON. `choices` are the decoders that may also fit the data. `guess` is a possible text encoding for
+ * data that could not be decoded.
+ */
 export type DecodedData = Omit<Decoded, "length">;
 
 /** The decoder name that asks for the format to be detected. */
 export const AUTO_DECODER = "auto";
 
-/** The decoder for an encoding other than UTF-8 is named with this prefix and a `TextDecoder` label: "text-gbk". */
+/** The prefix of the decoders for encodings other than UTF-8. A `TextDecoder` label follows it, as in "text-gbk". */
 export const TEXT_DECODER_PREFIX = "text-";
 
 /** Validates a response. Returns null if it is malformed. */

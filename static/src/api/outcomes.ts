@@ -1,4 +1,5 @@
-// Reports the outcome of an action. If the outcome is unknown, polls the server until it has been determined.
+// Reports the outcome of an action, such as a write. The outcome is unknown if ZooKeeper's reply was lost. The server
+// then checks whether the action was applied and records its verdict in the audit log, which this module polls.
 import type { ApiClient, Outcome } from "./client";
 import type { ToastQueue } from "../ui/toasts";
 
@@ -33,7 +34,10 @@ const VERDICT_TOASTS = {
   undetermined: { tone: "unknown", title: "outcome still unknown." },
 } as const;
 
-/** Problem codes that mean that no write can succeed at the moment. The top bar shows this state. */
+/**
+ * Error codes that mean that no write can succeed at the moment. The top bar shows this state. The bridge is the
+ * Zooscope process that talks to ZooKeeper.
+ */
 export const UNAVAILABLE_CODES: ReadonlySet<string> = new Set([
   "bridge-unavailable",
   "not-live",
@@ -58,6 +62,7 @@ export async function reportOutcome(
   if (code !== "unknown") {
     toasts.add("problem", `${actionLabel}: failed.`, message, {
       action: actionLabel,
+      // A transient toast is dismissed automatically when the outage ends.
       transient: UNAVAILABLE_CODES.has(code),
     });
     return null;

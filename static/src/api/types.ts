@@ -45,6 +45,6 @@ export interface Failure {
   problem: Problem | null;
   /** The other fields of the error response. */
   value: Omit<ErrorResponse, "problem">;
-  /** If the outcome is unknown, the audit entry to poll for a verdict. */
+  /** If the outcome is unknown, the ID of the audit log entry that will show whether the change was applied. */
   auditId: number | null;
 }

@@ -1,11 +1,13 @@
-// Builds all URLs, because Zooscope may be served under a path prefix behind a reverse proxy.
+// Build every URL with these functions, because Zooscope may be served under a path prefix behind a reverse proxy. The
+// server passes the prefixes to the page in the attributes `data-home` and `data-base`.
 
 /** The prefix of all URLs: "", or a path such as "/zooscope". */
 export const basePath = (): string => document.documentElement.dataset["home"] ?? "";
 
 /**
- * The prefix of the current cluster's URLs. With several clusters, it ends in "/c/NAME". In a recording file it is "#",
- * because there is no server, so the routes are in the URL's fragment.
+ * The prefix of the current cluster's URLs. With several clusters, it ends in "/c/NAME".
+ *
+ * A recording that was saved as an HTML file has no server. Its prefix is "#", which puts routes in the URL's fragment.
  */
 const clusterBasePath = (): string => document.querySelector<HTMLElement>("#app")?.dataset["base"] ?? basePath();
 

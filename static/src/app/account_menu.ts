@@ -18,8 +18,11 @@ const zoneButton = (zone: TimeZone, label: string): TemplateResult =>
 export function renderAccountMenu(view: ViewState): TemplateResult | typeof nothing {
   if (!view.role) return nothing;
   const { writablePrefixes } = view.pathPermissions;
+  // Whether the user may change some subtrees, but not the whole tree.
   const isRestricted = writablePrefixes.length > 0 && !writablePrefixes.includes(ROOT);
   const prefixNote = html`<p class="account-note">You can change znodes ${formatPrefixes(writablePrefixes)}.</p>`;
+  // When Zooscope shows the files of a data directory, it is always read-only, so the note on --allow-changes is
+  // omitted.
   return html`<button
       type="button"
       class="account-button"
@@ -52,5 +55,6 @@ export function renderAccountMenu(view: ViewState): TemplateResult | typeof noth
       </form>
     </div>`;
 }
-/** Users who joined through an invite link have no password. */
+
+/** The server sets `data-password` if the user has a password. Users who joined through an invite link have none. */
 const hasPassword = (): boolean => document.querySelector<HTMLElement>("#app")?.dataset["password"] !== undefined;

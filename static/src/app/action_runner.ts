@@ -9,7 +9,12 @@ import { type ActionRequest, getConfirmation } from "./confirmation";
 import type { PartitionRequest } from "./lab";
 import { lab } from "./lab_loader";
 
-/** Runs actions on nodes, servers and links: asks for confirmation, sends the request and reports the outcome. */
+/**
+ * Runs an action: asks for confirmation, sends the request and reports the outcome.
+ *
+ * The target is a server, a node (a client process in the demo lab) or a network link. The imported `lab` module is
+ * null unless the page shows the demo lab.
+ */
 export class ActionRunner {
   constructor(
     private readonly services: Services,
@@ -22,6 +27,7 @@ export class ActionRunner {
     const view = this.getView();
     const action = findAction(method);
     if (!action || !view.permissions.has(action.permission ?? method)) return;
+    // Cutting a link needs confirmation if the resulting network partition would leave no quorum.
     const warning = method === "link.cut" && lab ? lab.getQuorumWarning(view.lab, body as PartitionRequest) : "";
     // Only the start of a rolling restart is confirmed. Requests for its later steps have a body.
     const continuesRestart = method === ROLLING_RESTART.method && body !== undefined;
@@ -46,9 +52,9 @@ export class ActionRunner {
     const { method, id, body } = request;
     const { api, toasts } = this.services;
     const outcome = await api.run(method, id, body);
-    if (!outcome) return;
-    // The bridge rejects an action that would lose the quorum, even if the page did not foresee that. The user can then
-    // confirm and force the action, unless it was already forced or it removes a server.
+    if (!outcome) return; // The same action is already running.
+    // The backend rejects an action that would lose the quorum, even if the page did not foresee that. The user can
+    // then confirm and force the action, unless it was already forced or it removes a server.
     const canForce = method !== "server.remove" && !(body && "force" in body);
     if (outcome.problem?.code === "would-lose-quorum" && canForce)
       return this.confirm({ ...request, warning: outcome.problem.message });

@@ -14,13 +14,16 @@ const CLOCK_INTERVAL_MS = 250;
 /** Announces the latest event and the connection state to screen readers, debounced so that speech can keep up. */
 @customElement("zs-announcer")
 export class Announcer extends AppComponent {
+  /** The latest event, which a screen reader speaks when it is idle. */
   private politeText = "";
+  /** The connection state, which interrupts other speech. */
   private assertiveText = "";
   private pending: { text: string; changedAt: number; firstPendingAt: number } | null = null;
 
   constructor() {
     super();
-    // Only a pending announcement or a growing lag depends on the time. An interval of 0 stops the clock.
+    // The clock is needed only while an announcement is delayed: for a pending sentence, or while Zooscope is catching
+    // up with the cluster. An interval of 0 stops the clock.
     new ClockController(this, () =>
       this.pending || this.view.connection.state === "CATCHING UP" ? CLOCK_INTERVAL_MS : 0,
     );
@@ -29,6 +32,7 @@ export class Announcer extends AppComponent {
   protected override willUpdate(): void {
     const { view } = this;
     this.assertiveText = describeConnection(view, this.assertiveText);
+    // The summary has one sentence (entry) for each recent chain of events.
     const latestEntry = view.summary?.entries[view.summary.order.at(-1) ?? ""];
     const text = latestEntry && view.connection.state === "LIVE" ? toPlainText(latestEntry.parts) : this.politeText;
     if (text === this.politeText) {

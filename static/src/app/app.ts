@@ -1,3 +1,10 @@
+// The page's central controller.
+//
+// The store holds topics, which are named values that the backend keeps up to date. The first frame of a connection,
+// the hello, describes the user and the installation. A group is a znode whose children represent an application's
+// processes, and the path "" stands for the main (default) group. During time travel, the page shows a recorded past
+// state. A recording file is a standalone HTML export that has only such states. The imported `lab` module has the code
+// for the demo lab and the classroom, and is null until it has been loaded.
 import { showsApplicationList, getSummaryAt, withGroupSummary } from "../features/overview";
 import { focusTreeSearch } from "../features/tree";
 import { ExpireDialog } from "../features/sessions";
@@ -59,6 +66,7 @@ const NAVIGATION_COMMANDS = new Set<Command["type"]>([
 const MINOR_CHANGE_DELAY_MS = 1_000;
 
 const NO_PERMISSIONS: ReadonlySet<string> = new Set();
+/** The classroom state of a user who is not in a class. */
 const NOT_PARTICIPATING = { phone: "", question: "", answer: "", address: "" };
 
 /** Connects the parts of the page: it routes commands to them, and combines their state into the view state. */
@@ -139,6 +147,7 @@ export class App {
     const { group, page, selection, eventChainId, presentationMode } = this.navigation;
     const { player, timeBar, isLive } = this.timeTravel;
     const status = store.value("status");
+    // The time bar's `overview` lists what has been recorded. It is null if no recording is available.
     const hasRecording = timeBar.overview !== null;
     const view: ViewState = withGroupSummary({
       status,
@@ -179,6 +188,7 @@ export class App {
       hasEditor: services.editor.open !== null,
       dispatch: this.dispatch,
     });
+    // While the class votes on a question, hide anything that would reveal the answer.
     return lab ? lab.hideAnswers(view) : view;
   }
 
@@ -200,6 +210,7 @@ export class App {
     return { ...this.navigation.route, ...(at === null ? {} : { at }) };
   }
 
+  /** Renders at once when the cluster's state changes. Other changes to the status are minor. */
   private subscribeToStatus(): void {
     const { services, onChange } = this.options;
     let previousState: string | undefined;
@@ -273,7 +284,8 @@ export class App {
 
   private handleHello(hello: Hello): void {
     this.permissions = new Set(hello.permissions ?? []);
-    void this.options.services.permissions.load(this.permissions, (hello.clusters ?? []).length > 1);
+    const hasSeveralClusters = (hello.clusters ?? []).length > 1;
+    void this.options.services.permissions.load(this.permissions, hasSeveralClusters);
     this.updateSecuritySubscription();
     if (hello.lab) this.startLab().catch(this.reportLoadError);
   }
@@ -372,8 +384,8 @@ export class App {
     const { znodeActions, jobs, znodeSelection } = this.options.services;
     const canGoLive = !this.timeTravel.isLive && !this.isRecordingFile;
     if (navigation.presentationMode && !canGoLive) {
-      // In presentation mode, a selected node or server is shown in a bar, so close that bar first. A selected znode
-      // is not visible there.
+      // Presentation mode shows a selected client or server in a bar, so close that bar first. A selected znode has
+      // no such bar.
       if (selection && selection.kind !== "znode") navigation.select(null);
       else navigation.setPresentationMode(false);
       return;

@@ -1,3 +1,8 @@
+// The cluster summary in the inspector (the side panel).
+//
+// A group is a detected election, lock or registry, and its member processes are called nodes. A group's `layout` is
+// the name of its application or recipe. The demo lab shows one group as a diagram, whereas other clusters list their
+// groups as applications.
 import { type TemplateResult, html, nothing } from "lit-html";
 import { formatApplicationSummary } from "../features/applications";
 import { showsApplicationList, countVoters, formatGroupKind } from "../features/overview";
@@ -9,9 +14,13 @@ import type { ViewState } from "../live/view";
 
 const MAX_LISTED_GROUPS = 12;
 
+/** The layout of the demo lab's own election, which is not worth naming as an application. */
+const LAB_LAYOUT = "course";
+
 /** Renders the inspector's content while nothing is selected: facts about the cluster, and its groups. */
 export function renderClusterSummary(view: ViewState): TemplateResult {
   const { status, diagram } = view;
+  // A data directory is read from files, so it has no running servers.
   const ensemble = status?.data_directory ? null : view.ensemble;
   if (!status) return html`<p class="explanation">No data from the cluster yet.</p>`;
   const groups = Object.values(view.groups?.groups ?? {});
@@ -39,7 +48,7 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
           : nothing
       }
       ${
-        !showsApplicationList(view) && diagram?.layout && diagram.layout !== "course"
+        !showsApplicationList(view) && diagram?.layout && diagram.layout !== LAB_LAYOUT
           ? html`<dt>Application</dt>
               <dd>${diagram.layout}</dd>`
           : nothing
@@ -68,7 +77,7 @@ function getExplanation(view: ViewState, groups: Group[]): unknown {
   return formatApplicationSummary(view, groups);
 }
 
-/** Renders Zooscope's own load on the ensemble, and the result of the mirror's self-check. */
+/** Renders Zooscope's own load on the ensemble, and the result of comparing its copy of the tree with ZooKeeper. */
 function renderOverhead(overhead: Overhead): TemplateResult {
   return html`<p class="pane-note">
       Overhead: ${pluralize(overhead.watches ?? 0, "watch", "watches")},
@@ -93,6 +102,7 @@ function formatSelfCheck({ checked = 0, mismatches = 0, last_mismatch_at: lastMi
 
 function describeLeadership(view: ViewState): TemplateResult {
   const diagram = view.diagram;
+  // An "orphaned" node is a candidate znode that no session owns.
   const nodes = Object.values(diagram?.nodes ?? {}).filter(
     (node) => node.state !== "dead" && node.state !== "orphaned",
   );
@@ -106,6 +116,7 @@ function describeLeadership(view: ViewState): TemplateResult {
   if (!diagram || !view.status?.znodes) return html`The tree has not been loaded yet.`;
   if (!nodes.length) return html`No nodes are running.`;
   const group = view.groups?.groups[diagram?.group ?? ""];
+  // A group without a kind matches no known recipe. `reason` describes how the group was detected.
   if (group?.kind === "") return html`${escapeInvisible(group.reason ?? "")}`;
   if (!leader && (group?.kind === "registry" || group?.kind === "membership"))
     return html`${pluralize(nodes.length, "member")}. A ${group.kind === "registry" ? "registry" : "group"} has no
@@ -123,8 +134,8 @@ function describeLeadership(view: ViewState): TemplateResult {
 }
 
 /**
- * Returns a clause such as "; node-1 is the leader of /election", or "". It names the leader of the group that the
- * timeline shows.
+ * Returns a clause such as "; node-1 is the leader of /election", or "". It names the leader of the main group
+ * (`followed`), whose events the timeline shows.
  */
 function describeFollowedLeader(view: ViewState): string {
   const { followed = "", followed_leader: leader = "" } = view.diagram ?? {};

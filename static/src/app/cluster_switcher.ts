@@ -29,6 +29,8 @@ export function renderClusterSwitcher(view: ViewState): TemplateResult | typeof 
   if (view.clusters.length < 2) return html`<span class="cluster" data-tooltip=${tooltip}>${name}</span>`;
   const others = view.clusters.filter(({ isCurrent }) => !isCurrent);
   const unhealthy = others.filter(({ state }) => state !== "LIVE");
+  // Switching to another cluster keeps the current page. A global page covers all clusters, so it is not kept.
+  const targetPage = getPage(view.page).isGlobal ? "overview" : view.page;
   return html`<details class="clusters" @keydown=${closeOnEscape} @focusout=${closeOnFocusOut}>
     <summary class="cluster" data-tooltip=${tooltip}>
       ${name}<span class="other-clusters" aria-hidden="true">${others.map(({ state }) => renderStateIcon(state))}</span>
@@ -39,11 +41,11 @@ export function renderClusterSwitcher(view: ViewState): TemplateResult | typeof 
       ${icon("i-down")}
     </summary>
     <nav aria-label="Clusters">
-      ${view.clusters.map((cluster) => renderClusterLink(cluster, getPage(view.page).isGlobal ? "overview" : view.page))}
-      ${renderAllClustersLink(view)}
+      ${view.clusters.map((cluster) => renderClusterLink(cluster, targetPage))} ${renderAllClustersLink(view)}
     </nav>
   </details>`;
 }
+
 function renderClusterLink(
   { name, title, state, isCurrent, ...cluster }: ClusterSummary,
   page: ViewState["page"],
@@ -54,6 +56,7 @@ function renderClusterLink(
     >
   </a>`;
 }
+
 function renderAllClustersLink(view: ViewState): TemplateResult {
   const { name, path, title } = getPage("clusters");
   const open = (event: MouseEvent): void => {
@@ -62,7 +65,10 @@ function renderAllClustersLink(view: ViewState): TemplateResult {
   };
   return html`<a class="all-clusters" href=${clusterUrl(path)} @click=${open}>${title}</a>`;
 }
+
+/** Renders a cluster's label, such as "production". */
 const renderLabel = (text: string) => (text ? html`<span class="label">${text}</span>` : nothing);
+
 function closeOnEscape(event: KeyboardEvent): void {
   const details = event.currentTarget as HTMLDetailsElement;
   if (event.key !== "Escape" || !details.open) return;
@@ -70,6 +76,7 @@ function closeOnEscape(event: KeyboardEvent): void {
   details.open = false;
   details.querySelector("summary")?.focus();
 }
+
 function closeOnFocusOut(event: FocusEvent): void {
   const details = event.currentTarget as HTMLDetailsElement;
   if (!details.contains(event.relatedTarget as Node | null)) details.open = false;

@@ -6,7 +6,7 @@ import { form, formButtons, messageDialog } from "../ui/form";
 import { icon } from "../ui/icons";
 import { type ActionRequest, getConfirmation } from "./confirmation";
 
-/** Asks before running an action. The explanation follows the state of the cluster while the dialog is open. */
+/** Asks the user to confirm an action. While the dialog is open, its text is updated as the cluster's state changes. */
 @customElement("zs-confirm-dialog")
 export class ConfirmDialog extends Dialog {
   readonly kind = "confirm";
@@ -25,6 +25,7 @@ export class ConfirmDialog extends Dialog {
       return messageDialog("Not found", html`<p>${escapeInvisible(this.request.id)} no longer exists.</p>`, this.close);
     const { title, paragraphs, buttonLabel, losesQuorum } = confirmation;
     const explanation = paragraphs.map((text, index) => {
+      // If the action would break the quorum, the first paragraph is the warning about that.
       const isWarning = losesQuorum && index === 0;
       return html`<p class=${isWarning ? "dialog-warning" : ""}>
         ${isWarning ? icon("i-warn") : nothing}<span>${text}</span>

@@ -12,9 +12,10 @@ import { truncateName } from "../format/names";
 import type { ViewState } from "../live/view";
 import { lab } from "./lab_loader";
 
-/** An action on a node, a server, a link or the class. */
+/** An action on a server, a node (a client process in the demo lab), a network link or the classroom. */
 export interface ActionRequest<Method = ActionMethod | "classroom.end"> {
   method: Method;
+  /** The ID of the target, or "" if the action has none. */
   id: string;
   body?: ActionBody | undefined;
   /** Explains why the action would lose the quorum. If set, it replaces the usual explanation. */
@@ -58,6 +59,7 @@ function getServerConfirmation(
   { ensemble }: ViewState,
 ): Confirmation | null {
   const server = ensemble?.servers[id];
+  // `processes` lists the lab's server processes that are not members of the ensemble.
   if (method === "server.remove" && !server && ensemble?.processes?.[id])
     return buildConfirmation(`Remove server ${id}`, [
       "It is not a member of the ensemble. Its process is stopped and its files are deleted.",

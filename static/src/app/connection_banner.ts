@@ -1,3 +1,6 @@
+// The banner that reports connection problems. The browser gets its data from the bridge, which is the process that
+// talks to ZooKeeper. If `connection.stale` is set, the browser receives no updates at all. During an outage of the
+// ensemble, in contrast, the bridge keeps serving the last state that it knows.
 import { type TemplateResult, nothing, html } from "lit";
 import { customElement } from "lit/decorators.js";
 import { withQuery } from "../api/client";
@@ -48,12 +51,14 @@ function renderAcceptButton({
   </button>`;
 }
 
-/** Explains what is still available during an outage. The note is omitted on the lab's overview, for lack of space. */
+/** Explains what is still available during an outage of the ensemble. The demo lab's overview has no space for this. */
 function renderOutageNote(view: ViewState): TemplateResult | typeof nothing {
   const { status, connection, permissions, recording, dispatch } = view;
   const staleSince = getStaleSince(view);
   if (staleSince === null || connection.stale || (status?.lab && view.page === "overview")) return nothing;
-  if (status?.znodes) {
+  // The bridge has no znodes if it was started during the outage.
+  const hasLoadedTree = Boolean(status?.znodes);
+  if (hasLoadedTree) {
     return html`<span class="outage-note"
       ><b>${formatStaleLabel(view)}</b> You can still browse, search and export.</span
     >`;
@@ -83,7 +88,8 @@ export class ConnectionBanner extends AppComponent {
 export function renderConnectionBanner(view: ViewState): TemplateResult | typeof nothing {
   const { connection } = view;
   const now = view.playback ? view.now : view.serverNow;
-  if (connection.state === "DATA DIRECTORY") return nothing; // It has its own banner.
+  // Data that comes from the files of a ZooKeeper data directory has its own banner.
+  if (connection.state === "DATA DIRECTORY") return nothing;
   if (connection.state === "LIVE")
     return connection.hasWarning
       ? html`<div class="connection-banner" data-connection="LIVE">

@@ -1,3 +1,7 @@
+// The indicator in the top bar that shows whether the page's data is live.
+//
+// "BRIDGE DOWN" means that the Zooscope process that talks to ZooKeeper is down. "DATA DIRECTORY" means that the data
+// comes from ZooKeeper's files. During time travel (`view.playback`), the page shows a recorded state.
 import { type SVGTemplateResult, svg, type TemplateResult, html, nothing } from "lit";
 import { formatAge, formatDate, formatTimeOfDay } from "../format/times";
 import type { ClusterSummary, ConnectionStatus, ViewState } from "../live/view";
@@ -36,6 +40,7 @@ export function formatConnectionState(connection: ConnectionStatus, now: number)
 export function secondsUntilRetry(retryAt: number, now: number): number {
   return Math.max(1, Math.ceil((retryAt - now) / 1000));
 }
+
 const INDICATOR_STYLES: Record<ClusterSummary["state"], IndicatorStyle> = {
   LIVE: "live",
   CONNECTING: "wait",
@@ -83,8 +88,9 @@ export function renderConnectionIndicator(view: ViewState): TemplateResult {
 }
 
 /**
- * Renders the displayed time. `liveStatus` is the status of the real connection, or null in a recording file. If that
- * status is not LIVE, the "Back to live" button shows it instead of its usual label.
+ * Renders the displayed time. `liveStatus` is the status of the real connection, or null if the page is a saved
+ * recording, which has no connection. If the real connection has a problem, the "Back to live" button names that
+ * problem instead of showing its usual label.
  */
 function renderPlaybackIndicator(view: ViewState, liveStatus: ConnectionStatus | null): TemplateResult {
   if (!liveStatus) {

@@ -3,9 +3,12 @@ import type { TopicKey } from "../live/topics";
 
 type GroupTopic = "diagram" | "timeline";
 
-/** Subscribes to the diagram and the timeline of one group. */
+/**
+ * Subscribes to the data for the diagram and the timeline of one group. A group is a znode whose children form an
+ * election, a lock or a list of members.
+ */
 export class GroupSubscription {
-  /** The group's path, or "" for the main group. */
+  /** The group's path, or "" for the group that the backend shows by default. */
   path = "";
   private isTimelineVisible = false;
   private readonly unsubscribers = new Map<GroupTopic, () => void>();
@@ -15,7 +18,7 @@ export class GroupSubscription {
     private readonly onChange: () => void,
   ) {}
 
-  /** Whether the group has been deleted, as happens at the end of a scenario. */
+  /** Whether the group has been deleted, as happens at the end of a demo scenario. */
   get isDeleted(): boolean {
     const { groups = {}, omitted_count = 0 } = this.store.latest("groups") ?? {};
     if (!this.path || groups[this.path]) return false;
@@ -35,7 +38,8 @@ export class GroupSubscription {
   }
 
   /**
-   * Subscribes to the timeline only while it is visible. It lists every write, which is expensive on a busy cluster.
+   * Starts or ends the timeline subscription. The timeline lists every write, which is expensive on a busy cluster, so
+   * it is loaded only while it is visible.
    */
   setTimelineVisible(isVisible: boolean): void {
     if (isVisible === this.isTimelineVisible) return;

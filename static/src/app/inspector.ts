@@ -13,14 +13,16 @@ import "../features/ensemble";
 import { renderClusterSummary } from "./cluster_summary";
 import { type InspectorTabs, NO_TABS } from "./inspector_tabs";
 
-/** The right column, which shows the selected node, server or znode. */
+/** The right column, which shows the details of the selected server, znode or node (a client process). */
 @customElement("zs-inspector")
 export class Inspector extends AppComponent {
+  /** The last selected znode, and the last selection in the diagram. If both exist, each gets a tab. */
   @property({ attribute: false }) tabs = NO_TABS;
 
   protected override render(): TemplateResult {
     const { view, tabs } = this;
     const { selection } = view;
+    // The application that is open in the overview's list, if any. `view.group` is its path.
     const application =
       view.page === "overview" && showsApplicationList(view) ? view.groups?.groups[view.group] : undefined;
     return html`
@@ -77,6 +79,7 @@ function renderPane(view: ViewState): unknown {
     case "znode":
       return html`<zs-znode-pane .path=${view.selection.path}></zs-znode-pane>`;
     default:
+      // Nothing is selected. Show the open application unless it has a page of its own, or summarize the cluster.
       if (showsApplicationPage(view)) return nothing;
       return view.group && view.page === "overview" && showsApplicationList(view)
         ? html`<zs-application-pane .path=${view.group}></zs-application-pane>`

@@ -1,7 +1,11 @@
 import type { Selection } from "../live/view";
 
-/** The last inspected item of each kind, so that a znode and its owner are both one click away. */
+/**
+ * The two tabs of the inspector, which is the side panel with the details of the selection. Each tab keeps the last
+ * selected item of its kind, so that a znode and its owner are both one click away.
+ */
 export interface InspectorTabs {
+  /** An item from the diagram: a node (client process) or a server. */
   diagram: Extract<Selection, { kind: "node" | "server" }> | null;
   znode: Extract<Selection, { kind: "znode" }> | null;
 }

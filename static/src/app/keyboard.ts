@@ -13,14 +13,17 @@ export function listenForShortcuts(getView: () => ViewState): void {
     const view = getView();
     const command = getCommandForKey(event.key, view);
     if (!command) return;
+    // In a text field, Escape only removes the focus.
     if (command.type === "escape") {
       const focused = document.activeElement;
       return focused instanceof HTMLElement && focused.matches(TEXT_FIELDS) ? focused.blur() : view.dispatch(command);
     }
     event.preventDefault();
-    // Holding a key down repeats only the commands that step through event chains.
+    // While a key is held down, repeat only the command that steps to the previous or next group of events.
     if (!event.repeat || command.type === "show-event-chain") view.dispatch(command);
   });
+  // Space pauses the page even if a button still has the focus from a mouse click. The interceptor calls this function
+  // in that case, and keeps Space from pressing the button if the function returns true.
   new SpaceKeyInterceptor(window, (event) => {
     if (document.querySelector("dialog[open]")) return false;
     if (!event.repeat) getView().dispatch({ type: "toggle-pause" });
@@ -32,7 +35,7 @@ export function listenForShortcuts(getView: () => ViewState): void {
 export function isShortcutEvent(event: KeyboardEvent): boolean {
   if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || event.isComposing) return false;
   if (document.querySelector("dialog[open]")) return false;
-  // The browser closes popovers itself.
+  // If a popover other than a tooltip is open, leave Escape to the browser, which closes the popover.
   if (event.key === "Escape" && document.querySelector(":popover-open:not(zs-tooltip)")) return false;
   const target = event.target instanceof Element ? event.target : null;
   if (target?.closest(TEXT_FIELDS)) return event.key === "Escape";

@@ -1,4 +1,4 @@
-/** The lab and classroom code, or null until `loadLab` has finished. Production clusters never load it. */
+/** The code of the demo lab and the classroom, or null until `loadLab` has finished. It is not loaded in production. */
 export let lab: typeof import("./lab") | null = null;
 
 export async function loadLab(): Promise<typeof import("./lab")> {

@@ -11,15 +11,20 @@ const PRESENTATION_STORAGE_KEY = "zooscope.presentation";
 /**
  * What the user is looking at: the page, the open group and the selection.
  *
- * A group is a set of nodes that coordinate through one znode, such as the candidates of an election. Outside the lab,
- * the overview lists the groups and calls them applications, so opening an application opens its group.
+ * A group is a set of nodes (client processes) that coordinate through one znode, such as the candidates of an
+ * election. Outside the demo lab, the overview lists the groups and calls them applications, so opening an application
+ * opens its group. A group is identified by the path of its znode, and the path "" means that no group is open.
+ *
+ * The inspector is the side panel that shows the details of the selection.
  */
 export class Navigation {
   page: PageName = "overview";
   selection: Selection = null;
   /** The inspector has one tab for the last selected node or server, and one for the last selected znode. */
   tabs: InspectorTabs = NO_TABS;
+  /** The chain of related events that the overview describes, or null for the latest one. */
   eventChainId: string | null = null;
+  /** Whether the side columns are hidden, so that the diagram fills a projector's screen. */
   presentationMode = false;
 
   constructor(
@@ -46,6 +51,7 @@ export class Navigation {
   }
 
   goToPage(page: PageName): void {
+    // Going to the overview while it shows an application returns to the list.
     if (page === "overview" && this.isApplicationOpen) this.switchGroup("");
     this.setPage(page);
     if (page !== "overview") this.setPresentationMode(false);
@@ -71,6 +77,7 @@ export class Navigation {
     if (this.selection?.kind === "node" && ids.includes(this.selection.id)) this.select(null);
   }
 
+  /** Clears the selection or, if nothing is selected, closes the open application. */
   closeInspector(): void {
     if (!this.selection && this.isApplicationOpen) this.switchGroup("");
     else this.select(null);
@@ -121,6 +128,7 @@ export class Navigation {
     if (page === "health") return null;
     // On a phone, the inspector is a sheet that would cover the new page.
     if (matchMedia(BREAKPOINTS["up-to-phone"]).matches) return null;
+    // Prefer the last selected node or server.
     return this.tabs.diagram ?? this.selection;
   }
 
@@ -132,7 +140,10 @@ export class Navigation {
     if (isRemoved(this.selection)) this.selection = null;
   }
 
-  /** Returns the path of the application that has this node. An application's nodes are identified by session ID. */
+  /**
+   * Returns the path of the application to open in order to show a node, or undefined if none needs to be opened. That
+   * is the application of which the node is a member or was the leader. Outside the lab, a node's ID is its session ID.
+   */
   private findApplicationPath(nodeId: string): string | undefined {
     const view = this.getView();
     if (this.page !== "overview" || !showsApplicationList(view) || view.diagram?.nodes[nodeId]) return undefined;

@@ -20,10 +20,11 @@ export interface Page {
   render?: () => unknown;
   /** Loads the module that defines the page's custom element. */
   load?: () => Promise<unknown>;
+  /** Whether the page exists only in the demo lab. */
   labOnly?: boolean;
-  /** Whether the page is unavailable for a data directory. */
+  /** Whether the page needs running servers. It is then hidden when snapshot and log files are viewed offline. */
   needsServers?: boolean;
-  /** The page covers all clusters. It exists only if there are several, and the cluster switcher links to it. */
+  /** Whether the page covers all clusters. The cluster switcher links to it, but only if there are several clusters. */
   isGlobal?: boolean;
 }
 

@@ -7,16 +7,16 @@ import type { PageName, Selection } from "../live/view";
 export interface Route {
   page: PageName;
   selection: Selection;
-  /** The open group on the overview. */
+  /** The path of the application or election that is open on the overview page. */
   group?: string;
   /** The displayed point in time, in ms since the epoch. NaN if the URL's value is invalid. */
   at?: number;
   /**
-   * The lecturer's running playback, which was at the position `at` when the bridge's clock read `since`. Only URLs
-   * that are sent to a class have this parameter.
+   * Lets students join the lecturer's replay of a recording. The replay was at the position `at` when the server's
+   * clock read `since`, and advances at `speed`. Only URLs that are sent to students have this parameter.
    */
   play?: { since: number; speed: number };
-  /** Start following the lecturer. It is removed from the URL once the page has loaded. */
+  /** Makes the page mirror the lecturer's page. The parameter is removed from the URL once the page has loaded. */
   follow?: true;
 }
 
@@ -60,7 +60,7 @@ export function formatRoute({ page, selection, group, at, play }: Route): string
 /** The query parameters that belong to the route. All others belong to the components of the current page. */
 const ROUTE_PARAMS = new Set(["node", "server", "znode", "group", "at", "play", "follow"]);
 
-/** The parameters of an application's page. They do not carry over to another application. */
+/** The parameters of an application's page. They are dropped when another application (`Route.group`) opens. */
 const GROUP_PARAMS = ["table", "filter", "problems", "sort", "page"];
 
 /** Keeps the URL in sync with the page. Opening a page or a group adds a history entry; other changes replace it. */
@@ -85,8 +85,10 @@ export class Router extends Observable implements QueryParams {
     return parseRoute(this.url);
   }
 
+  /** Updates the URL to `route`. If the page stays the same, the parameters of its components are kept. */
   show(route: Route): void {
     const current = this.route;
+    // There is nothing to do if the route is unchanged, unless the URL has an invalid `at` parameter to remove.
     if (formatRoute(route) === formatRoute(current) && !Number.isNaN(current.at)) return;
     const isSamePage = current.page === route.page;
     const params = isSamePage ? this.pageParams : new URLSearchParams();
@@ -112,7 +114,8 @@ export class Router extends Observable implements QueryParams {
   }
 
   private get url(): URL {
-    // A recording file keeps its URL in the fragment.
+    // A recording that was saved as an HTML file has no server, so its route is in the fragment. "http://file" is only
+    // a placeholder, because `URL` requires a base.
     const { hash, href } = this.window.location;
     return hash.startsWith("#/") ? new URL(hash.slice(1), "http://file") : new URL(href);
   }

@@ -19,7 +19,7 @@ export interface ServiceOptions {
   fetch?: typeof fetch | undefined;
   readClock: () => ClockReading;
   dispatch: (command: Command) => void;
-  /** Called when state that the view state is derived from has changed. */
+  /** Called when a service has changed in a way that requires a new `ViewState`, the data that components render. */
   onChange: () => void;
 }
 
@@ -31,9 +31,10 @@ export function createServices(options: ServiceOptions): Services {
   const dialogs = new DialogManager();
   const clock = new Clock(options.readClock);
   const permissions = new PermissionStore(api);
+  // The editor's functions stay null unless the page installs them.
   const editor = { open: null, renderSideBySideDiff: null };
   const znodeSelection = new ZnodeSelection();
-  // The view state is derived from these.
+  // The view state includes the permissions and the actions for the selected znodes.
   permissions.subscribe(onChange);
   znodeSelection.subscribe(onChange);
   return {

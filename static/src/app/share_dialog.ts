@@ -12,6 +12,7 @@ import { localUrlWarning, qr } from "../ui/qr";
 const PHONE_INSTRUCTIONS =
   "Scan this code, or open the URL below it. Your phone gets a name and becomes a node with its own session.";
 
+/** Applies when Zooscope shows the files of a ZooKeeper data directory instead of a running cluster. */
 const DATA_DIRECTORY_WARNING =
   "The files bypass ACLs. Anyone with this link can read all znodes, including those that the servers would protect.";
 
@@ -20,6 +21,7 @@ const DATA_DIRECTORY_WARNING =
 export class ShareDialog extends Dialog {
   readonly kind = "share";
 
+  /** The label of the button that last copied its link, or "" if there is none. That button shows "Copied". */
   @state() private copiedLabel = "";
   private readonly invite = new Task(this, { task: () => this.loadInvite(), args: () => [] });
 
@@ -30,6 +32,7 @@ export class ShareDialog extends Dialog {
   protected override render(): TemplateResult {
     const { classroom, status, permissions } = this.view;
     const { url: inviteUrl = "", problem = null } = this.invite.value ?? {};
+    // While a class admits students, the link lets their phones take part, instead of only viewing the cluster.
     const isClassOpen = classroom?.admission === "open";
     const url = isClassOpen ? participantUrl(inviteUrl) : inviteUrl;
     const cluster = status?.cluster ? html`<b>${escapeInvisible(status.cluster)}</b>` : "the cluster";
@@ -56,6 +59,7 @@ export class ShareDialog extends Dialog {
 
   private renderPageLinks(): TemplateResult {
     const { playback, recording, now } = this.view;
+    // `playback` is set while the page shows an earlier time. Only the link to that point in time is offered then.
     const pointInTimeUrl = new URL(location.href);
     pointInTimeUrl.searchParams.set("at", String(Math.ceil(now)));
     return html`<div class="share-links" role="group" aria-label="Links for signed-in users">

@@ -1,3 +1,9 @@
+// The frame around every page: the top bar, the znode tree, the main column and the inspector, which shows the details
+// of the selected item.
+//
+// The lab is a demo cluster for teaching, in which a lecturer runs scripted scenarios and asks a class questions. `lab`
+// holds the code for it, and is null for a production cluster. A data directory is a set of ZooKeeper's files that
+// Zooscope shows in place of a live cluster.
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
@@ -124,10 +130,12 @@ function getLayout(view: ViewState): string {
   return view.page === "overview" && showsApplicationList(view) ? "production" : view.page;
 }
 
+/** The status banner already names critical problems, so a page that has it needs no separate banner for them. */
 function hasStatusBanner(view: ViewState): boolean {
   return getLayout(view) === "production" && !view.status?.data_directory;
 }
 
+/** Whether the inspector has something to show: a selected item, or an application that was opened from the list. */
 function isInspecting(view: ViewState): boolean {
   return (
     (view.selection !== null && view.page !== "classroom") || (getLayout(view) === "production" && view.group !== "")
@@ -146,6 +154,10 @@ function getRootDataset(view: ViewState): Record<string, string> {
   };
 }
 
+/**
+ * The time bar holds the controls for time travel, so it needs a recorded history. It is always shown during playback.
+ * In the live view, it is hidden on the screens that are meant for a projector.
+ */
 function showsTimeBar({ recording, playback, presentationMode, page }: ViewState): boolean {
   return recording !== null && (playback !== null || (!presentationMode && page !== "classroom"));
 }
@@ -160,6 +172,7 @@ function renderPanel(renderContent: (view: ViewState) => unknown, view: ViewStat
   }
 }
 
+/** Renders the bar with which a lecturer presents this page and students follow it. `isLeading` means presenting. */
 function renderFollowBar(view: ViewState): unknown {
   const isHidden = view.page === "classroom" || (view.presentationMode && view.following.isLeading);
   return isHidden ? nothing : lab?.renderFollowBar(view);
@@ -189,6 +202,7 @@ function renderFaults(view: ViewState): unknown {
 
 function renderDiagram(view: ViewState): unknown {
   if (getLayout(view) !== "overview") return nothing;
+  // A scenario can show tables of results in place of the diagram.
   return lab?.renderFeaturedTables(view) ?? html`<zs-diagram></zs-diagram>`;
 }
 

@@ -1,3 +1,4 @@
+// The keyboard shortcuts: the command that each key runs, and how the shortcuts dialog lists it.
 import { getSummaryPosition, getNextEntryId, showsApplicationList } from "../features/overview";
 import type { Command, ViewState, ZnodeActionId } from "../live/view";
 import { lab } from "./lab_loader";
@@ -7,7 +8,7 @@ export interface Shortcut {
   /** The key labels in the shortcuts dialog. */
   keys: readonly string[];
   description: string;
-  /** Whether the dialog lists the shortcut. */
+  /** Whether the shortcut is currently available. If it is not, the dialog omits it and its keys do nothing. */
   isListed?: (view: ViewState) => boolean;
   /** Maps a `KeyboardEvent.key` to a command. It is absent if the focused widget handles the keys itself. */
   getCommand?: (key: string, view: ViewState) => Command | null;
@@ -102,6 +103,7 @@ function bind(key: string, description: string, getCommand: (view: ViewState) =>
   };
 }
 
+/** Steps to the previous or next entry in the overview's summary. Each entry describes a chain of related events. */
 function stepEventChain(key: string, view: ViewState): Command | null {
   if (key !== "[" && key !== "]") return null;
   const neighbors = getSummaryPosition(view);
@@ -109,6 +111,7 @@ function stepEventChain(key: string, view: ViewState): Command | null {
   return neighbors?.nextId ? { type: "show-event-chain", id: getNextEntryId(view) } : null;
 }
 
+/** Resets a lab scenario that has finished and is "holding" its end state. Returns null if there is none. */
 function resetScenario(view: ViewState): Command | null {
   const run = lab?.getHeldRun(view);
   return run ? { type: "run-action", method: "scenario.reset", id: run.name } : null;

@@ -10,6 +10,7 @@ export class ShortcutsDialog extends Dialog {
   readonly kind = "keys";
 
   protected override render(): TemplateResult {
+    // The first section has the global shortcuts, and fills the left column. The other sections share the right column.
     const [global, ...contextual] = getShortcutSections(this.view).map(renderSection);
     const columns = html`<div class="shortcut-columns">
       <section>${global}</section>

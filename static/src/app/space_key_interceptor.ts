@@ -7,7 +7,8 @@ const BUTTONS = "button, a[href], summary, [role=button], [role=tab]";
 /**
  * Keeps Space from pressing a button that has the focus only because it was clicked.
  *
- * Space pauses the page. It presses a button only if the user has moved the focus there with the keyboard.
+ * Space is the shortcut that pauses live updates, and it should still do so after a click on a button. Space presses a
+ * button only if the user has moved the focus there with the keyboard.
  */
 export class SpaceKeyInterceptor {
   private clickedButton: Element | null = null;

@@ -15,16 +15,16 @@ import { createServices, provideServices } from "./services";
 import type { ViewState } from "../live/view";
 import "../ui/styles/tokens.css";
 
-/** What differs between the live page and a recording file. */
+/** The parts of the application that differ between the live page and a recording that was saved as an HTML file. */
 export interface DataSource {
   socket(events: SocketEvents): Pick<LiveSocket, "send" | "start" | "state">;
   clock: Pick<ServerClock, "addSample" | "offset">;
   /** Opens the data editor, and resolves when it closes. A recording file has no editor. */
   edit?(services: Services, path: string, value?: Uint8Array): Promise<void>;
-  /** Renders a diff of two znode values. It is part of the editor, so a recording file lacks it too. */
+  /** Renders a diff of two znode values. The renderer is part of the editor, so a recording file lacks it too. */
   renderSideBySideDiff?: DiffRenderer;
   fetch?: typeof fetch;
-  /** The time at which a recording file opens. */
+  /** The point in the recording that a recording file shows first. */
   recordingStartAt?: number;
 }
 
@@ -32,6 +32,8 @@ export interface DataSource {
 export function start(root: HTMLElement, source: DataSource): void {
   const theme = new ThemeSwitcher(document.documentElement);
   theme.start();
+  // The objects below depend on each other, so some callbacks refer to constants that are declared further down. Those
+  // callbacks do not run until everything has been created.
   const scheduleRender = oncePerFrame(() => {
     shell.tabs = app.navigation.tabs;
     publishView(app.view());

@@ -47,7 +47,8 @@ export class TopBar extends AppComponent {
 
   protected override render(): TemplateResult {
     const { view } = this;
-    // The projector view enlarges the live diagram and timeline, which the overview of a data directory does not have.
+    // The projector view enlarges the live diagram and timeline. Neither exists when Zooscope shows the files of a
+    // ZooKeeper data directory instead of a live cluster.
     const offersProjectorView = view.page === "overview" && !view.status?.data_directory;
     return html`
       <a class="logo" href=${clusterUrl("/")} aria-label="Zooscope overview" @click=${navigateOnClick(view, "overview")}
@@ -133,6 +134,7 @@ export function renderPageLinks(view: ViewState): TemplateResult {
       >${icon(iconId)}<span>${title}</span>${badge?.content}</a
     >`;
   };
+  // A global page covers all clusters, so its link is in the cluster switcher instead.
   const pages = getAvailablePages(view).filter((page) => !page.isGlobal);
   return html`<nav class="nav" aria-label="Pages">${pages.map(link)}</nav>`;
 }
@@ -162,6 +164,7 @@ function renderChangeRate(view: ViewState): TemplateResult | typeof nothing {
 function drawSparkline(rates: readonly number[]) {
   // The scale reaches at least 4 changes/s, so that an idle cluster does not look busy.
   const maxRate = Math.max(4, ...rates);
+  // A line needs two points. Until there are two, draw a flat line at zero.
   const points = rates.length > 1 ? rates : [0, 0];
   // The plot is inset in the 64 × 20 view box, to leave room for the dot at its end.
   const plot = { left: 1, bottom: 17, width: 60, height: 14 };

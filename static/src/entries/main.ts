@@ -13,7 +13,7 @@ if (root) {
       import("../features/editor").then(
         ({ openEditor }) => openEditor(services, path, value),
         () => {
-          // Browsers cache a failed import until the page is reloaded.
+          // Retrying would not help, because browsers cache a failed import until the page is reloaded.
           const advice = "Check that Zooscope is running, and reload the page.";
           services.toasts.add("problem", "The editor could not be loaded.", advice);
         },

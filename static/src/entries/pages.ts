@@ -8,6 +8,7 @@ import "../ui/styles/audit.css";
 
 new ThemeSwitcher(document.documentElement).start();
 
+// Fill in the CSRF token just before a form is submitted.
 document.addEventListener("submit", ({ target }) => {
   const field = (target as HTMLFormElement).querySelector<HTMLInputElement>("input[name=csrfmiddlewaretoken]");
   if (field) field.value = csrfToken();
@@ -31,9 +32,11 @@ for (const time of localTimes) {
   const date = new Date(time.dateTime);
   if (Number.isNaN(date.getTime())) continue;
   time.title = time.textContent ?? "";
+  // The attribute `data-day` requests a date without a time of day.
   time.textContent = ("day" in time.dataset ? dateFormat : dateTimeFormat).format(date);
 }
 
+// `data-copy` is the ID of the element whose text is copied. A button stays hidden if the clipboard is unavailable.
 for (const button of document.querySelectorAll<HTMLButtonElement>("button[data-copy]")) {
   const source = document.getElementById(button.dataset["copy"] ?? "");
   if (!source || !navigator.clipboard) continue;

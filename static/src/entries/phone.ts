@@ -21,13 +21,17 @@ function startPhonePage(root: HTMLElement): void {
   const { csrfToken } = root.dataset;
   if (csrfToken) {
     saveCsrfToken(csrfToken);
-    // The invite URL is a secret that anyone could use, so remove it from the address bar.
+    // The server includes a CSRF token only when the student has just signed in through the invite URL. That URL is a
+    // secret that anyone could use, so remove it from the address bar.
     history.replaceState(null, "", clusterUrl("/phone"));
   }
 
+  /** The ID of the pending animation frame, or 0 if no render is scheduled. */
   let frameRequest = 0;
+  /** The state of the bridge, which is the backend process that talks to ZooKeeper. */
   let bridge: Heartbeat["bridge"];
   const clock = new ServerClock();
+  // The API client, the session and the socket all schedule a render when their state changes.
   const api = new ApiClient(scheduleRender);
   const session = new PhoneSession({
     post: (path, body) =>
@@ -76,7 +80,8 @@ function startPhonePage(root: HTMLElement): void {
       onAction: (action) => void session.run(action),
       onAnswer: (optionId) => void session.submitAnswer(questionId ?? "", optionId),
       onFollow: () => {
-        // The dashboard takes a while to load, so renew the participant's session first.
+        // The student is leaving for the dashboard to follow the lecturer. The dashboard takes a while to load, so
+        // renew the student's session first. `keepalive` lets the request outlive this page.
         if (session.wantsSession) void api.request("POST", "/api/phones", { keepalive: true });
       },
     });

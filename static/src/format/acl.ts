@@ -25,12 +25,13 @@ export function isMaskedDigest({ scheme, id }: AclEntry): boolean {
   return scheme === "digest" && /(^|:)•+$/.test(id);
 }
 
-/** For example "Anyone" or "User bob". `user` overrides the username in a digest ID. */
+/** Describes whom an entry applies to, such as "Anyone" or "User bob". `user` overrides the username in a digest ID. */
 export function describeIdentity({ scheme, id, user = "" }: AclEntry & { user?: string }): string {
   switch (scheme) {
     case "world":
       return id === "anyone" ? "Anyone" : id;
     case "auth":
+      // The "auth" scheme stands for the client that sets the ACL.
       return "Zooscope’s identity";
     case "digest": {
       const userName = user || digestUser(id);
@@ -47,7 +48,7 @@ export function describeIdentity({ scheme, id, user = "" }: AclEntry & { user?: 
   }
 }
 
-/** For example "has all permissions" or "can read its data and list its children". */
+/** Returns a phrase such as "has all permissions" or "can read its data and list its children". */
 export function describePermissions(perms: string, verb = "can"): string {
   const granted = ACL_PERMISSIONS.filter(({ letter }) => perms.includes(letter));
   if (granted.length === 0) return "has no permissions";

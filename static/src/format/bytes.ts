@@ -1,14 +1,16 @@
 // Helpers for byte arrays: base64 and hex conversion, comparison, and hex dumps.
 
+/** `toBase64` converts this many bytes per call, because the number of arguments in a call is limited. */
+const CHUNK_BYTES = 8192;
+
 export function fromBase64(text: string): Uint8Array {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }
 
 export function toBase64(bytes: Uint8Array): string {
   let text = "";
-  // Convert in chunks, because the number of arguments in a call is limited.
-  for (let offset = 0; offset < bytes.length; offset += 8192)
-    text += String.fromCharCode(...bytes.subarray(offset, offset + 8192));
+  for (let offset = 0; offset < bytes.length; offset += CHUNK_BYTES)
+    text += String.fromCharCode(...bytes.subarray(offset, offset + CHUNK_BYTES));
   return btoa(text);
 }
 
@@ -42,6 +44,7 @@ export function hexDump(bytes: Uint8Array, startRow: number, endRow: number, wid
     const row = [...bytes.subarray(offset, offset + width)];
     const digits = row.map(byteToHex).join(" ");
     const ascii = row.map((byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : "·")).join("");
+    // Pad a short last row. Each byte takes two digits and a space, except that there is no space after the last byte.
     rows.push([offset.toString(16).padStart(5, "0"), digits.padEnd(width * 3 - 1), ascii]);
   }
   return rows;

@@ -15,6 +15,7 @@ export interface DataContent {
   description: string;
 }
 
+/** Matches a control character other than a tab, a line feed or a carriage return. */
 // oxlint-disable-next-line no-control-regex
 export const CONTROL_CHARACTER = /[\u0000-\u0008\u000b\u000c\u000e-\u001f]/;
 
@@ -38,7 +39,7 @@ export function detectContent(base64: string, { isTruncated = false } = {}): Dat
 
 /** Returns the text without its byte order mark, or null if it is not UTF-8. */
 function decodeUtf8(bytes: Uint8Array, isTruncated: boolean): string | null {
-  // Truncation can split a character of up to four bytes.
+  // Truncation can leave up to three bytes of an incomplete character at the end, so try decoding without them.
   const maxDroppedBytes = isTruncated ? 3 : 0;
   for (let droppedBytes = 0; droppedBytes <= maxDroppedBytes; droppedBytes += 1) {
     try {

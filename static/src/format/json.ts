@@ -6,7 +6,7 @@ const MAX_OUTPUT_LENGTH = 16_000_000;
 const TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;
 
 /**
- * Pretty-prints a JSON object or array. Returns null for any other text.
+ * Pretty-prints a JSON object or array. Returns null for any other text, or if the result would exceed the limits.
  *
  * Unlike `JSON.stringify`, it keeps every string and number exactly as written, so large integers lose no precision.
  */

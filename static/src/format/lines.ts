@@ -1,5 +1,6 @@
 import { splitEscapedRuns, type TextRun } from "./names";
 
+/** A piece of a line that is styled as a unit. `isMatch` is true if the piece is part of the search match. */
 export type LineRun = TextRun & { isMatch?: boolean };
 
 /** A search result in a znode's data, with its surrounding text. */
@@ -13,9 +14,13 @@ export type TextRange = readonly [start: number, end: number];
 
 const PRINTABLE_ASCII = /^[\t -~]*$/;
 
-/** Splits text into lines, escapes invisible characters other than spaces and tabs, and marks a search match. */
+/**
+ * Splits text into lines, and each line into runs. Invisible characters other than spaces and tabs are escaped. The
+ * runs within `matchRange` are marked with `isMatch`.
+ */
 export function splitLines(text: string, matchRange: TextRange | null = null): LineRun[][] {
   if (!matchRange) return text.split(/\r\n|\n/).map(escapeLine);
+  // Split the text before, inside and after the match separately. Each part continues the previous part's last line.
   const [start, end] = matchRange;
   const lines = splitLines(text.slice(0, start));
   const append = (part: string, { isMatch }: { isMatch: boolean }): void => {
@@ -28,7 +33,7 @@ export function splitLines(text: string, matchRange: TextRange | null = null): L
   return lines;
 }
 
-/** Locates a search match in a text. It ignores whitespace, because the text may have been pretty-printed. */
+/** Locates a search match in a text. Whitespace is ignored, because the text may have been pretty-printed. */
 export function findMatch({ before, match, after }: SearchMatch, text: string): TextRange | null {
   const pattern = toPattern(match);
   if (!pattern) return null;

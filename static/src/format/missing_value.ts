@@ -20,7 +20,7 @@ export const MISSING_VALUE_MESSAGES: Record<MissingReason, string> = {
   "not-cached": "The last known state has only the beginning of this value.",
 };
 
-/** Short forms, for the znodes that a restore skips. */
+/** Short forms of the messages, for the list of znodes that a restore skips. */
 export const MISSING_VALUE_LABELS: Partial<Record<MissingReason, string>> = {
   pending: "not fetched yet",
   overwritten: "changed before Zooscope could read the value",

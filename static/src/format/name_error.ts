@@ -2,11 +2,11 @@ import { joinPath, getPathError } from "./paths";
 
 export interface NameOptions {
   /**
-   * Whether missing parents are created, so that the name may contain slashes. Leave it undefined if the form has no
-   * such option, so that the error message does not suggest it.
+   * Whether missing parents are created. If so, the name may contain slashes. Leave this undefined if the form has no
+   * such option; the error message then does not suggest it.
    */
   parents?: boolean;
-  /** Whether the server appends a sequence number, so that the name may be empty. */
+  /** Whether the server appends a sequence number. If so, the name may be empty. */
   sequential?: boolean;
 }
 

@@ -2,7 +2,7 @@
 // the direction of the surrounding text.
 import { html, type TemplateResult } from "lit";
 
-/** A run of text. An escaped run holds the code points that stand in for misleading characters. */
+/** Consecutive characters that are either all plain or all escaped. Escaped text consists of codes like "\u200B". */
 export interface TextRun {
   text: string;
   isEscaped: boolean;
@@ -23,6 +23,7 @@ export function splitEscapedRuns(text: string, from = 0, to = Infinity): TextRun
   const characters = Array.from(text);
   characters.forEach((character, index) => {
     if (index < from || index >= to) return;
+    // A leading, trailing or repeated space is easy to overlook.
     const isAmbiguousSpace =
       character === " " && (index === 0 || index === characters.length - 1 || characters[index - 1] === " ");
     // A combining mark without a base letter, or a third mark on one letter, would overlap its neighbors.
@@ -59,10 +60,11 @@ export function renderTextRun({ text, isEscaped }: TextRun): TemplateResult | st
   return isEscaped ? html`<span class="escape-sequence">${text}</span>` : text;
 }
 
-// Long names are truncated in the middle, because many share a prefix. The part that distinguishes a name from its
-// siblings is always kept.
+// Long names are truncated in the middle, because many share a prefix. Truncation keeps a name's "distinct part": the
+// first word or number that distinguishes the name from its siblings.
 
 const MAX_UNTRUNCATED_LENGTH = 16;
+/** The number of trailing characters that stay visible. It is enough for a sequence number. */
 const SUFFIX_LENGTH = 10;
 /** The last segment of a path is kept whole up to this length. */
 const MAX_LAST_SEGMENT_LENGTH = 18;
@@ -118,8 +120,8 @@ export function renderTruncatedName(
 ): TemplateResult {
   const text = escapeInvisible(name);
   if (text.length <= MAX_UNTRUNCATED_LENGTH) return html`<bdi>${text}</bdi>`;
-  // The second part always stays visible. It is the last path segment or a short suffix, extended to the left to
-  // include the distinct part if that is far from the start.
+  // The second part always stays visible. It is the last path segment if that is short, and otherwise a fixed-length
+  // suffix. If the distinct part is far from the start, where CSS might cut it off, the second part includes it too.
   const slash = text.lastIndexOf("/");
   const tailStart = slash > 0 && text.length - slash <= MAX_LAST_SEGMENT_LENGTH ? slash : text.length - SUFFIX_LENGTH;
   const distinctStart = findDistinctPart(text, siblings);
@@ -134,7 +136,8 @@ export function renderTruncatedName(
 
 /** Renders a sentence, truncating the names and paths in it that have 25 or more characters. */
 export function renderTruncatedSentence(sentence: string): unknown[] {
-  // Because the pattern has a capturing group, the long names end up at the odd indexes.
+  // The pattern matches a long word without its trailing punctuation. Because the pattern has a capturing group,
+  // `split` puts the matches at the odd indexes.
   const chunks = escapeInvisible(sentence).split(/(\S{24,}[^\s.,;:])/);
   const longNames = chunks.filter((_, i) => i % 2 !== 0);
   return chunks.map((chunk, i) => (i % 2 !== 0 ? renderTruncatedName(chunk, longNames) : chunk));

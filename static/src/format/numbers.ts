@@ -1,17 +1,17 @@
 // Formats counts, rates, sizes and zxids.
 import { escapeInvisible } from "./names";
 
-/** A whole number: '100,000'. */
+/** Formats a whole number: '100,000'. */
 export function formatCount(number: number): string {
   return number.toLocaleString("en-US");
 }
 
-/** '1 znode', '3,000 znodes' */
+/** Formats a count with its noun: '1 znode', '3,000 znodes' */
 export function pluralize(n: number, singular: string, plural = `${singular}s`): string {
   return `${formatCount(n)} ${n === 1 ? singular : plural}`;
 }
 
-/** '1st', '22nd', '113th' */
+/** Formats an ordinal number: '1st', '22nd', '113th' */
 export function formatOrdinal(n: number): string {
   const lastTwoDigits = n % 100;
   const ending = lastTwoDigits >= 11 && lastTwoDigits <= 13 ? "th" : ["th", "st", "nd", "rd"][n % 10];
@@ -20,17 +20,18 @@ export function formatOrdinal(n: number): string {
 
 /** Rounds to one decimal below ten, and to an integer otherwise: '0', '3.4', '35', '1,203'. */
 export function formatDecimal(value: number): string {
+  // From 9.95 on, the value rounds to ten.
   return value < 9.95 ? String(Math.round(value * 10) / 10) : formatCount(Math.round(value));
 }
 
-/** '3.4/s', '12/h' */
+/** Formats a rate per second, or per minute or hour if the number would be below one: '3.4/s', '12/h'. */
 export function formatRate(eventCount: number, durationMs: number): string {
   const perSecond = (eventCount * 1000) / Math.max(durationMs, 1000);
   if (perSecond >= 1) return `${formatDecimal(perSecond)}/s`;
   return perSecond * 60 >= 1 ? `${formatDecimal(perSecond * 60)}/min` : `${formatDecimal(perSecond * 3600)}/h`;
 }
 
-/** Bytes: '148 B', '64 KiB', '1.5 MiB', '7.8 GiB'. */
+/** Formats a size: '148 B', '64 KiB', '1.5 MiB', '7.8 GiB'. */
 export function formatBytes(bytes: number): string {
   const units = ["B", "KiB", "MiB", "GiB"];
   let value = bytes;
@@ -42,7 +43,7 @@ export function formatBytes(bytes: number): string {
   return `${value < 99.95 ? Math.round(value * 10) / 10 : Math.round(value)} ${units[0]}`;
 }
 
-/** A zxid as ZooKeeper logs it: '0x500001a2f'. */
+/** Formats a zxid as ZooKeeper logs it: '0x500001a2f'. Malformed input is escaped and truncated. */
 export function formatZxid(zxid: string): string {
   if (!/^0x[0-9a-f]{1,16}$/i.test(zxid)) return escapeInvisible(zxid).slice(0, 24);
   return `0x${BigInt(zxid).toString(16)}`;

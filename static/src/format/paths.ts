@@ -3,6 +3,9 @@ import { escapeInvisible } from "./names";
 import { formatCount } from "./numbers";
 import { encode } from "../live/topics";
 
+/** An error message that suggests a corrected path includes at most this many of its characters. */
+const MAX_SUGGESTION_LENGTH = 60;
+
 export const ROOT = "/";
 
 /** The maximum length of a percent-encoded path, as in zkbridge/protocol/topics.py. */
@@ -47,14 +50,17 @@ export function isValidPath(path: string): boolean {
 /** Returns an error message for a path that the user entered, or "" if it is valid. */
 export function getPathError(path: string): string {
   if (path === "") return "Enter a path, such as /election.";
-  if (!path.startsWith("/"))
-    return `A path must start with '/': try /${escapeInvisible(path.trim().replace(/^\/+/, "").slice(0, 60))}.`;
+  if (!path.startsWith("/")) {
+    const suggestion = path.trim().replace(/^\/+/, "").slice(0, MAX_SUGGESTION_LENGTH);
+    return `A path must start with '/': try /${escapeInvisible(suggestion)}.`;
+  }
   if (path === ROOT) return "";
   if (path.endsWith("/")) return "A path must not end with '/'.";
   for (const segment of path.slice(1).split("/")) {
     if (segment === "") return "The path contains '//'. Names cannot be empty.";
     if (segment === "." || segment === "..") return `ZooKeeper has no relative paths. '${segment}' cannot be a name.`;
   }
+  // ZooKeeper rejects control characters, surrogates, the private use area and the last 16 UTF-16 code units.
   // eslint-disable-next-line no-control-regex
   const invalidCharacter = /[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]/.exec(path);
   if (invalidCharacter)
@@ -62,6 +68,7 @@ export function getPathError(path: string): string {
       `ZooKeeper does not allow the character ${escapeInvisible(invalidCharacter[0])} ` +
       `in a name (position ${invalidCharacter.index + 1}).`
     );
+  // `encode` percent-encodes the path, so each character of the result is one byte.
   const length = encode(path).length;
   if (length > MAX_PATH_BYTES)
     return (

@@ -22,7 +22,8 @@ export function saveTimeZone(zone: TimeZone): void {
 }
 
 /**
- * Switches zones and reloads the page, because tree rows and charts cache formatted times. The URL preserves the view.
+ * Switches to another time zone. This reloads the page, because tree rows and charts cache formatted times. The user
+ * returns to the same view, because the view is stored in the URL.
  */
 export function switchTimeZone(zone: TimeZone): void {
   if (zone === selectedZone) return;

@@ -1,10 +1,14 @@
 import type { Alert, Alerts } from "./protocol";
 import type { ViewState } from "./view";
 
+/** The name under which the browser subscribes to the alerts. */
 export const ALERTS = "alerts";
 const SEVERITIES: readonly Alert["severity"][] = ["critical", "warning", "info"];
 
-/** Returns the firing alerts, sorted by severity and then by age. Alerts that are recovering come last. */
+/**
+ * Returns the firing alerts, the most severe first, and then the oldest first. Recovering alerts come last. An alert is
+ * recovering if its condition has cleared, but too recently for the alert to be resolved.
+ */
 export const getFiringAlerts = (alerts: Alerts | null): Alert[] =>
   Object.values(alerts?.firing ?? {}).sort(
     (a, b) =>

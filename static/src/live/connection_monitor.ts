@@ -1,3 +1,7 @@
+// Tracks the page's WebSocket connection, and whether the data that arrives through it is current.
+//
+// The bridge is the backend process that talks to ZooKeeper. Each connection starts with a "hello" frame. Heartbeat
+// frames then report the bridge's state, and the other frames carry the values of topics to which the page subscribes.
 import { getConnectionStatus, HEARTBEAT_TIMEOUT_MS, type SocketState, STATE_LABELS } from "./connection_status";
 import type { Heartbeat, Hello } from "./protocol";
 import type { ServerFrame } from "./socket";
@@ -21,7 +25,7 @@ export interface ConnectionMonitorOptions {
 export class ConnectionMonitor {
   hello: Hello | null = null;
   private lastHeartbeat: { frame: Heartbeat; received: number } | null = null;
-  /** When the data was last current, on the bridge's clock. */
+  /** When the data was last current, on the bridge's clock, or 0 if it never was. */
   private lastCurrentAt = 0;
   private silenceTimer: ReturnType<typeof setInterval> | undefined;
   /** The `fingerprint` at the last call of `onChange`. */
@@ -29,10 +33,13 @@ export class ConnectionMonitor {
 
   constructor(private readonly options: ConnectionMonitorOptions) {}
 
-  /** The current time on the bridge's clock, in ms. For a data directory, time stops at the last transaction. */
+  /**
+   * The current time on the bridge's clock, in ms. If Zooscope shows the files of a ZooKeeper data directory instead of
+   * a live cluster, the time stops at their last transaction.
+   */
   get serverNow(): number {
     const lastTransactionAt = this.options.store.latest("status")?.data_directory?.at;
-    // While the connection to Zooscope is lost, time runs even for a data directory, so that the outage is timed.
+    // While Zooscope is unreachable, the time advances anyway, so that the page can show how long the outage lasts.
     if (lastTransactionAt && !this.status.stale) return lastTransactionAt;
     return Date.now() + this.options.clock.offset;
   }
@@ -71,7 +78,7 @@ export class ConnectionMonitor {
     if (frame.type === "hello") return this.handleHello(frame, receivedAt);
     if (frame.type === "heartbeat") return this.handleHeartbeat(frame, receivedAt);
     this.options.store.handleFrame(frame);
-    // A snapshot may replace the last outdated value.
+    // A snapshot frame carries a topic's full value. If that topic was the last outdated one, the status changes.
     if (frame.type === "snapshot") this.reportIfChanged();
   }
 
@@ -86,6 +93,7 @@ export class ConnectionMonitor {
   private handleHello(hello: Hello, receivedAt: number): void {
     const { store, clock, onHello } = this.options;
     clock.addSample(hello.at, receivedAt);
+    // `run` is an ID that changes each time the bridge starts.
     const bridgeRestarted = this.hello !== null && this.hello.run !== hello.run;
     if (bridgeRestarted) store.markOutdated();
     this.hello = hello;
@@ -104,8 +112,8 @@ export class ConnectionMonitor {
       onBridgeRecovered();
     }
     if (!this.status.stale) this.lastCurrentAt = this.serverNow;
-    // After the computer has slept, the page may have rendered as stale before the silence timer could report that.
-    // The fingerprint then looks unchanged, so a late heartbeat is always reported.
+    // Always report a late heartbeat. When the computer wakes from sleep, the page can render the stale state before
+    // the silence timer has reported it. The recovery would then leave the fingerprint unchanged and go unreported.
     const wasOverdue = !previous || receivedAt - previous.received > HEARTBEAT_TIMEOUT_MS;
     if (wasOverdue) this.report();
     else this.reportIfChanged();

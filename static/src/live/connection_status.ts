@@ -1,4 +1,8 @@
 // Derives the connection status from the socket, the heartbeats and the `status` topic.
+//
+// Data passes from ZooKeeper through the bridge process and the web server to the browser. The socket's state covers
+// the last hop. Heartbeats report whether the web server can reach the bridge. The `status` topic, a value that the
+// bridge keeps up to date, reports whether the bridge can reach ZooKeeper.
 import type { Heartbeat, Status } from "./protocol";
 import type { ConnectionStatus } from "./view";
 import { formatCount } from "../format/numbers";
@@ -106,7 +110,7 @@ export function getConnectionStatus({
     };
   const waitingSince = Math.max(socket.since + offset, heartbeat?.frame.since ?? 0);
   if (!status || !fresh) return { state: "CONNECTING", since: waitingSince, reason: "Waiting for data.", stale: true };
-  // These states would tell the user that the page is current, which is untrue until all snapshots have arrived.
+  // These states would tell the user that the page is current, which is untrue until every topic has been resent.
   const impliesCurrentData = ["live", "catching-up", "read-only", "data-directory"].includes(status.state);
   if (outdated && impliesCurrentData)
     return { state: "CONNECTING", since: waitingSince, reason: "Waiting for current data.", stale: true };
@@ -139,7 +143,7 @@ export const STATE_LABELS = {
   down: "BRIDGE DOWN",
 } as const;
 
-/** Describes how Zooscope learns of changes (transaction stream or watch mode), and what that method misses. */
+/** Describes how Zooscope learns of changes (from log files, the transaction stream or watches), and any limits. */
 export function describeChangeSource({ transactions, data_directory: directory }: Status): {
   name: string;
   detail: string;
@@ -156,6 +160,7 @@ export function describeChangeSource({ transactions, data_directory: directory }
       };
 }
 
+/** Explains the state. While the tree is loading, `status.read` is the number of znodes read so far. */
 function describeStatus(status: Status): string {
   if (status.problem) return [status.problem.message, status.problem.hint].filter(Boolean).join(" ");
   switch (status.state) {

@@ -14,6 +14,7 @@ export function applyPatch(value: JsonObject, patch: JsonObject): JsonObject {
   }
   return result;
 }
+
 export function isObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }

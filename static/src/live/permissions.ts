@@ -1,11 +1,13 @@
-// The user's path-scoped permissions. They only decide what the UI offers: the web process checks every request.
+// The user's path-scoped permissions. They only decide what the UI offers, because the server checks every request.
 import type { ApiClient } from "../api/client";
 import { truncateName } from "../format/names";
 import { pluralize } from "../format/numbers";
 import { isInSubtree, ROOT, subtreeRoots, SYSTEM_PATH } from "../format/paths";
 import type { Granted } from "../api/endpoints";
 
-/** These permissions change nothing, so they are valid on protected paths too. */
+const MAX_LISTED_PREFIXES = 3;
+
+/** These permissions change nothing, so they also apply to protected paths, which nobody is allowed to change. */
 const READ_ONLY_PERMISSIONS: ReadonlySet<string> = new Set(["subtree.export"]);
 
 /** Answers what the user is allowed to do at a znode path. */
@@ -13,10 +15,11 @@ export class PathPermissions {
   static readonly NONE = new PathPermissions([], []);
 
   constructor(
+    /** Each grant gives one permission, such as "znode.create", for the subtree at its `prefix`. */
     private readonly grants: readonly Granted[],
     /** Nobody can change these paths or their descendants. */
     private readonly protectedPrefixes: readonly string[],
-    /** Whether the bridge authenticates to the ensemble. If not, the "auth" ACL scheme matches nobody. */
+    /** Whether Zooscope authenticates to the ensemble. If not, the "auth" ACL scheme matches nobody. */
     readonly hasZooKeeperAuth = true,
     /** The other clusters to which the user can copy subtrees. */
     readonly copyTargets: readonly string[] = [],
@@ -69,7 +72,7 @@ export class PathPermissions {
 
 /** Formats prefixes as "under /app, /scratch". */
 export function formatPrefixes(prefixes: readonly string[]): string {
-  const listed = prefixes.slice(0, 3).map((path) => truncateName(path));
+  const listed = prefixes.slice(0, MAX_LISTED_PREFIXES).map((path) => truncateName(path));
   const omittedCount = prefixes.length - listed.length;
   return `under ${listed.join(", ")}${omittedCount > 0 ? ` and ${pluralize(omittedCount, "other path")}` : ""}`;
 }

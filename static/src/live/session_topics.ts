@@ -1,4 +1,5 @@
-// Builds the keys of the topics about sessions. The counterpart is zkbridge/protocol/topics.py.
+// Builds the keys of the topics about sessions. A topic is a value that the browser subscribes to, and its key is a
+// name with a query string. The server's counterpart of this file is zkbridge/protocol/topics.py.
 import { encode, type TopicKey } from "./topics";
 
 export const SESSION_ORDERS = [
@@ -14,6 +15,10 @@ export const SESSION_ORDERS = [
 ] as const;
 export type SessionOrder = (typeof SESSION_ORDERS)[number];
 
+/**
+ * The sessions to list: all, those that own ephemeral znodes, those that are members of a group such as an election, or
+ * those without a connection.
+ */
 export const SESSION_SUBSETS = ["all", "owning", "members", "unconnected"] as const;
 export type SessionSubset = (typeof SESSION_SUBSETS)[number];
 
@@ -28,6 +33,7 @@ export interface SessionsQuery {
   show: SessionSubset;
 }
 
+/** Returns the key for one page of the session list. */
 export function sessionsTopic({ offset, order, reverse, filter, show }: SessionsQuery): TopicKey<"sessions"> {
   let query = `offset=${offset}&limit=${SESSION_ROWS}`;
   if (order !== "name") query += `&order=${order}`;
@@ -37,6 +43,7 @@ export function sessionsTopic({ offset, order, reverse, filter, show }: Sessions
   return `sessions?${query}`;
 }
 
+/** Returns the key for one session, with a preview of what expiring it would do. */
 export function sessionTopic(id: string): TopicKey<"session"> {
   return `session?id=${encode(id)}`;
 }

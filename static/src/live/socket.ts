@@ -19,11 +19,11 @@ const MAX_RECONNECT_DELAY_MS = 10_000;
 /** An open socket that receives nothing for this long is assumed to be dead. */
 const IDLE_TIMEOUT_MS = 4 * HEARTBEAT_TIMEOUT_MS;
 
-/** After these close codes, reconnecting would most likely fail in the same way. */
+/** After these close codes, reconnecting would most likely fail in the same way, so the socket normally gives up. */
 const CLOSE_UNAUTHENTICATED = 4401;
 const CLOSE_BAD_ORIGIN = 4403;
 
-/** The close code of a web process that restarts. Clients then spread their reconnects over `RESTART_JITTER_MS`. */
+/** The close code when the web server restarts. Clients then spread their reconnects over `RESTART_JITTER_MS`. */
 const CLOSE_SERVICE_RESTART = 1012;
 const RESTART_JITTER_MS = 5_000;
 
@@ -39,7 +39,7 @@ export function backoffDelayMs(attempt: number, random: number): number {
   return Math.max(MIN_RECONNECT_DELAY_MS, maxDelayMs * (0.5 + random / 2));
 }
 
-/** The WebSocket to the web process. It reconnects automatically, and acknowledges frames for flow control. */
+/** The WebSocket to Zooscope's web server. It reconnects automatically, and acknowledges frames for flow control. */
 export class LiveSocket {
   state: SocketState;
   private socket: WebSocket | null = null;
@@ -78,7 +78,7 @@ export class LiveSocket {
     this.discardSocket();
   }
 
-  /** Sends a frame. Returns false if there is no connection; the frame is then lost. */
+  /** Sends a frame. If there is no connection, drops the frame and returns false. */
   send(frame: Subscribe | Unsubscribe | Ack): boolean {
     if (this.socket?.readyState !== WebSocket.OPEN) return false;
     this.socket.send(JSON.stringify(frame));
@@ -132,7 +132,7 @@ export class LiveSocket {
   private handleMessage(text: unknown): void {
     this.lastFrameAt = this.clock();
     this.receivedCount += 1;
-    // Check the time here too, because browsers throttle timers in hidden pages.
+    // Besides the frame count, check the time, because browsers throttle the `tick` timer in hidden pages.
     if (
       this.receivedCount - this.acknowledgedCount >= MAX_UNACKNOWLEDGED_FRAMES ||
       this.lastFrameAt - this.lastAckAt >= ACK_INTERVAL_MS
@@ -144,11 +144,11 @@ export class LiveSocket {
     } catch {
       return;
     }
-    // An error without a topic concerns the connection. If the socket closes next, this is the reason.
+    // An error without a topic concerns the whole connection. Keep it as the reason, in case the socket closes next.
     if (frame.type === "error" && !frame.topic)
       this.serverCloseReason = `${frame.problem.message} ${frame.problem.hint ?? ""}`.trim();
-    // Only the hello frame proves that the attempt succeeded, because a proxy can accept a connection and close it at
-    // once.
+    // Only the server's first frame, "hello", proves that the attempt succeeded. A proxy can accept a connection and
+    // close it at once.
     if (frame.type === "hello") {
       this.failedAttempts = 0;
       this.wasAuthenticated = true;
@@ -164,6 +164,7 @@ export class LiveSocket {
     this.lastAckAt = this.clock();
   }
 
+  /** Gives up or schedules a reconnect. `code` is 0 if the page itself dropped an idle connection. */
   private handleClose(reason: string, code = 0): void {
     const since = this.state.kind === "open" ? this.lastFrameAt : this.state.since;
     const wasOpen = this.state.kind === "open";
@@ -184,6 +185,7 @@ export class LiveSocket {
     if (closeCode === CLOSE_SERVICE_RESTART) return MIN_RECONNECT_DELAY_MS + Math.random() * RESTART_JITTER_MS;
     return backoffDelayMs(this.failedAttempts++, Math.random());
   }
+
   private discardSocket(): void {
     const socket = this.socket;
     this.socket = null;

@@ -1,8 +1,8 @@
-// Labels stale data. During an outage of the ensemble, the bridge answers reads from the last known state.
+// Labels stale data. During an outage of the ensemble, the backend answers reads from the last known state.
 import { formatPointInTime } from "../format/times";
 import type { ViewState } from "./view";
 
-/** Returns the time at which the displayed data became stale. Returns null for live data and during time travel. */
+/** Returns the time at which the displayed data became stale. Returns null for live data and during playback. */
 export function getStaleSince({ status, playback }: ViewState): number | null {
   return playback ? null : (status?.stale_since ?? null);
 }

@@ -1,3 +1,8 @@
+// The browser's copy of the topics to which it subscribes.
+//
+// A topic is a JSON value that the server keeps up to date over a WebSocket. The server first sends a "snapshot" frame
+// with the whole value, and then "delta" frames with merge patches. The bridge is the backend process that produces the
+// values. During time travel, the page displays recorded values instead of the latest ones.
 import type { Delta, Problem, Snapshot, ErrorFrame } from "./protocol";
 import type { TopicKey, TopicValue } from "./topics";
 import { type JsonObject, isObject, applyPatch } from "./merge_patch";
@@ -31,7 +36,7 @@ function changesOnlyGauges(patch: JsonObject): boolean {
   );
 }
 
-/** The delay before resubscribing to a topic that was evicted by the subscription limit. */
+/** The delay before subscribing again after the server has ended a subscription because there were too many. */
 const RESUBSCRIBE_DELAY_MS = 30_000;
 
 /** The state of one subscribed topic. */
@@ -40,7 +45,7 @@ interface Entry {
   value: JsonObject | null;
   /** The value to display while the store is frozen, or the reason why there is none. */
   pinned: { value: JsonObject | null; problem: Problem | null } | undefined;
-  /** A delta applies only if it has this `epoch` and the next sequence number after `seq`. */
+  /** The version of `value`. A delta applies only if it has the same `epoch` and the sequence number `seq + 1`. */
   epoch: number;
   seq: number;
   /** While a snapshot is pending, the value is outdated and deltas are ignored. */
@@ -65,7 +70,7 @@ export class TopicStore {
 
   constructor(private readonly sendRequest: SendRequest) {}
 
-  /** The latest values, even during time travel. Dialogs use them, because they change the live cluster. */
+  /** The latest values, even during time travel. Dialogs need these, because their actions affect the live cluster. */
   readonly live: LiveTopics = {
     subscribe: (topic, listener) => this.addListener(topic, listener, "liveListeners"),
     value: (topic) => this.latest(topic),
@@ -150,7 +155,7 @@ export class TopicStore {
     );
   }
 
-  /** Marks all values as outdated after a bridge restart or outage. The server sends new snapshots unprompted. */
+  /** Marks all values as outdated after a bridge restart or outage. The server then sends new snapshots on its own. */
   markOutdated(): void {
     for (const entry of this.entries.values()) entry.awaitingSnapshot = true;
   }
@@ -210,9 +215,10 @@ export class TopicStore {
   }
 
   /**
-   * Keeps displaying the current values until `pin` replaces them. Frames still update the latest values. If a topic
-   * gets its first subscriber while the store is frozen, `onNewTopic` is called and must pin a value for it. Without
-   * that callback, the topic is pinned to the first value that arrives.
+   * Keeps displaying the current values until `pin` replaces them. Frames still update the latest values.
+   *
+   * If a topic gets its first subscriber while the store is frozen, `onNewTopic` is called and must pin a value for the
+   * topic. Without that callback, the topic is pinned to the first value that arrives.
    */
   freeze(onNewTopic: ((topic: string) => void) | null = null): void {
     this.frozen = true;

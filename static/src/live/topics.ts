@@ -1,4 +1,5 @@
-// Topic keys and the types of their values. The counterpart is zkbridge/protocol/topics.py.
+// The keys of topics and the types of their values. A topic is a value that the browser subscribes to and the backend
+// keeps up to date. The backend's counterpart to this file is zkbridge/protocol/topics.py.
 import type { TopicValues } from "./protocol";
 
 export type TopicName = keyof TopicValues;

@@ -1,4 +1,11 @@
-// The view state that components render, and the commands with which they change it.
+// The view state that components render, and the commands with which they change it. This file uses these terms:
+// - The bridge is the backend process that talks to ZooKeeper.
+// - A topic is a value that the browser subscribes to.
+// - A group is a znode whose children form an election, a lock or a list of members.
+// - A node is a client process in the overview's diagram.
+// - The lab is a demo cluster in which users inject faults. In its classroom, students join an election by phone.
+// - Time travel shows a recorded past state instead of the live one.
+// - A data directory holds a server's snapshots and transaction logs, which can be viewed in place of a cluster.
 import type { ActionBody, ActionMethod, ClassroomAction, ClassroomBody } from "../api/actions";
 import type { PathPermissions } from "./permissions";
 import type { Recording } from "../playback/recording";
@@ -6,8 +13,8 @@ import type { TopicStore } from "./store";
 import type { Classroom, Ensemble, Groups, Lab, Diagram, Status, Summary, Timeline } from "./protocol";
 
 /**
- * How current the page's data is. `since` is on the bridge's clock. If `stale` is set, no updates arrive, and the page
- * shows the state at `since`.
+ * Describes how current the page's data is. `since` is a time on the bridge's clock, normally the start of the state.
+ * If `stale` is true, no updates arrive, and the page shows the data as it was at `since`.
  */
 export type ConnectionStatus =
   | { state: "OFFLINE"; since: number; retryAt: number | null; reason: string; stale: boolean }
@@ -59,14 +66,15 @@ type ClassroomCommand = {
 export type Command =
   | { type: "select"; selection: Selection }
   | RunActionCommand
-  // TypeScript cannot match a variable method against the members of such a large union.
+  // For callers whose method is a variable. `RunActionCommand` has too many members for TypeScript to match them.
   | { type: "run-action"; method: ActionMethod; id: string; body?: never }
-  /** Removes dead nodes and clients from the diagram. */
+  /** Removes nodes whose sessions have ended from the diagram. */
   | { type: "dismiss-nodes"; ids: readonly string[] }
+  /** Shows a chain of related events in the overview's summary. Null shows the latest chain. */
   | { type: "show-event-chain"; id: string | null }
   | { type: "toggle-pause" }
   | { type: "go-live" }
-  /** Goes to a point in time. With `after`, goes to the first frame that includes the event at that time. */
+  /** Goes to a point in time. With `after`, goes to the moment when the event that happened at `at` became visible. */
   | { type: "seek"; at: number; after?: boolean; slowMotion?: boolean }
   /** Goes to the previous (-1) or next (1) event. */
   | { type: "step-event"; direction: -1 | 1 }
@@ -76,7 +84,7 @@ export type Command =
   | { type: "close-inspector" }
   | { type: "open-group"; path: string }
   | { type: "navigate"; page: PageName }
-  /** Applies to the selected znodes, or else to the inspected one. */
+  /** Runs an action on the znodes that are checked in the tree. If there are none, uses the znode in the inspector. */
   | { type: "znode-action"; action: ZnodeActionId }
   /** Opens the dialog that expires a session. */
   | { type: "expire-session"; sessionId: string }
@@ -96,7 +104,7 @@ export interface ClusterSummary {
   name: string;
   title: string;
   label: string;
-  /** "CRITICAL" replaces "LIVE" while the cluster has a critical finding. */
+  /** "CRITICAL" replaces "LIVE" while a health check reports a critical problem in the cluster. */
   state: ConnectionStatus["state"] | "CRITICAL";
   isCurrent: boolean;
 }
@@ -105,15 +113,17 @@ export interface ClusterSummary {
 export interface Participation {
   /** The participant name that was assigned to the user's phone, or "". */
   phone: string;
-  /** The ID of the last answered question. `answer` is the letter of the chosen option. */
+  /** The ID of the question that the user answered last. */
   question: string;
+  /** The letter of the option that the user chose for that question. */
   answer: string;
   /** The invite URL. Only operators receive it. */
   address: string;
 }
 
-/** An immutable snapshot of what the page shows. `App.view` creates it. */
+/** An immutable description of what the page shows. `App.view` creates it. */
 export interface ViewState {
+  // Each of the next six fields is the value of the topic with the same name, or null if it is not available.
   status: Status | null;
   ensemble: Ensemble | null;
   diagram: Diagram | null;
@@ -144,7 +154,7 @@ export interface ViewState {
   recording: Recording | null;
   /** The path of the open group or application, or "". */
   group: string;
-  /** The event chain that the summary shows, or null for the latest. */
+  /** The ID of the chain of related events that the overview's summary shows, or null for the latest chain. */
   eventChainId: string | null;
   selection: Selection;
   page: PageName;
@@ -167,10 +177,11 @@ export interface ViewState {
   user: string;
   /** True if Zooscope was started without --allow-changes. */
   readOnly: boolean;
+  /** The number of connected browsers. */
   viewers: number;
   /** The addresses of redundant bridges that do not respond. Only admins receive them. */
   unreachableBridges: readonly string[];
-  /** The running actions, each as "METHOD ID". */
+  /** The running actions, each as its method and its target's ID, such as "node.kill node-3". */
   runningActions: ReadonlySet<string>;
   /** The size of the window in CSS pixels. */
   width: number;

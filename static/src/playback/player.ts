@@ -1,3 +1,10 @@
+// Time travel: shows the dashboard as it was at an earlier time.
+//
+// Components read topics (named live values) from the store. Pinning a topic makes the store return a given value
+// instead of the live one. Past values have two sources. The recording has most topics, and is loaded in segments that
+// each cover a time range. Topics about individual znodes are rebuilt on request from the history of changes.
+//
+// Points in time are in ms on the clock of the bridge, which is the process that talks to ZooKeeper.
 import type { Recording, Segment } from "./recording";
 import type { TopicStore } from "../live/store";
 import type { Problem } from "../live/protocol";
@@ -15,7 +22,7 @@ const STALE_VALUE_GRACE_MS = 300;
 const TRANSIENT_ERROR_CODES = new Set(["unknown", "failed", "not-live", "not-recorded"]);
 const RETRY_DELAY_MS = 3_000;
 
-/** Playback returns to the live view this close to the present, because the recording lags by about a second. */
+/** Playback switches to the live view once it is this close to the present, because the recording lags slightly. */
 const LIVE_EDGE_MS = 2_500;
 
 /** How long to wait for a point in time that has not been recorded yet. */
@@ -63,7 +70,7 @@ export class Player {
   at: number | null = null;
   /** The time that was requested but is not displayed yet. See `seekTo` for `after`. */
   seekTarget: { at: number; after: boolean } | null = null;
-  /** The time of the event that the last seek went to, while its frame is displayed. */
+  /** If the last seek went to an event, the time of that event. It is reset when the displayed time changes. */
   eventAt: number | null = null;
   playing = false;
   speed = 1;
@@ -111,7 +118,8 @@ export class Player {
       if (this.currentSegment) void this.seekTo(this.options.getServerNow());
       return;
     }
-    this.options.store.unfreeze(this.currentSegment !== null);
+    const isJump = this.currentSegment !== null;
+    this.options.store.unfreeze(isJump);
     this.at = null;
     this.seekTarget = null;
     this.eventAt = null;
@@ -161,6 +169,7 @@ export class Player {
     const deadline = performance.now() + RECORDING_LAG_TIMEOUT_MS;
     for (;;) {
       const segment = this.findCached(seekTarget.at) ?? (await this.load(seekTarget.at));
+      // A segment is not `complete` while it is still being recorded.
       const isNotRecordedYet =
         segment &&
         !segment.data.complete &&
@@ -202,7 +211,7 @@ export class Player {
         // Playback does not advance while loading.
         lastFrameTime = performance.now();
       }
-      // The user may have seeked in the meantime.
+      // The user may have jumped to another time while the segment was loading.
       if (this.at === at && !this.seekTarget) this.show(segment, next, { isJump: false });
       this.prefetch(segment, next);
       const isAheadOfRecording = segment.data.end < next;
@@ -265,8 +274,8 @@ export class Player {
   };
 
   /**
-   * History topics are reloaded when this changes: for each point in time while paused, and for each tree version
-   * while playing.
+   * Topics from the history are reloaded whenever this value changes. While paused, that is on every seek. While
+   * playing, it is only when the tree has changed.
    */
   private get historyVersion(): unknown {
     return this.playing ? this.treeVersion : this.at;

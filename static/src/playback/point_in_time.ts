@@ -1,4 +1,6 @@
-// Formats, parses and links to points in time.
+// Formats, parses and links to points in time for "time travel", which shows the recorded state of the cluster at an
+// earlier time. Zooscope can also show the files of a ZooKeeper data directory (`status.data_directory`) instead of a
+// running cluster. There is then no live state to return to, only a latest one.
 import { html, type TemplateResult } from "lit";
 import { MONTHS, formatPointInTime, formatTimeOfDay, isSameDay } from "../format/times";
 import type { PastChange } from "./recording";
@@ -9,8 +11,8 @@ import "./point_in_time.css";
 const DAY_MS = 86_400_000;
 
 /**
- * Formats a time to the second, as "03:12:09", "yesterday 03:12:09" or "3 Mar 03:12:09". `parsePointInTime` reverses
- * it.
+ * Formats a time to the second, as "03:12:09", "yesterday 03:12:09" or "3 Mar 03:12:09". The result is valid input for
+ * `parsePointInTime`.
  */
 export function formatExactTime(at: number, now: number): string {
   if (isSameDay(at, now)) return formatTimeOfDay(at);
@@ -18,7 +20,10 @@ export function formatExactTime(at: number, now: number): string {
   return `${day} ${formatTimeOfDay(at)}`;
 }
 
-/** When a recorded change was made: '03:12:09', or 'between 03:12:09 and 03:14:02' if it was found after a gap. */
+/**
+ * Formats the time of a recorded change, such as "03:12:09". A change that was made during a gap in the recording has
+ * no exact time, so it is formatted as "between 03:12:09 and 03:14:02". `from` is the start of that gap.
+ */
 export function formatChangeTime({ kind, at, from }: Pick<PastChange, "kind" | "at" | "from">, now: number): string {
   return from && kind !== "gap"
     ? `between ${formatPointInTime(from, now)} and ${formatPointInTime(at, now)}`
@@ -75,9 +80,11 @@ export function liveOnlyNotice(view: ViewState): TemplateResult {
 }
 
 /**
- * Renders a time as a link that travels to it, or as plain text if there is no recording. By default the link goes to
- * the first frame that includes the event, which can be slightly later. With `exact` it goes to `at` itself. Use that
- * for a change to a znode, because the znode may have changed again by the next frame.
+ * Renders the time of an event as a time travel link, or as plain text if there is no recording.
+ *
+ * The recording consists of updates ("frames"), and an event can appear in them slightly after it happened. By default,
+ * the link goes to the first frame that includes the event. With `exact`, it goes to `at` itself. Use `exact` for a
+ * change to a znode, because the znode may have changed again by the next frame.
  */
 export function timeTravelLink(
   view: ViewState,
@@ -112,7 +119,7 @@ export function timeRangeButtons(selectedHours: number, onSelect: (hours: number
   );
 }
 
-/** Like `formatExactTime`, but omits the day in a recording file, where "yesterday" has no meaning. */
+/** Like `formatExactTime`, but omits the day when playing a recording file, where "yesterday" has no meaning. */
 export function formatDisplayedTime(at: number, { playback, serverNow }: ViewState): string {
   const isRecordingFile = playback !== null && playback.liveStatus === null;
   return formatExactTime(at, isRecordingFile ? at : serverNow);

@@ -1,4 +1,7 @@
-// The client for recorded topic values, which the server delivers in segments.
+// Loads recorded data, so that the page can show the cluster as it was at an earlier time. It uses these terms:
+// - A topic is a value that the page subscribes to, such as "timeline".
+// - A frame is one recorded update of a topic.
+// - A segment holds all frames of a time range. The backend delivers the recording in segments.
 import type { Problem } from "../live/protocol";
 import { type ApiClient } from "../api/client";
 import { ROOT } from "../format/paths";
@@ -6,15 +9,19 @@ import { applyPatch, type JsonObject } from "../live/merge_patch";
 import type { Frame, Overview, RecordedChange, RecordingSegment } from "../api/endpoints";
 import type { Outcome } from "../api/types";
 
-/** Once computed, the value at every nth frame is kept, so that seeking backward does not replay from the start. */
+/**
+ * Every frame whose index is a multiple of this is a keyframe. Its value stays cached once it has been computed, so
+ * that seeking backward does not replay all patches from the start.
+ */
 const KEYFRAME_INTERVAL = 50;
 
 /** A frame that comes this long after an event, or later, is assumed to be unrelated to it. */
 const MAX_EVENT_DISPLAY_DELAY_MS = 2_000;
 
-/** The frames of one topic, with a cache of computed values. A frame has either the full value or a patch. */
+/** The frames of one topic, with a cache of computed values. A frame has the full value (`data`) or a `patch`. */
 class Track {
   readonly frames: Frame[] = [];
+  /** The cached values, by frame index. */
   private readonly values = new Map<number, JsonObject>();
   private lastReadIndex = -1;
 
@@ -73,13 +80,17 @@ export class Segment {
   }
 
   covers(at: number): boolean {
+    // `end` is exclusive, except in the segment that is still being recorded.
     const { begin, end, complete } = this.data;
     return begin <= at && (at < end || (!complete && at === end));
   }
 
   /**
-   * Returns the time at which the event at `at` first became visible. That is the time of the next timeline frame, or
-   * of the next frame that gives the classroom a new leader, whichever is later.
+   * Returns the time at which an event that happened at `at` became visible on the page.
+   *
+   * An event becomes visible with the next frame of the "timeline" topic. In the classroom (an election among students'
+   * phones), the frame that names the new leader can come later, and then that frame's time is used. Returns `at` if
+   * neither frame follows within `MAX_EVENT_DISPLAY_DELAY_MS`.
    */
   getEventDisplayTime(at: number): number {
     const nextFrameTime = (topic: string, matches: (frame: Frame) => boolean): number => {
@@ -98,7 +109,7 @@ export type PastChange = Omit<RecordedChange, "data" | "missing_reason" | "acl" 
 
 export type Result<T> = { value: T; problem: null } | { value: null; problem: Problem };
 
-/** Loads recorded data for time travel from the REST API. */
+/** Loads recorded data from the REST API. */
 export class Recording {
   constructor(private readonly api: Pick<ApiClient, "request">) {}
 
@@ -113,7 +124,7 @@ export class Recording {
     return toResult(await this.api.request("GET", "/api/recording/overview", { query: { from, to, parts } }));
   }
 
-  /** Loads a topic that is too large to record. The server rebuilds it from the history. */
+  /** Loads the past value of a topic that is too large to record. The backend rebuilds it from the change history. */
   async topic(topic: string, at: number): Promise<Result<JsonObject>> {
     const { value, problem } = toResult(
       await this.api.request("GET", "/api/recording/topic", { query: { topic, at } }),

@@ -1,3 +1,6 @@
+// Reads the data of a recording file, which is a standalone HTML page that replays a period of a cluster's history.
+//
+// A topic is a value that the page subscribes to. A segment holds the recorded values of topics for one time range.
 import type { Overview, RecordingSegment } from "../api/endpoints";
 import type { Children, Row } from "../live/protocol";
 import { sequenceNumber } from "../format/names";
@@ -12,8 +15,9 @@ interface Header {
   /** The recorded range, in ms since the epoch. */
   from: number;
   to: number;
-  /** The time at which the file opens, or null for the first event. */
+  /** The point in the recording at which playback starts, or null to start at the first event. */
   at: number | null;
+  /** The events (`marks`) and the gaps in the recorded range, for the time bar. */
   overview: Overview;
   /** The changes in the recorded range, and the last change to each znode before that range. */
   changes: readonly PastChange[];
@@ -36,8 +40,9 @@ function notFound(message: string, hint = ""): Response {
 export class RecordingFile {
   private constructor(
     readonly header: Header,
+    /** The topics of the znode tree, as a single segment that covers the whole recording. */
     private readonly tree: Segment,
-    /** Each segment's time range and its still compressed data. */
+    /** The segments of the other topics. `line` is a segment's compressed data. */
     private readonly segments: readonly { begin: number; end: number; line: string }[],
   ) {}
 
@@ -62,6 +67,7 @@ export class RecordingFile {
 
   /** A replacement for the global `fetch`. */
   readonly fetch = async (url: unknown): Promise<Response> => {
+    // In a recording file, the page prefixes its URLs with "#". The base URL is a dummy that `URL` requires.
     const { pathname, searchParams } = new URL(String(url).replace(/^#/, ""), "http://file");
     const query = Object.fromEntries(searchParams);
     if (pathname === "/api/recording") return this.segment(Number(query["at"]));
@@ -78,6 +84,7 @@ export class RecordingFile {
     return match ? decompress(match.line) : notFound("Nothing was recorded in this time range.");
   }
 
+  /** Returns the events from `from` to `to`, and a histogram of the changes that has `parts` buckets. */
   private overview(from: number, to: number, parts: number): Overview {
     const { overview, changes, from: recordingStart } = this.header;
     const counts = Array.from({ length: parts }, () => 0);
@@ -95,6 +102,7 @@ export class RecordingFile {
     };
   }
 
+  /** Returns a topic's value at a time. `topic` is a name and its parameters, such as "children?path=/a". */
   private topic(topic: string, at: number): Response {
     const { tree } = this;
     const [name, queryString] = topic.split("?");
@@ -116,7 +124,13 @@ export class RecordingFile {
     });
   }
 
-  /** Answers `/api/history`. The argument holds the query parameters, of which `q` is the search text. */
+  /**
+   * Answers `/api/history`. The argument holds the query parameters:
+   * - `q` is a text that the path must contain.
+   * - `before` is a zxid. Only earlier changes match.
+   * - `latest` returns the last `limit` matches instead of the first.
+   * - `gaps` includes the entries that mark unrecorded periods.
+   */
   private history({
     path = "",
     recursive,
@@ -131,6 +145,7 @@ export class RecordingFile {
   }: Record<string, string>): PastChange[] {
     const text = q.toLowerCase();
     const matches = this.header.changes.filter((change) => {
+      // If the exact time of a change is unknown, it happened between `change.from` and `change.at`.
       if (change.at < Number(from) || (change.from ?? change.at) > Number(to)) return false;
       if (before && BigInt(change.zxid) >= BigInt(before)) return false;
       if (change.kind === "gap") return gaps === "true";
@@ -144,6 +159,7 @@ export class RecordingFile {
   }
 }
 
+/** A znode's children before they are sorted and divided into pages. */
 type AllChildren = Omit<Children, "order" | "offset">;
 
 /** The ascending sort key for each order. Ties are broken by name. */

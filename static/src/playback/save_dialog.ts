@@ -15,7 +15,7 @@ import type { TimeWindow } from "./time_scale";
 /** The default range extends this far before and after the displayed time. */
 const DEFAULT_MARGIN_MS = 300_000;
 const ESTIMATE_DEBOUNCE_MS = 300;
-/** The approximate size of a recording file without any data. */
+/** The approximate size of the player, which is the code that every saved file contains in addition to its data. */
 const PLAYER_BYTES = 1_100_000;
 const BASE64_EXPANSION = 4 / 3;
 
@@ -23,7 +23,7 @@ const CONTENT_NOTE =
   "The file contains all pages and the world-readable znodes. Other znodes, and anything that names them, are" +
   " excluded. The file is not encrypted.";
 
-/** Saves a time range of the recording as a standalone HTML file. */
+/** Saves a time range of the recording (the history of the dashboard's state) as a standalone HTML file. */
 @customElement("zs-save-dialog")
 export class SaveDialog extends Dialog {
   readonly kind = "save";
@@ -52,7 +52,7 @@ export class SaveDialog extends Dialog {
 
   constructor(
     private readonly recording: Recording,
-    /** The view when the dialog opened. If it was time traveling, the saved file opens at the same time. */
+    /** The view when the dialog opened. If that view showed a past time, the saved file opens at that time. */
     private readonly initialView: ViewState,
   ) {
     super();
@@ -82,10 +82,13 @@ export class SaveDialog extends Dialog {
     return parsePointInTime(text, this.initialView.serverNow);
   }
 
+  /** Loads the size of the selected range and the number of changes in it. All but the first call are debounced. */
   private async loadOverview(signal: AbortSignal): Promise<Overview | null> {
     if (this.hasUpdated) await new Promise((resolve) => setTimeout(resolve, ESTIMATE_DEBOUNCE_MS));
     const { range } = this;
-    return range && !signal.aborted ? (await this.recording.overview(range.from, range.to, 1)).value : null;
+    // `Overview.parts` is a histogram of the changes. With a single bucket, `parts[0]` is their total.
+    const bucketCount = 1;
+    return range && !signal.aborted ? (await this.recording.overview(range.from, range.to, bucketCount)).value : null;
   }
 
   private downloadFile() {

@@ -19,12 +19,18 @@ const ZOOM_LEVELS = [
   { label: "Min", tooltip: "Show one minute", durationMs: MINUTE_MS },
 ];
 
-/** The time travel controls at the bottom of every page. */
+/**
+ * The time travel controls at the bottom of every page. Time travel shows the recorded state of an earlier time.
+ *
+ * `view.playback` is set during time travel. Its `liveStatus` is null if a saved recording file is being played, in
+ * which case there is no present to return to.
+ */
 @customElement("zs-time-bar")
 export class TimeBar extends AppComponent {
   @property({ attribute: false }) model!: TimeBarModel;
   /**
-   * A collapsed bar renders nothing. It still loads the overview, which tells the app whether there is a recording.
+   * A collapsed bar renders nothing. It still loads `model.overview`, the summary of the recording that the bar draws,
+   * because the app learns from that summary whether there is a recording.
    */
   @property({ type: Boolean }) collapsed = false;
 
@@ -91,6 +97,7 @@ export class TimeBar extends AppComponent {
     const playButton = player.playing
       ? iconButton("i-pause", "Pause", "Pause (space)", () => dispatch({ type: "toggle-pause" }))
       : iconButton("i-play", "Play", "Play (space)", () => player.play());
+    // The files of a ZooKeeper data directory have no present, only a latest state.
     const liveButton = html`<button
       type="button"
       class="time-now"

@@ -7,15 +7,17 @@ import { chooseStepMs, clampWindow, DAY_MS, HOUR_MS, MINUTE_MS, type TimeWindow,
 const MAX_BUCKETS = 240;
 const MIN_REFRESH_INTERVAL_MS = 20_000;
 const HOVER_REFRESH_INTERVAL_MS = 2_000;
-/** A new event can be missing from the overview for this long. */
+/** The time that it can take for a new event to be recorded and to appear in the overview. */
 const EVENT_DELAY_MS = 8_000;
 
 /** In these connection states, nothing would answer a request. */
 const UNREACHABLE_STATES: ReadonlySet<string> = new Set(["OFFLINE", "BRIDGE DOWN"]);
 
 /**
- * The state of the time bar: its visible time window, the handle that marks the displayed time, and the overview (the
- * histogram of changes and the events) for that window.
+ * The state of the time bar, the slider with which users go back to a recorded point in time ("time travel").
+ *
+ * The window is the time range that the bar covers. The handle marks the time that the page displays. The overview is
+ * what the bar draws for its window: a histogram of znode changes, and a mark for each event.
  */
 export class TimeBarModel {
   /** Null until it is loaded, or if recording is disabled. */
@@ -29,10 +31,13 @@ export class TimeBarModel {
   /** The start of the window, or null if it ends at the current time. */
   private windowStart: number | null = null;
   private isLoading = false;
-  /** The summary's event chain IDs, joined. When they change, a new event has occurred. */
+  /** The IDs of the recent groups of events, joined into one string. When it changes, a new event has occurred. */
   private eventChainIds = "";
   private lastEventAt = 0;
-  /** Whether the history of a data directory is still loading. The overview is requested again once it has loaded. */
+  /**
+   * Whether Zooscope is still reading the history from a ZooKeeper data directory. When it finishes, the overview is
+   * requested again.
+   */
   private isHistoryLoading = false;
 
   constructor(
@@ -42,7 +47,7 @@ export class TimeBarModel {
     public durationMs = DAY_MS,
   ) {}
 
-  /** Follows the displayed time, and reloads the overview if it is outdated. A hidden bar loads it only once. */
+  /** Moves the handle to the displayed time and reloads an outdated overview. A hidden bar loads it only once. */
   update(view: ViewState, isVisible: boolean): void {
     this.followHandle(view);
     const eventChainIds = view.summary?.order.join() ?? "";
@@ -67,6 +72,7 @@ export class TimeBarModel {
     this.onChange();
   }
 
+  /** Scales the window's duration by `factor`, keeping the time `anchor` at the same position. */
   zoom({ serverNow, playback }: ViewState, factor: number, anchor: number): void {
     const { from, to } = zoomWindow(this.getWindow(serverNow), factor, anchor, this.getBounds(serverNow));
     this.durationMs = to - from;
@@ -78,16 +84,19 @@ export class TimeBarModel {
 
   /** Finds the previous (-1) or next (1) event, even if it is outside the window. */
   async findEvent(direction: -1 | 1, now: number): Promise<RecordedMarker | null> {
+    // Search from the event that the user last jumped to, or else from the displayed time.
     const origin = this.player.eventAt ?? this.player.at ?? now;
     // Start with a short range, because the overview of a long one includes only the most severe events.
     for (let rangeMs = MINUTE_MS; ; rangeMs *= 10) {
       const [from, to] = direction < 0 ? [origin - rangeMs, origin] : [origin, origin + rangeMs];
-      const { value: overview } = await this.recording.overview(from, to, 1);
+      const bucketCount = 1; // Only the events are needed, not the histogram.
+      const { value: overview } = await this.recording.overview(from, to, bucketCount);
       if (!overview) return null;
       const [nearest] = overview.marks
         .filter(({ at }) => (at - origin) * direction > 0)
         .sort((a, b) => (a.at - b.at) * direction);
       if (nearest) return nearest;
+      // `overview.first` is the start of the whole recording.
       const hasSearchedEverything = direction < 0 ? from < overview.first : to > now;
       if (hasSearchedEverything) return null;
     }
@@ -100,6 +109,7 @@ export class TimeBarModel {
 
   /** Keeps the handle within the window. During time travel, a short window stops moving with the current time. */
   private followHandle({ playback, now, serverNow }: ViewState): void {
+    // While a jump is loading, the handle already stands at the jump's target.
     const at = playback ? (this.player.seekTarget?.at ?? now) : null;
     if (at === this.handleAt) return;
     this.handleAt = at;

@@ -1,4 +1,5 @@
-// Time ranges of the time bar: clamping, zooming and axis ticks. All times are in ms.
+// Clamping, zooming and axis ticks for the time bar, with which users browse the recorded history. A window is the
+// time range that the bar shows. All times are in ms.
 import { toWallClock, utcOffsetMs } from "../format/time_zone";
 import { formatTimeOfDay } from "../format/times";
 
@@ -43,6 +44,7 @@ export function chooseStepMs({ from, to }: TimeWindow, maxCount: number): number
 /** Returns axis ticks at round times of the selected time zone. */
 export function getTicks(window: TimeWindow, maxCount: number): { at: number; label: string }[] {
   const stepMs = chooseStepMs(window, maxCount);
+  // Ticks are whole steps away from `origin`, which is midnight of January 1, 1970 in the selected time zone.
   const origin = -utcOffsetMs(window.from);
   const ticks = [];
   for (let at = Math.ceil((window.from - origin) / stepMs) * stepMs + origin; at <= window.to; at += stepMs)

@@ -31,11 +31,18 @@ const TICK_MARGIN_PX = 24;
 const EVENT_SNAP_DISTANCE_PX = 7;
 const DRAG_THRESHOLD_PX = 3;
 const ZOOM_PER_WHEEL_PIXEL = 1.002;
-/** How far Shift with an arrow key, and Page Up or Page Down, move the handle, as fractions of the window. */
+/** Shift with an arrow key moves the handle by this fraction of the visible time range. */
 const SMALL_STEP_FRACTION = 1 / 120;
+/** Page Up and Page Down move the handle by this fraction of the visible time range. */
 const PAGE_STEP_FRACTION = 0.1;
 
-/** The slider of the time bar, with a histogram of changes and markers for events. */
+/**
+ * The slider that selects a past point in time, with a histogram of changes and markers for events.
+ *
+ * `window` is the visible time range, not the browser's window. `model.overview` summarizes the recording: `parts` has
+ * the number of changes per bucket, `marks` the events, and `gaps` the periods that were not recorded.
+ * `model.handleAt` is the selected time, or null in the live view.
+ */
 @customElement("zs-time-track")
 export class TimeTrack extends AppComponent {
   @property({ attribute: false }) model!: TimeBarModel;
@@ -133,7 +140,7 @@ export class TimeTrack extends AppComponent {
 
   private startDrag(down: PointerEvent, width: number): void {
     if (down.button !== 0) return; // Only the primary button (0) drags.
-    // The scale stays fixed for the whole drag.
+    // Capture the time range now, so that the scale stays fixed for the whole drag.
     const { window, view } = this;
     const { player } = this.model;
     const track = down.currentTarget as SVGElement;
@@ -147,6 +154,7 @@ export class TimeTrack extends AppComponent {
     const handleEnd = (up: PointerEvent): void => {
       listeners.abort();
       const { at } = this.hitTest(up, width, window);
+      // A click near an event shows the state just after it. Releasing the handle at the present goes live.
       if (snappedEvent && !hasMoved) view.dispatch({ type: "seek", at: snappedEvent.at, after: true });
       else if (at === window.to && at >= view.serverNow) view.dispatch({ type: "go-live" });
       else view.dispatch({ type: "seek", at });

@@ -28,10 +28,10 @@ export function drawGap(left: number, right: number, { baseline, maxBarHeight }:
 }
 
 /**
- * Draws the number of changes per bucket, with pale bars after `handleX`.
+ * Draws the number of changes per bucket. Bars to the right of the slider's handle (`handleX`) are pale.
  *
- * Heights use a square-root scale, so that a single change is visible beside thousands. Bars are clipped, because after
- * zooming in, a bucket can be far wider than the track until the next overview arrives.
+ * Heights use a square-root scale, so that a single change is visible beside thousands. Bars are clipped to the track,
+ * because after zooming in, a bucket can be far wider than the track until finer counts have loaded.
  */
 export function drawHistogram(
   counts: readonly number[],

@@ -1,3 +1,6 @@
+// Time travel shows the page as it was at an earlier time, by replaying the recorded updates, which are called frames.
+// `player.at` is the displayed time, or null in the live view. An event chain is a series of related events, such as
+// the steps of a failover.
 import type { TopicStore } from "../live/store";
 import type { ToastQueue } from "../ui/toasts";
 import { Player } from "./player";
@@ -26,6 +29,7 @@ export interface TimeTravelOptions {
 export class TimeTravel {
   readonly player: Player;
   readonly timeBar: TimeBarModel;
+  /** The ID of the toast about the displayed time, or 0 if none has been shown. */
   private noticeId = 0;
   /** Event steps that were requested but not yet taken. Negative values go backward. */
   private pendingSteps = 0;
@@ -42,7 +46,9 @@ export class TimeTravel {
       onError: ({ message, hint = "" }) => this.showNotice(message, hint),
       isRecordingFile,
     });
-    this.timeBar = new TimeBarModel(recording, this.player, onChange, isRecordingFile ? Infinity : undefined);
+    // The time bar shows all of a recording file. Otherwise, it uses its default duration.
+    const visibleDurationMs = isRecordingFile ? Infinity : undefined;
+    this.timeBar = new TimeBarModel(recording, this.player, onChange, visibleDurationMs);
   }
 
   get isLive(): boolean {
@@ -66,8 +72,8 @@ export class TimeTravel {
   }
 
   /**
-   * Goes to the previous or next event. Calls during a step are queued. Stepping forward from the last event returns
-   * to the live view.
+   * Goes to the previous or next event. If a step is already in progress, the new step is queued. Stepping forward from
+   * the last event returns to the live view.
    */
   async stepToEvent(direction: -1 | 1): Promise<void> {
     this.pendingSteps += direction;
@@ -93,6 +99,7 @@ export class TimeTravel {
     this.options.toasts.dismiss(this.noticeId);
   }
 
+  /** Explains why the requested time is not displayed. If it is after the end of a live recording, also goes live. */
   private handleUnrecordedTime(requestedAt: number, displayedAt: number): void {
     const serverNow = this.options.getServerNow();
     const time = formatExactTime(requestedAt, serverNow);
@@ -124,6 +131,7 @@ export class TimeTravel {
     return true;
   }
 
+  /** Returns the start of the latest chain that includes the event, or the event's own time if no chain does. */
   private findEventChainStart(eventAt: number): number {
     const starts = Object.values(this.options.store.latest("summary")?.entries ?? {})
       .filter(({ at, end }) => at <= eventAt && eventAt <= (end ?? Infinity) + EVENT_CHAIN_GRACE_MS)

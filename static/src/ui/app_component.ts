@@ -7,7 +7,7 @@ import { type Services, servicesContext } from "./services";
 export const viewContext = createContext<ViewState>("view");
 
 /**
- * A component that needs the services or the view state.
+ * A component that needs the shared services (such as the API client) or the view state (what the page displays).
  *
  * Both are available once the element is connected, so do not read them in constructors or field initializers.
  */

@@ -1,5 +1,6 @@
 /**
- * Copies text, and returns whether it succeeded. The fallback is for plain HTTP, where the Clipboard API is missing.
+ * Copies text to the clipboard, and returns whether that succeeded. Over plain HTTP, where the Clipboard API is
+ * missing, it falls back to selecting the text in a hidden field.
  */
 export async function copyToClipboard(text: string): Promise<boolean> {
   try {

@@ -4,9 +4,11 @@ import type { AppComponent } from "./app_component";
 /**
  * Advances the host's `view.now` and `view.serverNow` at an interval, for countdowns and ages.
  *
- * `view.now` follows playback, and stands still while the page is paused or disconnected.
+ * `view.serverNow` is the current time. `view.now` is the time of the displayed state, so it follows the playback of a
+ * recording, and stands still while the page is paused or disconnected.
  */
 export class ClockController implements ReactiveController {
+  /** The current interval, or 0 while the clock is stopped. */
   private intervalMs = 0;
   private unsubscribe: (() => void) | undefined;
 

@@ -20,7 +20,7 @@ export class Component extends LitElement {
   }
 
   /**
-   * Shows an error message if rendering throws, until the next update. The error is rethrown, so that Lit logs it and
+   * If rendering throws, shows an error message until the next update. The error is rethrown, so that Lit logs it and
    * does not call `updated`.
    */
   protected override update(changed: PropertyValues): void {
@@ -32,7 +32,10 @@ export class Component extends LitElement {
     }
   }
 
-  /** Re-renders whenever an observable changes. Call it in the constructor. `getSource` is evaluated on connection. */
+  /**
+   * Re-renders the component whenever an observable changes. Call this in the constructor. `getSource` is not called
+   * until the component is connected to the document.
+   */
   protected observe(getSource: () => Pick<Observable, "subscribe">): void {
     let unsubscribe: (() => void) | undefined;
     this.addController({

@@ -10,6 +10,7 @@ const FEEDBACK = { copied: "Copied", failed: "Copy failed. Select the text inste
 /** Copies text to the clipboard, and briefly shows the result in place of its label. */
 @customElement("zs-copy-button")
 export class CopyButton extends Component {
+  /** Identifies the button in its `data-copy` attribute, for example "path" or "data". It is not displayed. */
   @property() name = "";
   @property() label = "";
   /** Returns the text to copy. It is a function, so that a large value is converted only on a click. */

@@ -1,4 +1,5 @@
-// Remembers in local storage which decoder the user has chosen for which znodes.
+// Remembers in local storage which decoder the user has chosen for which znodes. A decoder interprets a znode's data
+// in one format, such as JSON or a particular text encoding.
 import { AUTO_DECODER, TEXT_DECODER_PREFIX } from "../api/decoded_data";
 import { parentOf, ROOT } from "../format/paths";
 
@@ -11,8 +12,8 @@ type DecoderPreference = [key: string, decoder: string];
 /**
  * Whether a preference applies only to this znode, rather than to its siblings too.
  *
- * Siblings usually share a format, except under the root. A text encoding is never shared, because the wrong one
- * produces plausible but incorrect text.
+ * Siblings usually share a format, except under the root. The choice of a text encoding is never applied to siblings,
+ * because the wrong encoding produces plausible but incorrect text.
  */
 export function isPerZnodePreference(path: string, decoder: string): boolean {
   return parentOf(path) === ROOT || decoder.startsWith(TEXT_DECODER_PREFIX);

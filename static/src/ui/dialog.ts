@@ -25,7 +25,7 @@ export abstract class Dialog extends AppComponent implements DialogContent {
     if (this.services.dialogs.current === this) this.services.dialogs.close();
   };
 
-  /** Moves the focus to the dialog if a render has removed the focused element, as when a result replaces a form. */
+  /** Moves the focus to the dialog if a render has removed the focused element, such as a submitted form's button. */
   private keepFocusInside(): void {
     const element = this.closest("dialog");
     if (element?.open && !element.contains(document.activeElement)) element.focus({ preventScroll: true });

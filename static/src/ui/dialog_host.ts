@@ -10,7 +10,8 @@ import "./dialog.css";
 /**
  * Displays the open dialog in a native modal `<dialog>`.
  *
- * It also displays the toasts, because a modal dialog makes everything outside of it inert.
+ * This component also displays the toasts. While a dialog is open, they move inside it, because a modal dialog makes
+ * everything outside of it inert.
  */
 @customElement("zs-dialog-host")
 export class DialogHost extends AppComponent {
@@ -66,6 +67,7 @@ export class DialogHost extends AppComponent {
     </div>`;
   }
 
+  /** Opens or closes the `<dialog>` element to match the dialog manager, and keeps the focus inside the element. */
   private async syncElement(): Promise<void> {
     const { element } = this;
     const { current } = this.services.dialogs;

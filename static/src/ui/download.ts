@@ -1,4 +1,4 @@
-/** Long enough for any browser to have saved the file. */
+/** How long the object URL stays valid. This is long enough for any browser to save the file. */
 const REVOKE_URL_DELAY_MS = 600_000;
 
 /** Saves a downloaded response under the name in its headers, and returns that name. */

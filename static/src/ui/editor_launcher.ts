@@ -1,7 +1,7 @@
 import type { ApiClient } from "../api/client";
 import { clusterUrl } from "../api/urls";
 
-/** Renders a diff of two values into `host`. `path` selects their decoder. */
+/** Renders a diff of two values into `host`. `path` is their znode, which determines how they are decoded. */
 export type DiffRenderer = (
   host: HTMLElement,
   api: ApiClient,
@@ -10,7 +10,10 @@ export type DiffRenderer = (
   right: Uint8Array,
 ) => Promise<{ destroy(): void }>;
 
-/** The entry points of the editor, which loads on demand. They are null in a recording file, which omits the editor. */
+/**
+ * The entry points of the data editor, which loads on demand. They are null in a recording file (a standalone HTML
+ * export of the dashboard), because that file does not include the editor.
+ */
 export interface EditorLauncher {
   /** Opens the editor for a znode, optionally prefilled with another value. */
   open: ((path: string, value?: Uint8Array) => void) | null;
@@ -18,7 +21,7 @@ export interface EditorLauncher {
 }
 
 /**
- * Returns the storage key for a znode's unsaved edits. It includes the cluster, because one browser tab can visit
+ * Returns the storage key for a znode's unsaved edits. The key includes the cluster, because one browser tab can visit
  * several clusters.
  */
 export function draftStorageKey(path: string): string {

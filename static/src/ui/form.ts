@@ -30,6 +30,7 @@ export interface TextFieldOptions {
   /** Shows the default that applies if the field is left empty. */
   placeholder?: string;
   autofocus?: boolean;
+  /** Whether to use a monospace font. */
   mono?: boolean;
   type?: "text" | "password" | "number" | "datetime-local";
   onInput(value: string): void;
@@ -81,6 +82,7 @@ export function confirmPathField(
   onInput: (typed: string) => void,
   { autofocus = false } = {},
 ): TemplateResult {
+  // Report no error while the text is a correct but incomplete path.
   const error = typed !== "" && !path.startsWith(typed) ? "The path does not match." : "";
   return textField({ label, value: typed, autofocus, hint: renderZnodePath(path), error, onInput });
 }
@@ -163,7 +165,10 @@ export function checkbox(
   </label>`;
 }
 
-/** Renders an error as an alert. `onAppear` is the element's `ref` callback. */
+/**
+ * Renders an error as an alert. `onAppear` is the element's `ref` callback. The code "unknown" means that the request
+ * may or may not have taken effect.
+ */
 export function problemNote(
   problem: Problem | null,
   onAppear?: (note?: Element) => void,
@@ -195,7 +200,7 @@ export interface SubmitButton {
   destructive?: boolean;
   /** The initially focused button in a form without text fields. Use "cancel" for irreversible changes. */
   focus?: "submit" | "cancel";
-  /** Replaces the label while submission must wait, such as "Counting…". */
+  /** A text such as "Counting…", which replaces the label while the form is not ready to be submitted. */
   pendingLabel?: string;
   /** An additional button that also requires a valid form. */
   secondary?: { label: string; onClick: () => void };

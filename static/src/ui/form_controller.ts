@@ -16,8 +16,8 @@ export interface FormOptions<Result> {
 /**
  * The submission state of a dialog's form. The host component holds the values of the fields.
  *
- * Only one request runs at a time. An error is shown above the buttons until the next edit. An unknown outcome is also
- * reported in a toast, which is updated once the outcome is known.
+ * Only one request runs at a time. An error is shown above the buttons until the next edit. If it is unknown whether a
+ * request took effect, a toast also says so, and is updated once the outcome is known.
  */
 export class FormController<Result = unknown> {
   isSubmitting = false;
@@ -60,6 +60,7 @@ export class FormController<Result = unknown> {
     this.isSubmitting = false;
     this.setProblem(outcome.problem);
     if (outcome.ok) this.options.onSuccess(outcome.value);
+    // Only a failure whose outcome is unknown has an audit ID. `reportOutcome` polls that entry of the audit log.
     else if (outcome.auditId !== null) void reportOutcome(api, toasts, description, outcome);
   }
 

@@ -21,6 +21,7 @@ export class HiddenAclCheck {
   render(): TemplateResult | typeof nothing {
     const outcome = this.task.value;
     if (!outcome?.ok || outcome.value.hidden === 0) return nothing;
+    // `hidden` counts the znodes with such ACLs. `truncated` means that the check stopped after 2,000 znodes.
     const { hidden, truncated } = outcome.value;
     const opening = truncated ? "Among the first 2,000 znodes, the" : "The";
     const acls = hidden === 1 ? "ACL of 1 znode" : `ACLs of ${formatCount(hidden)} znodes`;

@@ -189,7 +189,7 @@ export function glyphId(kind: keyof typeof GLYPHS, sequential = false): string {
 export const glyph = (kind: keyof typeof GLYPHS, { sequential = false } = {}) =>
   html`<svg class="glyph" aria-hidden="true"><use href="#${glyphId(kind, sequential)}"></use></svg>`;
 
-/** The severity as bars, from none to three. */
+/** Renders three bars, of which `severity` (0 to 3) are filled, to show how disruptive an action is. */
 export function severityMeter(severity: number): TemplateResult {
   return html`<span class="impact-meter" aria-hidden="true"
     >${[1, 2, 3].map((n) => html`<s class=${n <= severity ? "on" : ""}></s>`)}</span

@@ -1,6 +1,6 @@
 import type { ReactiveController, ReactiveControllerHost } from "lit";
 
-/** Calls a function at an interval while the host is connected, for example to refresh a task. */
+/** Calls a function at an interval while the host element is in the document, for example to reload data. */
 export class IntervalController implements ReactiveController {
   private timer: ReturnType<typeof setInterval> | undefined;
 

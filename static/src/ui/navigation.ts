@@ -18,8 +18,8 @@ export interface SessionRequest {
 }
 
 /**
- * Lets one feature open a view of another without importing it. The destination component may not exist yet, so each
- * request is stored until that component collects it with a `take…Request` method.
+ * Lets one feature open another feature's view without importing that feature. The destination component may not exist
+ * yet, so each request is stored until that component collects it with a `take…Request` method.
  */
 export class NavigationService extends Observable {
   private znodeRequest: ZnodeRequest | null = null;

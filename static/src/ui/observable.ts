@@ -1,4 +1,4 @@
-/** Base class for state that outlives components. Components follow it with `Component.observe`. */
+/** Base class for state that outlives components. A component subscribes to it with `Component.observe`. */
 export class Observable {
   private readonly listeners = new Set<() => void>();
 

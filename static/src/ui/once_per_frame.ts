@@ -1,6 +1,6 @@
 /**
- * Returns a function that schedules `callback` for the next animation frame, merging repeated calls. While the page is
- * hidden, browsers run no frames, so the callback waits until it is visible again.
+ * Returns a function that schedules `callback` for the next animation frame, merging repeated calls. Browsers run no
+ * frames in a hidden page, so the callback then waits until the page is visible again.
  */
 export function oncePerFrame(callback: () => void): () => void {
   let isScheduled = false;

@@ -5,6 +5,7 @@ import { Observable } from "./observable";
 /** The user's permissions on znodes, by path. */
 export class PermissionStore extends Observable {
   paths = PathPermissions.NONE;
+  /** The user's name, or "" if it has not been loaded. */
   user = "";
   private latestRequestId = 0;
 
@@ -13,12 +14,15 @@ export class PermissionStore extends Observable {
   }
 
   /**
-   * Loads the paths at which the user's permissions apply, because the WebSocket reports only the permission `names`.
-   * The request is skipped for a user without znode permissions, unless there are several clusters: such a user may
-   * still be allowed to copy to another cluster.
+   * Loads the paths at which the user's permissions apply. `names` lists those permissions, such as "subtree.export".
+   * The WebSocket reports the names, but not the paths.
+   *
+   * No request is needed for a user who can only read znodes. With several clusters, the request is always made,
+   * because such a user may still be allowed to copy znodes to another cluster.
    */
   async load(names: Iterable<string>, hasSeveralClusters = false): Promise<void> {
     const requestId = ++this.latestRequestId;
+    // If the request fails, assume that the permissions apply everywhere except under /zookeeper.
     const fallback = permissionsFromNames(names);
     if (fallback.canDoMoreThanRead || hasSeveralClusters) {
       const response = await fetchPermissions(this.api);

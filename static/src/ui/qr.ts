@@ -1,6 +1,9 @@
 import { html, nothing, svg, type TemplateResult } from "lit";
 import qrcode from "qrcode-generator";
 
+/** The QR standard requires a blank margin of this many modules (squares) on each side. */
+const MARGIN = 4;
+
 /** Renders a QR code. It is dark on light in both themes, because many cameras cannot read inverted codes. */
 export function qr(url: string): TemplateResult {
   // Version 0 picks the smallest size that fits, and "M" is medium error correction.
@@ -8,13 +11,13 @@ export function qr(url: string): TemplateResult {
   code.addData(url);
   code.make();
   const size = code.getModuleCount();
-  // The QR standard requires a blank margin of 4 modules on each side.
+  // Draw a 1 × 1 square for each dark module.
   let path = "";
   for (let y = 0; y < size; y++)
-    for (let x = 0; x < size; x++) if (code.isDark(y, x)) path += `M${x + 4} ${y + 4}h1v1h-1z`;
+    for (let x = 0; x < size; x++) if (code.isDark(y, x)) path += `M${x + MARGIN} ${y + MARGIN}h1v1h-1z`;
   return html`<svg
     class="qr"
-    viewBox="0 0 ${size + 8} ${size + 8}"
+    viewBox="0 0 ${size + 2 * MARGIN} ${size + 2 * MARGIN}"
     role="img"
     aria-label="QR code of the link"
     shape-rendering="crispEdges"

@@ -5,7 +5,7 @@ import type { AppComponent } from "./app_component";
 export class QueryParam<Value extends string = string> implements ReactiveController {
   private unsubscribe: (() => void) | undefined;
 
-  /** The default value is omitted from the URL, and replaces a value that is not among `allowedValues`. */
+  /** `defaultValue` is never written to the URL. It applies if the parameter is absent or not in `allowedValues`. */
   constructor(
     private readonly host: AppComponent,
     private readonly name: string,

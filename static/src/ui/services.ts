@@ -12,16 +12,17 @@ import type { ToastQueue } from "./toasts";
 /** The query parameters that pages and panels keep in the URL. */
 export interface QueryParams extends Pick<Observable, "subscribe"> {
   getParam(name: string): string | null;
-  /** Sets a parameter, or removes it if `value` is null, without adding a history entry. */
+  /** Sets a parameter, or removes it if `value` is null, without adding to the browser's history. */
   setParam(name: string, value: string | null): void;
 }
 
 /**
  * The objects that live as long as the page.
  *
- * A feature adds its own by augmenting this interface and constructing it in `createServices`.
+ * To add a service, a feature augments this interface and constructs the service in `createServices`.
  */
 export interface Services {
+  /** The current values of the topics that components subscribe to over the WebSocket. */
   readonly store: TopicStore;
   /** The client for the REST API. */
   readonly api: ApiClient;
@@ -32,7 +33,7 @@ export interface Services {
   readonly permissions: PermissionStore;
   readonly navigation: NavigationService;
   readonly editor: EditorLauncher;
-  /** The values of all `Draft` objects, by key. */
+  /** Unsubmitted form input, by key. It is kept here so that it survives navigation. See `Draft`. */
   readonly drafts: Map<string, unknown>;
 }
 

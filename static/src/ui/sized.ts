@@ -1,3 +1,4 @@
+// Provides `sized()`, a Lit directive for content that depends on the size of its container, such as an SVG diagram.
 import { nothing } from "lit";
 import { AsyncDirective } from "lit/async-directive.js";
 import { type ChildPart, directive, type PartInfo, PartType } from "lit/directive.js";
@@ -27,6 +28,7 @@ class SizedDirective extends AsyncDirective {
     if (part.type !== PartType.CHILD) throw new Error("sized() can only be used as the content of an element.");
   }
 
+  /** Lit derives the directive's parameter types from this method. The rendering happens in `update`. */
   render(_initialSize: Size, _createState: () => SizedState, _renderContent: SizedRenderer): unknown {
     return nothing;
   }
@@ -63,6 +65,7 @@ class SizedDirective extends AsyncDirective {
 
   private measure(): void {
     const { clientWidth: width, clientHeight: height } = this.container!;
+    // A width of 0 means that the container is hidden.
     if (width === 0 || (width === this.size.width && height === this.size.height)) return;
     this.size = { width, height };
     if (this.isConnected && this.state) this.setValue(this.renderContent(this.size, this.state));
@@ -72,9 +75,10 @@ class SizedDirective extends AsyncDirective {
 const sizedDirective = directive(SizedDirective);
 
 /**
- * Renders an element's content for the element's size, and again whenever it is resized.
+ * Calls `render` with the size of the parent element, and calls it again whenever that element is resized.
  *
- * `initialSize` is used until the element has been measured, which happens before the first paint.
+ * `initialSize` is used until the element has been measured, which happens before the first paint. `createState` is
+ * called once, and its result is passed to every call of `render`.
  */
 export function sized<State extends SizedState>(
   initialSize: Size,

@@ -17,10 +17,11 @@ export class SubtreeCounter implements ReactiveController {
   private timer: ReturnType<typeof setTimeout> | undefined;
 
   /**
-   * The count is repeated periodically while `shouldRefresh` returns true. It must return false once the user starts
-   * to confirm, so that the number being confirmed does not change.
+   * The count is repeated periodically while `shouldRefresh` returns true. In a confirmation dialog, `shouldRefresh`
+   * must return false once the user starts to confirm, so that the number being confirmed does not change.
    *
-   * With `allowStale`, the last known state is counted during an outage. A count that confirms a write must be current.
+   * With `allowStale`, the backend counts the last known state during an outage instead of failing. Do not use that
+   * option if the user relies on the count to confirm a write.
    */
   constructor(
     private readonly host: AppComponent,
@@ -35,7 +36,7 @@ export class SubtreeCounter implements ReactiveController {
     return this.sizes.get(path) ?? null;
   }
 
-  /** A snapshot of the sizes by path, or null until every subtree has been counted. */
+  /** A copy of the sizes by path, or null until every subtree has been counted. */
   get all(): ReadonlyMap<string, SubtreeSize> | null {
     return this.sizes.size === this.getPaths().length ? new Map(this.sizes) : null;
   }
@@ -101,6 +102,10 @@ export class SubtreeCounter implements ReactiveController {
   }
 }
 
+/**
+ * Fills in the fields that the response omits. `unlisted` counts the children that Zooscope cannot list. `sessions`
+ * maps a session ID to the number of ephemeral znodes that it owns in the subtree.
+ */
 function toSize(count: SubtreeCount): SubtreeSize {
   const { exists, znodes = 0, bytes = 0, ephemerals = 0, unreadable = 0, unlisted = 0, sessions = {} } = count;
   return { exists, znodes, bytes, ephemerals, unreadable, unlisted, sessions };

@@ -11,6 +11,7 @@ const MAX_LISTED_SESSIONS = 6;
 /** Renders the size of a subtree and the sessions that own its ephemeral znodes. */
 export function subtreeSummary(size: SubtreeSize, view: ViewState): TemplateResult {
   const unreadable = size.unreadable > 0 ? `; ${size.unreadable} unreadable` : "";
+  // `unlisted` counts the children that are missing from the totals, because their parent is unreadable.
   const parents = pluralize(size.unlisted, "znode");
   const unlisted = `Zooscope cannot list the children of ${parents}, so they are not counted.`;
   return html`<div class="subtree-size">
@@ -19,7 +20,7 @@ export function subtreeSummary(size: SubtreeSize, view: ViewState): TemplateResu
   </div>`;
 }
 
-/** Returns the name of the node in the diagram that has this session, or "". */
+/** Returns the name of the client that has this session, or "" if that client is not in the diagram. */
 export function findNodeName(view: ViewState, sessionId: string): string {
   return Object.values(view.diagram?.nodes ?? {}).find((node) => node.session === sessionId)?.name ?? "";
 }

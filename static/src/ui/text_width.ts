@@ -23,7 +23,7 @@ const BOLD_WIDTHS = [
 const ELLIPSIS_EM = 0.72;
 /** The assumed width of any other character that is not in the tables. */
 const FALLBACK_WIDTH_EM = 0.62;
-/** The width of a narrow character. It bounds how many characters are worth trying to fit into a given width. */
+/** The width of a narrow character, used to estimate the most characters that can fit into a given width. */
 const NARROW_WIDTH_EM = 0.3;
 const SYMBOL_WIDTHS: Record<string, number> = {
   "·": 0.25,
@@ -34,6 +34,9 @@ const SYMBOL_WIDTHS: Record<string, number> = {
   "≤": 0.5,
   Δ: 0.58,
 };
+
+/** A name is shortened in the middle only if more characters than this remain. Otherwise, its end is cut off. */
+const TOO_SHORT_NAME_LENGTH = 4;
 
 /** A text of this many characters is wider than any drawing, so the rest of a longer text is not measured. */
 const MAX_MEASURED_LENGTH = 400;
@@ -75,7 +78,11 @@ export function truncateNameToWidth(
   { bold = false } = {},
 ): string {
   if (name.length < MAX_MEASURED_LENGTH && textWidth(name, fontSize, { bold }) <= width) return name;
-  for (let maxLength = Math.ceil(width / (NARROW_WIDTH_EM * fontSize)); maxLength > 4; maxLength--) {
+  for (
+    let maxLength = Math.ceil(width / (NARROW_WIDTH_EM * fontSize));
+    maxLength > TOO_SHORT_NAME_LENGTH;
+    maxLength--
+  ) {
     const shortName = truncateName(name, maxLength, otherNames);
     if (textWidth(shortName, fontSize, { bold }) <= width) return shortName;
   }

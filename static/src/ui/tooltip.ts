@@ -53,6 +53,7 @@ export class Tooltip extends HTMLElement {
   private readonly handlePointerDown = ({ pointerType, target }: PointerEvent): void => {
     this.hide();
     const anchor = findAnchor(target);
+    // On a control, a tap is a click, so only a long press opens the tooltip. Lifting the finger cancels the timer.
     if (pointerType === "touch") this.show(anchor, anchor?.closest(CONTROLS) ? SHOW_DELAY_MS : 0);
   };
 

@@ -5,13 +5,16 @@ import type { AppComponent } from "./app_component";
 import { oncePerFrame } from "./once_per_frame";
 
 interface TopicOptions<Key extends TopicKey> {
-  /** Follow the latest value even during time travel. Dialogs need this, because they change the live cluster. */
+  /** Follow the latest value even while the page shows the past. Dialogs need this, as they change the live cluster. */
   live?: boolean;
-  /** Called with each value as it arrives, before the render. A jump in time first calls it with null. */
+  /** Called with each value as it arrives, before the render. On a jump in time, it first receives null. */
   onValue?: (value: TopicValue<Key> | null) => void;
 }
 
-/** Subscribes to a topic while the host is connected, and re-renders the host at most once per animation frame. */
+/**
+ * Subscribes to a topic (a named value that the backend keeps up to date) while the host is connected. Updates
+ * re-render the host at most once per animation frame.
+ */
 export class TopicController<Key extends TopicKey> implements ReactiveController {
   private topic: Key | null = null;
   private unsubscribe: (() => void) | undefined;

@@ -6,7 +6,7 @@ import { TopicController } from "./topic_controller";
 
 const DEBOUNCE_MS = 250;
 
-/** Follows the live state of a znode for a dialog, even during time travel. */
+/** Follows the current state of a znode for a dialog, even while the page shows a past state (time travel). */
 export class ZnodeSubscription implements ReactiveController {
   private readonly topic: TopicController<ReturnType<typeof znodeTopic>>;
   private debouncedPath = "";

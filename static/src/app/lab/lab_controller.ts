@@ -1,3 +1,8 @@
+// Connects the demo lab and the classroom to the page.
+//
+// A scenario is a scripted experiment in the lab, and a run is one execution of it. In the classroom, the lecturer can
+// share the page's route (its URL state), and the pages of the students who follow then show the same thing. During
+// playback of a recording, a route has the displayed time (`at`), and the speed and the time of sharing (`play`).
 import type { ActionBody, ClassroomAction, ClassroomBody } from "../../api/actions";
 import { reportOutcome } from "../../api/outcomes";
 import { ClassParticipation, LecturerSync, QuestionDialog, RECENT_RUN_MS } from "../../features/classroom";
@@ -10,12 +15,11 @@ import type { Navigation } from "../navigation";
 import { formatRoute, parseRoute, type Route } from "../router";
 
 /**
- * During playback, followers are sent a new position once their playback would differ from the lecturer's by this
- * much.
+ * Followers are sent a new position once their playback would be this far ahead of or behind the lecturer's.
  */
 const MAX_PLAYBACK_DRIFT_MS = 700;
 
-/** Allows for error in the estimate of the bridge's clock. */
+/** Allows for error in the estimate of the backend's clock. */
 const CLOCK_TOLERANCE_MS = 500;
 
 const WORKLOAD_LABELS = { start: "Start the workload", stop: "Stop the workload", clear: "Delete the workload" };
@@ -30,7 +34,7 @@ export interface LabControllerOptions {
   onChange: () => void;
 }
 
-/** Subscribes to the topics of the lab and the classroom, and handles their commands. */
+/** Subscribes to the live state (topics) of the lab and the classroom, and handles their commands. */
 export class LabController {
   readonly participation: ClassParticipation;
   readonly following: LecturerSync;
@@ -103,7 +107,7 @@ export class LabController {
     onChange();
   }
 
-  /** Switches to the main group ("") when a run starts, because a running scenario's group becomes the main group. */
+  /** When a run starts, switches the diagram to the default group of znodes (""), which is then the scenario's. */
   private showGroupOfNewRun(scenarios: Scenarios | null): void {
     if (!scenarios) return;
     const { navigation, timeTravel } = this.options;
@@ -115,6 +119,7 @@ export class LabController {
 
   /** Loads the user's own state in the class when a class begins. */
   private loadParticipation(classroom: Classroom | null): void {
+    // `admission` is "open" or "closed" during a class, and empty otherwise.
     const hasClass = Boolean(classroom?.admission);
     if (hasClass && !this.hasClass) void this.participation.load(this.options.isLecturer());
     this.hasClass = hasClass;

@@ -7,11 +7,11 @@ import { icon } from "../../ui/icons";
 import { overviewHooks } from "../overview";
 import "./alert_badge.css";
 
-/** Counts the firing alerts in the top bar, and opens the Alerts page. */
+/** Renders the top bar's button that shows the number of firing alerts and opens the Alerts page. */
 export function renderAlertBadge(view: ViewState): unknown {
   const alerts = getActiveAlerts(view);
   const [mostSevere] = alerts;
-  // An alert could reveal the answer to an open classroom question.
+  // The badge is hidden while a class votes on a question, because an alert could reveal the answer.
   if (!mostSevere || overviewHooks.hidesExplanations(view)) return nothing;
   const tooltip = alerts
     .map(({ message, since }) => `${escapeInvisible(message)} Since ${formatPointInTime(since, view.now)}.`)

@@ -6,7 +6,7 @@ import type { Alerts, Delivery } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 
-/** Reports which instance sends the notifications, and whether they arrive. */
+/** Renders notes on which Zooscope instance sends the alert notifications, and on whether they are delivered. */
 export function renderDeliveryNotes(view: ViewState, alerts: Alerts): unknown[] {
   return [
     renderSender(alerts.sender),
@@ -16,6 +16,9 @@ export function renderDeliveryNotes(view: ViewState, alerts: Alerts): unknown[] 
   ];
 }
 
+/**
+ * Redundant instances elect one sender. No note is needed if this instance is the sender or if there is no election.
+ */
 function renderSender(sender: Alerts["sender"]): unknown {
   switch (sender) {
     case "another":
@@ -32,6 +35,7 @@ function renderSender(sender: Alerts["sender"]): unknown {
   }
 }
 
+/** Warns about redundant bridges that are down. A bridge is a process that monitors ZooKeeper and sends the alerts. */
 function renderUnreachableBridges(addresses: readonly string[]): unknown {
   if (!addresses.length) return nothing;
   return renderWarning(
@@ -40,6 +44,7 @@ function renderUnreachableBridges(addresses: readonly string[]): unknown {
   );
 }
 
+/** Renders the state of one notification channel. `delivery` is undefined if the channel is not configured. */
 function renderDelivery(channel: string, delivery: Delivery | undefined, now: number): unknown {
   if (!delivery) return nothing;
   const { state, queued, dropped, since, reason = "" } = delivery;

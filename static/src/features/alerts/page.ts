@@ -55,6 +55,8 @@ export class AlertsPage extends AppComponent {
   }
 
   private renderFiringAlert(alert: Alert): TemplateResult {
+    // An alert is `recovering` if its condition has cleared, but not yet for long enough to resolve it. It is `unknown`
+    // if its rule currently has no data.
     const severity = alert.recovering ? "info" : alert.severity;
     const status = alert.unknown ? "no current data" : alert.recovering && "recovering";
     return html`<li class="alerts-row" data-severity=${severity}>
@@ -98,6 +100,7 @@ export class AlertsPage extends AppComponent {
   }
 
   private renderResolvedAlerts({ resolved = {} }: Alerts): unknown {
+    // The keys are serial numbers.
     const newestFirst = Object.entries(resolved).sort(([a], [b]) => Number(b) - Number(a));
     if (!newestFirst.length) return nothing;
     const rows = newestFirst.map(

@@ -42,7 +42,7 @@ const PERIOD_FIELDS: RuleField[] = [
   },
 ];
 
-/** Adds, edits, tests or deletes one alert rule. The API replaces all rules at once, so the others are sent too. */
+/** Adds, edits, tests or deletes one alert rule. The API replaces all rules at once, so each save sends every rule. */
 @customElement("zs-rule-dialog")
 export class RuleDialog extends Dialog {
   readonly kind = "rules";
@@ -101,6 +101,7 @@ export class RuleDialog extends Dialog {
 
   /** Returns the rule to save, without empty settings and without settings that belong to other kinds of rules. */
   private buildRule(): RuleConfig {
+    // `to` lists the receivers to notify, and `text` is appended to their notifications.
     const { kind, severity = "warning", to, text } = this.draft;
     const rule: RuleConfig = { kind, severity };
     if (to?.length) rule.to = to;

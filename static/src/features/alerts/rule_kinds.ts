@@ -2,6 +2,10 @@ import type { AlertRules } from "../../api/endpoints";
 import type { AlertRule } from "../../live/protocol";
 
 export type RuleKind = AlertRule["kind"];
+/**
+ * `below` and `above` are thresholds, and `path` is the group that a "members" rule counts. An alert fires once its
+ * rule has been breached for `for` seconds, and resolves once the condition has been clear for `clear_for` seconds.
+ */
 export type RuleSetting = "path" | "below" | "above" | "for" | "clear_for";
 
 /** A rule as written in the configuration. The API validates it, but its schema declares only a plain object. */

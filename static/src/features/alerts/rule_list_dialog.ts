@@ -20,12 +20,13 @@ const NO_RECEIVERS_NOTE = html`<p class="rules-note">
   webhook, see <code>docs/operations/alerts.md</code>.
 </p>`;
 
-/** Lists the alert rules, and opens the editor for each. */
+/** Lists the alert rules, each with a button that opens the rule editor. */
 @customElement("zs-rule-list-dialog")
 export class RuleListDialog extends Dialog {
   readonly kind = "rules";
 
   @state() private ruleSet: AlertRules | null = null;
+  /** The live alert state, which includes a description of each rule. */
   private readonly alerts = new TopicController(this, () => "alerts" as const, { live: true });
 
   /** Loads the rules with GET, or resets them to the configured ones with DELETE. Both return the rules in effect. */
@@ -89,6 +90,7 @@ export class RuleListDialog extends Dialog {
     </p>`;
   }
 
+  /** Edits the named rule, or a new rule if `name` is null. The editor's callback reopens this list. */
   private openEditor(ruleSet: AlertRules, name: string | null): void {
     const { dialogs } = this.services;
     dialogs.open(new RuleDialog(ruleSet, name, () => dialogs.open(new RuleListDialog())));

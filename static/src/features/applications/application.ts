@@ -1,5 +1,7 @@
-// Names and states of applications. The protocol calls an application a `Group`. Its `layout` names the pattern of
-// znodes that was recognized, and its `kind` is empty if none was.
+// Names and states of the applications that use ZooKeeper, such as Kafka.
+//
+// The protocol calls an application a `Group`. Zooscope recognizes applications by the pattern of their znodes, and
+// `layout` is the name of that pattern. `kind` is a category such as "election", or "" if no pattern was recognized.
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import { nameOf } from "../../format/paths";
@@ -21,7 +23,7 @@ export function needsAttention(group: Group): boolean {
   return group.state === "attention" || group.state === "broken";
 }
 
-/** Returns whether the applications' states are current. Without a connection or a quorum, they are the last known. */
+/** Returns whether the applications' states are current. Without a connection or a quorum, they may be outdated. */
 export function areStatesCurrent({ connection }: ViewState): boolean {
   return ["LIVE", "READ-ONLY", "CATCHING UP", "DATA DIRECTORY"].includes(connection.state);
 }
@@ -31,14 +33,16 @@ export function getApplicationName(group: Group): string {
   return group.kind ? group.name || nameOf(group.path) || group.layout : group.path;
 }
 
+/** Names the group's layout. `certain` is false if the znodes would also fit another layout. */
 export function formatLayout(group: Group): string {
   if (!group.kind) return "unrecognized layout";
   return `${group.certain === false ? "possibly " : ""}${escapeInvisible(group.layout)}`;
 }
 
 /**
- * Returns a member's display name. It must match the name that the bridge uses in `Group.message`; see `Member` in
- * zkbridge/protocol/groups.py.
+ * Returns a member's display name: its label, or else a short sequential znode name, or else its session ID.
+ *
+ * The result must match the name that the backend uses in `Group.message`. See `Member` in zkbridge/protocol/groups.py.
  */
 export function getMemberName({ path, label, session }: Member): string {
   if (label) return label;

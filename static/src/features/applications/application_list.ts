@@ -1,3 +1,7 @@
+// The list of applications that Zooscope has detected from their znodes. The protocol calls an application a `Group`.
+//
+// A "layout" is a type of application, such as Kafka, identified by how it arranges its znodes. If many applications
+// share a layout, they collapse into one row that the user can expand.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";
@@ -30,6 +34,7 @@ const SHORT_LIST_LENGTH = 12;
 /** With more rows than this, each row is a single line. */
 const MAX_TALL_ROWS = 7;
 const MAX_RENDERED_ROWS = 300;
+/** How often to redraw the leader bars. Each shows who led an application during the last hours. */
 const LEADER_BAR_INTERVAL_MS = 10_000;
 /** Rows keep their positions for this long after an interaction, so that the user does not click the wrong one. */
 const ORDER_FREEZE_MS = 10_000;
@@ -54,7 +59,7 @@ export class ApplicationList extends AppComponent {
     return Object.values(this.view.groups?.groups ?? {});
   }
 
-  /** A data directory has no leader history, because it shows the applications only as of its last transaction. */
+  /** False when data files are viewed offline. Applications are then known only as of the last transaction. */
   private get hasLeaderHistory(): boolean {
     return !this.view.status?.data_directory;
   }
@@ -87,6 +92,7 @@ export class ApplicationList extends AppComponent {
   protected override willUpdate(): void {
     const rows = buildRows(this.groups, this.filter.value, this.expandedLayouts);
     const rowOptions = JSON.stringify([this.filter.value, this.expandedLayouts]);
+    // Keep the order while the user interacts with the list, unless they have changed the filter or toggled a layout.
     this.rows = this.isOrderFrozen && rowOptions === this.rowOptions ? keepRowOrder(rows, this.rows) : rows;
     this.rowOptions = rowOptions;
   }
@@ -125,6 +131,7 @@ export class ApplicationList extends AppComponent {
     const { groups, status, store } = this.view;
     const problem = store.problem("groups");
     const reason = problem?.message ?? "The tree has not been loaded yet.";
+    // `status.znodes` is the number of znodes, which is known once the tree has been loaded.
     const message =
       groups && status?.znodes
         ? "No known application was detected. The Sessions page lists ephemeral znodes by owner."
@@ -167,8 +174,10 @@ export class ApplicationList extends AppComponent {
     const { view } = this;
     const { path, members, missing = [] } = group;
     const leader = members.find((member) => member.path === group.leader);
+    // If members keep their names when they rejoin, Zooscope can tell which are missing, and shows "2 of 3".
     const expectedCount = group.stable_names ? ` of ${formatCount(members.length + missing.length)}` : "";
     const history = view.groups?.leader_history?.[path] ?? [];
+    // A group without a `kind` has an unrecognized layout, so its row invites the user to declare the application.
     return html`<a
       class="application-row"
       data-state=${getApplicationState(group)}
@@ -217,6 +226,7 @@ export class ApplicationList extends AppComponent {
 
   private getNotes(): string[] {
     const notes: string[] = [];
+    // Hidden rows exceed this component's limit. Omitted applications were never sent by the backend.
     const hiddenCount = this.rows.length - MAX_RENDERED_ROWS;
     const omittedCount = this.view.groups?.omitted_count;
     if (hiddenCount > 0) notes.push(`${formatCount(hiddenCount)} more are not shown. Use the filter to find them.`);

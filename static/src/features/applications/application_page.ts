@@ -13,7 +13,10 @@ import { renderStateIcon, renderStatusMessage } from "./application_status";
 import "./application_tables";
 import "./application_page.css";
 
-/** The page of the open application: its status, its tables, and its members and failovers. */
+/**
+ * The page of one application that uses ZooKeeper, such as Kafka. It shows the status, tables of application-specific
+ * data, the members and the failovers.
+ */
 @customElement("zs-application-page")
 export class ApplicationPage extends AppComponent {
   /** Focuses the heading. The link that opened this page is gone, so the focus would otherwise move to the top bar. */
@@ -23,11 +26,13 @@ export class ApplicationPage extends AppComponent {
 
   protected override render(): TemplateResult | typeof nothing {
     const { view } = this;
+    // The protocol calls an application a group. `view.group` is the path of the one that the user has opened.
     const group = view.groups?.groups[view.group];
     if (!group) return nothing;
     // Opening the empty path closes the application.
     const close = onPlainClick(() => view.dispatch({ type: "open-group", path: "" }));
     const tables = html`<zs-application-tables .group=${group}></zs-application-tables>`;
+    // The tables are not recorded, so a notice replaces them during playback.
     return html`<div class="application-page">
       <header>
         <a class="back-to-application" href=${clusterUrl("/")} @click=${close}>${icon("i-left")}Overview</a>

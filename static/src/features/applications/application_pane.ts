@@ -1,3 +1,7 @@
+// The details of an application, as shown in the inspector (the right column of the page).
+//
+// An application is represented by a `Group`: the znodes through which its members elect a leader, take a lock or
+// register. The group's `layout` names the way in which these znodes are arranged, such as "Curator LeaderLatch".
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { escapeInvisible, renderTruncatedName, renderZnodePath } from "../../format/names";
@@ -17,7 +21,7 @@ import "./application_pane.css";
 
 const MAX_LISTED_MEMBERS = 40;
 
-/** The inspector's content for an application: its state, leader, successor, members and failovers. */
+/** Shows an application's state, leader, successor, members and failovers. */
 @customElement("zs-application-pane")
 export class ApplicationPane extends AppComponent {
   @property() path = "";
@@ -37,6 +41,7 @@ export class ApplicationPane extends AppComponent {
         <p class="explanation">${explainAbsence(view.groups)}</p>`;
     }
     const history = view.groups?.leader_history?.[path] ?? [];
+    const isLayoutRecognized = Boolean(group.kind);
     const selectZnode = () => this.select({ kind: "znode", path });
     const heading = html`<h2 class="title">
         ${renderStateIcon(view, group)}${escapeInvisible(getApplicationName(group))} <span>${formatLayout(group)}</span>
@@ -50,16 +55,16 @@ export class ApplicationPane extends AppComponent {
         <dd><button class="znode-link" @click=${selectZnode}>${renderZnodePath(path)}</button></dd>
       </dl>
       ${this.renderMembers(group)} ${renderFailovers(history, view.now)}
-      ${group.kind ? this.renderDiagramButton(group) : renderDeclarationHelp(group)}
+      ${isLayoutRecognized ? this.renderDiagramButton(group) : renderDeclarationHelp(group)}
     </div>`;
   }
 
   private renderMembers(group: Group): TemplateResult {
-    // The members of a lock or an election (`line`) keep their order, because it shows who is next.
+    // `line` means that the members wait in line, as for a lock. Their order then shows who is next, so keep it.
     const entries = group.line ? getMemberEntries(group) : sortByImportance(getMemberEntries(group));
     const hiddenCount = entries.length - MAX_LISTED_MEMBERS;
-    const missingCount = group.missing?.length ? `, ${formatCount(group.missing.length)} missing` : "";
-    return html`<h3 class="pane-heading">${pluralize(group.members.length, "member")}${missingCount}</h3>
+    const missingSuffix = group.missing?.length ? `, ${formatCount(group.missing.length)} missing` : "";
+    return html`<h3 class="pane-heading">${pluralize(group.members.length, "member")}${missingSuffix}</h3>
       <ul class="application-members">
         ${entries.slice(0, MAX_LISTED_MEMBERS).map((entry) => html`<li>${this.renderMember(group, entry)}</li>`)}
       </ul>
@@ -71,7 +76,9 @@ export class ApplicationPane extends AppComponent {
     if (!member) return renderMissingMember(group, entry);
     const role = getMemberRole(group, member);
     const { note = "", session, path } = member;
+    // The role is omitted if the member's note already mentions it.
     const details = [note.includes(role) ? "" : role, note].filter(Boolean).join(", ");
+    // A member that has a session is selected as a "node", which is a client process.
     const selection: Selection = session ? { kind: "node", id: session } : { kind: "znode", path };
     return html`<button @click=${() => this.select(selection)}>
       ${renderMemberAvatar(group, entry)}
@@ -80,7 +87,8 @@ export class ApplicationPane extends AppComponent {
   }
 
   private renderDiagramButton(group: Group): unknown {
-    if (!group.members.length || this.view.status?.data_directory) return nothing;
+    const isReadFromFiles = Boolean(this.view.status?.data_directory);
+    if (!group.members.length || isReadFromFiles) return nothing;
     return html`<button
       class="btn-line"
       data-tooltip="Show its members, sessions, watches and servers (p)"
@@ -102,6 +110,7 @@ function explainAbsence(groups: Groups | null): string {
     : "This application no longer exists.";
 }
 
+/** Renders when the current term began. A term is a period in which the group had the same leader, or none. */
 function renderCurrentTerm(group: Group, term: Leadership | undefined, now: number): unknown {
   const isCurrent = term && term.until === undefined && (!term.leader || term.session === group.leader_session);
   if (!isCurrent) return nothing;
@@ -117,7 +126,7 @@ function renderSuccessor(group: Group): unknown {
     <dd>${renderTruncatedName(getMemberName(successor))}</dd>`;
 }
 
-/** Returns "" for an ordinary member. */
+/** Returns a member's role, or "" for an ordinary member. `group.role` is the application's own word for its leader. */
 function getMemberRole(group: Group, member: Member): string {
   if (member.path === group.leader) return group.role || "leader";
   if (member.path === group.next) return "next in line";

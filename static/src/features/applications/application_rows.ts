@@ -1,3 +1,7 @@
+// Builds the rows of the application list.
+//
+// Each application is a `Group` of znodes. Its `layout` names the way in which these znodes are arranged, such as
+// "Curator LeaderLatch". Many applications can have the same layout.
 import type { Group } from "../../live/protocol";
 import {
   type ApplicationState,
@@ -7,11 +11,12 @@ import {
   needsAttention,
 } from "./application";
 
-/** If more problem-free applications than this share a layout, they collapse into a single row. */
+/** If a layout has more than this many applications without problems, they collapse into a single row. */
 const MAX_ROWS_PER_LAYOUT = 12;
 
 const STATE_ORDER: readonly ApplicationState[] = ["broken", "attention", "unknown", "ok"];
 
+/** A row for one application, for the collapsed applications of a layout, or in place of a row that was removed. */
 export type ApplicationRow = { key: string; name: string } & (
   | { type: "application"; group: Group }
   | { type: "layout"; groups: readonly Group[]; isExpanded: boolean }
@@ -77,8 +82,8 @@ function compareApplications(a: Group, b: Group): number {
 }
 
 /**
- * Returns the sort key: applications by state, then locks without problems, which are short-lived, and finally
- * unrecognized layouts.
+ * Returns the sort key. Applications are ordered by state, the worst first. Locks without problems follow, because they
+ * are short-lived. Groups whose layout is not recognized, and which therefore have no `kind`, come last.
  */
 function getRank(group: Group): number {
   if (!group.kind) return 2 * STATE_ORDER.length;

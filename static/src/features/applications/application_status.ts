@@ -1,3 +1,4 @@
+// Renders the health of an application that uses ZooKeeper, such as Kafka. The protocol calls an application a group.
 import { html, nothing, type TemplateResult } from "lit";
 import { renderTruncatedSentence } from "../../format/names";
 import type { Group } from "../../live/protocol";
@@ -12,6 +13,7 @@ const STATE_ICONS: Record<ApplicationState, { symbolId: string; label: string }>
   unknown: { symbolId: "s-unknown", label: "Unknown" },
 };
 
+/** Renders the state as an icon. The state is shown as unknown while there is no connection or no quorum. */
 export function renderStateIcon(view: ViewState, group: Pick<Group, "state">): TemplateResult {
   const state = areStatesCurrent(view) ? getApplicationState(group) : "unknown";
   const { symbolId, label } = STATE_ICONS[state];
@@ -28,16 +30,17 @@ export function renderState(view: ViewState, group: Group): TemplateResult {
   </span>`;
 }
 
-/** Renders the problems of a degraded application, or the whole status message of any other. */
+/** Renders only the problems if the application is degraded, and the whole status message otherwise. */
 export function renderProblemsOrStatus(group: Group): TemplateResult {
   if (group.state !== "attention" || !group.problems?.length) return renderStatusMessage(group);
   return html`<b>${renderTruncatedSentence(group.problems.join(" "))}</b>`;
 }
 
-/** Renders the bridge's description of the application, with the leader and the problems in bold. */
+/** Renders the backend's description of the application, with the leader and the problems in bold. */
 export function renderStatusMessage(group: Group): TemplateResult {
   const problems = group.problems?.join(" ") ?? "";
   const description = renderTruncatedSentence(group.description ?? "");
+  // `subject` is the leader's name, which begins the sentence: "pg3" is followed by "is the primary."
   const summaryHtml = group.subject
     ? html`<b>${renderTruncatedSentence(group.subject)}</b> ${description}`
     : description;

@@ -19,18 +19,23 @@ const PAGE_ROWS = 50;
 const MAX_PAGE_NUMBER = 1_000_000;
 /** An empty table ID requests the application's default table. */
 const DEFAULT_TABLE_ID = "";
-/** How long a request waits for the bridge to update the table. After that, the response reports the progress. */
+/**
+ * How long a request waits for the backend to update the table. If that takes longer, the response has a `progress`.
+ */
 const WAIT_SECONDS = 1;
 const REFRESH_CHECK_INTERVAL_MS = 250;
 const REFRESH_INTERVAL_MS = 3_000;
 /** After an interaction, a refresh waits this long, so that rows do not move under the pointer. */
 const INTERACTION_PAUSE_MS = 2_000;
+/** Even during continuous interaction, the rows are refreshed once they are this old. */
 const MAX_REFRESH_DELAY_MS = 8_000;
 
 interface Query {
   table: string;
   filter: string;
+  /** Whether to list only the rows that have problems. */
   problems: boolean;
+  /** The ID of the column to sort by. A leading "-" reverses the order. */
   sort: string;
   offset: number;
 }
@@ -42,9 +47,13 @@ interface Result {
   loadedAt: number;
 }
 
-/** The tables of any application. The bridge filters, sorts and paginates them, so only the visible rows are loaded. */
+/**
+ * Shows the tables that describe an application's state, with a tab for each table. The backend filters, sorts and
+ * paginates the rows, so only the visible ones are loaded.
+ */
 @customElement("zs-application-tables")
 export class ApplicationTables extends AppComponent {
+  /** The application, which the protocol calls a group. */
   @property({ attribute: false }) group!: Group;
   private readonly table = new QueryParam<string>(this, "table", DEFAULT_TABLE_ID);
   private readonly filter = new QueryParam<string>(this, "filter", "");
@@ -55,6 +64,7 @@ export class ApplicationTables extends AppComponent {
   /** The last result, which stays on screen while another one loads, and after an error. */
   private result: Result | null = null;
   private problem: Problem | null = null;
+  /** When the last request was sent, and the application's status message at that time. */
   private lastRequest = { at: 0, groupMessage: "" };
   private lastInteractionAt = -Infinity;
   private readonly task = new Task(this, {
@@ -84,6 +94,7 @@ export class ApplicationTables extends AppComponent {
     if (this.task.status === TaskStatus.PENDING || document.hidden) return false;
     const ageMs = performance.now() - this.lastRequest.at;
     if (this.problem) return ageMs >= REFRESH_INTERVAL_MS;
+    // The backend is still building the table, so keep polling.
     if (this.result?.page.progress !== undefined) return true;
     if (performance.now() - this.lastInteractionAt < INTERACTION_PAUSE_MS) return ageMs >= MAX_REFRESH_DELAY_MS;
     // Refresh at once if the application's status has changed, so that the rows agree with it.
@@ -122,6 +133,7 @@ export class ApplicationTables extends AppComponent {
     this.changeQuery(this.table, id);
   }
 
+  /** Follows a link from a row to the related rows of another table. */
   private showDetails(id: string, filter: string): void {
     this.problems.value = "no";
     this.openTable(id, filter);

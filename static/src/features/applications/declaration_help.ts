@@ -2,9 +2,13 @@ import { html, type TemplateResult } from "lit";
 import { nameOf } from "../../format/paths";
 import type { Group } from "../../live/protocol";
 
+/** A shorter prefix is not distinctive enough to identify an application's znodes. */
 const MIN_PREFIX_LENGTH = 3;
 
-/** Explains how to make Zooscope recognize an unknown layout. */
+/**
+ * Explains how to make Zooscope recognize an unknown application. The user writes a declaration, which is a Python
+ * object that describes the application's layout (the way it names and arranges its znodes).
+ */
 export function renderDeclarationHelp(group: Group): TemplateResult {
   return html`<h3 class="pane-heading">Declare this application</h3>
     <p class="pane-note">
@@ -30,8 +34,8 @@ export function buildDeclaration(group: Group): string {
 }
 
 /**
- * Returns the prefix that all names share, without trailing digits, which could be part of a sequence number. It has
- * only characters that need no escaping in a regular expression.
+ * Returns the prefix that all names share, without trailing digits, which could be part of a sequence number. The
+ * prefix contains only characters that need no escaping in a regular expression.
  */
 function getCommonPrefix(names: readonly string[]): string {
   let prefix = /^[\w-]*/.exec(names[0] ?? "")![0];

@@ -11,7 +11,10 @@ interface LeaderChange {
   newTerm: Leadership;
 }
 
-/** Renders the list of an application's recent leader changes, with the duration of each. */
+/**
+ * Renders the list of an application's recent leader changes, with the duration of each. `history` lists its terms,
+ * oldest first. A term is a period with one leader, or a period without any, in which case `leader` is "".
+ */
 export function renderFailovers(history: readonly Leadership[], now: number): unknown {
   const [firstTerm] = history;
   if (!firstTerm) return nothing;
@@ -50,6 +53,7 @@ function renderFailover({ previousLeader, newTerm }: LeaderChange): TemplateResu
       ? html`<b>${renderTruncatedName(leader)}</b> again`
       : html`${renderTruncatedName(previousLeader, [leader])} to
           <b>${renderTruncatedName(leader, [previousLeader])}</b>`;
+  // `since_or_earlier` means that the term had already begun when Zooscope first saw it.
   const timing = newTerm.since_or_earlier
     ? "Not observed. It happened at or before this time"
     : formatFailoverTiming(newTerm.failover);
@@ -59,13 +63,22 @@ function renderFailover({ previousLeader, newTerm }: LeaderChange): TemplateResu
   </li>`;
 }
 
-/** Describes how long a failover took. `timing` is undefined if Zooscope did not observe the whole failover. */
+/**
+ * Describes how long a failover took. `timing` is undefined if Zooscope did not observe the whole failover.
+ *
+ * Detection is the time from the leader's failure until its znode is deleted. The election is the time from that
+ * deletion until a new leader takes over.
+ */
 export function formatFailoverTiming(timing: FailoverTiming | undefined): string {
   if (!timing) return "Duration unknown";
   const election = timing.election_ms >= 1 ? formatDuration(timing.election_ms) : "no gap observed";
   return `${formatDetection(timing)}. Election: ${election}`;
 }
 
+/**
+ * `reason` says whether the previous leader "released" its znode, its session "expired", or this is "unknown". If the
+ * detection time was not measured, the session timeout is its approximate upper bound.
+ */
 function formatDetection({ reason, detection_ms: detectionMs, session_timeout_ms: timeoutMs }: FailoverTiming): string {
   if (reason === "released") return "Handover without a session timeout";
   if (detectionMs !== undefined) return `Detection: ${formatDuration(detectionMs)}`;

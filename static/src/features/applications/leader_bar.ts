@@ -1,3 +1,5 @@
+// Draws a leader bar, a horizontal timeline of an application's leaders. A term is a period with one leader, or without
+// any if `leader` is "". The current term has no `until`.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, renderTruncatedName } from "../../format/names";
 import { formatTimeOfDay } from "../../format/times";
@@ -10,7 +12,7 @@ const HOUR_MS = 3_600_000;
 const MIN_LABELED_WIDTH_PERCENT = 40;
 const MAX_DESCRIBED_TERMS = 4;
 
-/** Returns the time range of all leader bars: the shortest of 1, 6 and 24 hours that covers every history. */
+/** Returns how many hours all leader bars show: 1 or 6 if that is enough to cover every history, and otherwise 24. */
 export function getLeaderBarHours(histories: Readonly<Record<string, readonly Leadership[]>>, now: number): number {
   const earliest = Math.min(now, ...Object.values(histories).map((terms) => terms[0]?.since ?? now));
   return [1, 6].find((hours) => now - earliest <= hours * HOUR_MS) ?? 24;

@@ -1,3 +1,4 @@
+// Draws each member of an application (a `Group`), such as a Kafka broker, as a small labeled circle.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import type { Group, Member } from "../../live/protocol";
@@ -16,7 +17,7 @@ export interface MemberEntry {
   member: Member | null;
 }
 
-/** Returns the current and missing members. They keep the group's order, but are sorted by name if any is missing. */
+/** Returns the current and missing members. The order is that of the group, or by name if any member is missing. */
 export function getMemberEntries(group: Group): MemberEntry[] {
   const { members, missing = [] } = group;
   const entries = [
@@ -24,7 +25,7 @@ export function getMemberEntries(group: Group): MemberEntry[] {
     ...missing.map(({ name }) => ({ name, isLeader: false, member: null })),
   ];
   if (missing.length) entries.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
-  // A group with an unrecognized layout has no `kind`, and its avatars have no labels.
+  // `kind` is "" if Zooscope does not recognize the application. The avatars then have no labels.
   const shortLabels = group.kind ? getShortLabels(entries.map(({ name }) => name)) : [];
   return entries.map((entry, index) => ({ ...entry, shortLabel: shortLabels[index] ?? "" }));
 }
@@ -44,6 +45,7 @@ export function renderMemberAvatar(group: Group, entry: MemberEntry): TemplateRe
 function getVariant(group: Group, { isLeader, member }: MemberEntry): string {
   if (isLeader) return "leader";
   if (!member) return "missing";
+  // A member without a session is a persistent znode.
   if (!member.session) return "persistent";
   return group.kind ? "member" : "unrecognized";
 }

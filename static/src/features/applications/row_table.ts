@@ -1,3 +1,6 @@
+// A sortable table of an application's data, such as Kafka's topics or partitions.
+//
+// Each row corresponds to a znode. The columns marked as `key` together identify a row, such as topic and partition.
 import { html, nothing, type TemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import type { ApplicationTable, TableColumn, TableRow } from "../../api/endpoints";
@@ -14,6 +17,7 @@ export const STATUS_COLUMN: TableColumn = { id: "status", title: "Status" };
 
 interface RowTableOptions {
   view: ViewState;
+  /** One page of rows. `page.table` is the ID of the displayed table, and `page.tables` lists all tables. */
   page: ApplicationTable;
   /** The ID of the column to sort by. The prefix "-" means descending. */
   sort: string;
@@ -21,7 +25,7 @@ interface RowTableOptions {
   onShowDetails: (table: string, filter: string) => void;
 }
 
-/** Renders one page of a table from the columns that its application declares. CSS turns narrow rows into cards. */
+/** Renders one page of a table. When the table is narrow, CSS turns the rows into cards. */
 export function renderRowTable(options: RowTableOptions): TemplateResult {
   const { table, tables, columns, rows } = options.page;
   return html`<table class="row-table" aria-label=${tables.find(({ id }) => id === table)?.title ?? table}>
@@ -55,6 +59,7 @@ function renderHeader(column: TableColumn, { sort, onSort }: RowTableOptions): T
 /** Renders one row. Only the links in the first row are tab stops, and the arrow keys move to the other rows. */
 function renderRow(row: TableRow, isTabStop: boolean, options: RowTableOptions): TemplateResult {
   const { view, page } = options;
+  // The most specific key, such as the partition rather than the topic, names the row and links to its znode.
   const nameColumn = page.columns.findLast(({ id, key }) => key && id in row.cells) ?? page.columns[0];
   const renderCell = (column: TableColumn) => {
     const value = row.cells[column.id];
@@ -63,6 +68,7 @@ function renderRow(row: TableRow, isTabStop: boolean, options: RowTableOptions):
     if (column === nameColumn) {
       return html`<th scope="row" data-label=${column.title}>${renderZnodeLink(view, row.path, text, tabIndex)}</th>`;
     }
+    // A column that has the same ID as another table counts rows of that table.
     const isLinked = Boolean(value) && page.tables.some(({ id }) => id === column.id && id !== page.table);
     const content = isLinked ? renderDetailsLink(row, column, text, tabIndex, options) : text;
     return html`<td data-label=${column.title} data-numeric=${isMeasurement(column)} data-empty=${value === undefined}>

@@ -2,15 +2,19 @@ import { type ApiClient, fetchInviteUrl, type Outcome } from "../../api/client";
 import type { Participation } from "../../live/view";
 
 /**
- * The name of the current user's phone, and the user's answer. They are loaded from the REST API, because the
- * `classroom` topic is the same for all viewers and cannot say which phone is this user's.
+ * The current user's part in the classroom, where students join an election from their phones and answer questions.
  *
- * The fields are described in `Participation`. Each is "" until it has a value.
+ * The classroom state that the server broadcasts is the same for all users and cannot say which phone is this user's.
+ * These fields are therefore loaded from the REST API. Each is "" until it has a value.
  */
 export class ClassParticipation implements Participation {
+  /** The nickname of the user's phone. */
   phone = "";
+  /** The ID of the last question that the user answered. */
   question = "";
+  /** The letter of the chosen option. */
   answer = "";
+  /** The URL with which students join. It is loaded only for the lecturer. */
   address = "";
 
   constructor(
@@ -28,7 +32,9 @@ export class ClassParticipation implements Participation {
     this.onChange();
   }
 
-  /** Shows the answer optimistically. A failed request reverts it, unless the user has chosen another one since. */
+  /**
+   * Submits an answer and shows it at once. If the request fails, the answer is reverted unless it has changed since.
+   */
   async submitAnswer(question: string, option: string): Promise<Outcome> {
     const { question: previousQuestion, answer: previousAnswer } = this;
     this.setAnswer(question, option);

@@ -1,11 +1,14 @@
-// Describes the latest event in the class's leader election, in which each student's phone is a candidate.
+// Describes the latest event in the classroom's leader election, in which each student's phone is a candidate.
+//
+// A phone's state is "in" (a connected candidate), "unresponsive" or "gone", and `since` is when that state began. A
+// departure is the deletion of a phone's znode. A sentence is a list of parts: plain text, names and step numbers.
 
 import { formatCount, formatOrdinal, pluralize } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 import type { Classroom, Departure, Diagram, Part, Phone, Summary } from "../../live/protocol";
 import { getQueue, hasRecentlyDeparted } from "./queue";
 
-/** If at least this many phones are unresponsive, the summary counts them instead of naming the latest. */
+/** If at least this many phones are unresponsive, the summary gives their number instead of a name. */
 const MIN_COUNT_TO_AGGREGATE = 4;
 /** Departures within this time are described as simultaneous. */
 const SIMULTANEOUS_MS = 100;
@@ -31,7 +34,7 @@ export interface ClassEvent {
 }
 
 /**
- * Describes the latest change in the class's leader election. `classroom.last` is the most recent departure, and
+ * Describes the latest change in the election. `classroom.last` is the most recent departure, and
  * `classroom.wave` is set if many phones departed in a short time.
  */
 export function describeLatestEvent(classroom: Classroom, now: number): ClassEvent {
@@ -42,6 +45,7 @@ export function describeLatestEvent(classroom: Classroom, now: number): ClassEve
   }
   const queue = getQueue(classroom);
   const departedAt = departure?.at ?? 0;
+  // The phones that became unresponsive after the last departure, the most recent first.
   const unresponsive = queue
     .filter((name) => phones[name]!.state === "unresponsive" && phones[name]!.since > departedAt)
     .sort((a, b) => phones[b]!.since - phones[a]!.since);
@@ -68,14 +72,17 @@ export function getClassSummary(classroom: Classroom, diagram: Diagram, now: num
   const linkedParts = parts.map((part) =>
     part.kind === "node" ? { ...part, ref: findNode(part.text)?.id ?? "" } : part,
   );
+  // A mark tells the diagram where to draw a step: the number `n` goes on the node whose ID is `ref`.
   const marks = [...steps].flatMap(([name, step]) => {
     const node = findNode(name);
     return node ? [{ n: step, at, on: "node" as const, ref: node.id, path: node.znode ?? "" }] : [];
   });
+  // An entry is `open` while more events are expected.
   const entry = { id: "class", at, parts: linkedParts, marks, open: isOngoing, ...(!isOngoing && { end: at }) };
   return { entries: { class: entry }, order: ["class"] };
 }
 
+/** Describes the current candidates when there is no event to report. */
 function describeQueue({ phones = {}, leader, admission, last }: Classroom, queue: readonly string[]): Part[] {
   if (!queue.length && admission === "closed")
     return last ? text`The class is over. All sessions were closed.` : text`The class is closed.`;
@@ -84,6 +91,7 @@ function describeQueue({ phones = {}, leader, admission, last }: Classroom, queu
     ? text`${namePart(leader)} leads, because its znode has the lowest sequence number.`
     : text`${pluralize(queue.length, "phone")} in line.`;
   const watcherCount = queue.filter((name) => phones[name]!.watches).length;
+  // Mention the watches only if there are several, and every phone except the first has one.
   if (watcherCount < 2 || watcherCount !== queue.length - 1) return firstSentence;
   return text`${firstSentence} Each of the other ${formatCount(watcherCount)} phones watches its predecessor.`;
 }
@@ -105,6 +113,7 @@ function describeUnresponsive(classroom: Classroom, names: readonly string[], qu
 }
 
 function describeDeparture(classroom: Classroom, departure: Departure, now: number): ClassEvent {
+  // `silent_since` is set only if the session expired. `notified` lists the phones whose watches fired.
   const { name, at, silent_since: silentSince, notified: [notifiedName] = [] } = departure;
   // The step numbers disappear together with the departed phone, shortly after the departure.
   const steps = new Map<string, number>();
@@ -132,6 +141,7 @@ function describeNotification(classroom: Classroom, departure: Departure, name: 
     name === classroom.leader
       ? text`${namePart(name)} was notified and took over${stepPart(step)}.`
       : text`${namePart(name)} was notified${stepPart(step)}${newWatch}.`;
+  // The remaining candidates, apart from the one that was notified.
   const otherCount = (departure.remaining_count ?? 0) - 1;
   if (otherCount < 1) return sentence;
   return text`${sentence} The other ${otherCount > 1 ? `${formatCount(otherCount)} were` : "one was"} not notified.`;

@@ -1,4 +1,6 @@
-// The phone page imports its modules directly, because this index would add the whole dashboard to its bundle.
+// The classroom feature, in which students join a leader election from their phones and answer quiz questions.
+//
+// The phone page must not import this index, which would add the whole dashboard to the phone page's bundle.
 import "./overview_extension";
 
 export { ClassParticipation } from "./class_participation";

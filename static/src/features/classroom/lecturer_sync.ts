@@ -17,13 +17,14 @@ export class LecturerSync {
   isFollowing = false;
   /** The lecturer's URL, or "" if there is no presentation. */
   url = "";
+  /** The URL that this browser displays. */
   private localUrl = "";
   private publishedUrl = "";
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(private readonly options: LecturerSyncOptions) {}
 
-  /** Handles a new value of the `classroom` topic. Pass the live value, even during time travel. */
+  /** Handles an update of the classroom's state. Pass the live state, even while the page shows an earlier time. */
   update(classroom: Classroom | null): void {
     const url = classroom?.follow_url ?? "";
     if (url === this.url) return;
@@ -43,8 +44,9 @@ export class LecturerSync {
     this.isLeading = isLeading;
     this.isFollowing = false;
     clearTimeout(this.debounceTimer);
-    // `publish` skips a URL that equals `publishedUrl`, which is out of date if another lecturer has published since.
-    // Reset it, so that the start or end of this presentation is sent.
+    // `publish` skips a URL that equals `publishedUrl`, but another lecturer may have published a different one since.
+    // When starting, compare with the URL that the class currently has. When stopping, compare with the local URL,
+    // which ensures that "" is sent.
     this.publishedUrl = isLeading ? this.url : this.localUrl;
     this.publish(isLeading ? this.localUrl : "");
   }

@@ -7,8 +7,12 @@ const PREDECESSOR_X = 64;
 const OWN_X = 174;
 const SUCCESSOR_X = 284;
 
-/** Draws a phone between its predecessor and its successor, with an arrow for each watch. */
+/**
+ * Draws a student's place in the classroom's leader election, between the predecessor and the successor, with an arrow
+ * for each watch. Each student takes part from a phone, so `classroom.phones` lists the participants.
+ */
 export function renderNeighborDiagram(classroom: Classroom, position: QueuePosition): TemplateResult {
+  // `index` starts at 0. `predecessor` and `successor` are nicknames, which are empty at the ends of the queue.
   const { index, predecessor, successor } = position;
   const ownWatch = svg`${renderArrow(OWN_X, PREDECESSOR_X)}<text class="watch" x="126" y="24">you watch</text>`;
   return html`<svg class="phone-neighbors" viewBox="0 0 350 150" aria-hidden="true">

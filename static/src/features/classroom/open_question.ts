@@ -1,7 +1,9 @@
+// In the classroom, students vote on questions that ask them to predict what the cluster will do. A question is "open"
+// during the vote. This module hides the information that would give away the answer.
 import type { Node, Question, Quorum } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 
-/** Returns the question on which the class is voting right now, even during time travel. */
+/** Returns the question on which the students are voting right now, even if the page is replaying an earlier time. */
 export function getOpenQuestion(view: ViewState): Question | null {
   const classroom = view.playback ? view.store.live.value("classroom") : view.classroom;
   return classroom?.question?.open ? classroom.question : null;
@@ -16,10 +18,13 @@ export function hideAnswers<View extends ViewState>(view: View): View {
   return {
     ...view,
     summary: null,
+    // `next` is the candidate that would become the next leader.
     diagram: diagram && { ...diagram, next: "", nodes: mapValues(diagram.nodes, withoutPosition) },
     ensemble: ensemble && {
       ...ensemble,
+      // Pretending that the membership is unknown hides the size of the majority.
       quorum: { ...ensemble.quorum, membership_known: false, message: describeQuorumWithoutSize(ensemble.quorum) },
+      // `quorum_critical` would reveal which servers the quorum depends on.
       servers: mapValues(ensemble.servers, (server) => ({ ...server, quorum_critical: false })),
     },
   };
@@ -31,6 +36,7 @@ function withoutPosition(node: Node): Node {
   return copy;
 }
 
+/** Describes the quorum without saying how many servers it needs. The text continues a sentence about the ensemble. */
 function describeQuorumWithoutSize({ has_quorum, uncertain, up, required }: Quorum): string {
   if (has_quorum) return "holds";
   if (uncertain) return `has ${up || "none"} confirmed`;

@@ -1,3 +1,5 @@
+// Adapts the overview page to the classroom, in which students join a leader election from their phones, and to
+// scenarios, which are scripted experiments in the demo lab.
 import { extendOverview } from "../overview";
 import { getClassSummary } from "./class_summary";
 import { isQuestionOpen } from "./open_question";
@@ -7,9 +9,12 @@ import { getRecentRun, isScenarioActive } from "./scenario_run";
 const CLASS_GROUP_PATH = "/class";
 
 extendOverview({
+  // Explanations could reveal the answer while the class votes on a question.
   hidesExplanations: isQuestionOpen,
   hidesAddButton: isScenarioActive,
+  // Scenarios about fencing write to a simulated storage service, which the diagram then shows.
   getStorageWrites: (view) => getRecentRun(view)?.writes ?? [],
+  // While a class is in progress (`admission` is set), the phones' election gets its own summary of events.
   getGroupSummary: ({ diagram, classroom, now }) =>
     diagram?.group === CLASS_GROUP_PATH && classroom?.admission ? getClassSummary(classroom, diagram, now) : null,
 });

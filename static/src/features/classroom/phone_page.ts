@@ -1,5 +1,9 @@
 // The page on a student's phone.
 //
+// Each phone takes part in a leader election with its own session and sequential znode, and watches its predecessor.
+// A phone's state is "in" normally, "unresponsive" once its heartbeats have stopped, and "gone" once its znode has been
+// deleted. `phone.fired_at` is when its watch last fired, and `classroom.last` is the latest departure of any phone.
+//
 // Hundreds of students load this page at once, so it avoids the dashboard's components, icons and fonts.
 
 import { html, nothing, type TemplateResult } from "lit";
@@ -17,7 +21,7 @@ import "./phone_page.css";
 const RECENT_EVENT_MS = 20_000;
 
 export interface PhoneView {
-  /** Null until the topic has a value. */
+  /** Null until the first data has arrived. */
   classroom: Classroom | null;
   /** The phone's name, or "" before the first join. */
   name: string;
@@ -26,11 +30,11 @@ export interface PhoneView {
   /** Why the last action failed. */
   problem: Problem | null;
   isBusy: boolean;
-  /** Whether the phone should have a session. See `PhoneSession.wantsSession`. */
+  /** Whether the phone should have a session. It is false after the student has deliberately left the election. */
   wantsSession: boolean;
   /** The ID of the option chosen for the current question, or "" if none was chosen. */
   answer: string;
-  /** The time on the bridge's clock. */
+  /** The current time on the backend's clock. */
   now: number;
   onAction: (action: PhoneAction) => void;
   onAnswer: (optionId: string) => void;
@@ -44,6 +48,7 @@ export interface PhoneView {
 export function renderPhonePage(view: PhoneView): TemplateResult {
   const { classroom, name, offlineReason, problem } = view;
   const position = classroom && getQueuePosition(classroom, name);
+  // The index is negative if the phone is no longer in the election.
   const showsPosition = position !== null && position.index >= 0 && !offlineReason && !classroom?.question?.open;
   const showsLeader = showsPosition && position.isLeader && !classroom?.unreachable;
   const identity = name ? `you are ${name}` : "";
@@ -81,7 +86,7 @@ function renderContent(view: PhoneView, position: QueuePosition | null): unknown
   const role = position.isLeader
     ? renderLeader(view, classroom, position.phone)
     : renderQueued(view, classroom, position);
-  // The hints do not mention other phones, because the class may be asked who leads next, and when.
+  // The hints do not say how other phones are affected, because the lecturer may ask the class to predict that.
   return html`${role}${result}
     <div class="phone-actions">
       ${renderButton(view, "leave", "Leave", "Close the session and delete your znode")}
@@ -111,6 +116,7 @@ function renderQueued(view: PhoneView, classroom: Classroom, position: QueuePosi
     ${renderNeighborDiagram(classroom, position)}`;
 }
 
+/** Describes what has just happened to a waiting phone: it moved up, its watch fired, or it got a new session. */
 function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone: Phone): unknown {
   const isRecent = (at: number | undefined) => at !== undefined && now - at < RECENT_EVENT_MS;
   const { last: departure } = classroom;
@@ -123,6 +129,7 @@ function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone
   if (isRecent(phone.fired_at))
     return html`<b>Your watch fired.</b> ${describeWatchTrigger(classroom, phone)} You looked up your new predecessor.`;
   if (!isRecent(phone.since)) return nothing;
+  // For a phone that has rejoined, `reason` says why its previous znode was deleted.
   if (phone.reason === "asleep")
     return html`Your phone stopped responding, so its session expired. You have <b>a new session</b>, and a new znode at
       the end of the line.`;
@@ -189,6 +196,7 @@ function renderDeparted(view: PhoneView, classroom: Classroom, phone: Phone): un
       return [renderMessage("The class is over", "All sessions were closed."), canRejoin ? rejoin : nothing];
     }
     default:
+      // The phone lost its session unintentionally ("asleep" or "lost"), so it rejoins automatically.
       return renderMessage("You are back", "Your old session has expired. Your phone is opening a new one.");
   }
 }

@@ -1,3 +1,4 @@
+// Shows the lecturer's multiple-choice question, and later its result, on a student's phone.
 import { html, nothing, type TemplateResult } from "lit";
 import { formatCount } from "../../format/numbers";
 import type { Question } from "../../live/protocol";

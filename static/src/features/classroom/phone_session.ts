@@ -3,7 +3,7 @@ import type { PhoneResponse, VoteRequest } from "../../api/endpoints";
 import type { ApiPath } from "../../api/types";
 import type { Classroom, Problem } from "../../live/protocol";
 
-/** After a restart of the class, phones rejoin at random times within this window to avoid a thundering herd. */
+/** After the classroom restarts, phones rejoin at random times within this window to avoid a thundering herd. */
 const REJOIN_WINDOW_MS = 2_000;
 
 export type PhoneAction = "join" | "leave" | "crash";
@@ -15,16 +15,21 @@ export interface PhoneSessionOptions {
   schedule(callback: () => void, delayMs: number): void;
 }
 
-/** A phone's membership in the class. It joins automatically, and rejoins if the class restarts. */
+/**
+ * A student's participation in the classroom's leader election, in which the backend holds a ZooKeeper session for each
+ * phone. The phone joins automatically, and rejoins if the classroom restarts.
+ */
 export class PhoneSession {
-  /** The name that the class has assigned, or "" before the first join. */
+  /** The nickname that the backend has assigned to this phone, or "" before the first join. */
   name = "";
   /** Why the last request failed. */
   problem: Problem | null = null;
   isBusy = false;
   /** Whether the phone should have a ZooKeeper session. It is false after leaving or crashing on purpose. */
   wantsSession = false;
+  /** The IDs of the last quiz question that this phone answered and of the chosen option. */
   private vote = { question: "", option: "" };
+  /** When this phone's watch last fired. It is kept so that each firing is reported only once. */
   private lastFiredAt: number | undefined;
   private isJoinThrottled = false;
 
@@ -51,7 +56,9 @@ export class PhoneSession {
     return questionId === this.vote.question ? this.vote.option : "";
   }
 
-  /** Shows the answer optimistically. A failed request clears it, unless the user has chosen another one since. */
+  /**
+   * Submits an answer and shows it at once. If the request fails, the answer is cleared unless it has changed since.
+   */
   async submitAnswer(question: string, option: string): Promise<void> {
     this.vote = { question, option };
     this.options.onChange();
@@ -61,9 +68,10 @@ export class PhoneSession {
     this.options.onChange();
   }
 
-  /** Handles a new value of the `classroom` topic: joins the class if necessary, and reports a fired watch. */
+  /** Handles an update of the classroom's state: joins the election if necessary, and reports a fired watch. */
   update(classroom: Classroom): void {
-    // The class is reachable again, so this error is out of date.
+    // "no-lab" means that the classroom was unavailable. `admission` is set while it runs, so that error is out of
+    // date.
     if (classroom.admission && this.problem?.code === "no-lab") this.problem = null;
     const phone = classroom.phones?.[this.name];
     if (!phone) {
@@ -76,7 +84,8 @@ export class PhoneSession {
       this.lastFiredAt = phone.fired_at;
       this.options.onWatchFired();
     }
-    // A phone that lost its session unintentionally should get a new one.
+    // A phone is "gone" once its znode has been deleted. It should get a new session if that was unintentional: its
+    // page stopped responding ("asleep"), or its session ended unexpectedly ("lost").
     this.wantsSession = phone.state !== "gone" || phone.reason === "asleep" || phone.reason === "lost";
   }
 
@@ -84,7 +93,7 @@ export class PhoneSession {
     this.isJoinThrottled = true;
     const endThrottling = () => this.options.schedule(() => (this.isJoinThrottled = false), REJOIN_WINDOW_MS);
     const join = () => void this.run("join").finally(endThrottling);
-    // If this phone had joined before, the class has restarted and all other phones are rejoining too.
+    // If this phone has joined before, the classroom has restarted and all other phones are rejoining too.
     if (this.name) this.options.schedule(join, Math.random() * REJOIN_WINDOW_MS);
     else join();
   }

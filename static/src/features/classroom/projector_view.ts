@@ -21,7 +21,10 @@ import { renderQueueDiagram } from "./queue_diagram";
 import { describeRun, getRecentRun } from "./scenario_run";
 import { renderFeaturedTables } from "./scenario_table";
 
-/** The classroom page, designed to be legible from the back of a lecture hall. */
+/**
+ * The classroom page, designed to be legible from the back of a lecture hall. Students scan its QR code to join a
+ * leader election with their phones. The page draws that election, and shows the lecturer's questions.
+ */
 @customElement("zs-projector-view")
 export class ProjectorView extends AppComponent {
   constructor() {
@@ -47,13 +50,15 @@ export function renderClassroom(view: ViewState): TemplateResult {
   const isVoting = classroom.question?.open === true;
   const event = describeLatestEvent(classroom, now);
   const run = getRecentRun(view);
+  // A scripted scenario can show tables of results. They replace the diagram, and the scenario supplies the summary.
   const tables = renderFeaturedTables(view);
   const summary = run && tables ? escapeInvisible(describeRun(run)) : event.parts.map(renderPart);
+  // `event.steps` numbers the phones that the summary mentions. The numbers are hidden during a vote, like the summary.
   const mainContent = tables ?? renderDiagram(view, classroom, isVoting ? new Map() : event.steps);
   // The QR code fills the main area until there is something else to show.
   const qrCode = renderQrCode(view, classroom);
 
-  // The summary could reveal the answer to an open question.
+  // The summary is hidden during a vote, because it could reveal the answer.
   return html`<div class="projector" data-voting=${isVoting} data-unreachable=${classroom.unreachable === true}>
     <h1 class="visually-hidden">Classroom</h1>
     <p class="projector-summary" role="status">${isVoting ? nothing : summary}</p>
@@ -77,6 +82,7 @@ function renderDiagram(
   const phones = Object.values(classroom.phones ?? {});
   const hasVisiblePhones = phones.some((phone) => phone.state !== "gone" || hasRecentlyDeparted(phone, view.now));
   if (!hasVisiblePhones || hasClassEnded(classroom)) return null;
+  // `unreachable` means that no phone can reach ZooKeeper, so none of them is drawn as the leader.
   return renderQueueDiagram(classroom.unreachable ? { ...classroom, leader: "" } : classroom, view.now, {
     isNarrow: matchMedia(BREAKPOINTS["up-to-phone"]).matches,
     ownName: view.participation.phone,
@@ -98,6 +104,7 @@ function renderSidebar(view: ViewState, classroom: Classroom, qrCode: unknown): 
     </aside>`;
 
   const isOpen = classroom.admission === "open";
+  // `participation.phone` is the name under which this device has joined, or "" if it has not.
   const canJoin = isOpen && !isLecturer && !view.playback && !view.participation.phone;
   const phoneCount = pluralize(getQueue(classroom).length, "phone");
   return html`<aside class="projector-sidebar" aria-label="Join the class">

@@ -1,3 +1,7 @@
+// A multiple-choice question on which a class votes.
+//
+// Its `source` is either the lecturer or a scenario, which is a scripted experiment in the demo lab. The question is
+// `open` while students can vote. Once the answer has been revealed, `correct` is the ID of the correct option.
 import { html, nothing, type TemplateResult } from "lit";
 import { formatCount } from "../../format/numbers";
 import type { Question } from "../../live/protocol";
@@ -17,6 +21,7 @@ type QuestionAccess = "moderate" | "vote" | "read";
  * A compact panel shares the page with other content, and lists the options only while the user can choose one.
  */
 export function renderQuestionPanel(view: ViewState, { isCompact = false } = {}): TemplateResult | typeof nothing {
+  // Even while the page shows an earlier time, a question that is open right now takes precedence over a recorded one.
   const question = getOpenQuestion(view) ?? view.classroom?.question;
   if (!question) return nothing;
   const access = getAccess(view);
@@ -54,7 +59,7 @@ export function renderQuestionPanel(view: ViewState, { isCompact = false } = {})
 function getAccess(view: ViewState): QuestionAccess {
   if (!view.playback) return view.permissions.has("scenario.run") ? "moderate" : "vote";
   if (!getOpenQuestion(view)) return "read";
-  // `view.permissions` is empty during time travel, so use the role instead.
+  // `view.permissions` is empty while the page shows an earlier time (`playback`), so use the role instead.
   return view.role === "viewer" ? "vote" : "moderate";
 }
 
@@ -113,6 +118,7 @@ function renderLecturerControls(view: ViewState, question: Question): TemplateRe
     >
       ${content}
     </button>`;
+  // The action "skip" dismisses the question, whether or not it was answered.
   const dismissButton =
     correct && source === "scenario"
       ? renderButton("skip", "question-primary", html`${icon("i-play")}Continue`, "Continue the scenario")

@@ -1,4 +1,8 @@
-// The election queue: the phones of a class in the order of their sequential znodes.
+// In the classroom, each student's phone is a candidate in a leader election. The queue lists the phones in the order
+// of their sequential znodes.
+//
+// A phone's `number` is the sequence number of its znode. Its `state` is "in" while its session is healthy,
+// "unresponsive" while the session is about to expire, and "gone" once its znode has been deleted.
 import type { Classroom, Phone } from "../../live/protocol";
 
 /** How long a phone stays in the diagram after its session has ended. */
@@ -40,6 +44,7 @@ export function getQueuePosition(classroom: Classroom, name: string): QueuePosit
   };
 }
 
+/** Whether the lecturer has ended the class, which closes it to new phones and dismisses all existing ones. */
 export function hasClassEnded(classroom: Classroom): boolean {
   return classroom.admission === "closed" && classroom.last?.reason === "dismissed" && !getQueue(classroom).length;
 }

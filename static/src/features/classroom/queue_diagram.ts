@@ -1,5 +1,8 @@
-// Draws the class's election queue for the projector. The first few phones are "featured": each has a slot in
-// the top row, with its name and watch. The others are dots below. Lengths are in SVG units.
+// Draws the classroom's leader election for the projector. Each student takes part from a phone, and the phones form a
+// queue in the order of their sequence numbers. A phone is "gone", or has departed, once its znode has been deleted.
+//
+// The first few phones are "featured": each has a slot in the top row, with its name and its watch. The others are dots
+// below that row. Lengths are in SVG units.
 import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from "lit";
 import { classMap } from "lit/directives/class-map.js";
 import { guard } from "lit/directives/guard.js";
@@ -10,10 +13,11 @@ import { styles } from "../../ui/icons";
 import { formatPhoneZnode, getQueue } from "./queue";
 import { fitDotGrid, splitQueue } from "./queue_layout";
 
+// The grid of dots is shorter while a quiz question shares the screen.
 const WIDE_LAYOUT = { maxWidth: 1130, featuredSlots: 8, gridHeight: 300, gridHeightWithQuestion: 190 };
 const NARROW_LAYOUT = { maxWidth: 580, featuredSlots: 4, gridHeight: 420, gridHeightWithQuestion: 200 };
 
-/** A short queue is scaled up, but only until this many slots fill the width. */
+/** The diagram is at least this many slots wide, so that a short queue is not magnified too much. */
 const MIN_SLOTS = 4;
 const SLOT_SPACING = 145;
 const FIRST_SLOT_X = 60;
@@ -27,7 +31,7 @@ interface QueueDiagramOptions {
   isNarrow: boolean;
   /** The name of the viewer's own phone, or "" if the viewer has not joined. */
   ownName: string;
-  /** Maps the name of a phone to its step number in the class summary. */
+  /** The caption of the diagram describes recent events in numbered steps. This maps a phone's name to its number. */
   steps: ReadonlyMap<string, number>;
 }
 
@@ -60,6 +64,7 @@ export function renderQueueDiagram(classroom: Classroom, now: number, options: Q
   const featured = names.featured.map(toEntry);
   const others = names.others.map(toEntry);
 
+  // The margin to the right of the last slot equals the margin to the left of the first.
   const featuredWidth = getSlotX(Math.max(MIN_SLOTS, featured.length) - 1) + FIRST_SLOT_X;
   const width = others.length ? layout.maxWidth : Math.min(layout.maxWidth, featuredWidth);
   const grid = fitDotGrid(others.length, width, question ? layout.gridHeightWithQuestion : layout.gridHeight);
@@ -104,6 +109,7 @@ function renderFeatured(entry: DiagramEntry, slot: number): SVGTemplateResult {
   const classes = classMap({
     "is-gone": hasDeparted,
     "is-unresponsive": phone.state === "unresponsive",
+    // The state "in" means that the phone has a znode and a live session.
     "is-leader": isLeader && phone.state === "in",
     "is-own": isOwn,
   });
@@ -135,6 +141,8 @@ function renderStepMarker(step: number, transform: string): SVGTemplateResult {
 
 /** Draws a phone's current watch, and the watch that fired when its predecessor departed. */
 function renderWatches(featured: readonly DiagramEntry[], slot: number): SVGTemplateResult[] {
+  // `watches` names the watched phone, and `firedBy` the one whose departure last fired the watch. A slot of -1 means
+  // that there is no arc to draw.
   const { watches, fired_by: firedBy, state } = featured[slot]!.phone;
   const firedSlot = featured.findIndex(({ name, phone }) => name === firedBy && phone.state === "gone");
   const watchedSlot = state === "gone" ? -1 : featured.findIndex(({ name }) => name === watches);
@@ -144,6 +152,9 @@ function renderWatches(featured: readonly DiagramEntry[], slot: number): SVGTemp
   return arcs;
 }
 
+/**
+ * Draws an arc between the tops of two circles. With `avoidsCrown`, the arc ends to the right of the leader's crown.
+ */
 function renderArc(fromSlot: number, toSlot: number, { hasFired = false, avoidsCrown = false }): SVGTemplateResult {
   const startX = getSlotX(fromSlot) - 12;
   const startY = CIRCLE_Y - 44;

@@ -1,3 +1,4 @@
+// Lays out the classroom's queue: the students' phones, in the order of their znodes in a leader election.
 import type { Classroom } from "../../live/protocol";
 import { getQueue, hasRecentlyDeparted } from "./queue";
 
@@ -6,7 +7,8 @@ const MAX_DOT_SPACING = 56;
 const MIN_DOT_SPACING = 14;
 
 /**
- * Splits the phones into the front of the queue, which is drawn in detail, and the others, which become dots.
+ * Splits the phones into the `featured` ones at the front of the queue, which are drawn in detail, and the `others`,
+ * which become dots. At most `featuredSlots` phones are featured.
  *
  * Both lists are in znode order and include phones that have recently departed.
  */
@@ -19,7 +21,8 @@ export function splitQueue(
   const bySequenceNumber = (a: string, b: string) => phones[a]!.number - phones[b]!.number;
   const queue = getQueue(classroom);
   const departed = Object.keys(phones).filter((name) => hasRecentlyDeparted(phones[name], now));
-  // The latest departures keep their slots for a while, if their znodes were among the featured ones.
+  // The phones that departed last remain featured for a while, if they were at the front of the queue. For a departed
+  // phone, `since` is the time of its departure.
   const lastFeatured = queue[featuredSlots - 1];
   const featuredDepartures = departed
     .filter((name) => lastFeatured === undefined || bySequenceNumber(name, lastFeatured) < 0)
@@ -30,7 +33,7 @@ export function splitQueue(
   return { featured: featured.sort(bySequenceNumber), others: others.sort(bySequenceNumber) };
 }
 
-/** Returns the widest grid spacing with which all dots fit into the area, but at least the minimum. */
+/** Returns the widest grid spacing with which all dots fit into the area. If none does, uses `MIN_DOT_SPACING`. */
 export function fitDotGrid(dotCount: number, width: number, height: number): { columns: number; spacing: number } {
   for (let spacing = MAX_DOT_SPACING; ; spacing--) {
     const columns = Math.floor(width / spacing);

@@ -1,15 +1,19 @@
+// A scenario is a scripted experiment in the demo lab, and a run is one execution of a scenario.
 import type { ScenarioRun, Scenarios } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 
 /** How long pages other than the lab page keep showing a run after it has ended. */
 export const RECENT_RUN_MS = 12_000;
 
-/** Returns the `scenario` topic, to which `LabController` subscribes. It is null outside the lab and while loading. */
+/**
+ * Returns the available scenarios and their runs, or null outside the lab and while they are loading. `LabController`
+ * holds the subscription that keeps this value up to date.
+ */
 export function getScenarios(view: ViewState): Scenarios | null {
   return view.status?.lab ? view.store.value("scenario") : null;
 }
 
-/** Whether a run is executing, keeping its end state or resetting the lab. */
+/** Whether a run is executing, pausing at its end so that users can inspect the result, or resetting the lab. */
 export function isRunActive(run: ScenarioRun | undefined): boolean {
   return run?.state === "running" || run?.state === "holding" || run?.state === "resetting";
 }

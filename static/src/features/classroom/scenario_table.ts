@@ -1,3 +1,4 @@
+// A scenario is a scripted experiment in the lab. It can report its measurements as tables.
 import { html, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import type { Table } from "../../live/protocol";
@@ -33,7 +34,10 @@ export function renderScenarioTable(table: Table): TemplateResult {
   </div>`;
 }
 
-/** Renders the tables that the current scenario shows instead of the diagram, or returns null if it has none. */
+/**
+ * Renders the featured tables of the current scenario, or returns null if there are none. A table is featured if its
+ * `shown` flag is set, and then takes the place of the diagram.
+ */
 export function renderFeaturedTables(view: ViewState): TemplateResult | null {
   const tables = getRecentRun(view)?.tables?.filter((table) => table.shown) ?? [];
   return tables.length ? html`<div class="featured-tables">${tables.map(renderScenarioTable)}</div>` : null;

@@ -18,6 +18,7 @@ import "./page.css";
 
 const REFRESH_INTERVAL_MS = 5_000;
 
+/** The order in which clusters are listed. */
 const HEALTH_ORDER: readonly ClusterHealth[] = ["critical", "unknown", "warning", "healthy"];
 
 interface Column {
@@ -47,6 +48,7 @@ const COLUMNS: readonly Column[] = [
   {
     label: "Sessions",
     path: "/sessions",
+    // A trailing "+" marks the count as a lower bound.
     format: ({ metrics }) => formatOptional(metrics.sessions, formatCount, metrics.sessions_incomplete ? "+" : ""),
   },
   {
@@ -56,10 +58,11 @@ const COLUMNS: readonly Column[] = [
   },
 ];
 
-/** The status of every cluster that the user is allowed to view. Those with problems come first. */
+/** The status of every cluster that the user is allowed to view. Clusters with problems come first. */
 @customElement("zs-clusters-page")
 export class ClustersPage extends AppComponent {
   private readonly task = new Task(this, {
+    // `playback` is set while the user views the past. Cluster statuses exist only for the present.
     args: () => [this.view.playback === null] as const,
     task: ([isLive], { signal }) => (isLive ? this.load(signal) : initialState),
   });
@@ -71,7 +74,7 @@ export class ClustersPage extends AppComponent {
     });
   }
 
-  /** Loads the clusters. An error clears the previous result, which could show a failed cluster as healthy. */
+  /** Loads the clusters. After an error the list is empty, because an old list could show a failed one as healthy. */
   private async load(signal: AbortSignal): Promise<{ clusters: readonly ClusterStatus[]; problem: Problem | null }> {
     const { ok, value, problem } = await this.services.api.request("GET", "/api/clusters", { signal });
     const rank = ({ health }: ClusterStatus) => HEALTH_ORDER.indexOf(health);
@@ -142,6 +145,7 @@ function renderProblems(cluster: ClusterStatus): unknown {
     ${others.length ? more : nothing}`;
 }
 
+/** Returns the page of a cluster that shows a problem. `subject` identifies the server, application or finding. */
 function getProblemPath({ kind, subject }: ClusterProblem): string {
   switch (kind) {
     case "connection":

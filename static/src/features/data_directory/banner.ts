@@ -8,7 +8,10 @@ import { icon } from "../../ui/icons";
 import { listProblems } from "./summary";
 import "./data_directory.css";
 
-/** States on every page that the data comes from files, how recent it is, and whether the files are damaged. */
+/**
+ * The banner on every page when Zooscope shows a ZooKeeper data directory instead of a live cluster. It says how recent
+ * the data is, and whether the files are damaged.
+ */
 @customElement("zs-data-directory-banner")
 export class DataDirectoryBanner extends AppComponent {
   protected override render(): unknown {
@@ -33,6 +36,7 @@ function formatLastTransaction({ zxid, at }: DataDirectory): string {
   return zxid ? `as of zxid ${formatZxid(zxid)}${at ? `, ${formatTimestamp(at)}` : ""}` : "";
 }
 
+/** `loading` names what is being loaded: "tree" or "history". It is empty once both have loaded. */
 function renderProgress({ loading, percent = 0 }: DataDirectory): unknown {
   if (!loading) return nothing;
   return html`<label>Loading the ${loading} <progress max="100" value=${percent}></progress> ${percent}%</label>`;

@@ -1,3 +1,4 @@
+// Summarizes a data directory: a ZooKeeper server's snapshots and transaction logs, viewed in place of a live cluster.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";

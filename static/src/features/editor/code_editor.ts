@@ -34,8 +34,10 @@ interface CodeEditorOptions {
 }
 
 /**
- * Wraps CodeMirror in a shadow root. There, CodeMirror uses adopted style sheets instead of `<style>` elements, which
- * the Content Security Policy would block.
+ * The CodeMirror editor for a znode's data.
+ *
+ * The editor is placed in a shadow root, because the Content Security Policy blocks the `<style>` elements that
+ * CodeMirror normally creates. In a shadow root, CodeMirror uses adopted style sheets instead.
  */
 export class CodeEditor {
   syntax: Syntax;

@@ -7,8 +7,10 @@ const TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;
 const TOKEN_WITH_WHITESPACE = new RegExp(`(?:${TOKEN.source})\\s*`, "g");
 
 /**
- * Joins JSON into one line, changing only whitespace. Tokens that are unchanged from `originalLine` keep their
- * original spacing, so that saving alters only the bytes that the user edited.
+ * Joins JSON into one line, changing only whitespace.
+ *
+ * `originalLine` is the one-line JSON that was pretty-printed for editing. Tokens that are unchanged keep
+ * their original spacing, so that saving alters only the bytes that the user edited.
  */
 export function compactJson(text: string, originalLine = ""): FormatResult {
   const issue = findJsonIssue(text);

@@ -21,7 +21,10 @@ interface DiffViewOptions {
   rightLabel: string;
 }
 
-/** Renders a read-only diff into a shadow root. It has two columns if they fit, and otherwise one. */
+/**
+ * Renders a read-only diff into the shadow root of `container`. The two sides are next to each other if there is enough
+ * space. Otherwise, they are interleaved in one column.
+ */
 export function createDiffView(
   container: HTMLElement,
   { left, right, syntax }: DiffTexts,
@@ -30,6 +33,7 @@ export function createDiffView(
   const root = container.shadowRoot ?? container.attachShadow({ mode: "open" });
   root.replaceChildren();
   root.adoptedStyleSheets = [];
+  // CodeMirror collapses stretches of at least `minSize` unchanged lines, and keeps `margin` lines around each change.
   const config = { gutter: true, ...(collapseUnchanged ? { collapseUnchanged: { margin: 3, minSize: 8 } } : {}) };
   let view: MergeView | EditorView;
   if (widthPx >= MIN_TWO_COLUMN_WIDTH_PX) {
@@ -67,6 +71,7 @@ function readOnlyExtensions(syntax: Syntax, label: string): Extension {
 function scrollToFirstChange(view: EditorView): void {
   const [firstChunk] = getChunks(view.state)?.chunks ?? [];
   if (!firstChunk) return;
+  // `fromB` is where the change starts on the right side. It can be past the end of the text.
   const position = Math.min(firstChunk.fromB, view.state.doc.length);
   view.dispatch({ effects: EditorView.scrollIntoView(position, { y: "center" }) });
 }

@@ -9,8 +9,12 @@ export interface EditorDraft {
   data: string;
   syntax: Syntax;
   text: string;
-  /** Null unless the text is JSON that is saved on one line. See `TextLayout.singleLine`. */
+  /**
+   * Null unless the text is JSON that is indented for editing but saved on one line. It is then the original line, or
+   * "" if the original had several lines.
+   */
   singleLine: string | null;
+  /** Whether saving reapplies the encodings, such as gzip, that were removed for editing. */
   keepsEncodings: boolean;
   editedAtMs: number;
 }

@@ -18,6 +18,7 @@ export interface VersionedData {
 
 /** A save whose response was lost, and what is known so far about whether it was applied. */
 export interface UnknownSave {
+  /** "pending" means that the audit log is still being polled for the answer. */
   verdict: Verdict["verdict"] | "pending";
   message: string;
 }
@@ -31,7 +32,7 @@ const NOT_FOUND: Problem = {
 /**
  * Loads and saves the data of one znode, and tracks concurrent changes to it.
  *
- * The session handles bytes rather than text. It never overwrites a version that the user has not seen.
+ * An edit session handles bytes rather than text. It never overwrites a version that the user has not seen.
  */
 export class EditSession {
   phase: "opening" | "editing" | "saving" | "saved" = "opening";
@@ -49,6 +50,7 @@ export class EditSession {
   replacedData: Uint8Array | null = null;
   /** The ACL with which to re-create the znode after a deletion. Null if it is unknown or has masked digests. */
   acl: readonly AclEntry[] | null = null;
+  /** The znode's last known type, so that a container is re-created as a container. */
   private kind = "persistent";
 
   constructor(
@@ -73,7 +75,7 @@ export class EditSession {
     return true;
   }
 
-  /** Starts editing from a known version, such as the base of a draft. */
+  /** Starts editing from a known version, such as the one on which a saved draft is based. */
   resume(base: VersionedData): void {
     this.base = base;
     this.problem = null;
@@ -95,7 +97,7 @@ export class EditSession {
     this.onChange();
   }
 
-  /** Handles an update of the znode's topic. */
+  /** Handles an update from the subscription to the znode. */
   handleUpdate(znode: Znode | null, nowMs: number): void {
     const { target } = this;
     if (!znode || !target || this.phase === "saved") return;
@@ -143,7 +145,7 @@ export class EditSession {
     return conflict;
   }
 
-  /** Creates the znode again after it was deleted. If another client was faster, loads its version as a conflict. */
+  /** Creates the znode again after it was deleted. If another client already did, loads that version as a conflict. */
   async recreate(data: Uint8Array): Promise<void> {
     if (this.phase !== "editing") return;
     this.startRequest();
@@ -167,7 +169,7 @@ export class EditSession {
     this.kind = kind;
     if (!stat) return;
     if (stat.mzxid === target.mzxid) this.remoteChange = null;
-    // The topic can lag behind a version that was just fetched, so ignore updates that are not newer.
+    // The subscription can lag behind a version that was just fetched, so ignore updates that are not newer.
     if (!isLaterZxid(stat.mzxid, target.mzxid)) return;
     const isRecreated = wasRecreated(stat, target);
     if (this.remoteChange?.version !== stat.version || this.remoteChange.isRecreated !== isRecreated)
@@ -196,6 +198,7 @@ export class EditSession {
 
   private handleSaveFailure({ problem, value, auditId }: Failure, data: Uint8Array): void {
     this.phase = "editing";
+    // The code "wrong-version" means that the znode has changed, and "unknown" means that the response was lost.
     const conflict = problem?.code === "wrong-version" ? parseConflict(value) : null;
     if (conflict) {
       this.conflict = conflict;
@@ -221,6 +224,7 @@ export class EditSession {
   private async resolveUnknownSave(auditId: number, data: Uint8Array): Promise<void> {
     const pendingSave = this.unknownSave;
     const verdict = await pollVerdict(this.api, auditId);
+    // Ignore the verdict if another request has started in the meantime.
     if (this.unknownSave !== pendingSave) return;
     this.unknownSave = verdict ?? { message: "No response within five minutes.", verdict: "undetermined" };
     if (verdict?.verdict === "applied") {
@@ -275,6 +279,7 @@ function parseConflict(response: Failure["value"]): VersionedData | null {
   return typeof version === "number" && typeof data === "string" ? { version, mzxid, data: fromBase64(data) } : null;
 }
 
+/** Compares two zxids. If either cannot be parsed, any difference counts as later. */
 function isLaterZxid(zxid: string, other: string): boolean {
   try {
     return BigInt(zxid) > BigInt(other);

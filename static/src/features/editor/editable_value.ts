@@ -50,6 +50,7 @@ export async function openValue(
   const innerLayer = decoded?.layers.at(-1);
   const content = await removeEncodings(data, outerLayers, encodeCharset);
   const contentLayout = content && decodeText(content.bytes);
+  // Encodings are removed only if the content is a text format. Without encodings, any printable data can be edited.
   const isTextFormat = !innerLayer || TEXT_DECODERS.has(innerLayer.name) || !outerLayers.length;
   if (content && contentLayout && isPrintable(contentLayout) && isTextFormat) {
     const syntax = detectSyntax(decoded);
@@ -57,6 +58,7 @@ export async function openValue(
     const notice = readOnlyNotice(innerLayer, "the raw text");
     return { text: layout.text, syntax, layout, encodings: content.encodings, notice };
   }
+  // The content cannot be edited as text, so show the stored data instead: as text if possible, or else as hex.
   const layout = decodeText(data);
   if (layout && isPrintable(layout))
     return { text: layout.text, syntax: "text", layout, encodings: [], notice: encodedNotice(outerLayers) };
@@ -64,7 +66,10 @@ export async function openValue(
   return { text: formatHexLines(data), syntax: "hex", layout: null, encodings: [], notice };
 }
 
-/** Returns the bytes before encoding, or null for invalid hex and for invalid JSON that must be saved on one line. */
+/**
+ * Converts the editor's text to bytes, without applying encodings such as gzip. Returns null if the text is invalid
+ * hex, or if it is invalid JSON that must be saved on one line.
+ */
 export function toContentBytes({ text, syntax, layout }: ValueText): Uint8Array | null {
   if (syntax === "hex") return parseHexLines(text).bytes;
   const storedText = toStoredText(text, layout);
@@ -94,6 +99,10 @@ function detectSyntax(decoded: DecodedData | null): Syntax {
   return SYNTAXES.find((syntax) => syntax === language) ?? "text";
 }
 
+/**
+ * Explains that a format's decoded form cannot be edited. Returns "" for text formats and for "raw", the plain hex
+ * dump, because the editor shows those as the Data tab does.
+ */
 function readOnlyNotice(layer: DecodedData["layers"][number] | undefined, editedForm: string): string {
   if (!layer || layer.name === "raw" || TEXT_DECODERS.has(layer.name)) return "";
   return `${capitalize(layer.label)} is read-only in decoded form. You are editing ${editedForm}.`;

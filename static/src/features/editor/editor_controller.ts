@@ -23,8 +23,13 @@ interface EditorHost extends ReactiveControllerHost {
 /**
  * The state and the commands of the editor dialog.
  *
- * It connects the text (`CodeEditor`), the znode (`EditSession`) and the draft. Saving takes two steps: `startReview`
- * shows a diff, and `confirmSave` writes exactly what the diff showed.
+ * It connects three things: the text (`CodeEditor`), the znode (`EditSession`), and the draft, which is a copy of the
+ * unsaved edits in the browser's storage. Saving takes two steps. `startReview` shows a diff, called the review, and
+ * `confirmSave` writes exactly what the diff showed.
+ *
+ * `session.base` is the version of the znode on which the edits are based. If another client writes the znode in the
+ * meantime, that version becomes `session.conflict`. `session.target` is whichever of the two a save would replace.
+ * In a review, `theirs` is the editable form of the target, and `mine` is the value that would be saved.
  */
 export class EditorController implements ReactiveController {
   readonly session: EditSession;
@@ -32,11 +37,12 @@ export class EditorController implements ReactiveController {
   readonly container = Object.assign(document.createElement("div"), { className: "edit-host" });
   codeEditor: CodeEditor | null = null;
   /**
-   * The value as it was opened. Its layout and encodings are kept up to date, but `codeEditor` has the current text
-   * and syntax.
+   * The value as it was opened. Its `layout` (details such as line endings) and `encodings` are kept up to date. Its
+   * text and syntax are not: `codeEditor` has the current ones.
    */
   value: OpenedValue | null = null;
   review: Review | null = null;
+  /** The syntax errors in the text. */
   issues: readonly LocatedIssue[] = [];
   /** The size before encoding, or null if the text cannot be converted to bytes. */
   byteLength: number | null = 0;
@@ -190,6 +196,7 @@ export class EditorController implements ReactiveController {
     void this.renderAndFocus();
   }
 
+  /** Sets whether JSON that is indented for editing is saved on one line. See `setSingleLine`. */
   setSavesOnOneLine(isEnabled: boolean): void {
     this.setSingleLine(isEnabled ? (this.baseValue?.layout?.singleLine ?? "") : null);
     this.syncWithText();
@@ -313,7 +320,7 @@ export class EditorController implements ReactiveController {
 
   private async revertTo(data: Uint8Array): Promise<void> {
     this.replaceValue(await this.decode(data));
-    // If a draft was restored, the undo history still contains it, so closing the dialog could lose input.
+    // `earlierText` lets the dialog close without asking. That is unsafe if the undo history holds a restored draft.
     if (!this.restoredDraft) this.earlierText = this.text;
     this.syncWithText();
     await this.startReview({ ignoreIssues: true });
@@ -331,6 +338,10 @@ export class EditorController implements ReactiveController {
     else if (text !== codeEditor.text) codeEditor.replace(text);
   }
 
+  /**
+   * `singleLine` is null to save the text as it is. Otherwise, JSON is saved on one line, and `singleLine` is the
+   * original line, whose spacing is reused, or "" if there was none.
+   */
   private setSingleLine(singleLine: string | null): void {
     if (this.value?.layout) this.value = { ...this.value, layout: { ...this.value.layout, singleLine } };
   }
@@ -346,7 +357,7 @@ export class EditorController implements ReactiveController {
     const needsRender = !this.isDirty;
     this.message = "";
     this.prompt = null;
-    // Assume a change until `syncWithText` has compared the text, so that closing cannot lose it.
+    // Assume a change until `syncWithText` has compared the text, so that closing cannot lose the edit.
     this.isDirty = true;
     this.syncTimer ??= setTimeout(() => this.syncWithText(), SYNC_DELAY_MS);
     if (needsRender) this.host.requestUpdate();

@@ -12,7 +12,8 @@ import type { Review } from "./review";
 import "./editor.css";
 
 /**
- * Edits the data of a znode. It opens when it is connected, and removes itself when it closes.
+ * The dialog for editing the data of a znode. It opens when it is added to the document, and removes itself when it
+ * closes. Before saving, it shows a review: a diff between the current data and the edited data.
  *
  * It has its own `<dialog>` instead of extending `Dialog`, because it can open on top of another dialog.
  */
@@ -27,6 +28,7 @@ export class EditorDialog extends Component {
   constructor(
     services: Services,
     path: string,
+    /** An old value to revert to. If it is given, the dialog starts with a review of that value. */
     earlierData?: Uint8Array,
     private readonly onClose: () => void = () => {},
   ) {
@@ -102,7 +104,8 @@ export class EditorDialog extends Component {
   private createDiffView(review: Review): DiffView {
     return createDiffView(this.diffContainer, review, {
       widthPx: this.dialog.clientWidth,
-      // Changes merged from the other client are equal on both sides, so collapsing unchanged lines would hide them.
+      // `incomingLines` are the lines that were merged from another client's concurrent change. They are equal on both
+      // sides of the diff, so collapsing unchanged lines would hide them.
       collapseUnchanged: !review.incomingLines.length,
       leftLabel: "Current version in ZooKeeper",
       rightLabel: "Your version",

@@ -9,7 +9,10 @@ import { SYNTAX_LABELS } from "./syntax";
 const SAVE_KEY = html`<kbd>${/Mac|iPhone|iPad/.test(navigator.platform) ? "⌘" : "Ctrl"} S</kbd>`;
 const ESCAPE_KEY = html`<kbd>Esc</kbd>`;
 
-/** Renders the status line and the buttons of the current step. */
+/**
+ * Renders the status line and the buttons of the current step: editing, reviewing the diff before saving, or answering
+ * a prompt about unsaved changes or a syntax error.
+ */
 export function renderEditorFooter(editor: EditorController): TemplateResult {
   const { prompt, review, codeEditor } = editor;
   if (prompt === "close") return renderClosePrompt(editor);
@@ -59,9 +62,11 @@ function renderClosePrompt(editor: EditorController): TemplateResult {
 
 function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor): TemplateResult {
   const [issue] = editor.issues;
-  // Invalid hex (`singleLine` is undefined) cannot be converted to bytes, and invalid JSON cannot be joined into one
-  // line (`singleLine` is a string). Any other text (`singleLine` is null) can be saved despite a syntax error.
+  // `singleLine` is a string for JSON that is saved on one line, null for other text, and undefined for hex.
   const singleLine = editor.value?.layout?.singleLine;
+  const savesOnOneLine = typeof singleLine === "string";
+  // Invalid hex cannot be converted to bytes, and invalid JSON cannot be joined into one line.
+  const canSaveAnyway = singleLine === null;
   const saveAnyway = () => void editor.startReview({ ignoreIssues: true });
   const goToError = (): void => {
     editor.dismissPrompt();
@@ -70,10 +75,10 @@ function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor): T
   return html`<p class="edit-status" role="alert">
       <b>Syntax error in ${SYNTAX_LABELS[codeEditor.syntax]}.</b>
       ${issue ? `${formatPosition(issue)}: ${issue.message}` : nothing}
-      ${typeof singleLine === "string" ? "You can save it anyway, but not on one line." : nothing}
+      ${savesOnOneLine ? "You can save it anyway, but not on one line." : nothing}
     </p>
     <div class="button-row">
-      ${singleLine === null ? renderButton("danger", "Save anyway", saveAnyway) : nothing}
+      ${canSaveAnyway ? renderButton("danger", "Save anyway", saveAnyway) : nothing}
       ${renderButton("main", "Go to error", goToError)}
     </div>`;
 }
@@ -85,6 +90,10 @@ function renderIdentical(editor: EditorController): TemplateResult {
     </div>`;
 }
 
+/**
+ * Renders the footer below the diff. `session.conflict` is set if another client changed the znode during editing.
+ * `isUnmodifiedRevert` means that the user is restoring an earlier value without having edited it.
+ */
 function renderReview(editor: EditorController, review: Review): TemplateResult {
   const { session, isUnmodifiedRevert, overwritesChanges } = editor;
   const { version } = review.target;

@@ -21,11 +21,19 @@ export function renderEditorHeader(editor: EditorController): TemplateResult {
   </header>`;
 }
 
+/**
+ * Returns a line such as "Version 3 · UTF-8 · 12 bytes".
+ *
+ * `base` is the version that the user started from, and `conflict` is a newer version that another client has written.
+ * `encodings` are layers such as gzip that were removed for editing. `layout` describes the text's line endings and
+ * similar details, and is null for binary data.
+ */
 function summarize({ session: { base, conflict }, value, keepsEncodings, byteLength }: EditorController): string {
   if (!base || !value) return "";
   if (conflict) return summarizeConflict(conflict, base);
   const { encodings, layout } = value;
   const isEncoded = keepsEncodings && encodings.length > 0;
+  // A charset other than UTF-8 counts as an encoding. `byteLength` assumes UTF-8, so it is omitted in that case.
   const hasOtherCharset = isEncoded && encodings.some(({ name }) => name.startsWith(TEXT_DECODER_PREFIX));
   const parts = [`Version ${base.version}`];
   if (encodings.length) parts.push(describeEncodings(encodings) + (keepsEncodings ? "" : " (removed on save)"));
@@ -58,6 +66,7 @@ function renderToolbar(editor: EditorController, syntax: Syntax, { layout, encod
   >
     Format
   </button>`;
+  // `singleLine` is null unless the JSON is saved on one line.
   const singleLineOption = renderCheckbox("Save on one line", layout?.singleLine !== null, isBusy, (isChecked) =>
     editor.setSavesOnOneLine(isChecked),
   );

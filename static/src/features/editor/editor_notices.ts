@@ -41,6 +41,7 @@ function renderRestoredDraft(editor: EditorController): TemplateResult | typeof 
 }
 
 function renderDeleted(editor: EditorController): TemplateResult {
+  // `acl` is null if the old ACL cannot be restored. The znode would then be re-created with the open ACL.
   const aclWarning = editor.session.acl ? "" : " If you re-create it, any client can modify it until you set its ACL.";
   const copyText = async () => {
     const wasCopied = await copyToClipboard(editor.text);
@@ -66,6 +67,7 @@ function renderRemoteChange(session: EditSession): TemplateResult | typeof nothi
   );
 }
 
+/** Reports a save whose response was lost, and what is known so far about whether it was applied. */
 function renderUnknownSave(session: EditSession): TemplateResult | typeof nothing {
   if (!session.unknownSave) return nothing;
   const { verdict, message } = session.unknownSave;

@@ -102,7 +102,7 @@ const baseTheme = EditorView.theme({
   },
   ".cm-searchMatch": { backgroundColor: "color-mix(in oklab, var(--color-gold) 35%, transparent)" },
   ".cm-searchMatch-selected": { backgroundColor: "color-mix(in oklab, var(--color-gold) 70%, transparent)" },
-  // The diff view.
+  // The diff view. `--side` is the color of the side that a change belongs to, and diff_view.ts sets it.
   ".cm-changedLine": { backgroundColor: "color-mix(in oklab, var(--side) 12%, transparent) !important" },
   ".cm-changedText, .cm-deletedText": {
     background: "color-mix(in oklab, var(--side) 30%, transparent) !important",

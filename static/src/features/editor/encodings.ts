@@ -1,4 +1,7 @@
-// Removes and reapplies reversible encodings: gzip, zlib, base64, hex, and character sets other than UTF-8.
+// Decodes a znode's data for editing, and encodes it in the same way for saving.
+//
+// Encodings can be nested, as in gzip inside base64. Each one is a "layer". The supported layers are gzip, zlib,
+// base64, hex, and character sets other than UTF-8.
 import { TEXT_DECODER_PREFIX } from "../../api/decoded_data";
 import { bytesEqual, fromBase64, fromHex, toBase64, toHex } from "../../format/bytes";
 import { decodeText, textWithBom } from "./text_layout";
@@ -12,12 +15,16 @@ export interface EncodingLayer {
   encode: (bytes: Uint8Array) => Promise<Uint8Array>;
 }
 
-/** Encodes text in the character set of a decoder, or throws `EncodeError`. Browsers can only encode UTF-8. */
+/**
+ * Encodes text in a character set, or throws `EncodeError`. `decoder` is `TEXT_DECODER_PREFIX` followed by the name of
+ * the character set. The caller must supply this function, because browsers can encode only UTF-8.
+ */
 export type CharsetEncoder = (text: string, decoder: string) => Promise<Uint8Array>;
 
 /** Thrown if the edited value cannot be converted to bytes. The message is shown to the user. */
 export class EncodeError extends Error {}
 
+/** The decoded bytes and a function that encodes them again, or null if the layer cannot be removed. */
 type DecodedLayer = { bytes: Uint8Array; encode: EncodingLayer["encode"] } | null;
 
 /** Decodes layers from the outermost to the innermost. Returns null if one cannot be removed and reapplied. */
@@ -60,13 +67,14 @@ async function decodeLayer(data: Uint8Array, name: string, encodeCharset: Charse
   return layer && bytesEqual(await layer.encode(layer.bytes), data) ? layer : null;
 }
 
+/** Converts text from the character set that `decoder` names to UTF-8. The returned encoder converts it back. */
 function decodeCharset(data: Uint8Array, decoder: string, encodeCharset: CharsetEncoder): DecodedLayer {
   const charset = decoder.slice(TEXT_DECODER_PREFIX.length);
   const text = new TextDecoder(charset, { fatal: true, ignoreBOM: true }).decode(data);
   const encode = async (bytes: Uint8Array): Promise<Uint8Array> => {
-    const layout = decodeText(bytes);
-    if (!layout) throw new EncodeError("the bytes are not valid text.");
-    return encodeCharset(textWithBom(layout), decoder);
+    const editedText = decodeText(bytes);
+    if (!editedText) throw new EncodeError("the bytes are not valid text.");
+    return encodeCharset(textWithBom(editedText), decoder);
   };
   return { bytes: toUtf8(text), encode };
 }

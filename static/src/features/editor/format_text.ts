@@ -28,11 +28,13 @@ export async function formatText(text: string, syntax: Syntax, api: ApiClient): 
 function formatJsonText(text: string): FormatResult {
   const issue = findJsonIssue(text);
   if (issue) return { error: issue.message };
+  // `formatJson` returns null for a scalar, which only needs trimming, and for a value that exceeds its limits.
   const isScalar = !/^\s*[[{]/.test(text);
   const formatted = formatJson(text) ?? (isScalar ? text.trim() : null);
   return formatted === null ? { error: "The data is nested too deeply." } : { text: formatted };
 }
 
+/** Formats XML with the backend's XML decoder, which pretty-prints its input. */
 async function formatXml(text: string, api: ApiClient): Promise<FormatResult> {
   const { ok, value, problem } = await api.request("POST", "/api/decode", {
     body: { data: { encoding: "text", value: text }, as: "xml" },

@@ -7,7 +7,10 @@ const WHITESPACE = " \t\r\n";
 
 type HexParseResult = { bytes: Uint8Array; issue: null } | { bytes: null; issue: SyntaxIssue };
 
-export function formatHexLines(bytes: Uint8Array, bytesPerLine = innerWidth < MIN_WIDE_WINDOW_PX ? 8 : 16): string {
+export function formatHexLines(
+  bytes: Uint8Array,
+  bytesPerLine = window.innerWidth < MIN_WIDE_WINDOW_PX ? 8 : 16,
+): string {
   const lines: string[] = [];
   for (let offset = 0; offset < bytes.length; offset += bytesPerLine) {
     const lineBytes = [...bytes.subarray(offset, offset + bytesPerLine)];
@@ -27,6 +30,7 @@ export function parseHexLines(text: string): HexParseResult {
     if (digit === null) {
       const character = text.charAt(index);
       if (!WHITESPACE.includes(character)) return failAt(index, `'${character}' is not a hex digit.`);
+      // Whitespace within a byte is an error, which is reported after the loop.
       if (highDigitIndex !== null) break;
     } else if (highDigitIndex === null) {
       highDigitIndex = index;

@@ -47,6 +47,7 @@ function decorateVisibleLines(view: EditorView): DecorationSet {
     while (position <= to) {
       const line = view.state.doc.lineAt(position);
       const widget = new AsciiWidget(hexLineToAscii(line.text));
+      // `side: 1` draws the widget after the cursor when the cursor is at the end of the line.
       if (line.length) builder.add(line.to, line.to, Decoration.widget({ widget, side: 1 }));
       position = line.to + 1;
     }

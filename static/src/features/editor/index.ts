@@ -1,10 +1,10 @@
-// The editor includes CodeMirror, so load it with a dynamic import.
+// The editor for znode data. Load this module with a dynamic import, to keep CodeMirror out of the main bundle.
 import type { Services } from "../../ui/services";
 import { EditorDialog } from "./editor_dialog";
 
 export { renderSideBySideDiff } from "./side_by_side";
 
-/** Opens the editor, and resolves when it closes. `earlierData` is a value to revert to. */
+/** Opens the editor, and resolves when it closes. To revert the znode, pass an earlier value as `earlierData`. */
 export function openEditor(services: Services, path: string, earlierData?: Uint8Array): Promise<void> {
   return new Promise((resolve) => document.body.append(new EditorDialog(services, path, earlierData, resolve)));
 }

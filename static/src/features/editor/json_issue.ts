@@ -1,12 +1,13 @@
 import type { SyntaxIssue } from "./syntax";
 
 const MAX_DEPTH = 500;
+/** The number of characters that are examined at once when scanning a number or a literal such as `true`. */
 const MAX_TOKEN_LENGTH = 400;
 
 const LITERAL_OR_NUMBER = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 const VALID_ESCAPE = /^(?:["\\/bfnrt]|u[0-9A-Fa-f]{4})/;
 
-/** Returns the first syntax error, or null. Unlike those of `JSON.parse`, the errors are the same in every browser. */
+/** Returns the first syntax error, or null. `JSON.parse` is not used, because its errors vary among browsers. */
 export function findJsonIssue(text: string): SyntaxIssue | null {
   try {
     new JsonScanner(text).scanDocument();
@@ -94,8 +95,10 @@ class JsonScanner {
       if (character === undefined) this.fail("The closing quote of this string is missing.", start);
       if (character === '"') break;
       if (character === "\n" || character === "\r") this.fail("A string cannot contain a line break. Write \\n.");
+      // Control characters sort before the space.
       if (character < " ") this.fail("A string cannot contain a control character. Write an escape.");
       if (character === "\\") {
+        // The longest escape, \uXXXX, has five characters after the backslash.
         const escape = VALID_ESCAPE.exec(this.text.slice(this.position + 1, this.position + 6));
         if (!escape) this.fail(`Invalid escape. Use one of " \\ / b f n r t, or u and four hex digits.`);
         this.position += escape[0].length;

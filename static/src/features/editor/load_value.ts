@@ -18,10 +18,12 @@ async function decode(api: ApiClient, path: string, data: Uint8Array): Promise<D
     body: { data: { encoding: "base64", value: toBase64(data) }, path, as: decoder },
   });
   const decoded = ok ? parseDecodedData(value) : null;
+  // If the chosen decoder does not match the data, the server responds with the "raw" decoder instead of an error.
   const fellBackToRaw = decoded?.decoder === "raw" && decoder !== AUTO_DECODER && decoder !== "raw";
   return fellBackToRaw ? null : decoded;
 }
 
+/** Converts text to bytes on the server, because browsers can encode only UTF-8. `decoder` identifies the charset. */
 async function encodeCharset(api: ApiClient, text: string, decoder: string): Promise<Uint8Array> {
   const { ok, value, problem } = await api.request("POST", "/api/encode", {
     body: { text, as: decoder as EncodeRequest["as"] },

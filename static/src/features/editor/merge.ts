@@ -7,7 +7,7 @@ const DIFF_TIMEOUT_MS = 1_000;
  */
 export interface MergeResult {
   text: string;
-  /** The places where both sides made different changes. The user's changes are kept there. */
+  /** The places where both sides made different changes. In a conflict, `text` has the user's version. */
   conflictLines: number[];
   /** The places that only the other client changed. */
   incomingLines: number[];
@@ -52,14 +52,15 @@ export function merge(base: string, theirs: string, mine: string): MergeResult |
 }
 
 /**
- * Removes the next group of overlapping hunks from both queues, and returns them with the base lines that they cover.
- * Hunks that merely touch are grouped too, because it is unclear whose lines should come first.
+ * Removes the next group of overlapping hunks from both queues, and returns them with their range of base lines.
+ * Hunks that merely touch are grouped too, because it is unclear which side's lines should come first.
  */
 function takeRegion(theirQueue: Hunk[], myQueue: Hunk[]) {
   const from = Math.min(theirQueue[0]?.from ?? Infinity, myQueue[0]?.from ?? Infinity);
   const theirHunks: Hunk[] = [];
   const myHunks: Hunk[] = [];
   let to = from;
+  // Returns a queue whose next hunk overlaps or touches the region collected so far.
   const findQueue = () => [theirQueue, myQueue].find(([next]) => next && next.from <= to);
   for (let queue = findQueue(); queue; queue = findQueue()) {
     const hunk = queue.shift()!;

@@ -1,4 +1,8 @@
-// Prepares the diff that the user confirms before saving.
+// Prepares the review, which is the diff that the user confirms before saving.
+//
+// "Mine" is the user's value, and "theirs" is the value in ZooKeeper, which another client may have changed. A value's
+// `layout` holds the details needed to turn its text back into bytes, such as line endings, and is null for binary
+// data. Its `encodings` are layers such as gzip, which are removed for editing and reapplied on save.
 import { bytesEqual } from "../../format/bytes";
 import type { VersionedData } from "./edit_session";
 import { convertSyntax, type EditableValue, toContentBytes } from "./editable_value";
@@ -76,6 +80,7 @@ export function chooseDiffTexts(
 ): DiffTexts {
   const converted = convertSyntax(theirs, mine.syntax);
   if (converted?.layout && mine.layout) {
+    // Try the text in the editor, and then the text as saved, in which JSON may be joined into one line.
     for (const toText of [(text: string) => text, toStoredText]) {
       const left = normalizeEol(toText(converted.text, converted.layout) ?? "", converted.layout);
       const right = normalizeEol(toText(mine.text, mine.layout) ?? "", mine.layout);
@@ -113,7 +118,8 @@ function mergeValues(
   // `findJsonIssue` returns an issue, or null for valid JSON.
   const breaksJson = mine.syntax === "json" && findJsonIssue(result.text) !== null && findJsonIssue(mine.text) === null;
   if (breaksJson) return null;
-  // Adopt their layout and encodings, except where the user has changed those options.
+  // Adopt the other client's layout and encodings, except where the user has changed those options. `singleLine` is
+  // null unless the option "Save on one line" is on.
   const hasToggledSingleLine = (mine.layout.singleLine === null) !== (baseText.layout.singleLine === null);
   const layout = hasToggledSingleLine ? { ...theirText.layout, singleLine: mine.layout.singleLine } : theirText.layout;
   const hasRemovedEncodings = base.encodings.length > 0 && !mine.encodings.length;
@@ -126,7 +132,7 @@ function mergeValues(
   };
 }
 
-/** Converts the layout's line ending to "\n". Text with mixed line endings is unchanged, because its `eol` is "\n". */
+/** Converts line endings to "\n". Text with mixed line endings is left unchanged, because its `eol` is already "\n". */
 function normalizeEol(text: string, { eol }: TextLayout): string {
   return text.replaceAll(eol, "\n");
 }

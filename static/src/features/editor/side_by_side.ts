@@ -6,7 +6,7 @@ import { chooseDiffTexts } from "./review";
 /** Renders a read-only diff of two values of a znode, decoded as they would be in the editor. */
 export const renderSideBySideDiff: DiffRenderer = async (container, api, path, leftData, rightData) => {
   const [left, right] = await Promise.all([loadValue(api, path, leftData), loadValue(api, path, rightData)]);
-  // An empty value takes the syntax of the other side.
+  // No syntax can be detected in an empty value, so an empty side borrows the syntax and format of the other side.
   const texts = chooseDiffTexts(
     leftData.length ? left : { ...right, text: "" },
     rightData.length ? right : { ...left, text: "" },

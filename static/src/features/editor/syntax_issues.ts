@@ -76,6 +76,7 @@ function describeXmlError(state: EditorState, node: SyntaxNode): string {
   }
 }
 
+/** Returns the opening tag of the element that contains `node`, such as "<item>", for use in a message. */
 function findOpenTag(state: EditorState, node: SyntaxNode): string | null {
   const name = node.parent?.getChild("OpenTag")?.getChild("TagName");
   return name ? `<${state.sliceDoc(name.from, Math.min(name.to, name.from + MAX_EXCERPT_LENGTH))}>` : null;

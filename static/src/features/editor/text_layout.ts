@@ -13,13 +13,15 @@ export interface TextLayout {
   /** The line ending. With mixed line endings this is "\n", and each "\r" remains a character of the text. */
   eol: "\n" | "\r\n";
   /**
-   * For JSON that is formatted for editing but saved on one line, the original line, whose spacing is reused on save.
-   * It is "" if the user chose to save multi-line JSON on one line, and null if the text is saved as it is.
+   * Whether and how JSON is compacted to one line when it is saved:
+   * - null: the text is saved as it is.
+   * - The original line: the JSON was formatted only for editing, and is saved with the spacing of this line.
+   * - "": the JSON originally had several lines, and the user chose to save it on one.
    */
   singleLine: string | null;
 }
 
-/** Returns null if the bytes are not valid UTF-8. */
+/** Decodes bytes, and detects their byte order mark and line ending. Returns null if they are not valid UTF-8. */
 export function decodeText(bytes: Uint8Array): TextLayout | null {
   let text: string;
   try {

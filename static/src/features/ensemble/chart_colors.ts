@@ -1,7 +1,9 @@
-// A canvas cannot use CSS custom properties, so the theme's colors are read from hidden probe elements.
+// A canvas cannot use CSS custom properties. The charts therefore render a hidden "probe" element for each color, and
+// read its computed style.
 import { html, type TemplateResult } from "lit";
 import { HUE_COUNT } from "./line_styles";
 
+/** The indexes of the hues that distinguish the lines of a chart. */
 const HUES = Array.from({ length: HUE_COUNT }, (_, hue) => hue);
 
 /** metric_charts.css assigns a color to each of these. */

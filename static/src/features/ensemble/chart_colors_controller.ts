@@ -2,7 +2,10 @@ import type { ReactiveController } from "lit";
 import type { Component } from "../../ui/component";
 import { type ChartColors, readChartColors } from "./chart_colors";
 
-/** Provides the theme's chart colors and follows theme changes. The host must render `renderColorProbes()`. */
+/**
+ * Provides the theme's chart colors, and updates them when the theme changes. The colors are read from the hidden
+ * elements of `renderColorProbes()`, which the host must include in its template.
+ */
 export class ChartColorsController implements ReactiveController {
   /** Null until the host has rendered. */
   value: ChartColors | null = null;

@@ -3,7 +3,7 @@ import type { Charts } from "../../live/protocol";
 
 export type MetricKind = NonNullable<Charts["lines"]>[number]["kind"];
 
-/** Time is divided into buckets of equal length. This has one value for each bucket, or null if it has no data. */
+/** Time is divided into buckets of equal length. The array has a value for each bucket, or null for no data. */
 type BucketValues = (number | null)[];
 
 export interface TimeSeries {
@@ -22,6 +22,7 @@ export interface ChartMetric {
 export interface ChartData {
   /** The start of each bucket in seconds since the Unix epoch, as uPlot expects. */
   times: number[];
+  /** The length of a bucket. */
   stepMs: number;
   metrics: ChartMetric[];
   /** Whether each bucket has any values. */
@@ -53,7 +54,7 @@ const METRIC_ORDER: readonly MetricKind[] = [
   "session_count",
 ];
 
-/** The newest data may not have arrived yet, so a value counts as current if it is in one of this many last buckets. */
+/** A value is current if it is within this many buckets of the end. The very last buckets may not have arrived yet. */
 export const RECENT_BUCKET_COUNT = 3;
 
 const AXIS_HEADROOM_FACTOR = 1.05;
@@ -61,14 +62,15 @@ const AXIS_HEADROOM_FACTOR = 1.05;
 const ROUND_FACTORS = [1, 2, 4, 6, 8, 10, 20];
 
 /**
- * Decodes the `charts` topic for the time range that ends at `now`.
+ * Decodes the backend's chart data for the time range that ends at `now`. The range lasts `length` ms, and each bucket
+ * lasts `step` ms.
  *
- * The topic is a table. `lines` describes its columns, one for each time series. `rows` maps a bucket number (the time
+ * The data is a table. `lines` describes its columns, one for each time series. `rows` maps a bucket number (the time
  * divided by `step`) to a string of space-separated cells. A cell is "min/mean/max", a single value, or "-" for none.
  */
 export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, now: number): ChartData {
   const bucketCount = Math.round(length / step);
-  // The bucket that contains `now` is incomplete, so end with the previous one, unless the topic has a newer row.
+  // The bucket that contains `now` is incomplete, so end with the previous one, unless `rows` has a newer one.
   const receivedBuckets = Object.keys(rows).map(Number).filter(Number.isFinite);
   const lastBucket = Math.max(0, Math.floor(now / step) - 1, ...receivedBuckets);
   const firstBucket = lastBucket - bucketCount + 1;
@@ -83,6 +85,7 @@ export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, 
   const hasData = times.map(() => false);
   for (const [bucket, row] of Object.entries(rows)) {
     const index = Number(bucket) - firstBucket;
+    // Skip the buckets outside the time range.
     if (!(index in times)) continue;
     hasData[index] = true;
     for (const [column, cell] of row.split(" ").entries()) {

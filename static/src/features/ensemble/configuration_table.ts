@@ -20,7 +20,10 @@ const SHARED_SETTINGS = [
   "maxClientCnxns",
 ];
 
-/** Renders the settings that each server is running with, and says how to get those that are missing. */
+/**
+ * Renders the settings that each server is running with. If a server does not answer the `conf` command, a note
+ * explains how to enable that command.
+ */
 export function renderConfiguration(view: ViewState, servers: Servers | null): TemplateResult | typeof nothing {
   const configurations = servers?.configurations ?? {};
   const serverIds = Object.keys(configurations).sort(compareServerIds);
@@ -48,7 +51,8 @@ function renderTable(
   const reportedNames = new Set(columns.flatMap(({ values }) => Object.keys(values)));
   const names = new Set([...SHARED_SETTINGS.filter((name) => reportedNames.has(name)), ...[...reportedNames].sort()]);
   const headers = serverIds.map((id) => {
-    // For a server that is not serving, show when the settings were read, because it may restart with other ones.
+    // `details` has no entry for a server that is not serving. Such a server may restart with different settings, so
+    // its header shows when the settings were read.
     const age = html`<small>as of ${formatPointInTime(configurations[id]!.at, view.now)}</small>`;
     const name = isNumericServerId(id) ? `server ${id}` : escapeInvisible(id);
     return html`<th scope="col">${name} ${details[id] ? nothing : age}</th>`;

@@ -3,7 +3,9 @@
 // A term is the period in which one server was the leader, from `since` to `until`. Its other fields are:
 // - `first_observed`: the term was already running when Zooscope started.
 // - `last_observed`: the term was still running when Zooscope stopped.
-// - `outage` and `election`: the time without a leader and the election time, as measured by the new leader.
+// - `exact`: `since` was reported by the leader, rather than observed by polling.
+// - `outage`: how long there was no leader before the term, as measured by the new leader.
+// - `election`: the part of the outage that the election took.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatAge, formatDuration, formatTimeAgo, formatTimeOfDay } from "../../format/times";
@@ -76,6 +78,7 @@ function renderTerm(view: ViewState, term: LeaderTerm): TemplateResult {
   </li>`;
 }
 
+/** Formats how long a finished term lasted, or how long ago the current term began. */
 function formatTermDuration(term: LeaderTerm, now: number): string {
   if (term.until === undefined) return hasUnknownStart(term) ? "" : formatTimeAgo(now - term.since);
   const duration = formatDuration(term.until - term.since);

@@ -10,6 +10,7 @@ const MIN_LOWER_BOUND_MS = 50;
 
 /** Returns the terms, newest first. */
 export function getLeaderTerms(servers: Servers): LeaderTerm[] {
+  // The keys are serial numbers.
   return Object.entries(servers.terms)
     .sort(([a], [b]) => Number(b) - Number(a))
     .map(([, term]) => term);
@@ -29,7 +30,7 @@ export function formatLeaderlessTime({ gap_low: minMs, gap_high: maxMs }: Leader
   return minMs < MIN_LOWER_BOUND_MS ? `less than ${max}` : `${min} to ${max}`;
 }
 
-/** Formats the time without a leader. The leader's own exact measurement is preferred to the range from polling. */
+/** Formats the time without a leader. The leader's exact measurement (`outage`) is preferred to the polled range. */
 export function formatElectionTime(term: LeaderTerm): string {
   if (term.outage !== undefined) return formatDuration(term.outage);
   return formatLeaderlessTime(term) || "not observed";

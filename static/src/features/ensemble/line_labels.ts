@@ -9,7 +9,9 @@ interface LineEnd {
 
 interface LineLabel {
   serverIds: string[];
+  /** Where the line ends. For a shared label, this is the end of the topmost line. */
   lineY: number;
+  /** Where the label is drawn. It differs from `lineY` if the label had to move to avoid an overlap. */
   labelY: number;
 }
 
@@ -45,6 +47,7 @@ export function formatLineLabel(serverIds: readonly string[]): string {
   if (!numbers.every(Number.isInteger)) {
     return serverIds.length > 1 ? `${serverIds.length} servers` : `${serverIds[0]!.slice(0, MAX_ADDRESS_LENGTH)}…`;
   }
+  // A run is a series of consecutive IDs. Three or more are written as a range.
   const runs: number[][] = [];
   for (const number of numbers) {
     const run = runs.at(-1);

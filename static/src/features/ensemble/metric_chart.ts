@@ -24,7 +24,7 @@ import type { TimeSeriesChart } from "./time_series_chart";
 
 const MIN_CHART_WIDTH_PX = 80;
 const MAX_ADDRESS_LENGTH = 24;
-/** The legend also shows a bucket's maximum if it exceeds the mean by this factor. */
+/** The legend also shows a bucket's maximum if it is more than this multiple of the mean. */
 const SPIKE_RATIO = 1.2;
 
 /** The metrics whose value axis can have ticks between integers. */
@@ -128,6 +128,7 @@ function describeMetric(metric: ChartMetric): string {
   const descriptions = metric.series.flatMap((series) => {
     const summary = summarizeSeries(series);
     if (!summary) return [];
+    // A series without a server ID describes the whole ensemble.
     const subject = series.serverId ? `server ${escapeInvisible(series.serverId)}` : "the ensemble";
     const current = summary.current === null ? "no current data" : `${formatValue(summary.current)} now`;
     return `${subject} ${current}, from ${formatValue(summary.min)} to ${formatValue(summary.max)}`;

@@ -1,4 +1,5 @@
-// The "Charts" section of the Servers page. Its data is divided into time buckets that are `step` milliseconds long.
+// The "Charts" section of the Servers page. Its data comes from the `charts` topic, a value that the server keeps up to
+// date. The data is divided into time buckets that are `step` milliseconds long.
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, queryAll, state } from "lit/decorators.js";
@@ -44,6 +45,7 @@ const MAX_SHORT_BUCKET_MS = 10_000;
 @customElement("zs-metric-charts")
 export class MetricCharts extends AppComponent {
   @property({ attribute: false }) details: Servers["details"] = {};
+  /** The index of the bucket under the cursor, or null if the cursor is hidden. */
   @state() private cursorIndex: number | null = null;
   /** Whether the cursor was moved by keyboard. Only in that case do screen readers announce its time. */
   @state() private isKeyboardCursor = false;
@@ -51,12 +53,13 @@ export class MetricCharts extends AppComponent {
 
   private readonly range = new QueryParam(this, "range", "10m", RANGES);
   private readonly topic = new TopicController(this, () => `charts?span=${this.range.value}` as const);
+  /** Loads the charting code as soon as there is data to draw. */
   private readonly chartModule = new Task(this, {
     args: () => [this.parsed !== null],
     task: ([isNeeded]) => (isNeeded ? import("./time_series_chart") : initialState),
   });
   private readonly colors = new ChartColorsController(this);
-  /** The topic's value, decoded for the bucket that contains the current time. */
+  /** Caches the parsed data. It is parsed again when the topic's `value` changes or the clock enters a new `bucket`. */
   private parsed: { value: Charts; bucket: number; data: ChartData } | null = null;
 
   constructor() {
@@ -74,6 +77,7 @@ export class MetricCharts extends AppComponent {
   }
 
   protected override render(): TemplateResult {
+    // The color probes are hidden elements from which `colors` reads the theme's colors for the charts.
     return html`<section class="charts" aria-label="Charts">
       <header class="status-header charts-header">
         <h2>Charts</h2>
@@ -102,7 +106,8 @@ export class MetricCharts extends AppComponent {
     const { cursorIndex } = this;
     const data = this.parsed?.data;
     if (!data || cursorIndex === null || cursorIndex >= data.times.length) return "";
-    return `at ${formatTimeOfDay(data.times[cursorIndex]! * 1000)}${data.hasData[cursorIndex] ? "" : ": no data"}`;
+    const timeMs = data.times[cursorIndex]! * 1000;
+    return `at ${formatTimeOfDay(timeMs)}${data.hasData[cursorIndex] ? "" : ": no data"}`;
   }
 
   private renderPlaceholder(): TemplateResult {
@@ -149,6 +154,7 @@ export class MetricCharts extends AppComponent {
     const hasNoFsyncs = hasKind("request_rate") && !hasKind("fsync");
     const notes = [
       renderMissingSource(serverIds, details, "mntr", "No fsync time, rates, watches or data size"),
+      // The source "hidden" stands for metrics that are withheld because they would count hidden znodes.
       renderMissingSource(serverIds, details, "hidden", "No watches, znodes or data size"),
       hasNoFsyncs ? html`No fsyncs were observed in ${range}: nothing was written, or forceSync is off.` : nothing,
     ];
@@ -191,7 +197,7 @@ export class MetricCharts extends AppComponent {
   }
 }
 
-/** Returns whether this is the metric of outstanding requests and it is always zero. A note replaces its chart. */
+/** Returns whether a metric counts outstanding requests and is always zero. A note then replaces its chart. */
 function isEmptyRequestQueue({ kind, series }: ChartMetric): boolean {
   return kind === "outstanding" && series.every(({ max }) => !max.some(Boolean));
 }

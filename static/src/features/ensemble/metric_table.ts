@@ -23,6 +23,7 @@ export function renderMetricTable(data: ChartData, rangeDescription: string): Te
   </details>`;
 }
 
+/** Renders one row for each series of a metric. A series without a server ID describes the whole ensemble. */
 function renderRowGroup(metric: ChartMetric): TemplateResult {
   const { title, unit } = METRIC_LABELS[metric.kind];
   const groupHeader = html`<th scope="rowgroup" rowspan=${metric.series.length}>${title} <small>${unit}</small></th>`;

@@ -9,7 +9,10 @@ const MAX_LISTED_SERVERS = 5;
 
 type MetricSource = MissingMetrics["source"];
 
-/** What is missing if a source is unavailable. "hidden" means that totals are withheld because znodes are hidden. */
+/**
+ * The metrics that are missing if a source is unavailable. "hidden" is not a real source. It means that Zooscope is
+ * configured to hide some znodes, and withholds the totals that would include them.
+ */
 const METRICS_BY_SOURCE: Record<MetricSource, string> = {
   mntr: "Watches, ephemerals, data size, open files and uptime",
   conf: "Missing settings",

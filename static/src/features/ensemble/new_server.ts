@@ -41,7 +41,7 @@ export function withFieldValue(server: NewServerInput, field: NewServerField, va
   };
 }
 
-/** Returns an error message, or "" if the field is valid. The bridge performs further checks. */
+/** Returns an error message, or "" if the field is valid. The backend performs further checks. */
 export function getFieldError(server: NewServerInput, field: NewServerField): string {
   const value = server.values[field];
   switch (field) {

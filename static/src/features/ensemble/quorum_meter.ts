@@ -15,6 +15,7 @@ const VOTE_GAP_PX = 6;
 /** A box is at most as wide as this many votes of weight 1. If a weight is larger, all boxes are scaled down. */
 const MAX_DRAWN_WEIGHT = 5;
 
+/** Votes are sorted by `order`, which puts the serving servers first. */
 const STATES: Record<ServerState, { order: number; label: string }> = {
   leader: { order: 0, label: "leader" },
   follower: { order: 0, label: "follower" },
@@ -51,7 +52,7 @@ export function renderQuorumMeter(
   </div>`;
 }
 
-/** Returns the votes of serving servers first, and those without weight last. */
+/** Returns a group's votes, sorted by state and then by server ID. Votes without weight come last. */
 export function getSortedVotes(group: QuorumGroup, servers: Ensemble["servers"]): MeterVote[] {
   const votes = Object.entries(group.weights).map(([serverId, weight]): MeterVote => {
     const server = servers[serverId];
@@ -111,6 +112,7 @@ function renderGroup(group: QuorumGroup, votes: readonly MeterVote[], showsThres
 
 function renderGroupCaption(group: QuorumGroup, votes: readonly MeterVote[]): TemplateResult {
   const hasMajority = group.up_weight >= group.required;
+  // A server whose state is unknown may be up, so the real weight may be higher than `up_weight`.
   const isLowerBound = votes.some(({ state }) => state === "unknown");
   const verdict = hasMajority ? "has a majority" : `needs ${group.required}`;
   return html`<p class="meter-name ${hasMajority || isLowerBound ? "" : "is-below-majority"}">

@@ -29,7 +29,9 @@ function renderContent(view: ViewState, ensemble: Ensemble, servers: Servers): T
   // `foreign` lists the addresses in the connect string that belong to a different ZooKeeper installation.
   const hasForeignServers = Boolean(ensemble.foreign?.length);
   const isCritical = isQuorumLost(ensemble.quorum) || hasForeignServers;
+  // Explanations are hidden while a class votes on a question, because they could reveal the answer.
   const showsExplanations = !overviewHooks.hidesExplanations(view);
+  // The headline reads "STATUS: VERDICT", where the verdict is the effect on the quorum, such as "can lose none".
   const { status, verdict } = hasResponded ? quorum : { status: NO_RESPONSE_MESSAGE, verdict: "" };
   const description = html`<p class="quorum-description">
     ${quorum.sentences.join(" ")} ${isCritical ? nothing : renderCriticalFindings(view)}
@@ -48,8 +50,8 @@ function renderContent(view: ViewState, ensemble: Ensemble, servers: Servers): T
 }
 
 /**
- * Adds a warning about critical health findings. The stated fault tolerance does not account for them, although such a
- * problem can make all servers fail at once.
+ * Adds a warning about critical health findings. The stated fault tolerance ignores these problems, although they can
+ * make all servers fail at once.
  */
 function renderCriticalFindings(view: ViewState): unknown {
   const count = getActiveFindings(view, "critical").length;
@@ -72,8 +74,9 @@ function renderFacts(ensemble: Ensemble, servers: Servers, now: number): unknown
   }
   const label = ensemble.servers[leader]?.role === "standalone" ? "Standalone" : "Leader";
   const since = hasUnknownStart(term) ? `since ${formatTimeOfDay(term.since)} or earlier` : formatSince(term.since);
-  // `outage` is measured by the new leader, and starts only when that server noticed the failure.
+  // `outage` is how long the new leader could not serve clients, counted from when it noticed the failure.
   const electionNote = term.outage === undefined ? "" : "excluding detection";
+  // `first_observed` marks the term that was in progress when Zooscope started, whose election it did not see.
   return [
     renderFact(label, `server ${escapeInvisible(leader)}`, since),
     epoch,

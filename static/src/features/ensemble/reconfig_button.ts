@@ -9,7 +9,7 @@ export function canReconfigure(view: ViewState): boolean {
   return view.permissions.has("ensemble.reconfig") && !view.readOnly;
 }
 
-/** Opens the reconfiguration dialog. It is empty if the user lacks the permission. */
+/** The button that opens the reconfiguration dialog. It renders nothing if the user cannot reconfigure. */
 @customElement("zs-reconfig-button")
 export class ReconfigButton extends AppComponent {
   protected override render(): unknown {

@@ -43,10 +43,12 @@ const CHANGE_LABELS: Record<MemberChange, string> = {
 export class ReconfigDialog extends Dialog {
   readonly kind = "reconfig";
 
+  /** The configuration with the user's edits, or null until it has loaded. Each edit replaces the object. */
   @state() private draft: ReconfigDraft | null = null;
   /** The last successful preview. It can belong to an earlier draft. */
   @state() private preview: Preview | null = null;
   @state() private previewProblem: Problem | null = null;
+  /** True from an edit until the preview of that edit has arrived. */
   @state() private isPreviewStale = false;
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
 
@@ -68,6 +70,7 @@ export class ReconfigDialog extends Dialog {
     autoRun: false,
     task: async ([draft]: [ReconfigDraft]) => ({ draft, outcome: await this.requestPreview(draft.toRequest()) }),
     onComplete: ({ draft, outcome }) => {
+      // Ignore the response if the user has edited the draft since the request.
       if (draft !== this.draft) return;
       if (outcome.ok) this.preview = outcome.value;
       this.previewProblem = outcome.problem;
@@ -96,7 +99,7 @@ export class ReconfigDialog extends Dialog {
     });
   }
 
-  /** Asks before closing only if the user has typed something. Removals and role changes are easy to repeat. */
+  /** A dirty dialog asks before it closes. Only typed input counts, because the other edits are easy to repeat. */
   override get isDirty(): boolean {
     return Boolean(this.draft?.edits.newServer?.editedFields.size);
   }
@@ -232,7 +235,8 @@ export class ReconfigDialog extends Dialog {
     </button>`;
     const forceHint = "Until it has joined, it counts as a server that is down.";
     const forceCheckbox = checkbox("Add anyway", forceHint, force, (value) => this.edit(draft.with({ force: value })));
-    // The bridge refuses to add an unresponsive server with "invalid-state". Once checked, the box stays visible.
+    // "invalid-state" means that the new server does not respond. Checking the box clears that error, so `force` must
+    // keep the box visible.
     const offersForce = newServer !== null && (force || errorCode === "invalid-state");
     return html`${errorCode === "wrong-version" ? reloadButton : nothing} ${offersForce ? forceCheckbox : nothing}`;
   }

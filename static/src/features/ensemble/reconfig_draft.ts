@@ -1,19 +1,20 @@
 import type { ReconfigRequest, ServerSpec } from "../../api/endpoints";
 import { isNewServerValid, type MemberRole, type NewServerInput, toServerSpec } from "./new_server";
 
-/** A member is removed or gets another role. */
+/** A change to an existing member of the ensemble: its removal, or its new role. */
 export type MemberChange = "remove" | MemberRole;
 
 interface ReconfigEdits {
   readonly memberChanges: ReadonlyMap<string, MemberChange>;
   readonly newServer: NewServerInput | null;
-  /** Add the new server even if it does not respond. */
+  /** Whether to add the new server even if it does not respond. */
   readonly force: boolean;
 }
 
-/** An unsent change to one version of the ensemble's configuration. It is immutable. */
+/** The user's edits to the ensemble's configuration, before they are sent as a reconfig request. Immutable. */
 export class ReconfigDraft {
   constructor(
+    /** The version of the configuration on which the edits are based. */
     readonly version: string,
     readonly members: readonly ServerSpec[],
     readonly edits: ReconfigEdits = { memberChanges: new Map(), newServer: null, force: false },

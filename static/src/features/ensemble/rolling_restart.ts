@@ -9,7 +9,10 @@ import { ROLLING_RESTART } from "../overview";
 import { formatShortServerId } from "./server_id";
 import "./rolling_restart.css";
 
-/** Shows the progress and the next step of a running restart to all users. */
+/**
+ * Renders the progress and the next step of a running rolling restart. All users see it, but the buttons require a
+ * permission. `restart.next` is the server to restart next, and `restart.safe` says whether it can be restarted now.
+ */
 export function renderRollingRestart(view: ViewState, restart: RollingRestart | undefined): unknown {
   if (!restart || restart.ended_at !== undefined) return nothing;
   const canControl = view.permissions.has(ROLLING_RESTART.method) && !view.connection.stale;
@@ -39,6 +42,7 @@ export function renderRollingRestart(view: ViewState, restart: RollingRestart | 
 export function renderRollingRestartButton(view: ViewState, lastRestart: RollingRestart | undefined): unknown {
   const isRunning = lastRestart && lastRestart.ended_at === undefined;
   if (isRunning || !view.permissions.has(ROLLING_RESTART.method)) return nothing;
+  // Zooscope controls the server processes only in the demo lab.
   const description = view.status?.lab
     ? "Zooscope restarts the servers one at a time, the leader last."
     : "You restart the servers one at a time. Zooscope shows which is next and when it is safe.";
@@ -60,7 +64,7 @@ function renderControls(view: ViewState, { next }: RollingRestart): TemplateResu
   </div>`;
 }
 
-/** Renders a button that sends `body` to control the running restart, or that starts one if there is no `body`. */
+/** Renders a button that sends the command in `body` to the running restart. Without `body`, it starts a restart. */
 function renderButton(view: ViewState, label: unknown, body?: RollingRestartRequest): unknown {
   const { method } = ROLLING_RESTART;
   // The keys of `runningActions` are "<method> <target ID>". A rolling restart has no target, so its ID is "".

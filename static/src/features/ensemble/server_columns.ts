@@ -19,7 +19,7 @@ export interface ServerColumn {
   key: string;
   label: string;
   description: string;
-  /** The source that the column requires in addition to `srvr`. */
+  /** The source of metrics that the column requires, if the `srvr` command does not report the value. */
   requires?: "mntr" | "AdminServer";
   getCell: (server: Server, detail: ServerDetail, now: number) => ServerCell;
 }
@@ -111,6 +111,7 @@ function getCountCell(count: number | undefined): ServerCell {
 
 function getLagCell(server: Server): ServerCell {
   const secondLine = server.zxid ? formatZxid(server.zxid) : "";
+  // The leader cannot lag, so it shows a dash. For any other server, a missing lag is unknown.
   if (server.lag === undefined) return { value: getServerState(server) === "leader" ? "–" : "", secondLine };
   return { value: formatCount(server.lag), secondLine, isWarning: server.lag > 0 };
 }
@@ -120,7 +121,8 @@ function getLatencyCell(server: Server, { latency_min: min, latency_max: max }: 
   const average = formatDecimal(server.latency);
   const range =
     min === undefined || max === undefined ? "" : `, ${formatDecimal(min)}–${WORD_JOINER}${formatDecimal(max)}`;
-  // Without a request count, the recent latency cannot be computed.
+  // `requests` is the number of requests between the last two polls. Without it, the recent latency cannot be computed,
+  // so show the long-term average.
   if (server.requests === undefined) return { value: `${average} ms`, secondLine: `avg${range}` };
   const value = server.recent_latency === undefined ? "idle" : `${formatDecimal(server.recent_latency)} ms`;
   return { value, secondLine: `avg ${average}${range}` };

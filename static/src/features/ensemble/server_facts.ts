@@ -23,10 +23,12 @@ export function renderServerFacts(
     Data: formatData(server, detail),
     "Open files": formatOpenFiles(detail),
     Snapshot: renderSnapshot(detail, now),
+    // Weights and groups matter only for the voters of a hierarchical quorum.
     Vote: server.voter === false || usesMajorityQuorum(ensemble) ? "" : formatWeight(server),
     Quorum: ensemble.quorum.message,
     Version: escapeInvisible(server.version ?? ""),
     Process: server.pid && server.process === "running" ? String(server.pid) : server.process,
+    // `link` is a network fault that the demo lab has injected, such as "partitioned".
     Network: server.link && html`<b class="broken-link">${server.link === "slow" ? "slow links" : server.link}</b>`,
   };
   const rows = Object.entries(facts)
@@ -70,7 +72,7 @@ function formatLatency(server: Server, { latency_min: min, latency_max: max }: S
   const round = (ms: number) => ms.toFixed(ms < 10 ? 1 : 0);
   const range = min === undefined || max === undefined ? "" : `, ${Number(round(min))} to ${Number(round(max))}`;
   const overall = `${round(server.latency)} ms on average since it started serving${range}`;
-  // `requests` counts the requests between the last two polls. Without it, there is no recent latency.
+  // `requests` counts the requests between the last two polls. The recent latency cannot be computed without it.
   if (server.requests === undefined) return overall;
   if (server.recent_latency === undefined) return `no recent requests; ${overall}`;
   return `${round(server.recent_latency)} ms recently, over ${pluralize(server.requests, "request")}; ${overall}`;

@@ -21,7 +21,7 @@ import {
 import { renderServerFacts } from "./server_facts";
 import { isServing } from "./server_state";
 
-/** The inspector's content for a server: its role, its metrics and, in the lab, its actions. */
+/** The details pane for a ZooKeeper server: its role, its metrics and, in the demo lab, actions such as killing it. */
 @customElement("zs-server-pane")
 export class ServerPane extends AppComponent {
   @property() serverId = "";
@@ -46,12 +46,14 @@ export function renderServerPane(view: ViewState, serverId: string, detail: Serv
   }
   // For a server that is not serving, the role description already includes the reason.
   const reason = isServing(server) && server.reason ? endSentence(capitalize(server.reason)) : "";
-  // `quorum_critical` means that the quorum is lost if this server fails. This is obvious for a single voter.
+  // `quorum_critical` means that the quorum is lost if this server fails. With a single voter, that needs no note.
   const isCritical = server.quorum_critical && countVoters(ensemble) > 1;
+  // Explanations are hidden while they could reveal the answer to a classroom quiz question.
+  const hidesExplanations = overviewHooks.hidesExplanations(view);
   return html`
     <h2 class="title">server ${escapeInvisible(server.id)} <span>${formatRole(server, ROLE_LABELS)}</span></h2>
     ${
-      overviewHooks.hidesExplanations(view)
+      hidesExplanations
         ? nothing
         : html`<p class="explanation">${describeRole(server, ensemble)}</p>
             <zs-subject-findings kind="server" .subject=${serverId}></zs-subject-findings>`

@@ -19,11 +19,11 @@ export function renderServerTable(view: ViewState, details: Servers["details"]):
   const servers = sortServers(view.ensemble?.servers ?? {});
   const serverIds = servers.map(({ id }) => id);
   const version = getCommonVersion(servers);
-  const isVersionOfAll = servers.length > 1 && servers.every((server) => server.version);
+  const allReportVersion = servers.length > 1 && servers.every((server) => server.version);
   return html`<section aria-labelledby="server-table-title">
     <header class="status-header">
       <h2 id="server-table-title">${servers.length ? pluralize(servers.length, "server") : "Servers"}</h2>
-      ${version ? html`<p>${isVersionOfAll ? "all " : ""}ZooKeeper ${escapeInvisible(version)}</p>` : nothing}
+      ${version ? html`<p>${allReportVersion ? "all " : ""}ZooKeeper ${escapeInvisible(version)}</p>` : nothing}
     </header>
     ${servers.length ? renderTable(view, servers, details) : html`<p class="status-note">No servers are known yet.</p>`}
     ${renderMissingMetrics(serverIds, details)}
@@ -125,7 +125,10 @@ function renderServerIcon(server: Server): TemplateResult {
   </span>`;
 }
 
-/** Describes the server's vote, such as "no vote" or "weight 2". Returns "" for a voter in a simple majority quorum. */
+/**
+ * Describes the server's vote, such as "no vote" or "weight 2". `unit` is what the quorum counts. For a simple
+ * majority of servers, a voter needs no description, so the result is "".
+ */
 function formatVote(server: Server, unit: Quorum["unit"] = "servers"): string {
   if (server.voter === false) return "no vote";
   if (unit === "servers") return "";
@@ -144,6 +147,7 @@ function formatStatus(server: Server, { followers, observers }: ServerDetail, no
 
 function renderCell(column: ServerColumn, server: Server, detail: ServerDetail, now: number): TemplateResult {
   const { value, secondLine, isWarning = false } = column.getCell(server, detail, now);
+  // A source is a monitoring command, such as mntr. `detail.missing` lists those that this server does not provide.
   const isSourceMissing = !value && detail.missing?.some(({ source }) => source === column.requires);
   return html`<td
     role="cell"

@@ -20,13 +20,14 @@ import { HUE_COUNT, type LineStyle } from "./line_styles";
 
 const PLOT_HEIGHT_PX = 82;
 const TIME_AXIS_HEIGHT_PX = 26;
+// A line label is the server ID at the right end of a line. Lines that end within the merge distance share a label.
 const LABEL_WIDTH_PX = 44;
 const LABEL_SPACING_PX = 14;
 const LABEL_MERGE_DISTANCE_PX = 5;
 const HATCH_SPACING_PX = 7;
 /** uPlot hides the cursor at a negative position. */
 const HIDDEN_CURSOR = { left: -10, top: -10 };
-/** Axis steps for counts, which must not have fractional ticks. */
+/** The tick intervals 1, 2, 5, 10, 20, 50 and so on, for counts, which must not have fractional ticks. */
 const INTEGER_STEPS = [...Array(12).keys()].flatMap((power) => [1, 2, 5].map((factor) => factor * 10 ** power));
 
 interface TimeSeriesChartState {
@@ -51,7 +52,7 @@ const TOP_PADDING_PX = 8;
 const THIN_LINE_WIDTH_PX = 1.3;
 const LINE_WIDTH_PX = 1.8;
 const SELECTED_LINE_WIDTH_PX = 3;
-/** A caption is drawn only if its gap is wider than the text by this much. */
+/** A caption, such as "no data", is drawn only if the gap is at least this much wider than the text. */
 const CAPTION_MARGINS_PX = 16;
 const CAPTION_PADDING_PX = 5;
 const CAPTION_HEIGHT_PX = 20;
@@ -97,6 +98,7 @@ export class TimeSeriesChart {
     }
     if (state.width !== previous.width) this.plot.setSize({ width: state.width, height: this.plot.height });
     if (state.data !== previous.data) this.plot.setData(this.buildData());
+    // For new colors, keep the cached paths (`false`) but recalculate the axes (`true`).
     else if (state.colors !== previous.colors) this.plot.redraw(false, true);
   }
 
@@ -161,7 +163,7 @@ export class TimeSeriesChart {
       axes: [timeAxis, valueAxis],
       series: [{}, ...series.flatMap(({ serverId }) => this.buildSeries(serverId))],
       // A band fills the area between two uPlot series, here from the maximum down to the minimum. Series 0 is the
-      // time, and is followed by the minimum, mean and maximum of each line.
+      // time. It is followed by three series for each line: the minimum, the mean and the maximum.
       bands: series.map(({ serverId }, index) => ({
         series: [index * 3 + 3, index * 3 + 1],
         fill: () => this.getColor("band", serverId),
@@ -181,6 +183,7 @@ export class TimeSeriesChart {
   private buildSeries(serverId: string): [min: uPlot.Series, mean: uPlot.Series, max: uPlot.Series] {
     const { series, lineStyles, selectedServerId } = this.state;
     const getLineColor = () => this.getColor("line", serverId);
+    // With more lines than colors, the chart is crowded, so the lines are thinner.
     const normalWidth = series.length > HUE_COUNT ? THIN_LINE_WIDTH_PX : LINE_WIDTH_PX;
     const bandEdge: uPlot.Series = { stroke: () => this.getColor("band", serverId), width: 1, points: { show: false } };
     const line: uPlot.Series = {
@@ -198,13 +201,13 @@ export class TimeSeriesChart {
     return this.state.colors[style ? (`${part}-${style.hue}` as const) : part]!;
   }
 
-  /** Returns the position of a bucket in canvas pixels. */
+  /** Returns the position of a bucket in canvas pixels. An index past the last bucket gives the plot's right edge. */
   private getBucketX(plot: uPlot, index: number): number {
     const time = this.state.data.times[index];
     return time === undefined ? plot.bbox.left + plot.bbox.width : plot.valToPos(time, "x", true);
   }
 
-  /** Returns the horizontal extent of each period without data. */
+  /** Returns the horizontal extent of each gap, except for a gap at the start and a short one at the end. */
   private getGapBounds(plot: uPlot): { left: number; right: number }[] {
     const { hasData } = this.state.data;
     return findGaps(hasData)
@@ -289,6 +292,7 @@ export class TimeSeriesChart {
     const { ctx, bbox } = plot;
     const { series, colors, selectedServerId } = this.state;
     const scale = devicePixelRatio;
+    // A line without a `serverId` describes the whole ensemble, and gets no label.
     const ends = series.flatMap(({ serverId, mean }) => {
       const lastValue = mean.findLast((value) => value !== null);
       return serverId && lastValue !== undefined ? [{ serverId, y: plot.valToPos(lastValue, "y", true) }] : [];
@@ -325,7 +329,7 @@ function getFont(scale: number, weight = 400): string {
   return `${weight} ${FONT_SIZE_PX * scale}px "Source Sans 3", system-ui, sans-serif`;
 }
 
-/** Returns the indexes of the values that have no neighbor. */
+/** Returns the indexes of the values that have no value directly before or after them. */
 function findIsolated(values: ArrayLike<number | null | undefined>): number[] {
   const hasValue = Array.from(values, (value) => typeof value === "number");
   return [...hasValue.keys()].filter((index) => hasValue[index] && !hasValue[index - 1] && !hasValue[index + 1]);

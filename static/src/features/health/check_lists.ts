@@ -1,4 +1,7 @@
-// The sections of the Health page below the findings.
+// The sections of the Health page below the table of findings: incidents, skipped checks, scans and passed checks.
+//
+// A finding is a problem that a check has found. An incident is a loss of the quorum or a burst of session expiries. A
+// scan collects the input for some checks, and runs only on request because it puts load on the ensemble.
 import { html, nothing, type TemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
@@ -35,7 +38,8 @@ export function renderSkippedChecks(skipped: readonly SkippedCheck[], findings: 
   if (!skipped.length) return nothing;
   const groups = new Map<string, SkippedCheck[]>();
   for (const check of skipped) {
-    // Key a scan's row by its name. Its reason changes when it starts, and a new row would lose the button's focus.
+    // Checks that need a scan are grouped by that scan instead. Their reason changes when the scan starts, and a new
+    // key would replace the row, which would take the focus away from its button.
     const key = check.scan ?? check.reason;
     groups.set(key, [...(groups.get(key) ?? []), check]);
   }
@@ -51,6 +55,7 @@ export function renderSkippedChecks(skipped: readonly SkippedCheck[], findings: 
       );
     },
   );
+  // A skipped check that has findings was able to examine part of its input.
   const hasIncompleteChecks = skipped.some(({ check }) => findings.some((finding) => finding.check === check));
   return renderSection(hasIncompleteChecks ? "Skipped or incomplete" : "Skipped", skipped.length, rows);
 }
@@ -61,6 +66,7 @@ export function renderScans(names: readonly ScanName[]): unknown {
   return renderSection("Scans", names.length, rows);
 }
 
+/** Lists the checks that passed. `isCurrent` is false if their results may be out of date. */
 export function renderPassedChecks(passed: readonly PassedCheck[], isCurrent: boolean, isOpen: boolean): unknown {
   if (!passed.length) return nothing;
   const symbol = icon(isCurrent ? "i-check" : "i-clock");

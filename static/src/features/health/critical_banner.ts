@@ -8,7 +8,7 @@ import { getActiveFindings, isQuorumLoss } from "./findings";
 import { renderFindingText } from "./labels";
 import "./critical_banner.css";
 
-/** The banner below the top bar. It shows the most urgent critical finding that is not silenced. */
+/** The banner below the top bar. It shows the most urgent critical health finding that no user has silenced. */
 @customElement("zs-critical-banner")
 export class CriticalBanner extends AppComponent {
   protected override render(): unknown {

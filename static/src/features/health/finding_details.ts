@@ -18,13 +18,17 @@ import { renderSubject } from "./subject";
 import "./trend_chart";
 import "./finding_details.css";
 
-/** Explains a finding: what was measured, what will happen, and what to do. */
+/**
+ * Explains a finding: what was measured, what will happen, and what to do. A finding is a problem that a health check
+ * reported. Its subject is the ensemble, server, session or znode that has the problem.
+ */
 @customElement("zs-finding-details")
 export class FindingDetails extends AppComponent {
   @property({ attribute: false }) finding!: Finding;
 
   constructor() {
     super();
+    // Renders again every second, to update the time left.
     new ClockController(this);
   }
 
@@ -60,6 +64,7 @@ export class FindingDetails extends AppComponent {
   private renderMeasurement(measurement: Measurement): TemplateResult {
     const { finding } = this;
     const timeLeft = formatTimeLeft(finding, this.view.now);
+    // For a forecast, `timeLeft` is a duration. It is "exceeded" if the value is over the limit, and "" if unknown.
     const hasEstimate = isTimeLeftEstimated(finding) && timeLeft !== "" && timeLeft !== "exceeded";
     return html`<div class="finding-measurement">
       <p class="finding-value">
@@ -73,13 +78,15 @@ export class FindingDetails extends AppComponent {
   private renderSince(): unknown {
     const { view } = this;
     const { since } = this.finding;
+    // A data directory is a set of files from the past, so the time at which Zooscope found the problem is irrelevant.
     if (since === undefined || view.status?.data_directory) return nothing;
     return html`<p>First reported: ${timeTravelLink(view, since, formatPointInTime(since, view.now))}</p>`;
   }
 
   private renderDocsLink(): unknown {
-    // An offline recording file has no server that could serve the documentation.
-    if (this.view.playback?.liveStatus === null) return nothing;
+    // A recording that is opened as a file has no web server behind it, so there is no documentation to link to.
+    const isRecordingFile = this.view.playback?.liveStatus === null;
+    if (isRecordingFile) return nothing;
     const href = clusterUrl(this.finding.docs);
     return html`<p><a class="health-link" href=${href} target="_blank">Documentation of this check</a></p>`;
   }
@@ -115,7 +122,7 @@ export class FindingDetails extends AppComponent {
   private readonly toggleSilence = async (): Promise<void> => {
     const { finding } = this;
     const { api, dialogs, query, toasts } = this.services;
-    // Select the finding explicitly. Silencing moves it in the table, and the default selection is the first row.
+    // By default, the table's first row is selected. Silencing moves the finding to another row, so select it by ID.
     query.setParam(FINDING_PARAM, finding.id);
     if (!finding.silence) return dialogs.open(new SilenceDialog(finding));
     const outcome = await api.request("POST", "/api/health/unsilence", { body: { finding: finding.id } });

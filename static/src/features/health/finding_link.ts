@@ -7,7 +7,7 @@ import { onPlainClick } from "../../ui/on_plain_click";
 /** The query parameter that holds the ID of the selected finding. */
 export const FINDING_PARAM = "finding";
 
-/** Renders a link to a finding on the Health page. */
+/** Renders a link that opens the Health page and selects a finding (a problem that a health check reported). */
 export function renderFindingLink({ view, services }: AppComponent, { id }: Finding, label: string): TemplateResult {
   const href = `${clusterUrl("/health")}?${FINDING_PARAM}=${encodeURIComponent(id)}`;
   const open = (): void => {

@@ -1,4 +1,5 @@
-// Reads the findings from the `health` and `security` topics, to which `App` subscribes.
+// Collects and sorts findings, which are the problems that health checks have detected. They arrive in two reports,
+// `health` and `security`, which `App` keeps up to date in the store.
 import type { Finding, Health } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 
@@ -11,7 +12,7 @@ const OUTAGE_CHECKS = ["quorum-lost", "session-close-size"];
 
 export const isQuorumLoss = ({ check }: Finding): boolean => check === "quorum-lost";
 
-/** Returns the values of the topics that are available to the user. */
+/** Returns the reports that have loaded. Not every user is allowed to see the security report. */
 export function getReports({ store }: ViewState): Health[] {
   return [store.value("health"), store.value("security")].filter((report) => report !== null);
 }
@@ -30,6 +31,7 @@ export function getFindings(view: ViewState): Finding[] {
     );
 }
 
+/** Returns a sort key that puts critical findings of `OUTAGE_CHECKS` first. All other findings rank equally. */
 function getOutageRank({ check, severity }: Finding): number {
   const index = OUTAGE_CHECKS.indexOf(check);
   return severity === "critical" && index >= 0 ? index : OUTAGE_CHECKS.length;

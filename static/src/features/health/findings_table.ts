@@ -21,7 +21,7 @@ interface FindingsTableOptions {
   onSelect: (id: string) => void;
 }
 
-/** Renders one row for each finding. On phones, CSS turns each row into a card. */
+/** Renders one row for each finding, which is a problem that a health check found. On phones, each row is a card. */
 export function renderFindingsTable(options: FindingsTableOptions): TemplateResult {
   return html`<table class="findings-table" aria-label="Findings">
     <thead>
@@ -61,6 +61,7 @@ function renderRow(finding: Finding, options: FindingsTableOptions): TemplateRes
     ${isSelected && inlineDetails ? detailsRow : nothing}`;
 }
 
+/** Renders the measured value as a share of its limit, with a bar. Renders nothing if there is no limit. */
 function renderShare(finding: Finding): unknown {
   const share = getShareOfLimit(finding);
   if (share === null) return nothing;

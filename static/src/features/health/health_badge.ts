@@ -5,8 +5,8 @@ import { formatFindingCount } from "./labels";
 import "./health_badge.css";
 
 /**
- * Returns the badge for the navigation link to the Health page. It counts the critical findings or, if there are none,
- * the warnings. Returns null if there are neither.
+ * Returns the badge for the navigation link to the Health page. The badge counts the critical problems that the health
+ * checks found or, if there are none, the warnings. Returns null if there are no warnings either.
  */
 export function getHealthBadge(view: ViewState): { description: string; content: TemplateResult } | null {
   for (const severity of ["critical", "warning"] as const) {

@@ -5,5 +5,5 @@ export { getHealthBadge } from "./health_badge";
 export { formatFindingCount, renderFindingText } from "./labels";
 export { renderFindingMarker, SubjectFindings } from "./subject_findings";
 
-/** Defines `<zs-health-page>`. It is loaded on demand, because other pages need only the exports above. */
+/** Defines `<zs-health-page>`. Its code is loaded on demand, because other pages need only the exports above. */
 export const loadHealthPage = (): Promise<unknown> => import("./page");

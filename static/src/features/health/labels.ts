@@ -1,4 +1,5 @@
-// The fragments that the Health page shares with the banner and the inspector.
+// Labels for findings, which are the problems that health checks report. The Health page, the banner for critical
+// findings and the inspector all use these labels.
 import { html, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
@@ -21,7 +22,7 @@ export function renderSeverity(severity: FindingSeverity, label = capitalize(sev
   return html`<span class="severity" data-severity=${severity}>${label}</span>`;
 }
 
-/** Renders a text from the bridge, in which backticks mark code. */
+/** Renders a finding's text, in which backticks mark code. */
 export function renderFindingText(text: string): unknown[] {
   // Because the pattern has a capturing group, the code ends up at the odd indexes.
   return escapeInvisible(text)

@@ -1,4 +1,5 @@
-// Formats a finding's value, its limit and the time left.
+// Formats the numbers of a finding, which is a problem that a health check has found: the measured value, the limit at
+// which ZooKeeper fails, and the time left until that limit is reached.
 import { formatBytes, formatCount, formatDecimal } from "../../format/numbers";
 import { formatAge, formatDuration } from "../../format/times";
 import type { Finding, Measurement } from "../../live/protocol";
@@ -36,8 +37,8 @@ export function formatShare(share: number): string {
 }
 
 /**
- * Whether the time left is extrapolated from a value that grows toward a limit. If there is no limit, the deadline is
- * a known date, such as the expiry of a certificate.
+ * Returns whether the time left is an estimate, extrapolated from a value that grows toward a limit. A finding without
+ * a numeric limit has an exact deadline instead, such as the expiry date of a certificate.
  */
 export function isTimeLeftEstimated(finding: Finding): boolean {
   return getShareOfLimit(finding) !== null;

@@ -21,7 +21,12 @@ import "./page.css";
 /** On a narrower page, the details appear below the selected row instead of next to the table. */
 const TWO_COLUMN_WIDTH_PX = 1_150;
 
-/** The Health page: findings with their details, incidents, and the checks that were skipped or have passed. */
+/**
+ * The Health page: findings with their details, incidents, and the checks that were skipped or have passed.
+ *
+ * A finding is a problem that a check has found. An incident is a past loss of quorum or a burst of session expiries.
+ * A scan collects input for some checks, and runs only on request because it puts load on the ensemble.
+ */
 @customElement("zs-health-page")
 export class HealthPage extends AppComponent {
   private readonly selectedId = new QueryParam<string>(this, FINDING_PARAM, "");
@@ -39,10 +44,10 @@ export class HealthPage extends AppComponent {
 
   protected override render(): TemplateResult {
     const { width, height } = this.view;
-    const content = sized(
-      { width, height },
-      () => ({}),
-      (size) => this.renderContent(size.width >= TWO_COLUMN_WIDTH_PX),
+    // `sized` renders for the measured size of the container. Until that is known, it uses the size of the window.
+    const createEmptyState = () => ({});
+    const content = sized({ width, height }, createEmptyState, (size) =>
+      this.renderContent(size.width >= TWO_COLUMN_WIDTH_PX),
     );
     return html`<div class="status-page health-page">${content}</div>`;
   }
@@ -62,12 +67,13 @@ export class HealthPage extends AppComponent {
     if (!view.store.value("health")) {
       return renderHeader("Health unknown", view.store.problem("health")?.message ?? "No data yet.");
     }
+    // There is one report for the general checks and, if the user may see them, one for the security checks.
     const reports = getReports(view);
     const findings = getFindings(view);
     const passed = reports.flatMap((report) => report.passed ?? []);
     const skipped = reports.flatMap((report) => report.skipped ?? []);
     const incidents = reports.flatMap((report) => report.incidents ?? []);
-    // A scan on which a skipped check depends appears in the row of that check.
+    // A scan that a skipped check is waiting for appears in the row of that check. The other scans get their own list.
     const scanNames = new Set(reports.flatMap(({ scans = {} }) => Object.keys(scans) as ScanName[]));
     const completedScans = [...scanNames].filter((name) => !skipped.some(({ scan }) => scan === name));
 
@@ -100,6 +106,7 @@ export class HealthPage extends AppComponent {
 
   /** Summarizes the findings by severity. Silenced findings are counted too, because their problems remain. */
   private renderHeadline(findings: readonly Finding[], passedCount: number): unknown {
+    // The counts for the two highest severities that have findings.
     const [first, second] = SEVERITIES.flatMap((severity) => {
       const count = findings.filter((finding) => finding.severity === severity).length;
       return count > 0 ? [{ severity, text: formatFindingCount(count, severity) }] : [];
@@ -107,6 +114,7 @@ export class HealthPage extends AppComponent {
     if (first && first.severity !== "info") {
       return html`<b>${first.text}</b>${second?.severity === "warning" ? ` and ${second.text}` : nothing}`;
     }
+    // Report good health only if checks have passed, and `current` confirms that they examined an up-to-date tree.
     if (!this.isCurrent || !this.view.store.value("health")?.current || passedCount === 0) return "Health unknown";
     return first ? "No critical findings or warnings" : "No findings";
   }

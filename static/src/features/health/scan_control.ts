@@ -11,7 +11,10 @@ export type ScanName = NonNullable<SkippedCheck["scan"]>;
 
 export const SCAN_TITLES: Record<ScanName, string> = { acls: "ACL scan", replicas: "Replica comparison" };
 
-/** Shows the latest run of a scan, with a button that starts or cancels it. */
+/**
+ * Shows the latest run of a scan, with a button that starts or cancels the scan. A scan is a health check that puts
+ * load on the ensemble and therefore runs only on request.
+ */
 @customElement("zs-scan-control")
 export class ScanControl extends AppComponent {
   @property() name: ScanName = "acls";

@@ -18,7 +18,7 @@ const DURATIONS = [
   { label: "30 days", value: String(30 * DAY_SECONDS) },
 ];
 
-/** Suppresses the alert and the banner of a finding for a limited time. */
+/** Temporarily suppresses the alert and the banner for a finding (a problem that a health check has detected). */
 @customElement("zs-silence-dialog")
 export class SilenceDialog extends Dialog {
   readonly kind = "silence";

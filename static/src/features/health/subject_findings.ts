@@ -11,10 +11,11 @@ import "./subject_findings.css";
 
 type SubjectKind = Finding["subject_kind"];
 
-/** Lists the findings about one znode, session or server. */
+/** Lists the problems that health checks have found ("findings") with one znode, session or server (the "subject"). */
 @customElement("zs-subject-findings")
 export class SubjectFindings extends AppComponent {
   @property() kind: SubjectKind = "znode";
+  /** A znode path, a session ID or a server ID. */
   @property() subject = "";
 
   protected override render(): unknown {

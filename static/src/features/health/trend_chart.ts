@@ -11,7 +11,7 @@ import { ChartColorsController, loadTimeSeriesChart, renderColorProbes, type Tim
 import { formatMeasuredValue } from "./measurements";
 import "./trend_chart.css";
 
-/** For each kind of measurement, maps the caption's unit label to the size of that unit, the smallest first. */
+/** The units that the vertical axis can use, smallest first. Each key is a label, and its value is the unit's size. */
 const AXIS_UNITS: Record<Measurement["unit"], Record<string, number>> = {
   bytes: { "(bytes)": 1, "(KiB)": 2 ** 10, "(MiB)": 2 ** 20, "(GiB)": 2 ** 30 },
   count: { "": 1, "(thousands)": 1e3, "(millions)": 1e6, "(billions)": 1e9 },
@@ -19,14 +19,16 @@ const AXIS_UNITS: Record<Measurement["unit"], Record<string, number>> = {
   "per-minute": { "(per minute)": 1 },
 };
 
-/** Draws the recent measurements of a finding, with its limit as a dashed line. */
+/** Draws the recent measurements behind a finding (a problem that a health check found), and their limit. */
 @customElement("zs-trend-chart")
 export class TrendChart extends AppComponent {
   @property({ attribute: false }) findingId = "";
   @property({ attribute: false }) measurement!: Measurement;
   @state() private width = 0;
 
+  /** Subscribes to the finding's measurements. */
   private readonly trend = new TopicController(this, () => `finding?id=${encode(this.findingId)}` as const);
+  /** Reads the theme's colors from the hidden elements of `renderColorProbes`, because a canvas cannot use CSS. */
   private readonly colors = new ChartColorsController(this);
   private readonly chartModule = new Task(this, { args: () => [], task: loadTimeSeriesChart });
   private readonly resizeObserver = new ResizeObserver(
@@ -58,13 +60,16 @@ export class TrendChart extends AppComponent {
     const { limit } = this.measurement;
     const { times } = samples;
     const values = samples.values.map((value) => value / divisor);
-    // A band from zero to the value fills the area below the line.
+    // The chart was made for server metrics, so it draws a line for `mean` inside a band from `min` to `max`. Here
+    // there is no server, and a band from zero to the value fills the area below the line.
     const series = { serverId: "", min: values.map(() => 0), mean: values, max: values };
-    this.chart ??= new chartClass(container, () => {});
+    const ignoreCursorMove = (): void => {};
+    this.chart ??= new chartClass(container, ignoreCursorMove);
     this.chart.update({
       data: {
         times: times.map((timeMs) => timeMs / 1000),
-        // A small step adds seconds to the labels of the time axis, which a short trend needs.
+        // The step only selects the format of the time labels. A hundredth of the duration is small enough that the
+        // labels of a short trend include seconds.
         stepMs: (times.at(-1)! - times[0]!) / 100,
         hasData: times.map(() => true),
       },

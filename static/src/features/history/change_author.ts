@@ -11,8 +11,9 @@ export function renderChangeAuthor(
   { author, session, client }: RecordedChange,
 ): TemplateResult | null {
   const name = author ? html`<b>${renderEscaped(author)}</b>` : null;
-  // Changes made through Zooscope all use its one session, so the session ID would not identify the user.
-  if (name && session === host.view.status?.session) return html`${name}, via Zooscope`;
+  // All users of Zooscope share its ZooKeeper session, so that session's ID is not worth showing.
+  const isZooscopeSession = session === host.view.status?.session;
+  if (name && isZooscopeSession) return html`${name}, via Zooscope`;
   if (!session) return name;
   const showSession = () => host.services.navigation.showSession({ id: session, history: true });
   // prettier-ignore

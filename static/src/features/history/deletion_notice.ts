@@ -15,9 +15,10 @@ export class DeletionNotice extends AppComponent {
   @property() path = "";
   /** The last known state of the znode. */
   @property({ attribute: false }) znode: Znode | null = null;
-  /** When the page noticed the deletion. This can be late, so it is used only if the history has no time. */
+  /** When the page noticed the deletion. This can be late, so it is used only if the history lacks the deletion. */
   @property({ attribute: false }) deletedAtMs = 0;
 
+  /** Loads the znode's changes, newest first, if recording is enabled. It reloads them when `deletedAtMs` changes. */
   private readonly history = new HistoryController(
     this,
     () => (this.view.recording ? { path: this.path, recursive: false, range: null } : null),
@@ -26,6 +27,7 @@ export class DeletionNotice extends AppComponent {
 
   constructor() {
     super();
+    // Renders again every second, to update the time since the deletion.
     new ClockController(this);
     this.observe(() => this.services.permissions);
   }

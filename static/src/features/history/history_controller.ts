@@ -20,9 +20,10 @@ export interface HistoryQuery {
 }
 
 /**
- * Loads the recorded changes of a znode or subtree, and reloads them when there may be new ones. It does not use Lit's
- * `Task`, which discards a request when the next one starts. For a rapidly changing znode, no request would ever
- * complete.
+ * Loads the recorded changes of a znode or subtree, and reloads them when there may be new ones.
+ *
+ * It does not use Lit's `Task`, which discards a request when the next one starts. With `Task`, no request for a
+ * rapidly changing znode would ever complete.
  */
 export class HistoryController implements ReactiveController {
   /** The loaded changes, newest first. Null until the first response. */
@@ -73,6 +74,7 @@ export class HistoryController implements ReactiveController {
     this.currentLoad = load;
     this.loadedKey = key;
     const result = await this.fetchPages(query, this.pageCount);
+    // If the query changed during the request, `reset` has dropped the token and this result is obsolete.
     if (this.currentLoad !== load) return;
     // After an error, the previous entries stay visible.
     this.problem = "problem" in result ? result.problem : null;
@@ -108,6 +110,7 @@ export class HistoryController implements ReactiveController {
         },
       });
       if (!ok) return { problem };
+      // `latest` selects the newest changes before `before`, but the response lists them oldest first.
       changes.push(...value.toReversed());
       hasOlder = mayBeTruncated(value);
     }
@@ -116,8 +119,10 @@ export class HistoryController implements ReactiveController {
 }
 
 /**
- * Whether the server may have ended a page at one of its limits, so that older changes may exist. The server counts
- * withheld values toward the byte limit, but their size is unknown here, so any such value makes this true.
+ * Whether the server may have ended a page at one of its limits, so that older changes may exist.
+ *
+ * The server withholds a value if the znode's ACL denies access, or if it cannot check the ACL at the moment. Such a
+ * value still counts toward the byte limit. Its size is unknown here, so a page that has one may be truncated.
  */
 export function mayBeTruncated(page: readonly RecordedChange[]): boolean {
   const dataBytes = page.reduce((total, { data }) => total + (data?.length ?? 0) * BYTES_PER_BASE64_CHARACTER, 0);

@@ -11,8 +11,10 @@ export interface HistoryEntry {
 export type HistoryGroup = [HistoryEntry, ...HistoryEntry[]];
 
 /**
- * Pairs each change with its diff, reusing the diffs in `previous`. The oldest previous entry is computed again,
- * because the value that it replaced may not have been loaded at the time.
+ * Pairs each change with its diff. `previous` is the result of the last call, and its diffs are reused.
+ *
+ * The oldest entry of `previous` is an exception. Its diff is computed again, because the older change that it must be
+ * compared with may have been loaded since then.
  */
 export function buildEntries(changes: readonly RecordedChange[], previous: readonly HistoryEntry[]): HistoryEntry[] {
   const cache = new Map(previous.slice(0, -1).map(({ change, lines }) => [cacheKey(change), lines]));
@@ -37,7 +39,10 @@ export function isDataWrite({ kind }: RecordedChange): boolean {
   return kind === "created" || kind === "data";
 }
 
-/** The key includes `missing_reason`, so that the diff is computed again if a missing value arrives later. */
+/**
+ * `missing_reason` says why a change's data is unavailable, and is "" if the data is available. The key includes it, so
+ * that the diff is computed again if the data arrives later.
+ */
 function cacheKey(change: RecordedChange): string {
   return `${change.id} ${change.missing_reason}`;
 }
@@ -56,6 +61,7 @@ function diffChange(change: RecordedChange, olderChanges: readonly RecordedChang
 /** Returns the value that a change replaced or deleted, or null if there was none or it is unknown. */
 function findOldValue(change: RecordedChange, olderChanges: readonly RecordedChange[]): string | null {
   if (change.kind === "created") return null;
+  // Skip the entries that carry no value: ACL changes, and gaps (periods that were not recorded).
   const previous = olderChanges.find(({ kind, path }) => path === change.path && kind !== "acl" && kind !== "gap");
   return previous && isDataWrite(previous) && !previous.missing_reason ? (previous.data ?? "") : null;
 }

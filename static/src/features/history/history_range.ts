@@ -6,6 +6,7 @@ export function formatHistoryRange({ from, to }: TimeRange, path: string): strin
   return `${Math.floor(from)}-${Math.ceil(to)}:${path}`;
 }
 
+/** Returns null if the parameter is malformed or belongs to another znode. */
 export function parseHistoryRange(param: string, path: string): TimeRange | null {
   const [, from, to, rangePath] = /^(\d+)-(\d+):(.*)$/s.exec(param) ?? [];
   return rangePath === path ? { from: Number(from), to: Number(to) } : null;

@@ -36,6 +36,7 @@ export class HistoryTab extends AppComponent {
   /** A time range that another page has linked to. Setting it shows the changes of the whole subtree in that range. */
   @property({ attribute: false }) requestedRange: TimeRange | null = null;
 
+  /** The IDs of the changes whose full diff, or full list of deleted paths, the user has opened. */
   @state() private expandedIds: ReadonlySet<string> = new Set();
 
   private readonly scope = new QueryParam<HistoryScope>(this, "history", "znode", ["znode", "subtree"]);
@@ -57,7 +58,8 @@ export class HistoryTab extends AppComponent {
 
   /**
    * A value that changes whenever the history may have new entries. The page does not watch descendants, so for a
-   * subtree it includes the cluster's zxid, which changes with every transaction.
+   * subtree it includes the cluster's zxid, which changes with every transaction. If Zooscope shows a ZooKeeper data
+   * directory instead of a live cluster, the value also changes when the files have finished loading.
    */
   private get revision(): string {
     const clusterZxid = this.scope.value === "subtree" ? this.view.status?.zxid : "";
@@ -126,6 +128,7 @@ export class HistoryTab extends AppComponent {
       ${this.renderValue(entry)} ${renderAcl(change)} ${isDescendant ? nothing : undoButton(this, change)}`;
   }
 
+  /** Describes a period that was not recorded. A gap without a start is the time before the history began. */
   private describeGap({ from, at }: RecordedChange): string {
     if (!from) return `The history starts at ${this.formatTime(at)}.`;
     return `Gap from ${this.formatTime(from)} to ${this.formatTime(at)}: changes may be missing.`;
@@ -146,11 +149,13 @@ export class HistoryTab extends AppComponent {
       ${hiddenCount > 0 ? this.renderExpandButton(id, `Show all (${pluralize(hiddenCount, "line")} more)`) : nothing}`;
   }
 
+  /** Renders several related deletions, such as those of one subtree, as a single entry. */
   private renderDeletions(group: HistoryGroup): TemplateResult {
     const changes = group.map(({ change }) => change);
     const newest = group[0].change;
     const oldest = changes.at(-1)!;
     const { serverNow, status } = this.view;
+    // Show one time if both ends of the range look the same. In a data directory, they differ by their zxids.
     const hasSingleTime =
       !status?.data_directory && formatChangeTime(oldest, serverNow) === formatChangeTime(newest, serverNow);
     const times = html`${hasSingleTime ? nothing : html`${this.renderTime(oldest)} to `}${this.renderTime(newest)}`;
@@ -192,6 +197,7 @@ export class HistoryTab extends AppComponent {
       tooltip: `Time travel to ${tooltip}`,
     });
     // For a data directory, also show the zxid, because `zooscope datadir recover` takes one as its argument.
+    // If `certain` is false, the zxid is only an upper bound, so it is omitted.
     const zxid = this.view.status?.data_directory && change.certain ? `zxid ${formatZxid(change.zxid)}, ` : nothing;
     return html`<time datetime=${new Date(change.at).toISOString()} data-tooltip=${tooltip}>${zxid}${link}</time>`;
   }

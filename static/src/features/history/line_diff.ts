@@ -14,7 +14,8 @@ export interface DiffLine {
 /**
  * Compares two base64 values line by line. JSON is formatted first, and binary data becomes a hex dump.
  *
- * Returns the whole new value if there is no old one or the comparison times out, and no lines if nothing changed.
+ * Returns no lines if nothing changed. If there is no old value or the comparison times out, returns all lines of the
+ * new value, marked as unchanged.
  */
 export function diffValues(oldValue: string | null, newValue: string): DiffLine[] {
   const newText = toText(newValue);

@@ -1,4 +1,4 @@
-// The buttons that undo a recorded change. They act on the live cluster, even during time travel.
+// The buttons that undo a recorded change. They act on the live cluster, even while the page shows a past state.
 import { html, nothing, type TemplateResult } from "lit";
 import type { RecordedChange } from "../../api/endpoints";
 import { fromBase64 } from "../../format/bytes";
@@ -20,6 +20,7 @@ export interface HistoryHost extends AppComponent {
 export function renderRevertButton(host: HistoryHost, change: RecordedChange): TemplateResult | typeof nothing {
   const { editor, permissions } = host.services;
   const znode = getLiveZnode(host);
+  // The write's value must be available (no `missing_reason`), and it must not be the znode's latest write.
   const isRevertible = isDataWrite(change) && !change.missing_reason && change.zxid !== znode?.stat?.mzxid;
   if (!isRevertible || !znode?.exists || !editor.open || !permissions.paths.allows("znode.set", host.path))
     return nothing;
@@ -33,6 +34,7 @@ export function renderRestoreButton(host: HistoryHost, deletion: RecordedChange)
   return renderButton(host, "Restore", restore);
 }
 
+/** Returns the znode's current state. During playback, the host's `znode` is a past state, so the store is asked. */
 function getLiveZnode({ view, path, znode, deletedAtMs }: HistoryHost): Znode | null {
   if (view.playback) return view.store.latest(znodeTopic(path));
   return deletedAtMs === null ? znode : null;

@@ -36,7 +36,7 @@ export class BackupController implements ReactiveController {
     host.addController(this);
   }
 
-  /** The label for the dialog's submit button while the export is running, or "" if the deletion need not wait. */
+  /** The label for the dialog's submit button while it must wait for the export. It is "" if no export is running. */
   get pendingLabel(): string {
     return this.state.phase === "running" ? "Exporting…" : "";
   }
@@ -91,7 +91,9 @@ export class BackupController implements ReactiveController {
 }
 
 interface ExportTrailer {
+  /** The number of exported znodes. */
   znodes: number;
+  /** The number of znodes that could not be read. */
   omitted_count?: number;
 }
 

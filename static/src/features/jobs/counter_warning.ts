@@ -5,8 +5,10 @@ import { formatCount } from "../../format/numbers";
 import { note } from "../../ui/form";
 
 /**
- * Warns about parent znodes whose sequence counter a job cannot preserve. Pass `headline: false` if the warning
- * follows the job's status message, which already says that counters are reset.
+ * Warns that a job, such as a copy, cannot preserve the counters with which some parent znodes number their sequential
+ * children.
+ *
+ * Pass `headline: false` if the warning follows the job's status message, which already says that counters are reset.
  */
 export function renderCounterWarning(
   report: Report | null | undefined,
@@ -14,15 +16,16 @@ export function renderCounterWarning(
 ): TemplateResult | typeof nothing {
   const { counter_resets: resets = [], counter_reset_count: total = 0 } = report ?? {};
   if (!resets.length) return nothing;
-  const unlisted = total - resets.length;
+  const unlistedCount = total - resets.length;
   return note(
     "unknown",
     html`${headline ? html`<b>Sequence counters are reset.</b> Queues and locks rely on them. ` : nothing}Before clients
     use these parents, advance each counter by creating and deleting children.${resets.map(renderReset)}
-    ${unlisted > 0 ? html`<br />And ${formatCount(unlisted)} more.` : nothing}`,
+    ${unlistedCount > 0 ? html`<br />And ${formatCount(unlistedCount)} more.` : nothing}`,
   );
 }
 
+/** Renders one parent. Its next child will get the number `next`, although numbers up to `highest` have been used. */
 function renderReset({ path, next, highest, breaks_order: breaksOrder }: CounterReset): TemplateResult {
   return html`<br /><span class="mono">${escapeInvisible(path)}</span>: continues at ${formatCount(next)} instead of
     ${formatCount(highest + 1)}${breaksOrder ? ", which breaks ordering" : ""}.`;

@@ -45,7 +45,7 @@ export class DiffDialog extends Dialog {
     args: () => [],
     task: () => this.fetchHistoryStartMs(),
     onComplete: (startMs) => {
-      // Round up, because the input has a resolution of one second.
+      // Do not start before the history does. Round up, because the input has a resolution of one second.
       if (fromInputValue(this.startTime) < startMs) this.startTime = toInputValue(Math.ceil(startMs / 1_000) * 1_000);
     },
   });
@@ -155,8 +155,11 @@ export class DiffDialog extends Dialog {
     return jobs.start("/api/jobs/diff", { body: { left: path, right: this.otherPath } });
   }
 
+  /** Returns the buttons that the job's dialog offers as next steps. */
   private readonly getFollowUps = (job: Job): FollowUp[] => {
     if (job.state !== "done") return [];
+    // A diff with an earlier time has the times `from` and `to`. A diff of two subtrees has the paths `left` and
+    // `right`.
     const { left, right, from, to } = job.parameters;
     if (typeof from === "number" && typeof to === "number") return this.getHistoryFollowUps({ from, to });
     if (typeof left !== "string" || typeof right !== "string") return [];
@@ -185,7 +188,7 @@ export class DiffDialog extends Dialog {
     return [{ label: `Copy all to the ${side}…`, variant: "quiet", onClick }];
   }
 
-  /** Opens the History tab. It closes whichever dialog is open, because a job dialog may have replaced this one. */
+  /** Opens the History tab. First closes the open dialog, which is either this one or the job's dialog. */
   private showChanges(range: TimeRange): void {
     this.services.dialogs.close();
     this.services.navigation.showChanges(this.path, range);

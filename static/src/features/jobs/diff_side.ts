@@ -1,4 +1,5 @@
-// Loads one side of a difference from the live tree, the history, an export file or a zip.
+// Loads one of the two versions of a znode that a diff compares. Each version is a "side". It comes from the live tree,
+// the history, an export file or a zip.
 import type { ApiClient } from "../../api/client";
 import type { AclEntry } from "../../format/acl";
 import { fromBase64 } from "../../format/bytes";
@@ -24,6 +25,7 @@ export interface DiffSide {
   stat: { version: number; mzxid: string; aversion: number };
 }
 
+/** The fields that any source may provide. `data` is in base64. */
 interface ZnodeFields {
   exists?: boolean;
   data?: string | null;
@@ -49,8 +51,8 @@ export async function loadHistorySide(api: ApiClient, path: string, atMs: number
 }
 
 /**
- * Loads a znode from an export file. `mustExist` means that the server's diff found the znode in the file. If the
- * browser then cannot find it, the file must be in another tool's format, which only the server can search.
+ * Loads a znode from an export file. `mustExist` means that the backend's diff found the znode in the file. If the
+ * browser then cannot find it, the file must be in another tool's format, which only the backend can read.
  */
 export async function loadFileSide(
   file: File,
@@ -67,7 +69,7 @@ export async function loadFileSide(
   return { ...createSide("file", path, { ...znode, exists: true }), data, caption: "" };
 }
 
-/** Loads a znode from the zip of an upload, whose root is `directory`. */
+/** Loads a znode from an uploaded zip. `relativePath` is relative to `directory`, a folder within the zip. */
 export async function loadZipSide(zip: File, path: string, directory: string, relativePath: string): Promise<DiffSide> {
   try {
     const { findZippedZnode } = await import("./zip_reader");
@@ -79,11 +81,13 @@ export async function loadZipSide(zip: File, path: string, directory: string, re
   }
 }
 
+/** Returns why a recorded value is missing or truncated, or "". `preview` is the number of bytes that were loaded. */
 function explainMissingValue({ missing_reason: reason, stat, preview = 0 }: Partial<Znode>): string {
   if (reason) return MISSING_VALUE_MESSAGES[reason];
   return (stat?.data_length ?? 0) > preview ? "This value is too large to compare here. See the History tab." : "";
 }
 
+/** Returns why the backend has withheld a value, or "" if it has not. */
 function explainHiddenValue({ redacted, unreadable, missing_reason: reason = "" }: ZnodeFields): string {
   if (Object.hasOwn(MISSING_VALUE_MESSAGES, reason)) return MISSING_VALUE_MESSAGES[reason as MissingReason];
   if (redacted) return REDACTED_MESSAGE;

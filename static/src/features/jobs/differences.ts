@@ -62,8 +62,10 @@ export function formatDifferenceDetails({ differs = [] }: Difference): string {
 /** Returns the absolute path of a difference, or null if the znode exists only in an uploaded file. */
 export function resolveDifferencePath(job: Job, { path, status }: Difference): string | null {
   const { to, right } = job.parameters;
+  // `right` is the root of the second subtree in a diff. It is absent if the right side is an uploaded file.
   if (status === "only-right") return typeof right === "string" ? resolvePath(right, path) : null;
-  // A znode is normally at the job's destination (`to`), but one that a move skipped is still at the source.
+  // If the job has a destination (`to`), the znode is normally there. A znode that a move skipped is still at the
+  // source (`job.path`). Only the report of a move has a count of moved znodes.
   const wasSkippedByMove = status === "skip" && job.report?.counts["moved"] !== undefined;
   return resolvePath(typeof to === "string" && !wasSkippedByMove ? to : job.path, path);
 }

@@ -9,6 +9,7 @@ import { type FollowUp, JobDialog } from "./job_dialog";
 import { isDryRun } from "./job_summary";
 
 interface DryRunFormOptions {
+  /** Names the operation in notifications. */
   describe(): string;
   isValid(): boolean;
   /** Starts the job. If the user is applying a dry run, `dryRunId` is that dry run's job ID. Otherwise it is "". */
@@ -17,10 +18,14 @@ interface DryRunFormOptions {
   dryRunByDefault: boolean;
 }
 
-/** A form whose job can be previewed. From the preview, the user can apply the changes or return to the form. */
+/**
+ * A form that starts a job, which is a long operation on a subtree. The job can be previewed with a dry run. From the
+ * dry run's report, the user can apply the changes or return to the form.
+ */
 export class DryRunForm {
   private readonly form: FormController<JobResponse>;
-  /** Overrides `dryRunByDefault`. It is non-null only during `submit`, which calls the form's `send` synchronously. */
+  // `submit` passes its arguments to `send` through the next two fields. It can reset them immediately afterward,
+  // because `form.submit()` calls `send` synchronously.
   private dryRunOverride: boolean | null = null;
   private appliedDryRunId = "";
 
@@ -49,6 +54,7 @@ export class DryRunForm {
     this.appliedDryRunId = "";
   }
 
+  /** Returns the buttons below a dry run's report: one to return to the form and, if possible, one to apply it. */
   private getFollowUps(job: Job): FollowUp[] {
     if (!isDryRun(job)) return [];
     const reopen = (): void => this.host.services.dialogs.open(this.host);
@@ -63,6 +69,7 @@ export class DryRunForm {
       overwrite: overwriteCount = 0,
       delete: deleteCount = 0,
       conflict: conflictCount = 0,
+      // These znodes cannot be written, because the password digests in their ACLs are hidden.
       "no-acl": hiddenAclCount = 0,
     } = counts;
     const canApply =

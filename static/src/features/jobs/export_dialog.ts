@@ -25,6 +25,7 @@ const FORMATS: readonly Choice<ExportFormat>[] = [
 interface ExportedSubtree {
   path: string;
   counter: SubtreeCounter;
+  /** Warns if the subtree has ACLs whose password digests Zooscope cannot read, and therefore cannot export. */
   hiddenAcls: HiddenAclCheck;
 }
 
@@ -69,6 +70,7 @@ export class ExportDialog extends Dialog {
   }
 
   private renderConsistencyNote(): unknown {
+    // During an outage, the export comes from Zooscope's last known state, and `staleLabel` says how old that is.
     const staleLabel = formatStaleLabel(this.view);
     if (!staleLabel) return note("plain", "An export is not a snapshot. Concurrent changes may be missing.");
     const detail =

@@ -4,7 +4,7 @@ import { isUnder, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
 
 /** Where and when an export was made, as far as its file says. */
 export interface ExportOrigin {
-  /** The destination at which an import reproduces the original paths. */
+  /** The path to import into so that every znode returns to its original path. */
   root: string;
   /** The original path of the first znode in the file. */
   firstPath: string;
@@ -20,7 +20,7 @@ export interface ExportedZnode {
   acl?: readonly AclEntry[] | null;
 }
 
-/** The first znode is expected within this many characters. */
+/** Reading stops after this many characters, which is enough to find the origin at the start of the file. */
 const MAX_HEADER_LENGTH = 65_536;
 
 /** Matches a znode's line in a Zooscope export, `{"path": "a/b", …`, and captures the path as a JSON string. */
@@ -51,6 +51,7 @@ export function parseExportOrigin(text: string): ExportOrigin | null {
     }
     if (zkuiMatch && !firstLine.startsWith("{"))
       return { root: ROOT, firstPath: joinPath(zkuiMatch[1]!, zkuiMatch[2]!), cluster: "", exportedAtMs: null };
+    // The first line of a Zooscope export is a header: `{"zooscope": "export", "path": "/a", …}`.
     const { zooscope, path, cluster, at } = JSON.parse(firstLine) as Record<string, unknown>;
     if (zooscope !== "export" || typeof path !== "string") return null;
     const exportedAtMs = Date.parse(String(at));
@@ -68,12 +69,15 @@ export function parseExportOrigin(text: string): ExportOrigin | null {
 /**
  * Suggests the destination of an import that the user started at `selectedPath`.
  *
- * This is the original location if that is within the selected subtree, and otherwise a child with the original name.
- * Exports from other tools have no named root, so they go directly into `selectedPath`.
+ * If the znodes were exported from within the selected subtree, they return to their original paths. Otherwise, the
+ * exported root becomes a child of `selectedPath`. An export of "/" or from another tool has no root with a name, so it
+ * goes directly into `selectedPath`.
  */
 export function suggestDestination({ root, firstPath }: ExportOrigin, selectedPath: string): string {
   if (firstPath === selectedPath || isUnder(firstPath, selectedPath)) return root;
-  return root === firstPath && root !== ROOT ? joinPath(selectedPath, nameOf(root)) : selectedPath;
+  // Only a Zooscope export starts with its own root.
+  const hasNamedRoot = root === firstPath && root !== ROOT;
+  return hasNamedRoot ? joinPath(selectedPath, nameOf(root)) : selectedPath;
 }
 
 /** Finds a znode in a Zooscope export by its path relative to the root of the export. */

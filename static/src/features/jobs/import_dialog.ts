@@ -15,6 +15,7 @@ export class ImportDialog extends Dialog {
   readonly kind = "import";
 
   @state() private file: File | null = null;
+  /** Where and when the file was exported, or null if that is unknown. */
   @state() private origin: ExportOrigin | null = null;
 
   private readonly destination: DestinationField;
@@ -55,6 +56,8 @@ export class ImportDialog extends Dialog {
   private renderOrigin(): TemplateResult {
     if (!this.origin) return html`The root of the export is imported at this path.`;
     const { root, firstPath, cluster, exportedAtMs } = this.origin;
+    // `root` is the destination that reproduces the original paths, and `firstPath` is the first znode in the file.
+    // They can differ for exports from other tools, which do not include their root znode.
     const includesRoot = root === firstPath;
     const opening = includesRoot ? "Exported from" : "The file starts with";
     const clusterText = cluster ? ` on ${escapeInvisible(cluster)}` : "";

@@ -1,3 +1,4 @@
+// Jobs are long-running operations on a subtree, such as a copy or an import, that run in the background.
 import "./job_tray";
 import "./job_tray_button";
 
@@ -10,4 +11,5 @@ export { JobService } from "./job_service";
 export { RestoreDialog } from "./restore_dialog";
 export { TransferDialog } from "./transfer_dialog";
 
+/** Loads the upload dialog on demand, which keeps it out of the main bundle. */
 export const loadUploadDialog = () => import("./upload_dialog");

@@ -23,14 +23,14 @@ export interface FollowUp {
 interface JobDialogOptions {
   getFollowUps?: (job: Job) => readonly FollowUp[];
   /**
-   * Whether the job was just started. It is false for a job that is opened from the tray, so that opening a finished
-   * rename does not select the renamed znode again.
+   * Whether the job was just started. It is false for a job that is opened from the list of jobs, so that opening a
+   * finished rename does not select the renamed znode again.
    */
   isNew?: boolean;
 }
 
 /**
- * Shows the progress and the result of a job.
+ * Shows the progress and the result of a job, which is a background operation such as a copy or an import.
  *
  * A form opens it in `onSuccess`: `({ job }) => this.services.dialogs.open(new JobDialog(job.id))`.
  */
@@ -108,8 +108,8 @@ export class JobDialog extends Dialog {
   }
 
   /**
-   * Whether the user can view the job's destination. A user may copy to a private cluster without being able to open
-   * it.
+   * Whether the user can view the job's destination. `cluster` is set only for a copy to another cluster, which the
+   * user may be allowed to write to but not to view.
    */
   private canAccessDestination({ parameters: { cluster } }: Job): boolean {
     return typeof cluster !== "string" || this.services.permissions.paths.copyTargets.includes(cluster);
@@ -141,6 +141,7 @@ function renderFollowUp({ label, variant, onClick }: FollowUp): TemplateResult {
   return html`<button type="button" class="btn-${variant}" @click=${onClick}>${label}</button>`;
 }
 
+/** Renders the heading. A comparison has either two times (`from`, `to`) or two sources (`left`, `right`). */
 function renderHeading(job: Job): TemplateResult {
   const { left, right, from, to, cluster } = job.parameters;
   if (typeof from === "number") {

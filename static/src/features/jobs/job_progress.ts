@@ -21,6 +21,7 @@ const INDETERMINATE_BAR_WIDTH = "30%";
 export function renderJobProgress(job: Job): TemplateResult | typeof nothing {
   const total = job.total ?? 0;
   const hasTotal = total > 0;
+  // `job.done` is the number of items processed so far, out of `total`.
   const hasMadeProgress = hasTotal && job.done !== 0 && !isDryRun(job);
   if (job.state !== "running" && !hasMadeProgress) return nothing;
   const width = hasTotal ? `${(Math.min(1, job.done / total) * 100).toFixed(2)}%` : INDETERMINATE_BAR_WIDTH;

@@ -26,7 +26,10 @@ const MAX_WRITE_NOTICES = 4;
 const MAX_INDENT_DEPTH = 6;
 const INDENT_PX = 20;
 
-/** The result of a diff, a dry run or a write: the number of znodes per status, and a list of the differences. */
+/**
+ * The result of a background job, such as a diff, a dry run or a copy: the number of znodes with each status, and a
+ * list of the differences.
+ */
 @customElement("zs-job-report")
 export class JobReport extends AppComponent {
   @property({ attribute: false }) job!: Job;
@@ -45,6 +48,7 @@ export class JobReport extends AppComponent {
   protected override render(): TemplateResult | typeof nothing {
     const { report } = this.job;
     if (!report) return nothing;
+    // Show the counts in the order in which `DIFFERENCE_STATUSES` defines the statuses.
     const statuses = Object.keys(DIFFERENCE_STATUSES).filter((status) => report.counts[status] !== undefined);
     const listedCount = formatCount(report.differences.length);
     return html`<div class="report">
@@ -89,6 +93,7 @@ export class JobReport extends AppComponent {
   private renderRow({ difference, path, depth, name }: DifferenceRow): TemplateResult {
     const { job } = this;
     const indent = styles({ "padding-left": `${Math.min(depth, MAX_INDENT_DEPTH) * INDENT_PX}px` });
+    // A row without a difference only groups the rows below it under their parent.
     if (!difference) {
       const label = renderZnodePath(depth > 0 ? name : resolvePath(job.path, path));
       return html`<li style=${indent}><span class="report-sign"></span>${label}</li>`;
@@ -103,6 +108,10 @@ export class JobReport extends AppComponent {
       ${this.expandedPath === path ? this.renderValueDiff(difference) : nothing}`;
   }
 
+  /**
+   * Renders the path of a difference, or `name` if that is not empty. A click expands a comparison of the two values if
+   * one is possible, and otherwise navigates to the znode.
+   */
   private renderPath(difference: Difference, name: string): unknown {
     const { showZnode, canCompareValues } = this;
     const absolutePath = resolveDifferencePath(this.job, difference);
@@ -133,12 +142,13 @@ export class JobReport extends AppComponent {
   }
 
   /**
-   * Whether the page can load both sides of a difference. For a diff against a file it needs the uploaded file, which
-   * is lost when the page is reloaded.
+   * Whether the page can load both sides of a difference. A diff against a file requires the uploaded file, which is
+   * lost when the page is reloaded.
    */
   private get canCompareValues(): boolean {
     const { id, kind, parameters } = this.job;
     if (kind !== "subtree.diff" && !(isUpload(this.job) && isDryRun(this.job))) return false;
+    // `right` is set for a diff against another live subtree, and `from` for a diff of two points in time.
     const { right, from } = parameters;
     return typeof right === "string" || typeof from === "number" || this.services.jobs.uploads.has(id);
   }

@@ -23,15 +23,16 @@ const POLL_INTERVAL_MS = 600;
 const RETRY_DELAY_MS = 4_000;
 
 /**
- * Starts long operations on subtrees and polls their progress.
+ * Starts jobs and polls their progress. A job is a long operation on a subtree, such as a copy or an import.
  *
- * Jobs run in the web process, so they continue after the page is closed.
+ * Jobs run in the backend, so they continue after the page is closed.
  */
 export class JobService extends Observable {
   /** The user's jobs, newest first. */
   all: readonly Job[] = [];
+  /** Whether the popover that lists the jobs is open. */
   isTrayOpen = false;
-  /** The files that this page has uploaded, by job ID. The web process does not keep them. */
+  /** The files that this page has uploaded, by job ID. The backend does not keep them. */
   readonly uploads = new Map<string, File>();
   private readonly endListeners = new Map<string, (job: Job) => void>();
   private pollTimer: ReturnType<typeof setTimeout> | undefined;
@@ -99,7 +100,10 @@ export class JobService extends Observable {
     return new Promise((resolve) => this.endListeners.set(id, resolve));
   }
 
-  /** Calls `listener` instead of showing a toast when the job ends. Returns a function that unsubscribes. */
+  /**
+   * Calls `listener` instead of showing a toast when the job ends. It has no effect if the job already has a listener.
+   * Returns a function that unsubscribes.
+   */
   onEnd(id: string, listener: (job: Job) => void): () => void {
     if (!this.endListeners.has(id)) this.endListeners.set(id, listener);
     return () => {
@@ -119,6 +123,7 @@ export class JobService extends Observable {
     const { ok, value } = await this.api.request("GET", "/api/jobs");
     const { user } = this.permissions;
     // Keep only the user's own jobs. The API returns everyone's jobs to users who can read the audit log.
+    // If the user's name is not known (""), keep all jobs.
     if (ok) this.setJobs(value.jobs.filter((job) => user === "" || job.user === user));
     else this.schedulePoll(RETRY_DELAY_MS);
   }

@@ -1,4 +1,4 @@
-// Describes a job, based on its kind and parameters.
+// Describes a background job, such as copying a subtree, based on its kind and parameters.
 import type { Job } from "../../api/endpoints";
 import { truncateName } from "../../format/names";
 import { parentOf } from "../../format/paths";
@@ -49,7 +49,7 @@ export function isUpload(job: Job): boolean {
   return job.parameters["format"] === "zip";
 }
 
-/** Whether the job's report lists actual changes. For a dry run or an aborted job, it lists planned ones. */
+/** Whether the job's report lists changes that were made. The report of a dry run or aborted job lists planned ones. */
 export function wasApplied(job: Job): boolean {
   // A filtered delete reports only completed deletions, even if it was stopped.
   return (job.state === "done" || isFilteredDelete(job)) && !isDryRun(job);

@@ -12,12 +12,13 @@ import { jobTitle } from "./job_summary";
 import { EXPIRY_CHECK_INTERVAL_MS, recentJobs } from "./recent_jobs";
 import "./job_tray.css";
 
-/** The popover that lists the user's recent jobs. */
+/** The popover that lists the user's recent jobs. A job is a long operation on a subtree, such as a copy. */
 @customElement("zs-job-tray")
 export class JobTray extends AppComponent {
   constructor() {
     super();
     this.observe(() => this.services.jobs);
+    // Render periodically, so that old jobs disappear from the list.
     new ClockController(this, () => EXPIRY_CHECK_INTERVAL_MS);
   }
 

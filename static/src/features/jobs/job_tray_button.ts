@@ -6,12 +6,16 @@ import { icon } from "../../ui/icons";
 import { EXPIRY_CHECK_INTERVAL_MS, recentJobs } from "./recent_jobs";
 import "./job_tray.css";
 
-/** The button in the top bar that toggles the job tray. It is hidden while there are no recent jobs. */
+/**
+ * The button in the top bar that toggles the job tray, which lists long-running operations such as copying a subtree.
+ * The button is hidden while there are no recent jobs.
+ */
 @customElement("zs-job-tray-button")
 export class JobTrayButton extends AppComponent {
   constructor() {
     super();
     this.observe(() => this.services.jobs);
+    // Render periodically, so that the button disappears once the last job is no longer recent.
     new ClockController(this, () => EXPIRY_CHECK_INTERVAL_MS);
   }
 

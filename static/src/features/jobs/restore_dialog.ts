@@ -17,6 +17,7 @@ import { renderCounterWarning } from "./counter_warning";
 import { JobDialog } from "./job_dialog";
 import { WriteOptions } from "./write_options";
 
+/** The labels of the reasons for which a znode cannot be restored, by their code. */
 const SKIP_REASONS: Record<string, string> = {
   ephemeral: "ephemeral",
   unreadable: "unreadable",
@@ -31,21 +32,25 @@ const NOT_RECORDED: Problem = {
 
 const NO_ACL_WARNING = "ACLs will not be restored. Any client can modify these znodes until you set their ACLs.";
 
-/** Restores a deleted subtree from the history. An automatic dry run previews the result for the current options. */
+/**
+ * Restores a deleted subtree from the history. Whenever the options change, a dry run previews the result. Its report
+ * counts the znodes by outcome, such as "create", "overwrite" or "conflict".
+ */
 @customElement("zs-restore-dialog")
 export class RestoreDialog extends Dialog {
   readonly kind = "restore";
 
   @state() private areOptionsOpen = false;
 
+  /** `parent.exists` is null while the parent is loading. */
   private readonly parent = new ZnodeSubscription(this, () => parentOf(this.path));
   private readonly writeOptions = new WriteOptions(this);
   private readonly preview = new Task(this, {
     args: () => [this.parent.exists, this.writeOptions.values] as const,
     task: ([parentExists]) => (parentExists ? this.runDryRun() : initialState),
     onComplete: ({ report, problem }) => {
-      // The history lacks the ACLs of some znodes. ACLs are restored for all znodes or for none, so turn the option
-      // off, which starts another dry run.
+      // "no-acl" counts the znodes whose ACL is not in the history. ACLs are restored for all znodes or for none, so
+      // turn the option off if any is missing. Changing the option starts another dry run.
       if (this.writeOptions.values.acl && report?.counts["no-acl"]) return this.writeOptions.set({ acl: false });
       this.form.setProblem(problem);
       if (report?.counts["conflict"]) this.areOptionsOpen = true;
@@ -152,6 +157,7 @@ function renderPlan({ counts, differences }: Report): TemplateResult {
     ${conflict > 0 ? note("problem", conflictMessage) : nothing}`;
 }
 
+/** For a skipped znode, `differs` holds the reason. It is empty if the znode was skipped along with its parent. */
 function formatSkipReason({ differs: [reason] = [] }: Difference): string {
   return reason ? (SKIP_REASONS[reason] ?? "exists with different content") : "parent skipped";
 }

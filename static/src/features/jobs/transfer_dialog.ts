@@ -34,12 +34,14 @@ export class TransferDialog extends Dialog {
   readonly kind = "transfer";
 
   @state() private newName: string;
+  /** The text that the user has typed to confirm a move or rename. It must equal the source path. */
   @state() private confirmation = "";
   private isDryRunPending = false;
 
   private readonly destination: DestinationField;
   private readonly writeOptions = new WriteOptions(this);
   private readonly hiddenAcls = new HiddenAclCheck(this, () => this.path);
+  /** Counts the source's znodes. The count is refreshed until the user edits the destination or starts to confirm. */
   private readonly counter: SubtreeCounter = new SubtreeCounter(
     this,
     () => [this.path],

@@ -31,6 +31,7 @@ export class UploadDialog extends Dialog {
   @state() private deletesExtra = false;
 
   private readonly destination: DestinationField;
+  /** The zip to upload. A directory is zipped in the browser. */
   private readonly zip = new Task(this, {
     args: () => [this.source, this.files] as const,
     task: ([source, files]) =>
@@ -128,8 +129,10 @@ async function createDirectoryZip(files: readonly File[]): Promise<File> {
   const filesByPath = new Map<string, File>();
   let totalBytes = 0;
   for (const file of files) {
+    // The first segment is the name of the chosen directory.
     const segments = file.webkitRelativePath.split("/").slice(1);
     const path = segments.join("/");
+    // `OMITTED_FILE` is the only dot file to keep. It lists the znodes that the upload must not delete.
     if (path !== OMITTED_FILE && segments.some((segment) => segment.startsWith("."))) continue;
     filesByPath.set(path, file);
     totalBytes += file.size;

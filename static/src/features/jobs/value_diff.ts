@@ -1,3 +1,7 @@
+// Compares the two values of one znode that a job has reported as different.
+//
+// The left side is the live znode, or its earlier state if the job compares two points in time. The right side is
+// another live znode, a later state, or an entry in an uploaded file.
 import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
@@ -14,7 +18,7 @@ import { resolvePath } from "./differences";
 import { isUpload } from "./job_summary";
 import "./value_diff.css";
 
-/** A confirmation of a write, which the report shows above its list. */
+/** A confirmation of a write, which the job's report shows above its list of differences. */
 export interface WriteNotice {
   message: string;
   undo?: (() => void) | undefined;
@@ -23,7 +27,7 @@ export interface WriteNotice {
 interface DiffSides {
   left: DiffSide;
   right: DiffSide;
-  /** Whether the znode on the left is absent from the live tree. */
+  /** Whether the left side's path does not exist in the live tree. */
   isDeleted: boolean;
 }
 
@@ -87,6 +91,7 @@ export class ValueDiff extends AppComponent {
   /** Renders the button that applies the value of `from` to the other side. */
   private renderAction(from: DiffSide, to: DiffSide): TemplateResult | typeof nothing {
     if (!from.exists || to.source === "file" || isUpload(this.job)) return nothing;
+    // A stale side is only the last known state during an outage, so it must not be used for a write.
     if (from.isStale || to.isStale) return nothing;
     // A missing znode is created by a copy job, which needs a live source.
     if (from.source === "file" && !to.exists) return nothing;
@@ -116,6 +121,7 @@ export class ValueDiff extends AppComponent {
 
   private async loadSides(): Promise<DiffSides> {
     const { api } = this.services;
+    // `left` is the root of the left subtree. In a diff of two points in time, `from` is the earlier timestamp.
     const { left: leftRoot = this.job.path, from } = this.job.parameters;
     const path = resolvePath(String(leftRoot), this.difference.path);
     const [live, earlier, right] = await Promise.all([
@@ -128,11 +134,15 @@ export class ValueDiff extends AppComponent {
 
   private loadRightSide(leftPath: string): Promise<DiffSide> {
     const { api, jobs } = this.services;
+    // The right side is the first of these that the job has: a `directory` in an uploaded zip, an uploaded export file,
+    // the live subtree `right`, or the history at the timestamp `to`.
     const { right: rightRoot, to, directory } = this.job.parameters;
     const { path: relativePath, differs = [] } = this.difference;
     const file = jobs.uploads.get(this.job.id);
+    // `differs` names the properties that differ, such as "acl". If there are any, the job found the znode in the file.
+    const mustExistInFile = differs.length > 0;
     if (file && typeof directory === "string") return loadZipSide(file, leftPath, directory, relativePath);
-    if (file) return loadFileSide(file, leftPath, relativePath, differs.length > 0);
+    if (file) return loadFileSide(file, leftPath, relativePath, mustExistInFile);
     if (typeof rightRoot === "string") return loadLiveSide(api, resolvePath(rightRoot, relativePath));
     return loadHistorySide(api, leftPath, Number(to));
   }
@@ -162,7 +172,7 @@ export class ValueDiff extends AppComponent {
     this.isWriting = false;
   }
 
-  /** Writes the data of `from` to the other side. This fails if that znode has changed since it was loaded. */
+  /** Writes the data of `from` to the other side. The write fails if the target has changed since it was loaded. */
   private async writeData(from: DiffSide, { path, data: oldData, stat }: DiffSide): Promise<Problem | null> {
     if (bytesEqual(from.data, oldData)) return null;
     const { api, editor } = this.services;
@@ -190,6 +200,7 @@ export class ValueDiff extends AppComponent {
     return problem;
   }
 
+  /** Whether both sides are now equal. A difference in kind, such as ephemeral or persistent, cannot be resolved. */
   private get isResolved(): boolean {
     if (!this.sides.value || this.difference.differs?.includes("kind")) return false;
     const { left, right } = this.sides.value;
@@ -197,7 +208,10 @@ export class ValueDiff extends AppComponent {
     return areReadable && bytesEqual(left.data, right.data) && this.haveSameAcl(left, right);
   }
 
-  /** Compares the ACLs of two sides. If an ACL is missing or masked in the browser, it relies on the job's report. */
+  /**
+   * Returns whether two sides have the same ACL. If an ACL may be missing or has masked password digests, the browser
+   * cannot compare the ACLs, so the job's report decides.
+   */
   private haveSameAcl(first: DiffSide, second: DiffSide): boolean {
     const isReportedDifferent = this.difference.differs?.includes("acl") ?? false;
     // An export file may omit ACLs, and the last known state may lack them.

@@ -1,4 +1,4 @@
-// Reads single files from a zip that the web process has already validated, to preview an upload.
+// Reads individual files from a zip archive, to preview an upload. The backend has already validated the archive.
 
 // The signature and fixed size of each kind of zip record. For these and for the field offsets used below, see section
 // 4.3 of PKWARE's APPNOTE.TXT. All numbers are little-endian, which the `true` argument of `DataView` methods selects.
@@ -9,18 +9,20 @@ export const END_RECORD = { signature: 0x06054b50, bytes: 22 };
 const MAX_COMMENT_BYTES = 0xffff;
 /** The compression method of an uncompressed entry. */
 const STORED = 0;
-/** A znode with children is stored as a directory. Its own data is in this file inside the directory. */
+/** A znode with children is stored as a directory. The znode's own data is in a file of this name in that directory. */
 const DATA_FILE = "zknode.data";
 
 interface ZipEntry {
   method: number;
   compressedBytes: number;
+  /** The uncompressed size. */
   bytes: number;
+  /** The position of the entry's local header in the zip. */
   offset: number;
 }
 
 /**
- * Returns the data of the znode that a path in the zip stands for, or null if the zip has no such file or directory.
+ * Returns the data of the znode that is stored at `path` in the zip, or null if the zip has no such file or directory.
  *
  * Throws if the zip is malformed or uses the ZIP64 extensions.
  */
@@ -65,8 +67,10 @@ async function readIndex(zip: Blob): Promise<Map<string, ZipEntry>> {
 
 async function readEntry(zip: Blob, { method, compressedBytes, bytes, offset }: ZipEntry): Promise<Uint8Array> {
   const header = await readView(zip, offset, LOCAL_HEADER.bytes);
+  const nameBytes = header.getUint16(26, true);
+  const extraFieldBytes = header.getUint16(28, true);
   // The content follows the header, the file name and the extra field.
-  const start = offset + LOCAL_HEADER.bytes + header.getUint16(26, true) + header.getUint16(28, true);
+  const start = offset + LOCAL_HEADER.bytes + nameBytes + extraFieldBytes;
   const content = zip.slice(start, start + compressedBytes);
   if (method === STORED) return new Uint8Array(await content.slice(0, bytes).arrayBuffer());
   // Stop at the declared size, because the web process has checked only that much. This guards against a zip bomb.

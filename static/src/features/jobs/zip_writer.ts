@@ -1,6 +1,7 @@
 // Writes an uncompressed zip. The layout is specified in sections 4.3.7, 4.3.12 and 4.3.16 of PKWARE's APPNOTE.TXT.
 import { CENTRAL_HEADER, END_RECORD, LOCAL_HEADER } from "./zip_reader";
 
+/** Version 2.0 of the format. */
 const ZIP_VERSION = 20;
 const UTF8_NAME_FLAG = 0x800;
 /** January 1, 1980, in MS-DOS format. */
@@ -16,9 +17,9 @@ const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
 /** Zips files by their relative paths. There must be fewer than 65,536 files, with less than 4 GB in total. */
 export async function createZip(files: ReadonlyMap<string, Blob>): Promise<Blob> {
   const entries: BlobPart[] = [];
-  const index: BlobPart[] = [];
+  const centralDirectory: BlobPart[] = [];
   let offset = 0;
-  let indexBytes = 0;
+  let centralDirectoryBytes = 0;
   for (const [path, file] of files) {
     const name = new TextEncoder().encode(path);
     const data = new Uint8Array(await file.arrayBuffer());
@@ -32,20 +33,20 @@ export async function createZip(files: ReadonlyMap<string, Blob>): Promise<Blob>
     localHeader.setUint16(26, name.length, true);
     const centralHeader = createRecord(CENTRAL_HEADER);
     centralHeader.setUint16(4, ZIP_VERSION, true);
-    // The central header repeats all fields of the local header.
+    // From byte 6 on, the central header repeats all fields that follow the local header's 4-byte signature.
     new Uint8Array(centralHeader.buffer).set(new Uint8Array(localHeader.buffer, 4), 6);
-    centralHeader.setUint32(42, offset, true);
+    centralHeader.setUint32(42, offset, true); // Where the local header starts.
     entries.push(localHeader.buffer, name, data);
-    index.push(centralHeader.buffer, name);
+    centralDirectory.push(centralHeader.buffer, name);
     offset += LOCAL_HEADER.bytes + name.length + data.length;
-    indexBytes += CENTRAL_HEADER.bytes + name.length;
+    centralDirectoryBytes += CENTRAL_HEADER.bytes + name.length;
   }
   const endRecord = createRecord(END_RECORD);
   endRecord.setUint16(8, files.size, true); // Entries on this disk.
   endRecord.setUint16(10, files.size, true); // Entries in total.
-  endRecord.setUint32(12, indexBytes, true);
-  endRecord.setUint32(16, offset, true);
-  return new Blob([...entries, ...index, endRecord.buffer]);
+  endRecord.setUint32(12, centralDirectoryBytes, true);
+  endRecord.setUint32(16, offset, true); // Where the central directory starts.
+  return new Blob([...entries, ...centralDirectory, endRecord.buffer]);
 }
 
 function createRecord({ signature, bytes }: { signature: number; bytes: number }): DataView<ArrayBuffer> {

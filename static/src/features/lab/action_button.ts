@@ -7,7 +7,7 @@ export const NO_TARGET = "";
 
 export interface LabAction<Method extends ActionMethod = ActionMethod> {
   method: Method;
-  /** The target, such as a node name, or `NO_TARGET`. */
+  /** The target, such as the name of a client process, or `NO_TARGET`. */
   id: string;
   body?: ActionBody<Method>;
 }

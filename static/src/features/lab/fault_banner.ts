@@ -12,7 +12,7 @@ import "./fault_banner.css";
 
 const MAX_LISTED_FAULTS = 2;
 
-/** Lists the most recent faults above the diagram. */
+/** A banner above the diagram that lists the demo lab's most recent faults, such as network partitions. */
 @customElement("zs-fault-banner")
 export class FaultBanner extends AppComponent {
   constructor() {
@@ -43,7 +43,7 @@ export class FaultBanner extends AppComponent {
   }
 }
 
-/** Renders the banner if there are faults, except during a scenario, which heals its own faults. */
+/** Renders the banner if there are faults, except during a scripted scenario, which heals its own faults. */
 export function renderFaultBanner(view: ViewState): TemplateResult | typeof nothing {
   if (!getFaults(view.lab).length || isScenarioActive(view)) return nothing;
   return html`<zs-fault-banner></zs-fault-banner>`;

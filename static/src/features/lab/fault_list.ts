@@ -1,3 +1,5 @@
+// Lists the active faults of the demo lab, such as a network partition or a paused process. A "node" is one of the
+// lab's client processes.
 import { html, nothing, type TemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
@@ -68,6 +70,7 @@ function renderFault(view: ViewState, fault: Fault): TemplateResult {
   </li>`;
 }
 
+/** Renders a bar that shrinks until the fault heals at the time `until`. A fault without a time limit has no bar. */
 function renderCountdownBar({ since, until }: Fault, now: number): TemplateResult | typeof nothing {
   if (until === undefined) return nothing;
   const fraction = Math.min(1, Math.max(0, (until - now) / Math.max(1, until - since)));

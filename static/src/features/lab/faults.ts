@@ -1,7 +1,8 @@
-// Descriptions of the lab's faults, and the actions that undo them.
+// Descriptions of the faults that users inject into the demo lab, and the actions that undo them.
 //
-// A fault affects its `subject`, which is a node or a server. A link fault affects the packets from `subject` to `to`,
-// and also those in the other direction if `both` is true. `undo` names the action that ends the fault.
+// A fault affects its `subject`, which is a node (a client process) or a server. A link fault affects the packets from
+// `subject` to `to`, and also those in the other direction if `both` is true. `undo` names the action that ends the
+// fault.
 import type { ActionMethod } from "../../api/actions";
 import type { ActionResult } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
@@ -56,7 +57,7 @@ export function describeFaultBriefly(fault: Fault): string {
   const { kind, subject, to = "", both = true } = fault;
   if (!kind.startsWith("link.")) return describeFault(fault);
   const state = kind === "link.cut" ? "partitioned" : "slow";
-  // A link between two specific endpoints names both. A link to all servers names only its other end.
+  // Name both ends of the link, unless one of them is "all servers".
   if (subject !== ALL_SERVERS && to !== ALL_SERVERS)
     return `${formatEndpoint(subject)} ${both ? "↔" : "→"} ${formatEndpoint(to)} ${state}`;
   const name = formatEndpoint(subject === ALL_SERVERS ? to : subject);
@@ -74,6 +75,7 @@ export function formatFaultCountdown(fault: Fault, now: number): string {
 
 /** Returns the toast for "Heal everything". Its detail names the exited nodes, which that action does not restart. */
 export function describeHealResult(result: ActionResult, lab: Lab | null): [title: string, detail: string] {
+  // Each of these fields is a count.
   const { links, resumed, started } = result;
   const counts = [
     links && pluralize(links, "network fault"),

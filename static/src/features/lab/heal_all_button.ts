@@ -7,6 +7,7 @@ import { getFaults } from "./faults";
 
 const TOOLTIP = "Heals all links, resumes all paused processes and starts all servers. Exited nodes are not restarted.";
 
+/** Renders the button that ends every fault that was injected in the lab. It is disabled if there is none. */
 export function renderHealAllButton(view: ViewState): TemplateResult | typeof nothing {
   if (!view.permissions.has(HEAL_ALL.method)) return nothing;
   return renderActionButton(

@@ -20,10 +20,18 @@ import "./workload_panel";
 const SCENARIO_CLOCK_INTERVAL_MS = 250;
 const IDLE_CLOCK_INTERVAL_MS = 1_000;
 
-/** The Lab page: faults, scenarios, network links, processes, servers and the workload. */
+/**
+ * The Lab page, on which users inject faults into a demo ensemble and run scenarios (scripted experiments).
+ *
+ * A topic is a value that the page subscribes to on the server. The controllers render the page again whenever a topic
+ * changes or the clock ticks.
+ */
 @customElement("zs-lab-page")
 export class LabPage extends AppComponent {
-  /** Whether scenarios that start from this page pause before they reset the lab. */
+  /**
+   * Whether a scenario started from this page pauses at its end, so that users can inspect the result before the lab is
+   * reset. A `Draft` keeps its value when the user leaves the page.
+   */
   private readonly holdsEndState = new Draft(this, "scenario.holdsEndState", true);
 
   private readonly tracing = new TopicController(this, () => "tracing");
@@ -57,7 +65,8 @@ export class LabPage extends AppComponent {
   private renderTracing(): TemplateResult {
     const { view } = this;
     const holdsEndState = this.holdsEndState.value;
-    // The test needs a traced client that is still connected and has joined a group, such as an election.
+    // The "my-client" scenario tests the user's own ZooKeeper client. That client must be connected through the tracing
+    // proxy and must have joined an election (`client.group`).
     const canTestClient = this.tracing.value?.clients.some((client) => client.group && !client.disconnected_at);
     return html`<section class="lab-section" aria-label="Client tracing">
       <h2>Client tracing</h2>

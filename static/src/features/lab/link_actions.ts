@@ -1,4 +1,5 @@
-// The inspector's buttons for the network links of a node or server.
+// The buttons that inject faults into the simulated network links of a node (a client process of the lab) or a server.
+// They appear in the inspector, the side panel for the selected item.
 //
 // An endpoint is a node or a server, and its peers are the servers to which it has network links. A link is "open" if
 // it is healthy, and "cut" if it is partitioned.
@@ -17,6 +18,7 @@ const LATENCY_MS = 200;
 
 /** Renders the inspector's buttons that partition, slow down or heal all links of a node or server. */
 export function renderLinkActions(view: ViewState, endpoint: string): TemplateResult | typeof nothing {
+  // `network` is true if the lab simulates the network.
   if (!view.lab?.network) return nothing;
   const peers = getPeers(view, endpoint);
   const actions = LINK_ACTIONS.filter((action) => view.permissions.has(action.method));
@@ -33,6 +35,7 @@ function renderAction(view: ViewState, endpoint: string, action: Action, state: 
   const link = { from: endpoint, to: ALL_SERVERS, both: true };
   const disabled = (method === "link.heal" && state === "open") || (method === "link.cut" && state === "cut");
   const warning = method === "link.cut" && !disabled ? getQuorumWarning(view.lab, link) : "";
+  // An action with a warning asks for confirmation, which the ellipsis in its label indicates.
   const button = renderActionButton(
     view,
     {

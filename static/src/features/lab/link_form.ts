@@ -1,3 +1,5 @@
+// The form that injects faults into a simulated network link of the lab. A link connects a node (a client process) or a
+// server to a server. It is "open" if it is healthy, and "cut" if it is partitioned.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";
@@ -18,6 +20,7 @@ export interface SelectedLink {
   to: string;
 }
 
+/** The traffic that a fault affects. "outbound" goes from `from` to `to`, and "inbound" goes the other way. */
 type LinkDirection = "both" | "outbound" | "inbound";
 
 const DURATIONS = [
@@ -49,6 +52,7 @@ export class LinkForm extends AppComponent {
   @property({ attribute: false }) link: SelectedLink | null = null;
   @property({ attribute: false }) onLinkChange: (link: SelectedLink) => void = () => {};
 
+  // A `Draft` keeps its value when the user leaves the page and returns.
   private readonly direction = new Draft<LinkDirection>(this, "link.direction", "both");
   private readonly durationSeconds = new Draft(this, "link.durationSeconds", 60);
   private readonly inputs = new Draft(this, "link.inputs", { latency: "200", jitter: "0", rate: "0", loss: "0" });

@@ -15,7 +15,7 @@ import "./link_panel.css";
 const MAX_NODE_NAME_LENGTH = 12;
 const UNSUPPORTED_HINT = "Network faults require Linux and Java 9 or later.";
 
-/** Each state has its own shape, so that it does not depend on color. */
+/** The SVG path of the symbol for each link state. The shapes differ, so that the states do not rely on color. */
 const SYMBOL_PATHS: Record<LinkState, string> = {
   open: "M1 6H35",
   cut: "M1 6H11M25 6H35M14 2L22 10M22 2L14 10",
@@ -25,9 +25,13 @@ const SYMBOL_PATHS: Record<LinkState, string> = {
   partial: "M1 6H8M13 6H23M28 6H35",
 };
 
-/** Shows the network links between the lab's processes, and a form for the selected one. */
+/**
+ * Shows the network links between the demo lab's servers and nodes (client processes), and a form that injects a fault
+ * into the selected link.
+ */
 @customElement("zs-link-panel")
 export class LinkPanel extends AppComponent {
+  /** The selected link in the form "FROM>TO", or "" if none is selected. It is stored in the URL. */
   private readonly selectedLinkId = new QueryParam<string>(this, "link", "");
 
   private get selectedLink(): SelectedLink | null {
@@ -94,7 +98,7 @@ export class LinkPanel extends AppComponent {
   private renderMatrixCell(from: string, to: string): TemplateResult {
     if (from === to) return html`<td class="self"></td>`;
     const link = this.view.lab?.links[getLinkId(from, to)];
-    // The bridge lists only the links that have a fault. The others are "open", which means healthy.
+    // The backend lists only the links that have a fault. The others are "open", which means healthy.
     const state = link?.state ?? "open";
     return html`<td>
       <button
@@ -158,7 +162,7 @@ function renderLinkState(state: LinkState): TemplateResult {
   return html`${symbol}<small>${LINK_STATE_LABELS[state]}</small>`;
 }
 
-/** Returns whether the lab started the node and it has not exited. Only then does the lab control its links. */
+/** Returns whether the lab started the node and the node is still running. The lab controls only such nodes' links. */
 function isRunningInLab(node: Node): boolean {
   return Boolean(node.lab) && node.pid !== undefined;
 }

@@ -2,7 +2,8 @@ import type { Lab } from "../../live/protocol";
 import { getLinkId } from "./endpoints";
 
 /**
- * The state of one or more links. "open" is healthy, "cut" is partitioned, and "partial" means that some are cut.
+ * The state of one or more network links in the demo lab. "open" means healthy, and "cut" means blocked in both
+ * directions. "partial" means that only some of the links are blocked.
  */
 export type LinkState = "open" | "cut" | "slow" | "cut-outbound" | "cut-inbound" | "partial";
 
@@ -15,10 +16,10 @@ export const LINK_STATE_LABELS: Record<LinkState, string> = {
   partial: "partly blocked",
 };
 
-/** Returns the combined state of the links between an endpoint and its peers. */
+/** Returns the combined state of the links between an endpoint (a server or a client) and its peers. */
 export function getLinkState(lab: Lab | null, endpoint: string, peers: readonly string[]): LinkState {
   if (!lab || !peers.length) return "open";
-  // The bridge lists only the links that have a fault.
+  // `lab.links` has an entry for each direction that is cut or slow. A healthy direction is undefined.
   const outbound = peers.map((peer) => lab.links[getLinkId(endpoint, peer)]);
   const inbound = peers.map((peer) => lab.links[getLinkId(peer, endpoint)]);
   const blockedOutbound = outbound.filter((link) => link?.state === "cut").length;

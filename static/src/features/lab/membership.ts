@@ -11,7 +11,7 @@ import "./membership.css";
 
 const MAX_SERVERS = 7;
 
-/** `id` only distinguishes the running actions of the two buttons. A "participant" is a voting server. */
+/** The IDs differ only so that each button has its own busy state. A "participant" is a voting server. */
 const ADD_BUTTONS = [
   { id: NO_TARGET, role: "participant", label: "Add server" },
   { id: "observer", role: "observer", label: "Add observer" },
@@ -67,6 +67,7 @@ function renderAddButtons(view: ViewState, serverCount: number): TemplateResult[
 function renderMember(view: ViewState, server: Server, ensemble: Ensemble): TemplateResult {
   const { id, actions = [] } = server;
   const select = () => view.dispatch({ type: "select", selection: { kind: "server", id } });
+  // The reason why the server cannot be removed, or "" if it can.
   const blocker = getRemovalBlocker(server, ensemble);
   return html`<li data-down=${server.role === "down"}>
     <button class="member-name" @click=${select}>

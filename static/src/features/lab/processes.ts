@@ -12,7 +12,10 @@ const START_NODE = findAction("node.start")!;
 
 const BULK_ADD_COUNT = 10;
 
-/** Renders the section of the lab page that adds and restarts nodes and shows resource usage. */
+/**
+ * Renders the section of the lab page that adds and restarts nodes and shows resource usage. A node is a ZooKeeper
+ * client process that the demo lab runs.
+ */
 export function renderProcesses(view: ViewState): TemplateResult {
   const { lab } = view;
   const capacity = lab ? `${lab.nodes ?? 0} of at most ${lab.max_nodes ?? 0} nodes are running` : "";
@@ -30,7 +33,7 @@ function renderAddButton(view: ViewState, count: number): TemplateResult | typeo
   if (!view.permissions.has(method)) return nothing;
   const remainingCapacity = (view.lab?.max_nodes ?? 0) - (view.lab?.nodes ?? 0);
   const disabled = remainingCapacity < count;
-  // The action has no target, so `id` only distinguishes the running actions of the two buttons.
+  // The action has no target. The two buttons use different IDs only so that each has its own busy state.
   const action: LabAction = count === 1 ? { method, id: NO_TARGET } : { method, id: `x${count}`, body: { count } };
   return renderActionButton(
     view,
@@ -60,8 +63,8 @@ function renderExitedNodes(view: ViewState): TemplateResult | typeof nothing {
 }
 
 function renderStartButton(view: ViewState, name: string): TemplateResult {
-  // A node can restart only after its session has expired. That is known here only for the nodes in the diagram. For
-  // the others the button stays enabled, and the bridge rejects a start that is too early.
+  // A node can restart only after its session has expired. The page knows that only for the nodes in the diagram. For
+  // other nodes the button stays enabled, and the backend rejects a start that is too early.
   const node = view.diagram?.nodes[name];
   const hasSession = node !== undefined && !node.actions?.includes("start");
   return renderActionButton(

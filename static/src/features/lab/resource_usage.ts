@@ -10,7 +10,7 @@ interface ResourceTotals {
   cpuCores: number;
 }
 
-/** Renders the memory and CPU usage of the servers, the nodes and Zooscope itself. */
+/** Renders the memory and CPU usage of the demo lab: its servers, its nodes (client processes) and Zooscope itself. */
 export function renderResourceUsage(lab: Lab | null): TemplateResult | typeof nothing {
   if (!lab?.machine) return nothing;
   const { free, total } = lab.machine;
@@ -22,6 +22,7 @@ export function renderResourceUsage(lab: Lab | null): TemplateResult | typeof no
     { label: "Zooscope", ...sumUsage(lab, (name) => !isServer(name) && !isNode(name)) },
   ];
   const usedBytes = rows.reduce((sum, row) => sum + row.memoryBytes, 0);
+  // An empty `<s>` is drawn as a colored block. `data-kind` selects the color, and is the index in `rows` or "free".
   const renderSegment = (kind: number | "free", bytes: number) =>
     html`<s data-kind=${kind} style=${styles({ width: `${((bytes / total) * 100).toFixed(2)}%` })}></s>`;
 

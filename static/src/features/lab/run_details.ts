@@ -18,11 +18,12 @@ const STEP_ICONS: Record<NonNullable<Step["state"]>, string> = { running: "i-rig
 /** Renders the steps, checks and result of a scenario run. */
 export function renderRunDetails(view: ViewState, run: ScenarioRun): TemplateResult {
   const { iconName, label } = isWaitingForLecturer(view, run) ? WAITING_STATUS : RUN_STATUSES[run.state];
+  const time = renderDurationOrCountdown(run, view.now);
   const steps = (run.steps ?? []).map((step, index) => renderStep(run, step, index, view.now));
   return html`<article class="run-details" data-state=${run.state} aria-labelledby="run-title">
     <header>
       <h3 id="run-title">${escapeInvisible(run.title)}</h3>
-      <p class="run-state" role="status">${icon(iconName)}<b>${label}</b><span>${renderTime(run, view.now)}</span></p>
+      <p class="run-state" role="status">${icon(iconName)}<b>${label}</b><span>${time}</span></p>
       ${run.state === "holding" ? renderResetButton(view, run) : renderCancelButton(view, run)}
     </header>
     ${run.message ? html`<p class="run-message">${escapeInvisible(run.message)}</p>` : nothing}
@@ -37,7 +38,7 @@ export function renderRunDetails(view: ViewState, run: ScenarioRun): TemplateRes
   </article>`;
 }
 
-function renderTime(run: ScenarioRun, now: number): unknown {
+function renderDurationOrCountdown(run: ScenarioRun, now: number): unknown {
   if (run.state !== "holding") return formatDuration((run.ended_at ?? now) - run.started_at);
   const countdown = formatResetCountdown(run, now);
   return countdown ? html`reset in <time role="timer">${countdown}</time>` : nothing;

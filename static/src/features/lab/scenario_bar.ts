@@ -44,8 +44,8 @@ export class ScenarioBar extends AppComponent {
   }
 
   /**
-   * Offers a slow-motion replay of the run's main event. The bridge sets `highlight_at` to the time of that event if it
-   * was too brief to see.
+   * Offers a slow-motion replay of the run's main event, starting just before it. `highlight_at` is the time of that
+   * event. It is set only if the event was too brief to see.
    */
   private renderReplayButton({ highlight_at: highlightAt, state }: ScenarioRun): TemplateResult | typeof nothing {
     const { view } = this;
@@ -61,7 +61,7 @@ export class ScenarioBar extends AppComponent {
   };
 }
 
-/** Renders the bar if there is a recent run, unless the run's question takes its place. */
+/** Renders the bar if there is a recent run. While the run waits on a question to the class, the bar is hidden. */
 export function renderScenarioBar(view: ViewState): TemplateResult | typeof nothing {
   const run = getRecentRun(view);
   return run && !isWaitingForLecturer(view, run) ? html`<zs-scenario-bar></zs-scenario-bar>` : nothing;

@@ -36,6 +36,7 @@ export function renderRunButton(
   const isActive = isRunActive(current) && current?.name === name;
   if (isActive && current.state === "holding") return renderResetButton(view, current);
 
+  // The button is busy while this scenario is starting or running. It is blocked if no run can start now.
   const isBusy = isActive || isActionRunning(view, "scenario.run", name);
   const isBlocked = Boolean(scenario.blocked_reason) || isRunActive(current) || view.connection.stale;
   const run = (): void => {

@@ -1,3 +1,4 @@
+// A scenario is a scripted experiment in the lab, and a run is one execution of a scenario.
 import { html, nothing, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
 import { escapeInvisible } from "../../format/names";
@@ -12,6 +13,7 @@ import { renderRunButton } from "./scenario_controls";
 import "./scenario_list.css";
 
 interface ScenarioListOptions {
+  /** Whether a run leaves the lab in its final state for inspection, instead of resetting the lab at once. */
   holdsEndState: boolean;
   onHoldsEndStateChange: (value: boolean) => void;
 }
@@ -48,6 +50,7 @@ function renderScenario(
   options: ScenarioListOptions,
 ): TemplateResult {
   const isActive = isRunActive(current) && current?.name === scenario.name;
+  // `past` lists the finished runs, newest first.
   const lastRun = isActive ? undefined : past.find((run) => run.name === scenario.name);
   const blockedReason = isActive ? undefined : scenario.blocked_reason;
   return html`<li data-running=${isActive}>

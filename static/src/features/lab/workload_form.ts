@@ -1,7 +1,7 @@
 // The form that controls the lab's workload.
 //
-// The workload is a stream of tasks that the leader assigns to the other nodes. It is "creating" while it adds tasks,
-// "finishing" while the remaining ones run, and then "done".
+// The workload is a stream of tasks that the elected leader assigns to the other nodes (the lab's client processes).
+// The workload's state is "creating" while tasks are added, "finishing" while the remaining ones run, and then "done".
 
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
@@ -25,6 +25,7 @@ const FIELDS = {
 };
 
 type WorkloadField = keyof typeof FIELDS;
+/** A workload creates either a fixed number of tasks, or tasks at a fixed rate for some time. */
 type WorkloadMode = "count" | "rate";
 
 const FIELDS_BY_MODE: Record<WorkloadMode, WorkloadField[]> = {
@@ -37,6 +38,7 @@ const FIELDS_BY_MODE: Record<WorkloadMode, WorkloadField[]> = {
 export class WorkloadForm extends AppComponent {
   @property({ attribute: false }) workload: Workload | null = null;
 
+  // A `Draft` keeps its value when the user leaves the page and returns.
   private readonly mode = new Draft<WorkloadMode>(this, "workload.mode", "count");
   private readonly inputs = new Draft(this, "workload.inputs", {
     tasks: "1000",
@@ -106,6 +108,7 @@ export class WorkloadForm extends AppComponent {
     return rate ? [this.renderField("rate", rate), ...fields] : fields;
   }
 
+  /** Renders an editable field or, if `fixedValue` is given, a disabled field with that value. */
   private renderField(name: WorkloadField, fixedValue?: number): TemplateResult {
     const { label, unit } = FIELDS[name];
     const isFixed = fixedValue !== undefined;
@@ -160,6 +163,7 @@ export class WorkloadForm extends AppComponent {
     const nodeCount = nodes.filter(canRunTasks).length;
     if (nodeCount === 0) return "There are no nodes to run the tasks. Add some first.";
     if (nodeCount === 1) return "The only node is the leader. Add another one as a worker.";
+    // One of the nodes is the leader, which runs no tasks.
     return `${pluralize(nodeCount - 1, "worker")} will run the tasks.`;
   }
 

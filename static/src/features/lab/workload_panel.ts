@@ -16,13 +16,13 @@ export class WorkloadPanel extends AppComponent {
 
   constructor() {
     super();
-    // The age of the oldest waiting task needs a clock. An interval of 0 stops it.
+    // While tasks are waiting, update the age of the oldest one every second. An interval of 0 stops the timer.
     new ClockController(this, () => (this.workload.value?.waiting ? AGE_INTERVAL_MS : 0));
   }
 
   protected override render(): TemplateResult | typeof nothing {
     const { view } = this;
-    // An empty state means that there is no workload.
+    // The backend reports the state "" if there is no workload.
     const workload = this.workload.value?.state === "" ? null : this.workload.value;
     const canRun = view.permissions.has("workload.run") && !view.readOnly;
     if (!canRun && !workload) return nothing;

@@ -1,3 +1,5 @@
+// Shows the progress of a workload in the demo lab: a number of tasks that are assigned to workers through znodes. A
+// consistency check reports each task that was lost or duplicated as a "violation".
 import { html, nothing, svg, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
@@ -25,6 +27,7 @@ export function renderWorkloadProgress(view: ViewState, workload: Workload): Tem
   const { tasks = 0, done = 0, waiting = 0, assigned = 0, reassigned = 0, rate = 0, rates = [], oldest } = workload;
   const outcome = workload.stopped ? "stopped" : "complete";
   const status = workload.state === "done" ? outcome : html`<b>${formatTaskRate(rate)}</b>`;
+  // `oldest` is the time at which the oldest waiting task was created.
   const waitingNote = oldest !== undefined && waiting > 0 ? `oldest: ${formatAge(view.now - oldest)}` : "";
   return html`<div class="workload-state">
     <p class="workload-status"><b>${formatCount(done)}</b> of ${formatCount(tasks)} done, ${status}</p>
@@ -77,6 +80,7 @@ function renderConsistencyCheck(workload: Workload): TemplateResult {
   </p>`;
 }
 
+/** Renders a bar chart of the throughput. `rates` has the number of results in each second, oldest first. */
 function renderRateChart(rates: readonly number[]): TemplateResult {
   const maxRate = Math.max(1, ...rates);
   const bars = rates.map((rate, index) => {

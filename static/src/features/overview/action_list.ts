@@ -12,11 +12,12 @@ const IMPACT_GROUPS: readonly { impact: ActionImpact; title: string; severity: n
 ];
 
 /**
- * Renders the actions that the user is allowed to run on a node or server, grouped by impact.
+ * Renders the actions that the user is allowed to run on a node (client process) or server, grouped by impact.
  *
- * `describe` returns an action's effect or, if the action is unavailable and therefore disabled, the reason. A group
- * without any available action is omitted.
- * `availableVerbs` names the actions that apply to the target now, such as "stop" for "node.stop".
+ * `availableVerbs` names the actions that currently apply to the target, such as "stop" for "node.stop". The other
+ * actions are disabled, and a group without any available action is omitted.
+ *
+ * `describe` returns the text next to a button: the effect of an available action, or why an action is unavailable.
  */
 export function renderActionList(
   view: ViewState,
@@ -52,6 +53,7 @@ function renderAction(
   const isBusy = view.runningActions.has(`${action.method} ${targetId}`);
   // A busy button stays enabled, because a disabled button would lose the focus.
   const isDisabled = !isApplicable || isOffline;
+  // The description is hidden during a classroom question, because it could reveal the answer.
   const explanation = overviewHooks.hidesExplanations(view) ? nothing : description;
   const run = (): void => {
     if (!isBusy) view.dispatch({ type: "run-action", method: action.method, id: targetId });

@@ -1,8 +1,9 @@
 import type { ActionMethod } from "../../api/actions";
 
+/** How serious an action is. A "cosmetic" action changes only what Zooscope displays. */
 export type ActionImpact = "cosmetic" | "reversible" | "destructive";
 
-/** Something that an operator can do to a node, a server, a network link or the whole lab. */
+/** Something that an operator can do to a node (a client process), a server, a network link or the whole demo lab. */
 export interface Action {
   /** The name of the command, such as "node.stop". */
   method: ActionMethod;
@@ -75,8 +76,8 @@ export function findAction(method: string): Action | undefined {
 }
 
 /**
- * Returns whether an action can run on a node or server now. `availableVerbs` is the target's `actions` field, which
- * names each action by its verb, such as "stop" for "node.stop".
+ * Returns whether an action can run on a node or server now. Pass the `actions` field of that node or server as
+ * `availableVerbs`. It names each action by its verb, such as "stop" for "node.stop".
  */
 export function isAvailable(action: Action, availableVerbs: readonly string[] = []): boolean {
   return availableVerbs.includes(action.method.slice(action.method.indexOf(".") + 1));

@@ -13,35 +13,41 @@ const DEPARTURE_CAPTION_MS = 60_000;
 const MIN_REPORTED_DETECTION_MS = 500;
 
 /**
- * Explains how the group in the diagram works, or returns "" if the diagram has no group. The `brief` form omits the
- * watches, to leave space for the failover bar.
+ * Explains how the group in the diagram works, or returns "" if the diagram has no group.
+ *
+ * `diagram.group` is only the group's path. `group` has the details, and is undefined if they have not loaded or the
+ * group has been deleted. The `brief` form omits the watches, to leave space for the failover bar. `now` is the time of
+ * the displayed state, from which ages are calculated.
  */
 export function describeGroup(diagram: Diagram, group: Group | undefined, brief = false, now = 0): string {
-  if (!diagram.group) return "";
+  const groupPath = diagram.group;
+  if (!groupPath) return "";
   // A group without a kind matches no known recipe. `reason` describes how the group was recognized.
   if (group?.kind === "") return escapeInvisible(group.reason ?? "");
   if (group?.kind === "membership" || group?.kind === "registry")
     return (
-      describeDeparture(diagram, group, now) ||
-      `Members of ${escapeInvisible(diagram.group)}. This group has no leader.`
+      describeDeparture(diagram, group, now) || `Members of ${escapeInvisible(groupPath)}. This group has no leader.`
     );
-  // A persistent znode with the lowest number is never deleted automatically, so it blocks all candidates.
+  // `blocked_by` is a persistent znode with the lowest number. No session expiry deletes it, so no candidate can win.
   if (diagram.blocked_by) {
     const role = group?.kind === "lock" ? "lock holder" : "leader";
     return `No ${role}: no session owns ${abbreviateZnode(diagram.blocked_by)}, the lowest number.`;
   }
-  if (group && !isGenericQueue(group)) return describeApplication(diagram, group);
+  if (group && !isPlainLockOrElection(group)) return describeApplication(diagram, group);
   const watches = brief ? "" : describeWatches(diagram, now);
   return `${describeRule(group)}${watches ? `; ${watches}` : ""}.`;
 }
 
-/** Returns whether the members are ranked by sequence number, and the group is not named after an application. */
-function isGenericQueue(group: Group): boolean {
-  const isNamedAfterApplication = formatGroupKind(group) === group.layout;
-  return Boolean(group.line) && !isNamedAfterApplication;
+/** Returns whether the lowest sequence number wins, and the group is not part of a recognized application. */
+function isPlainLockOrElection(group: Group): boolean {
+  const { layout: applicationName, line: isRankedBySequence } = group;
+  // A recognized application is labeled with its name. Other groups get a generic label, such as "election".
+  const isRecognizedApplication = formatGroupKind(group) === applicationName;
+  return Boolean(isRankedBySequence) && !isRecognizedApplication;
 }
 
 function describeRule(group: Group | undefined): string {
+  // `certain` is false if the znodes' names fit both recipes.
   if (group?.certain === false) return "A lock or an election. The lowest number wins";
   return group?.kind === "lock" ? "Lowest number holds the lock" : "Lowest number leads";
 }
@@ -54,6 +60,7 @@ export function describeWatches(diagram: Diagram, now = 0): string {
   );
   const isIncomplete = nodes.some((node) => !node.leads && hasUnknownWatches(node));
   if (!watches.length) return isIncomplete ? "watches unknown" : "";
+  // `watches_listed_at` is set only if the list of watches is more than a few seconds old.
   const age = diagram.watches_listed_at ? `, as of ${formatAge(now - diagram.watches_listed_at)} ago` : "";
   if (isIncomplete) return `each arrow is a watch${age}; other watches are unknown`;
   const isChain = watches.every(
@@ -81,6 +88,7 @@ function describeDeparture(diagram: Diagram, group: Group, now: number): string 
 function describeApplication(diagram: Diagram, group: Group): string {
   const application = escapeInvisible(group.layout);
   const leader = diagram.leader ? diagram.nodes[diagram.leader] : undefined;
+  // `role` is the application's own word for its leader, such as "controller".
   const role = escapeInvisible(group.role || "leader");
   if (leader) return `${application}: ${escapeInvisible(leader.name)} is the ${role}.`;
   return group.role ? `${application}: it has no ${role}.` : `${application}.`;
@@ -91,7 +99,10 @@ function abbreviateZnode(path: string): string {
   return digits ? `${prefix}…${digits}` : prefix;
 }
 
-/** Returns alternative texts to follow the title "The ensemble", longest first. */
+/**
+ * Returns alternative captions for the title "The ensemble", longest first, so that the caller can pick one that fits.
+ * Most continue the title as a sentence. The exceptions are the "no response" message and the shortest leader caption.
+ */
 export function describeEnsemble(ensemble: Ensemble): string[] {
   const { quorum } = ensemble;
   const leader = escapeInvisible(ensemble.leader ?? "");

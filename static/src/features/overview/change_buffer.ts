@@ -4,8 +4,10 @@ import type { PastChange, Recording } from "../../playback/recording";
 const PAGE_SIZE = 200;
 
 /**
- * Joins the recent changes, which the live `changes` topic provides, with older ones that are loaded from the history.
- * All lists have the newest change first.
+ * Joins recent and older znode changes into one list, newest first.
+ *
+ * The recent changes come from the `changes` topic, a value that the server keeps up to date. The older changes are
+ * loaded from the recorded history, one page at a time.
  */
 export class ChangeBuffer {
   private recent: readonly Change[] = [];
@@ -26,18 +28,19 @@ export class ChangeBuffer {
     const recent = Object.values(value.changes).sort((a, b) => b.id - a.id);
     const oldest = recent.at(-1);
     if (this.recent.length) {
+      // Find the oldest change of the new value in the previous value.
       const overlapEnd = this.recent.findLastIndex(({ id, zxid }) => id === oldest?.id && zxid === oldest.zxid);
       if (overlapEnd < 0) {
         // The new value does not continue the previous one, for example after time travel.
         this.older = [];
         this.isHistoryExhausted = false;
       } else if (this.older.length) {
-        // The topic holds a limited number of changes. Keep those that it has dropped, so that none is missing between
-        // the recent and the older ones.
+        // The topic holds a limited number of changes. Keep those that it has dropped, so that no change is missing
+        // between `recent` and `older`.
         this.older = [...this.recent.slice(overlapEnd + 1), ...this.older];
       }
     } else if (oldest) {
-      // The history was loaded while the topic was empty, so the two can overlap.
+      // The history was loaded while the topic was empty, so remove the changes that the topic now has.
       this.older = this.older.filter(({ zxid }) => BigInt(zxid || 0) < BigInt(oldest.zxid || 0));
     }
     this.recent = recent;
@@ -55,7 +58,8 @@ export class ChangeBuffer {
     const isPageStale = oldest !== this.changes.at(-1);
     if (isPageStale) return;
     this.isHistoryExhausted = page.length < PAGE_SIZE;
-    // A "gap" is a period in which changes were not observed. A gap without a start time (`from`) is omitted.
+    // A "gap" is a period in which changes were not observed. A gap without a start time (`from`) only
+    // marks the beginning of the history, so it is omitted.
     const pastChanges = page.filter(({ kind, from }) => kind !== "gap" || from).reverse();
     // Negative IDs cannot collide with those of the topic.
     const firstId = -this.older.length - 1;

@@ -1,3 +1,8 @@
+// The log of znode changes. A change comes from one of three sources, which the sign of its ID tells apart:
+//
+// - Positive: a recent change from the `changes` topic, a value that the server keeps up to date.
+// - Negative: an older change, which is loaded from the recording as the user scrolls down.
+// - Zero: an older change that was inferred from a znode's modification time. These are shown if there is no recording.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { ref } from "lit/directives/ref.js";
@@ -63,7 +68,6 @@ export class ChangeTable extends AppComponent {
     if (!value) {
       return html`<p class="log-empty">${problem ? escapeInvisible(problem.message) : "Loading changes."}</p>`;
     }
-    // Without a recording, earlier changes can only be inferred from the modification times of the znodes.
     const inferredChanges = value.earlier ?? [];
     const changes = this.view.recording ? this.buffer.changes : [...this.buffer.changes, ...inferredChanges];
     if (!changes.length) {
@@ -82,7 +86,7 @@ export class ChangeTable extends AppComponent {
     </div>`;
   }
 
-  /** Explains how changes are observed, and why the transaction stream is unavailable if it is. */
+  /** Explains how Zooscope observes changes. If it cannot stream transactions, `problem` says why. */
   private renderSource({ problem }: Changes): TemplateResult {
     const source = this.view.status && describeChangeSource(this.view.status);
     const problemNote =
@@ -122,10 +126,10 @@ export class ChangeTable extends AppComponent {
   private renderRow(change: Change, visiblePaths: readonly string[], rowIndex: number): TemplateResult {
     const { view } = this;
     const { symbol, action, details } = describeChange(change, Boolean(view.status?.data_directory));
-    // Only the changes from the live topic have positive IDs.
     const isRecent = change.id > 0;
     const time = isRecent ? formatTimeOfDay(change.at, 3) : formatPointInTime(change.at, view.now);
     const select = () => view.dispatch({ type: "select", selection: { kind: "znode", path: change.path } });
+    // A "gap" row stands for a period in which changes were not observed, so it has no znode to select.
     const pathButton =
       change.path && change.kind !== "gap"
         ? html`<button @click=${select}>${renderTruncatedName(change.path, visiblePaths)}</button>`
@@ -167,6 +171,7 @@ function renderSpacer(rowCount: number): unknown {
   </tr>`;
 }
 
+/** Renders a change's zxid. If `certain` is false, the zxid is only an upper bound. */
 function renderZxidCell({ zxid, certain = true }: Change): TemplateResult {
   if (!zxid) return html`<td class="log-zxid"></td>`;
   return html`<td class="log-zxid" data-tooltip=${certain ? zxid : `${zxid}, at most`}>

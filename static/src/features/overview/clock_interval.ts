@@ -4,7 +4,10 @@ const AGE_INTERVAL_MS = 1_000;
 const COUNTDOWN_INTERVAL_MS = 100;
 const PLAYBACK_INTERVAL_MS = 250;
 
-/** Returns how often a panel that shows session countdowns must be rendered, or 0 while the time stands still. */
+/**
+ * Returns how often to render a panel that shows ages and countdowns to session expiry. Returns 0, which stops the
+ * timer, while the displayed time is paused.
+ */
 export function getClockIntervalMs(view: ViewState): number {
   if (view.frozen) return 0;
   if (view.playback) return PLAYBACK_INTERVAL_MS;

@@ -16,7 +16,10 @@ const KINDS: Record<Exclude<Change["kind"], "gap">, { symbol: string; action: st
   acl: { symbol: "·", action: "ACL set" },
 };
 
-/** Returns the text of a row in the change table, except for the path. */
+/**
+ * Returns the text of a row in the change table, except for the path. `isDataDirectory` is true if the changes were
+ * read from snapshot and log files instead of a running cluster.
+ */
 export function describeChange(change: Change, isDataDirectory = false): ChangeDescription {
   if (change.kind === "gap") return describeGap(change, isDataDirectory);
   const { symbol, action } = KINDS[change.kind];
@@ -24,6 +27,7 @@ export function describeChange(change: Change, isDataDirectory = false): ChangeD
   return { symbol, action: action + version, details: listDetails(change, isDataDirectory).join("; ") };
 }
 
+/** Describes a gap, which is a period whose individual changes are unknown. */
 function describeGap({ overloaded, gap_ms: gapMs }: Change, isDataDirectory: boolean): ChangeDescription {
   const symbol = "…";
   if (overloaded) {
@@ -39,10 +43,13 @@ function listDetails(change: Change, isDataDirectory: boolean): string[] {
   if (change.owner_name) {
     details.push(`${change.kind === "deleted" ? "was " : ""}owned by ${escapeInvisible(change.owner_name)}`);
   }
+  // `session` made the change, and `owner` is the session that owns the ephemeral znode. Do not name a session twice.
   const isByNamedOwner = Boolean(change.owner_name) && change.session === change.owner;
   if (change.session && !isByNamedOwner) {
     details.push(`by ${escapeInvisible(change.session_name || `session ${change.session}`)}`);
   }
+  // A change with `gap_ms` happened at an unknown time during a gap. An `inferred` change was not observed directly,
+  // but found by comparing the old and the new state.
   if (change.gap_ms) {
     details.push(`between ${formatTimeOfDay(change.at - change.gap_ms)} and ${formatTimeOfDay(change.at)}`);
   } else if (change.inferred) {

@@ -1,5 +1,6 @@
 // Renders the heading above the diagram. The diagram shows one group, such as an election or a lock, and a failover is
-// a change of that group's leader.
+// a change of that group's leader. The summary above the heading has one entry for each chain of related events, and
+// the user can select an earlier entry.
 
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, truncateName } from "../../format/names";
@@ -22,19 +23,18 @@ const MAX_OPTION_PATH_LENGTH = 17;
 
 type MeasuredFailover = Failover & { detection_ms: number; election_ms: number };
 
+// A summary entry also covers a failover that happened this long before its start or after its end.
 const ENTRY_START_TOLERANCE_MS = 1;
 const ENTRY_END_TOLERANCE_MS = 1_000;
+
 const MIN_ELECTION_WIDTH_PX = 2;
 const FAILOVER_BAR_WIDTH_PX = 96;
 const MAX_REMOVED_PATH_LENGTH = 60;
 
 /** Renders the title of the diagram with a caption, the timing of the last failover, and the group selector. */
 export function renderDiagramHeading(view: ViewState, initialSize: Size): TemplateResult {
-  const content = sized(
-    initialSize,
-    () => ({}),
-    ({ width }) => renderContent(view, width),
-  );
+  const createEmptyState = () => ({});
+  const content = sized(initialSize, createEmptyState, ({ width }) => renderContent(view, width));
   return html`<header class="diagram-header">${content}</header>`;
 }
 
@@ -48,7 +48,8 @@ function renderContent(view: ViewState, width: number): TemplateResult {
   const earlierEntry = getEarlierEntry(view);
   const failover = earlierEntry ? null : getRelevantFailover(view);
   const caption = getCaption(view, earlierEntry, failover !== null);
-  // A crowded heading has space for either the failover bar or the workload's caption, and the caption wins.
+  // While the demo lab runs a workload, the caption reports its progress. In a crowded heading, that caption takes the
+  // place of the failover bar.
   const showsFailover = failover !== null && !(isCrowded && getActiveWorkload(view));
   return html`<h2>The application</h2>
     ${
@@ -70,6 +71,7 @@ function getEarlierEntry({ summary, eventChainId }: ViewState): SummaryEntry | n
 
 /** Returns the text next to the title, or "" if there is none. */
 function getCaption(view: ViewState, earlierEntry: SummaryEntry | null, brief: boolean): string {
+  // The caption is hidden while a class votes on a question, because it could reveal the answer.
   if (overviewHooks.hidesExplanations(view)) return "";
   if (earlierEntry) return `The diagram shows the current state, not ${formatTimeOfDay(earlierEntry.at)}.`;
   const workload = getActiveWorkload(view);
@@ -77,12 +79,11 @@ function getCaption(view: ViewState, earlierEntry: SummaryEntry | null, brief: b
   return view.diagram ? describeGroup(view.diagram, getDisplayedGroup(view), brief, view.now) : "";
 }
 
-/** Returns the last failover while it is recent or the summary describes it. */
+/** Returns the last failover if it is recent, or if the selected summary entry describes it. */
 function getRelevantFailover(view: ViewState): MeasuredFailover | null {
   const failover = view.diagram?.failover;
   if (!failover || !isMeasured(failover)) return null;
   const entry = getSelectedEntry(view.summary, view.eventChainId);
-  // The entry describes the failover if their times overlap, with some tolerance at both ends.
   const isInSummary =
     entry &&
     failover.at >= entry.at - ENTRY_START_TOLERANCE_MS &&
@@ -96,6 +97,7 @@ function isMeasured(failover: Failover): failover is MeasuredFailover {
 
 /** Returns why the previous leader was lost, or "" if that is unknown. */
 function formatCause({ cause }: Failover): string {
+  // "ended" means that a user expired the session. The other causes read as verbs, such as "killed" or "paused".
   if (cause === "ended") return "session expired";
   return cause ? `leader ${cause}` : "";
 }
@@ -113,6 +115,7 @@ function renderFailoverBar(failover: MeasuredFailover, brief: boolean): Template
   const description =
     `${title}: ${cause || "leader lost"}. It took ${formatDuration(totalMs)}: ` +
     `${detection} until its znode was deleted, ${election} to elect a new leader`;
+  // If the leader stopped cleanly or a user expired its session, there was no failure to detect.
   const wasReleased = failover.cause === "stopped" || failover.cause === "ended";
   return html`<p class="failover" data-tooltip=${description}>
     <span class="visually-hidden">${description}</span>

@@ -1,7 +1,7 @@
-// Text that the diagram shows in unused slots.
+// Hints that the overview diagram shows in its empty space.
 //
-// A slot is the grid cell of one node, and `slots.pitch` is its width. The ring around a node represents its session.
-// Lengths are in SVG units.
+// A node is a client process, and the ring around it represents its session. A slot is the grid cell of one node, and
+// `slots.pitch` is the width of a slot. Lengths are in SVG units.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import type { Node } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
@@ -17,7 +17,7 @@ const FONT_SIZE = 16;
 const HEADLINE_FONT_SIZE = 20;
 /** A line that is too wide is cut to this many characters. */
 const TRUNCATED_LINE_LENGTH = 46;
-/** From the bottom of the outlined slots to the first baseline of the message. */
+/** The distance from the bottom of the outlined slots to the first baseline of the message. */
 const MESSAGE_OFFSET = 44;
 const LINE_HEIGHT = 26;
 
@@ -41,7 +41,7 @@ export function renderRingHint(lastNode: Node, { slots, width }: DiagramLayout):
   </g>`;
 }
 
-/** Explains why there are no nodes. In the lab, it also outlines the free slots. */
+/** Explains why there are no nodes. In the demo lab, where users can add nodes, it also outlines the free slots. */
 export function renderEmptyHint(view: ViewState, { slots, width }: DiagramLayout): SVGTemplateResult {
   const freeSlotCount = view.diagram && view.status?.lab ? slots.columns : 0;
   const outlines = Array.from({ length: freeSlotCount }, (_, slot) => {
@@ -51,6 +51,7 @@ export function renderEmptyHint(view: ViewState, { slots, width }: DiagramLayout
   const baseline = getSlotCenter(slots, 0).y + (freeSlotCount > 0 ? slots.ringRadius + MESSAGE_OFFSET : 0);
   const lines = getEmptyMessage(view).map((line, index) => {
     const isHeadline = index === 0;
+    // `firstFit` returns "" if the line is too wide.
     const text =
       firstFit([line], width, isHeadline ? HEADLINE_FONT_SIZE : FONT_SIZE) || line.slice(0, TRUNCATED_LINE_LENGTH);
     const y = baseline + index * LINE_HEIGHT;
@@ -59,6 +60,7 @@ export function renderEmptyHint(view: ViewState, { slots, width }: DiagramLayout
   return svg`${outlines}${lines}`;
 }
 
+/** Returns the lines of the message, starting with its headline. */
 function getEmptyMessage({ diagram, status }: ViewState): string[] {
   if (!diagram) return ["The nodes have not been loaded yet."];
   if (status?.lab) return ["No nodes. Add one."];

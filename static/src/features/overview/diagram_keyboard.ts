@@ -1,8 +1,9 @@
+// Keyboard navigation in the overview's diagram of nodes (client processes) and servers.
 import type { Point } from "./geometry";
 
 /** Targets count as being in the same row if their vertical distance is at most this. */
 const ROW_TOLERANCE_PX = 30;
-/** Sideways distance counts this many times, so that a target straight ahead wins over a closer one to the side. */
+/** Sideways distance is multiplied by this, so that a target straight ahead wins over a closer one to the side. */
 const SIDEWAYS_PENALTY = 3;
 
 /**

@@ -1,4 +1,6 @@
-// Fits the diagram into its container: a grid of nodes at the top, and a band with the ensemble's servers below it.
+// Fits the diagram into its container. The diagram has a grid of nodes (client processes) at the top, and a band with
+// the ensemble's servers below it.
+//
 // The diagram is first arranged at its natural size, and then enlarged or compressed to suit the container's height.
 // Lengths are in SVG units unless stated otherwise.
 //
@@ -47,12 +49,12 @@ const MIN_WIDTH = 240;
 /** A wider diagram is scaled up if its height allows. */
 export const REFERENCE_WIDTH = 912;
 const MAX_SCALE = 1.7;
-/** A smaller enlargement than this is not applied. */
+/** The diagram is enlarged only if its scale would exceed this. */
 const SCALE_THRESHOLD = 1.04;
 const MIN_ARC_HEIGHT = 60;
 const MAX_ARC_GROWTH = 60;
 const MAX_MULTI_ROW_ARC_GROWTH = 18;
-/** A single row is not adjusted for a smaller difference in height. */
+/** A single row is adjusted only if the diagram's height differs from the container's by at least this much. */
 const MIN_HEIGHT_ADJUSTMENT = 4;
 
 // The gap between the nodes and the ensemble. Under a single row, it holds the session lines.
@@ -86,6 +88,7 @@ export function layoutDiagram(
   hasWorkload = false,
   presentationMode = false,
 ): DiagramLayout {
+  // `diagram.slots` is the highest slot index in use plus one, so empty slots between nodes are counted too.
   const slotCount = Math.max(
     1,
     diagram?.slots ?? 0,
@@ -112,6 +115,7 @@ function fitSingleRow(
 ): FittedArrangement {
   const scale = getScale(size, natural.height);
   const scaled = scale > SCALE_THRESHOLD ? arrange(size.width / scale, scale) : natural;
+  // The diagram is smallest when both the space for arcs and the gap have shrunk as far as they can.
   const minHeight = natural.height - (natural.slots.arcHeight - MIN_ARC_HEIGHT) - MAX_GAP_REDUCTION;
   return { ...fitRowToHeight(scaled, ensemble, size.height / scaled.scale), minHeight };
 }

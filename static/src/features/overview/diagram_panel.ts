@@ -11,7 +11,7 @@ import { handleArrowKey } from "./diagram_keyboard";
 import { REFERENCE_WIDTH } from "./diagram_layout";
 import { renderDiagramSvg } from "./diagram_svg";
 
-/** The diagram of the application's nodes and the ZooKeeper ensemble. */
+/** The diagram of an application's client processes ("nodes") and the ZooKeeper ensemble. */
 @customElement("zs-diagram")
 export class DiagramPanel extends AppComponent {
   constructor() {

@@ -1,8 +1,9 @@
 // Assembles the diagram's SVG drawing.
 //
-// The application's nodes are at the top, each in a grid cell called a slot. Arcs between nodes show their watches, and
-// lines connect nodes to the servers that hold their sessions. The servers are on a tinted band at the bottom. Numbered
-// markers show the steps of the summary sentence. Lengths are in SVG units.
+// The application's client processes ("nodes") are at the top, each in a grid cell called a slot. Arcs between nodes
+// show their watches, and lines connect nodes to the servers that hold their sessions. The servers are on a tinted band
+// at the bottom. Above the diagram, a summary describes a chain of events in numbered steps, and markers with the same
+// numbers show where each step happened. Lengths are in SVG units.
 
 import { html, type TemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
@@ -43,17 +44,19 @@ const LINE_START_GAP = 10;
 export function renderDiagramSvg(view: ViewState, size: Size): TemplateResult {
   const { diagram } = view;
   const writes = overviewHooks.getStorageWrites(view);
-  // In the fencing scenario, the writes to an external storage take the place of the ensemble.
+  // In the demo lab's fencing scenario, the nodes write to an external storage. These writes are then drawn as cards,
+  // in place of the ensemble.
   const ensemble = writes.length ? null : view.ensemble;
   if (!diagram && !ensemble) {
     const message = view.connection.state === "LIVE" ? "Loading the cluster." : "No data from the cluster yet.";
     return html`<p class="diagram-empty">${message}</p>`;
   }
+  // While the demo lab runs a workload, each worker has a bar below its text.
   const workloadBars = getWorkloadBars(getActiveWorkload(view), diagram);
   const layout = layoutDiagram(diagram, ensemble, size, workloadBars.size > 0, view.presentationMode);
   const nodes = getLabeledNodes(diagram);
-  const entry = getSelectedEntry(view.summary, view.eventChainId);
-  const steps = anchorSteps(entry, diagram, view.timeline, Object.keys(ensemble?.servers ?? {}));
+  const summaryEntry = getSelectedEntry(view.summary, view.eventChainId);
+  const steps = anchorSteps(summaryEntry, diagram, view.timeline, Object.keys(ensemble?.servers ?? {}));
   const scene = { ...layoutScene(view, layout, nodes, steps, writes), workloadBars };
   const markers = layoutStepMarkers(steps, scene).map(({ step, center, radius }) =>
     renderStepMarker(step.n, center.x, center.y, radius, step.label),
@@ -98,8 +101,8 @@ export function renderDiagramSvg(view: ViewState, size: Size): TemplateResult {
 }
 
 /**
- * Returns the nodes in slot order, each with a short label for its disc in the `numeral` field. If the bridge has not
- * assigned a label, it is derived from the node's name.
+ * Returns the nodes in slot order, each with a short label for its disc in the `numeral` field. If a node has no
+ * label yet, one is derived from its name.
  */
 function getLabeledNodes(diagram: Diagram | null): Node[] {
   const nodes = Object.values(diagram?.nodes ?? {}).toSorted((a, b) => a.slot - b.slot);

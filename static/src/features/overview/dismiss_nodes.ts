@@ -1,3 +1,4 @@
+// A node (a ZooKeeper client process) stays in the diagram after it has exited. Dismissing the node removes it.
 import { html, nothing, type TemplateResult } from "lit";
 import type { ApiClient } from "../../api/client";
 import { reportOutcome } from "../../api/outcomes";
@@ -36,7 +37,7 @@ export async function dismissNodes(api: ApiClient, toasts: ToastQueue, ids: read
   const dismissedIds: string[] = [];
   for (const id of ids) {
     const outcome = await api.run("node.dismiss", id);
-    if (!outcome) continue;
+    if (!outcome) continue; // This node is already being dismissed.
     await reportOutcome(api, toasts, `Dismiss ${id}`, outcome);
     if (!outcome.ok) break;
     dismissedIds.push(id);

@@ -21,16 +21,20 @@ const MARKER_PITCH = 26;
 
 /** The height of a marker's center above the title's baseline. */
 const MARKER_RISE = 6;
-/** From the title's baseline to that of a quorum meter under the title. */
+/** The distance between the baselines of the title and the quorum meter, if the meter is stacked under the title. */
 const STACKED_METER_OFFSET = 26;
 const CAPTION_FONT_SIZE = 15.4;
 
-// The replication arrows. Each offset is measured down from the bottom of the server boxes.
+// The replication arrows branch off a horizontal line, the trunk, and point up at the servers. Each offset is measured
+// down from the bottom of the server boxes.
 const ARROW_TRUNK_OFFSET = 11;
 const ARROW_TIP_OFFSET = 2;
 const ARROW_SHAFT_OFFSET = 7;
 
-/** Renders the lower half of the diagram: the servers, a caption and the quorum meter. */
+/**
+ * Renders the lower half of the diagram: the servers, a caption and the quorum meter. `steps` are the numbered steps in
+ * which the summary above the diagram describes recent events.
+ */
 export function renderEnsembleBand(
   view: ViewState,
   layout: DiagramLayout,
@@ -52,15 +56,17 @@ export function renderEnsembleBand(
     ? renderQuorumMeter(ensemble, meterX, titleBaseline + STACKED_METER_OFFSET, width)
     : renderQuorumMeter(ensemble, meterX, titleBaseline);
   const captionWidth = (isMeterStacked ? width - ENSEMBLE_TITLE_WIDTH : meterX - MIN_METER_X) - titleX;
+  // The caption is hidden while a class votes on a question, because it could reveal the answer.
   const caption = overviewHooks.hidesExplanations(view)
     ? ""
     : firstFit(describeEnsemble(ensemble), captionWidth, CAPTION_FONT_SIZE);
+  const hasNoServerResponded = ensemble.answered === false;
   return svg`
     ${renderReplicationArrows(layout.serverBoxes)}
     ${renderServers(view, ensemble, layout.serverBoxes)}
     ${markers}
     ${renderTitle(titleX, titleBaseline, caption)}
-    ${ensemble.answered === false ? nothing : meter}`;
+    ${hasNoServerResponded ? nothing : meter}`;
 }
 
 function renderTitle(x: number, baseline: number, caption: string): SVGTemplateResult {

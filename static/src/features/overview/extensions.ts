@@ -1,15 +1,25 @@
+// Lets the demo lab and the classroom customize the overview, without the overview importing either of them.
 import type { Node, Summary, Write } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 
-/** Hooks through which the lab and the classroom add to the overview, so that it does not have to import them. */
+/** A set of hooks that the overview calls while rendering. A "node" is a client process in the overview's diagram. */
 export interface OverviewExtension {
-  /** Whether to omit captions and consequences, which could reveal the answer to an open question. */
+  /**
+   * Whether to omit the diagram's captions and the texts that predict an action's effect. They could reveal the answer
+   * to a quiz question that students are voting on.
+   */
   hidesExplanations(view: ViewState): boolean;
   /** Whether to omit the "Add node" button, which would compete with the controls of a running scenario. */
   hidesAddButton(view: ViewState): boolean;
-  /** Returns the writes to an external storage. If there are any, the diagram shows them instead of the ensemble. */
+  /**
+   * Returns each node's last write to the external storage of the fencing demonstration. If there are any writes, the
+   * diagram shows them instead of the ensemble.
+   */
   getStorageWrites(view: ViewState): readonly Write[];
-  /** Returns a custom summary for the group in the diagram, or null to filter the cluster's summary. */
+  /**
+   * Returns a custom summary of recent events for the group (such as an election) that the diagram shows. With null,
+   * the overview picks that group's events from the summary of the whole cluster.
+   */
   getGroupSummary(view: ViewState): Summary | null;
   /** Renders more actions for a running lab node in the node pane. */
   renderNodeActions(view: ViewState, node: Node): unknown;
@@ -17,6 +27,7 @@ export interface OverviewExtension {
   renderServerActions(view: ViewState, serverId: string): unknown;
 }
 
+/** The installed hooks. The defaults leave the overview unchanged. */
 export const overviewHooks: OverviewExtension = {
   hidesExplanations: () => false,
   hidesAddButton: () => false,
@@ -26,7 +37,7 @@ export const overviewHooks: OverviewExtension = {
   renderServerActions: () => null,
 };
 
-/** Installs hooks, which take effect on the next render. Each hook has only one implementation. */
+/** Installs hooks, which take effect on the next render. Each one replaces the previous hook of that name. */
 export function extendOverview(extension: Partial<OverviewExtension>): void {
   Object.assign(overviewHooks, extension);
 }

@@ -1,4 +1,5 @@
-// Short labels for groups, their members and their znodes.
+// Short labels for groups, their members and their znodes. A group is a set of clients that coordinate through one
+// znode, such as the candidates of an election.
 import { escapeInvisible, parseSequentialName, type SequentialName } from "../../format/names";
 import { nameOf } from "../../format/paths";
 import type { Group } from "../../live/protocol";
@@ -17,7 +18,8 @@ const GROUP_KINDS: Record<Group["kind"], string> = {
 
 /** Returns a label such as "lock". For the election of a recognized application, returns its name, such as "Kafka". */
 export function formatGroupKind(group: Group): string {
-  // Only a recognized application has its own term for the leader (`role`). `layout` is then its name.
+  // `role` is what an application calls its leader, such as "controller". It is set only if Zooscope has recognized the
+  // application from the layout of its znodes. `layout` is then the application's name.
   return group.kind === "election" && group.role ? escapeInvisible(group.layout) : GROUP_KINDS[group.kind];
 }
 
@@ -31,7 +33,8 @@ export function splitZnodeName(path: string): SequentialName {
 }
 
 /**
- * Returns a unique label for each name, short enough for a node's disc. If that is impossible, every label is "".
+ * Returns a unique label for each name, short enough to fit in a circle in the diagram. If that is impossible, every
+ * label is "".
  *
  * "pg1" and "pg2" become "1" and "2". Names of different patterns keep their initial: "m1" for "master1".
  */
@@ -43,6 +46,7 @@ export function getShortLabels(names: readonly string[]): string[] {
   for (const pattern of patterns) {
     const similarNames = names.filter((name) => getNamePattern(name) === pattern);
     const numbers = findDistinctNumbers(similarNames);
+    // With one pattern, no initial is needed. With several, it is undefined if the name does not start with a letter.
     const initial = patterns.size > 1 ? /^\p{L}/u.exec(pattern)?.[0] : "";
     if (!numbers || initial === undefined) return noLabels;
     similarNames.forEach((name, index) => labelsByName.set(name, initial + numbers[index]!));
@@ -66,6 +70,7 @@ function findDistinctNumbers(names: readonly string[]): string[] | undefined {
   const firstNumbers = numbersByName[0]!;
   // A single name gives no clue which of its numbers identifies it.
   if (names.length === 1 && firstNumbers.length > 1) return undefined;
+  // The first column has the first number of every name, the second column has the second number, and so on.
   const columns = firstNumbers.map((_, index) => numbersByName.map((numbers) => numbers[index]!));
   return columns.find(
     (column) => new Set(column).size === names.length && column.every((number) => number.length <= MAX_LABEL_DIGITS),

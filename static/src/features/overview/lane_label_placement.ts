@@ -1,4 +1,4 @@
-// Places the labels in the timeline. A lane is the row of one node, of the ensemble or of the znodes.
+// Places the labels in the timeline. A lane is one row of the timeline, such as the events of one client.
 
 /** A label to place beside an event's symbol. The symbol is at `x`, and `y` identifies its lane. */
 export interface LabelRequest {

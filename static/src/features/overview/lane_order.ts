@@ -1,5 +1,8 @@
-// Chooses and orders the lanes of the timeline. A lane is the row of one node, of the ensemble or of the znodes.
-// A span is a period during which a lane was in one state, such as leading or paused.
+// Chooses and orders the lanes (rows) of the timeline.
+//
+// Each node (a client process) has a lane. There is also one lane for the ensemble and one for all znodes. A span is a
+// period during which a lane was in one state, such as leading or paused. The summary entry is the sentence that
+// describes the selected chain of events, and its `marks` are the numbered steps of that chain.
 
 import { escapeInvisible } from "../../format/names";
 import { formatList } from "../../format/text";
@@ -30,7 +33,7 @@ export function isNodeLane(laneId: string): boolean {
   return laneId !== "ensemble" && laneId !== "znodes";
 }
 
-/** Orders the lanes. They keep their original order if all of them fit. Otherwise the most important come first. */
+/** Orders the lanes. They keep their order if they fit into `visibleCount` lines, and are otherwise sorted by rank. */
 export function orderLanes(
   timeline: Timeline,
   range: TimelineRange,
@@ -54,8 +57,8 @@ export function orderLanes(
   };
   lanes.sort((a, b) => getRank(a) - getRank(b));
 
-  // Move the ensemble up if it would be out of view. The scroll button covers the last visible line, so the ensemble
-  // must be on the line before it or higher.
+  // Move the ensemble up if it would be out of view. A scroll button covers the bottom line, so the last line that
+  // shows a lane is the one above it.
   const lastVisibleIndex = Math.max(0, visibleCount - 2);
   const ensembleIndex = lanes.findIndex(({ id }) => id === "ensemble");
   if (ensembleIndex > lastVisibleIndex) {
@@ -72,9 +75,11 @@ export function limitLanes(
   entry: SummaryEntry | null,
   maxCount: number,
 ): Timeline {
-  // `orderLanes` sorts by importance only if some lanes do not fit, so pass fewer lines than there are lanes. It also
-  // reserves a line for the scroll button, which is not needed here, so pass one more than `maxCount`.
-  const visibleCount = Math.min(maxCount + 1, timeline.lanes.length - 1);
+  // `orderLanes` reserves a line for a scroll button. There is none here, so add a line to compensate.
+  const countWithButton = maxCount + 1;
+  // `orderLanes` sorts by importance only if there are fewer lines than lanes.
+  const maxCountThatSorts = timeline.lanes.length - 1;
+  const visibleCount = Math.min(countWithButton, maxCountThatSorts);
   const { lanes } = orderLanes(timeline, range, entry, visibleCount);
   const retainedIds = new Set(lanes.slice(0, maxCount).map(({ id }) => id));
   return { ...timeline, lanes: timeline.lanes.filter(({ id }) => retainedIds.has(id)) };
@@ -88,6 +93,7 @@ export function describeCollapsedLanes(collapsed: readonly Lane[], timeline: Tim
   const spans = Object.values(timeline.spans);
   const endedIds = new Set(spans.filter(({ end = Infinity }) => end <= range.start).map(({ lane }) => lane));
   const futureIds = new Set(spans.filter(({ start }) => start >= range.end).map(({ lane }) => lane));
+  // A node has not started yet if it has a span after the range, and none before it.
   const haveAllExited = collapsed.every(({ id }) => endedIds.has(id) || !futureIds.has(id));
 
   const items = collapsed.slice(0, MAX_LISTED_NAMES).map(({ name }) => escapeInvisible(name));
@@ -97,6 +103,7 @@ export function describeCollapsedLanes(collapsed: readonly Lane[], timeline: Tim
 
 /** Returns the lanes that the steps of a summary entry refer to. */
 function getInvolvedLaneIds(timeline: Timeline, entry: SummaryEntry | null): Set<string> {
+  // A step refers to the lane of its event, and to its subject (`ref`). If the subject is a node, `ref` is a lane ID.
   const ids = (entry?.marks ?? []).flatMap((step) => [timeline.events[step.event ?? ""]?.lane ?? "", step.ref]);
   return new Set(ids.filter(Boolean));
 }

@@ -1,6 +1,7 @@
-// Finds a position for each step marker at which it covers no text, no node and no other marker.
+// Chooses a position for each step marker in the diagram, so that it covers no text, no node and no other marker.
 //
-// Lengths are in SVG units.
+// A step marker is a numbered disc that refers to a step in the summary of recent events. A node is a client process.
+// It is drawn as a disc inside a ring, and occupies one slot of a grid. Lengths are in SVG units.
 
 import { type BoundingBox, getDistance, getDistanceToBox, type Point } from "./geometry";
 import type { SummaryStep } from "./step_anchors";
@@ -16,7 +17,7 @@ export interface Obstacles {
   boxes: BoundingBox[];
   circles: { center: Point; radius: number }[];
   bounds: BoundingBox;
-  /** Markers avoid the rings of other nodes and unrelated lines if they can. */
+  /** If possible, a marker also avoids rings and lines, except for its own node's ring and its own line. */
   rings?: { nodeId: string; center: Point; radius: number }[];
   lines: { id: string; points: readonly Point[] }[];
 }
@@ -26,15 +27,17 @@ export interface MarkerRequest {
   radius: number;
   /** Possible centers, best first. */
   candidates: Point[];
-  /** The ID of the watch arc or session line that the marker belongs on, or "" if it is not on a line. */
+  /** The ID of the line that the marker should sit on, such as a watch's arc, or "" if there is none. */
   lineId: string;
   nodeId?: string;
   /** The horizontal extent of the node's slot. A marker outside it could seem to belong to a neighboring node. */
   slotRange?: { left: number; right: number } | undefined;
 }
 
+/** The minimum space between two markers. */
 const MARKER_GAP = 1.5;
 
+/** The minimum space between a marker and a line that it avoids. */
 const LINE_CLEARANCE = 1;
 
 /** Places markers in order. A marker without a free position is omitted. */

@@ -1,4 +1,4 @@
-// Draws one node of the diagram: its symbol, its text and its controls.
+// Draws one node (client process) in the diagram: its symbol, its text and its controls.
 //
 // A slot is the grid cell of a node, and `slots.pitch` is its width. The symbol is a disc inside a ring. Coordinates
 // are in SVG units, relative to the center of the symbol. A node is "dead" once its session has ended.
@@ -63,6 +63,7 @@ export function renderNode(node: Node, options: NodeOptions): SVGTemplateResult 
     slots.workloadHeight && workloadBar
       ? getWorkloadBarTop(slots) + slots.workloadHeight - WORKLOAD_BOTTOM_TRIM
       : getBaseline(slots, getLastLineIndex(text)) + TEXT_BOTTOM_PADDING;
+  // If the layout has no lines from nodes to their servers, a small label (the chip) names the node's server instead.
   const chipServerId = !slots.hasSessionLines && node.state !== "dead" ? node.server : undefined;
   return svg`<g class="node is-${state}" transform="translate(${x} ${y})">
     <g class="diagram-button" role="button" tabindex=${options.isTabStop ? 0 : -1}
@@ -109,6 +110,7 @@ function renderName({ name, inlineZnode }: NodeText, slots: SlotGrid): SVGTempla
   return svg`<text class="node-name" y=${slots.firstBaseline} font-size=${slots.nameFontSize}>${name}${suffix}</text>`;
 }
 
+/** Renders the name of the node's znode. In a sequential name, the prefix and the leading zeros are muted. */
 function renderZnode({ prefix, zeros, digits }: SequentialName, baseline: number, slots: SlotGrid): SVGTemplateResult {
   const spans = [
     prefix ? svg`<tspan class=${digits ? "muted" : ""}>${prefix}</tspan>` : nothing,
@@ -138,8 +140,8 @@ function renderPauseIcon(text: string, fontSize: number, baseline: number): SVGT
 }
 
 /**
- * Renders a label such as "s2" for the node's server, in layouts without session lines. The "s" distinguishes it from
- * a step marker.
+ * Renders a label such as "s2" for the node's server. The "s" distinguishes it from the numbered markers of events,
+ * which also appear in the diagram.
  */
 function renderServerChip(serverId: string, radius: number): SVGTemplateResult {
   const id = escapeInvisible(serverId);

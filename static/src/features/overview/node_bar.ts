@@ -24,11 +24,15 @@ interface ToolbarTarget {
   describe: (action: Action) => string;
 }
 
-/** The toolbar for the selected node or server. It replaces the inspector in presentation mode. */
+/**
+ * The toolbar for the selected server or node (client process). In presentation mode, which is meant for projectors, it
+ * replaces the details pane.
+ */
 @customElement("zs-node-bar")
 export class NodeBar extends AppComponent {
   constructor() {
     super();
+    // An interval of 0 stops the clock while the toolbar is hidden.
     new ClockController(this, () => (this.view.presentationMode ? getClockIntervalMs(this.view) : 0));
   }
 
@@ -77,6 +81,7 @@ function getTarget({ selection, diagram, ensemble, now }: ViewState): ToolbarTar
     return {
       id: node.id,
       name: truncateName(node.name),
+      // Each line has several wordings (`variants`), of which the first is the longest.
       status: getNodeStatusLines(node, diagram, now)
         .map(({ variants }) => variants[0])
         .join(", "),

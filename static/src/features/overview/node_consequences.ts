@@ -1,8 +1,8 @@
-// Explains what an action on a lab node would do in its current state.
+// Explains what an action would do to a node, which is a client process of the demo lab.
 //
 // A node is "dead" once its session has ended, even if its process still exists. `diagram.leaderless` means that the
-// ZooKeeper ensemble has no leader, so no session can expire. `node.position` is the node's place in the line of
-// candidates, starting at 1.
+// ZooKeeper ensemble has no leader, so no session can expire. `node.leads` and `node.position` refer to the nodes' own
+// election, in which the first position is 1.
 import { formatOrdinal } from "../../format/numbers";
 import { formatDuration, formatDurationRange } from "../../format/times";
 import type { Diagram, Node } from "../../live/protocol";
@@ -85,7 +85,7 @@ function explainUnavailable(node: Node, verb: "stopped" | "killed"): string {
   return node.state === "starting" ? "It is still starting." : "Its process has exited.";
 }
 
-/** Explains how the loss of the node affects the election. Returns "" if it neither leads nor has a position. */
+/** Explains how losing the node affects the election. Returns "" if the node is neither the leader nor a candidate. */
 function describeSuccession(node: Node, diagram: Diagram): string {
   if (!node.position) return node.leads ? "It is the leader." : "";
   if (!node.leads) return `It is ${formatOrdinal(node.position)} in line. The leader does not change.`;
@@ -95,7 +95,7 @@ function describeSuccession(node: Node, diagram: Diagram): string {
     : "It is the leader and has no successor.";
 }
 
-/** The session of a paused node is alive while it counts down to its expiry, or while it cannot expire. */
+/** Returns whether a paused node still has its session: either the expiry is pending, or no session can expire. */
 function isPausedWithSession(node: Node, diagram: Diagram): boolean {
   return node.state === "paused" && (node.expires_at !== undefined || Boolean(diagram.leaderless));
 }

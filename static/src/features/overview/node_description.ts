@@ -1,8 +1,11 @@
-// The prose of the node pane: a node's role, what it waits for, and what would happen next.
+// Describes a node, which is a client process, in sentences: its role, what it waits for, and what would happen next.
 //
-// There are two sources, which can disagree. The tree of znodes determines `leads` and `position`, the node's place in
-// the line of candidates, starting at 1. The node itself reports whether it leads, which leader it `acknowledges`, and
-// its `connection`. A node is "dead" once its session has ended, even if its process still runs.
+// A node's fields come from two sources, which can disagree:
+// - The tree of znodes determines whether the node `leads`, and its `position` among the candidates, starting at 1.
+// - The node itself reports when it became the leader (`elected_at`), which leader it `acknowledges`, and the state of
+//   its `connection`.
+//
+// A node is "dead" once its session has ended, even if its process still runs.
 import { formatOrdinal } from "../../format/numbers";
 import { formatCountdown, formatDuration, formatTimeOfDay } from "../../format/times";
 import type { Diagram, Node } from "../../live/protocol";
@@ -56,6 +59,7 @@ function describeMissingHeartbeats(node: Node): string {
 }
 
 function describeExpiry(node: Node, diagram: Diagram, now: number): string {
+  // `leaderless` refers to the ZooKeeper ensemble, not to the application.
   if (diagram.leaderless) return "Its session cannot expire while there is no quorum. ";
   if (node.expires_at === undefined) return "";
   const remainingMs = node.expires_at - now;
@@ -65,6 +69,7 @@ function describeExpiry(node: Node, diagram: Diagram, now: number): string {
 
 function describeLeader(node: Node, diagram: Diagram): SentencePart[] {
   const isAlive = node.state === "alive";
+  // A leader without a position was not chosen by sequence number. Otherwise, `diagram.next` is its successor's ID.
   if (!node.position) return [isAlive ? "It leads." : "According to the tree it still leads."];
   const reason = isAlive ? "It leads, because its number is the lowest. " : "According to the tree it still leads. ";
   if (!diagram.next) return [reason, "It has no successor."];

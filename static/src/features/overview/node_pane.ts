@@ -21,7 +21,10 @@ import { getWatchedNodes, hasUnknownWatches } from "./node_state";
 
 const MAX_LISTED_EPHEMERALS = 8;
 
-/** The inspector pane of a node: its state according to the tree, its own report, and the actions for it. */
+/**
+ * Shows the details of a node, which is a client process: its state according to the tree of znodes, what the node
+ * reports about itself, and the actions that can be run on it.
+ */
 @customElement("zs-node-pane")
 export class NodePane extends AppComponent {
   @property() nodeId = "";
@@ -68,7 +71,8 @@ function renderSentencePart(view: ViewState, part: SentencePart): TemplateResult
 function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateResult {
   // The state "dead" means that the session has ended.
   const hasSession = node.state !== "dead";
-  // A fact with a falsy value is omitted.
+  // A fact with a falsy value is omitted. `node.link` is a network fault, such as "partitioned", and `node.problem` is
+  // a mistake in the node's implementation of the election recipe.
   const facts: [string, unknown][] = [
     ["Session", node.session && html`<span class="mono">${escapeInvisible(node.session)}</span>`],
     ["Timeout", hasSession && renderTimeout(node, view.ensemble?.tick ?? 0)],
@@ -134,6 +138,7 @@ function renderSelfReport(node: Node, diagram: Diagram): TemplateResult | null {
   return html`${report}${warning}`;
 }
 
+/** Renders a link to a znode. `symbolId` is either an icon, whose ID starts with "i-", or the glyph of a znode type. */
 function renderZnodeLink(view: ViewState, path: string, symbolId: string): TemplateResult {
   return html`<button
     class="znode-link"
@@ -146,7 +151,7 @@ function renderZnodeLink(view: ViewState, path: string, symbolId: string): Templ
 
 function renderActions(view: ViewState, node: Node, diagram: Diagram): TemplateResult {
   const describe = (action: Action): string => describeNodeAction(action, node, diagram);
-  // `node.lab` means that the lab started the process. Such a node has a `pid` until its process exits.
+  // `node.lab` means that the demo lab started the process. Such a node has a `pid` until its process exits.
   const processActions = node.lab
     ? [
         renderActionList(view, node.id, NODE_ACTIONS, node.actions ?? [], describe),

@@ -1,11 +1,14 @@
-// Derives facts from a node's fields. The state "dead" means that the node's session has ended. Its process may still
-// be running or paused.
+// Derives facts about a node, which is a client process in the diagram, typically a candidate in a leader election.
 //
-// An "orphaned" node is a persistent znode in the line of candidates, which has neither a process nor a session.
-// `node.actions` lists what the lab can do to the process now, which reveals whether it is paused or running.
+// A node is "dead" once its session has ended, even if its process is still running or paused. An "orphaned" node is a
+// candidate whose znode is persistent, and which has neither a process nor a session.
+//
+// `node.lab` is true if the demo lab has started the process. `node.actions` then lists what the lab can do to the
+// process now. For example, "resume" implies that it is paused.
 import type { Diagram, Node } from "../../live/protocol";
 import { clamp } from "./geometry";
 
+/** A node counts as having just joined for this long. */
 const NEW_NODE_MS = 10_000;
 const DEFAULT_SESSION_TIMEOUT_MS = 4_000;
 
@@ -13,7 +16,7 @@ export function hasJustJoined(node: Node, now: number): boolean {
   return node.state === "alive" && node.joined_at !== undefined && now - node.joined_at < NEW_NODE_MS;
 }
 
-/** Returns whether the session is still alive, but gets no heartbeats. */
+/** Returns whether the node has stopped sending heartbeats, but its session has not expired yet. */
 export function isMissingHeartbeats(node: Node): boolean {
   return node.state === "paused" || node.state === "unresponsive";
 }
@@ -23,7 +26,7 @@ export function isPausedWithoutSession(node: Node): boolean {
   return node.state === "dead" && (node.actions ?? []).includes("resume");
 }
 
-/** Returns whether the process runs although its session has expired: it is partitioned, or has not noticed yet. */
+/** Returns whether the process is still running although its session has expired, for example during a partition. */
 export function isRunningWithoutSession(node: Node): boolean {
   const hasProcess = node.ended_at === undefined && (node.actions ?? []).includes("kill");
   return node.state === "dead" && hasProcess && !isPausedWithoutSession(node);
@@ -45,8 +48,8 @@ export function getWatchedNodes(node: Node, diagram: Diagram): Node[] {
 }
 
 /**
- * Returns whether a member's watches are unknown. Watches are known only if a lab node reports them, the tracing proxy
- * observes them, or a server lists them.
+ * Returns whether a node may have watches that Zooscope cannot see. Watches are known only if a lab node reports them,
+ * Zooscope traces the node's requests (`traced`), or a server lists them.
  */
 export function hasUnknownWatches(node: Node): boolean {
   const hasSession = node.state !== "dead" && node.state !== "orphaned";
@@ -55,8 +58,8 @@ export function hasUnknownWatches(node: Node): boolean {
 }
 
 /**
- * Returns whether the node itself reports that it leads. Only lab nodes report this. In contrast, `node.leads` is what
- * the tree shows, and the two can disagree.
+ * Returns whether the node itself reports that it leads. Only lab nodes report this. In contrast, `node.leads` is
+ * derived from the znodes, and the two can disagree.
  */
 export function claimsToLead(node: Node): boolean {
   return node.elected_at !== undefined;

@@ -1,8 +1,11 @@
-// The status lines under a node in the diagram.
+// Chooses the lines of status text under a node in the diagram. A node is a client process, typically a candidate in a
+// leader election.
 //
-// A node is "dead" once its session has ended, even if its process still runs. An "orphaned" node is a persistent znode
-// in the line of candidates, which has no process. `leads` and `position` come from the tree of znodes, while
-// `connection` and `acknowledges` (whom it takes for the leader) are reported by the node itself.
+// A node is "dead" once its session has ended, even if its process still runs. An "orphaned" node is a candidate whose
+// znode is persistent, and which has no process.
+//
+// Zooscope derives `node.leads` and `node.position` from the znodes. The node itself reports `node.connection` and
+// `node.acknowledges`, which is the ID of the node that it believes to be the leader.
 import { escapeInvisible } from "../../format/names";
 import { formatOrdinal } from "../../format/numbers";
 import { formatList } from "../../format/text";
@@ -20,7 +23,10 @@ import {
 } from "./node_state";
 
 export interface StatusLine {
-  /** Alternative texts, longest first. The layout uses the first that fits. A final "" omits the line if none does. */
+  /**
+   * Alternative texts, longest first. The diagram shows the first one that fits. If the list ends with "", the line is
+   * omitted when no text fits.
+   */
   variants: string[];
   tone: "plain" | "strong" | "new" | "lead" | "fail";
   /** Whether the line shows a position among the candidates, such as "2nd in line". */
@@ -37,8 +43,8 @@ function line(tone: StatusLine["tone"], ...variants: string[]): StatusLine {
  * Returns one or two lines that describe a node's state. The first matching case wins: problems with the process or the
  * session, then with the network, then the node's part in the election.
  *
- * `node.link` is a fault on its links to the servers, such as "partitioned". `node.problem` is a mistake in its
- * election logic that client tracing has found.
+ * `node.link` names a fault on the node's network links to the servers, such as "partitioned". `node.problem` describes
+ * a bug in the node's election logic, which Zooscope has found by tracing its requests.
  */
 export function getNodeStatusLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
   if (node.state === "dead") return getEndedSessionLines(node);
@@ -67,13 +73,14 @@ export function getNodeStatusLines(node: Node, diagram: Diagram, now: number): S
   return [getPositionLine(node, now)];
 }
 
-/** Returns "LEADER", or the group's own term for that role, such as the holder of a lock. */
+/** Returns "LEADER", or the application's own name for that role, in uppercase. */
 function formatLeaderRole(diagram: Diagram): string {
   return escapeInvisible(diagram.role || "leader").toUpperCase();
 }
 
+/** Returns the leader's second line, which normally says for how long it has led. */
 function getLeaderTermLines(node: Node, now: number): StatusLine[] {
-  // Only the nodes that the lab has started report whether they know that they lead.
+  // `node.lab` is true for the demo lab's own nodes. Only they report whether they know that they lead.
   const isUnawareOfLeading = node.lab && !claimsToLead(node);
   if (isUnawareOfLeading) return [line("fail", "not notified yet", "unaware")];
   // The start of the term is unknown if the node already led when Zooscope connected.
@@ -93,11 +100,13 @@ function getEndedSessionLines(node: Node): StatusLine[] {
   }
   const cause = escapeInvisible(node.cause || "down");
   const causeLine = line("strong", `${cause} at ${formatTimeOfDay(node.ended_at ?? node.since)}`, cause, "down");
+  // `detection_ms` is the time from the node's failure until ZooKeeper ended its session.
   if (node.detection_ms === undefined) return [causeLine];
   const delay = formatDuration(node.detection_ms);
   return [causeLine, line("plain", `detected after ${delay}`, `after ${delay}`, delay)];
 }
 
+/** Describes a node that has stopped sending heartbeats, with a countdown to the expiry of its session. */
 function getExpiringLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
   const cause = node.state === "paused" ? "paused" : escapeInvisible(node.cause || "unresponsive");
   const causeLine = node.leads ? line("fail", `${formatLeaderRole(diagram)}, ${cause}`, cause) : line("fail", cause);
@@ -115,7 +124,10 @@ function getCountdownVariants(node: Node, remainingMs: number): string[] {
   return node.timeout ? [`${countdown} left of ${formatDuration(node.timeout)}`, ...variants] : variants;
 }
 
-/** Returns the line with the node's position. If `now` is given, its longest variant adds the time since it joined. */
+/**
+ * Returns the line with the node's position among the candidates. If `now` is given, the longest variant also shows the
+ * time since the node joined.
+ */
 function getPositionLine(node: Node, now?: number): StatusLine {
   const { position, joined_at: joinedAt } = node;
   const ordinal = position === undefined ? null : formatOrdinal(position);

@@ -1,4 +1,6 @@
-// Draws the round symbol of a node: a disc for the process, inside a ring for its session. Its center is the origin.
+// Draws the round symbol of a node, which is a client process. A disc stands for the process, and a ring around the
+// disc stands for its session. The disc is labeled with `node.numeral`, such as "3" for node-3. Coordinates are
+// relative to the center of the symbol.
 //
 // `radius` is always the radius of the ring, in SVG units. The other sizes are fractions of it that were chosen by eye.
 // A node is "dead" once its session has ended, even if its process still runs.
@@ -25,11 +27,13 @@ const BASELINE_RATIO = 0.34;
 
 const MIN_LARGE_SYMBOL_RADIUS = 30;
 const MAX_LABEL_LENGTH = 4;
-/** A label shrinks to the first width and is truncated at the second. Both are relative to the disc's radius. */
+/** The font shrinks until the label is at most this wide, relative to the disc's radius. */
 const LABEL_FIT_RATIO = 1.5;
+/** A label that is still wider than this, relative to the disc's radius, is truncated. */
 const LABEL_TRUNCATION_RATIO = 1.7;
+/** The space between the ring and the crown that marks the leader. */
 const CROWN_GAP = 6;
-/** The crown is scaled down on a smaller ring. */
+/** The crown is scaled down if the ring's radius is smaller than this. */
 const FULL_SIZE_CROWN_RADIUS = 42;
 const MIN_CROWN_SCALE = 0.6;
 /** The radius of the ripple around a node that has just joined, relative to the ring. */
@@ -88,6 +92,7 @@ function renderSessionRing(
 ): SVGTemplateResult | typeof nothing {
   if (hasNoSession(node) || node.connection === "lost") return nothing;
   const state = getRingState(node, diagram);
+  // The fraction of the timeout that remains. If it is unknown, an expiring ring is empty and any other ring is full.
   const fraction = getSessionFraction(node, now) ?? (state === "is-expiring" ? 0 : 1);
   if (fraction === 0) return nothing;
   const fullRingDashes = node.connection === "suspended" || state === "is-stalled" ? "3 6" : nothing;
@@ -115,6 +120,7 @@ function renderDisc(node: Node, radius: number): SVGTemplateResult {
   return svg`<circle class=${className} r=${radius * DISC_RATIO} stroke-width=${discStroke}></circle>`;
 }
 
+/** Renders the disc of a process that does not respond. A plain circle in its center keeps the label legible. */
 function renderHatchedDisc(radius: number, coreClass: string): SVGTemplateResult {
   const { discStroke, dashes } = getMetrics(radius);
   return svg`
@@ -134,6 +140,7 @@ function renderLabel(
   return svg`<text class="digit" y=${baseline} font-size=${fontSize}>${label}</text>`;
 }
 
+/** Places a badge at the upper right of the symbol. */
 function getBadgeTransform(radius: number): string {
   return `translate(${radius * DISC_RATIO} ${-radius * DISC_RATIO})`;
 }

@@ -1,7 +1,10 @@
 // Fits a node's name, znode and status lines into its slot.
 //
-// A slot is the grid cell of a node, and `slots.pitch` is its width. `slots.detail` classifies that width as "full",
-// "medium", "small" or "tiny". Lengths are in SVG units.
+// A node is a client process in the diagram. A slot is the grid cell of a node, and `slots.pitch` is its width.
+// `slots.detail` classifies that width as "full", "medium", "small" or "tiny". Lengths are in SVG units.
+//
+// A sequential znode's name is split into `prefix`, `zeros` and `digits`: "c_0000000012" is "c_", eight zeros and "12".
+// The `variants` of a status line are its alternative wordings, longest first.
 
 import { escapeInvisible, type SequentialName } from "../../format/names";
 import { nameOf } from "../../format/paths";
@@ -34,13 +37,16 @@ const STEP_MARKER_WIDTH = 32;
 
 const WIDE_SLOT_PADDING = 8;
 const NARROW_SLOT_PADDING = 3;
-/** The name and a status line take precedence over a line for the znode. */
+/** The znode gets its own line only in a slot with this many lines, because the name and a status line come first. */
 const MIN_LINES_FOR_ZNODE = 3;
 /** When a znode's name is abbreviated, a longer prefix is replaced by an ellipsis. */
 const MAX_RETAINED_PREFIX_LENGTH = 3;
 const ZNODE_PADDING = 2;
 
-/** Chooses the longest form of each line that fits. A status line with a step marker leaves space for the marker. */
+/**
+ * Chooses the longest form of each line that fits. `steps` are the numbered markers that link the diagram to the
+ * summary of an event. A status line that has such a marker leaves space for it.
+ */
 export function layoutNodeText(
   node: Node,
   diagram: Diagram,
@@ -60,6 +66,7 @@ export function layoutNodeText(
   const inlineZnode = path && slots.hasInlineZnode ? fitInlineZnodeName(path, inlineWidth, slots) : null;
 
   const lines = selectStatusLines(node, diagram, slots, now).map((line, index) => {
+    // A marker's anchor is "status" for the first status line, and "detail" for the second.
     const anchor = index === 0 ? "status" : "detail";
     const hasMarker = steps.some((step) => step.targetId === node.id && step.anchor === anchor);
     const variants = getUniformVariants(line, slots);
@@ -154,6 +161,6 @@ function getUniformVariants({ variants, showsPosition, showsAge }: StatusLine, s
   const isNarrow = slots.detail === "small" || slots.detail === "tiny";
   // Narrow slots use only the shortest form of a position, such as "2nd".
   if (isNarrow && showsPosition) return variants.slice(-1);
-  // With several rows, drop the variant that includes the node's age.
+  // With several rows of nodes, drop the first variant, which includes the node's age.
   return slots.rows > 1 && showsAge ? variants.slice(1) : variants;
 }

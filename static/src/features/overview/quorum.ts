@@ -10,7 +10,7 @@ export function getVoters(ensemble: Ensemble): Server[] {
   return Object.values(ensemble.servers).filter((server) => server.voter !== false);
 }
 
-/** Counts the voting servers. With groups or weights, this differs from `quorum.size`. */
+/** Counts the voting servers. `quorum.size` is no substitute: in a hierarchical quorum, it counts groups or votes. */
 export function countVoters(ensemble: Ensemble): number {
   return getVoters(ensemble).length;
 }
@@ -36,10 +36,11 @@ export function isQuorumLost(quorum: Quorum): boolean {
 
 /** Returns whether every voter has the same weight, as opposed to a hierarchical quorum. */
 export function usesMajorityQuorum(ensemble: Ensemble): boolean {
+  // `unit` is what the quorum counts: "servers", "votes" or "groups".
   return (ensemble.quorum.unit ?? "servers") === "servers";
 }
 
-/** Returns, for example, "4 voters, quorum of 3, fault tolerance stays at 1". The bridge uses the same wording. */
+/** Returns, for example, "4 voters, quorum of 3, fault tolerance stays at 1". The backend uses the same wording. */
 export function describeVoterChange(oldCount: number, newCount: number): string {
   const oldTolerance = getFaultTolerance(oldCount);
   const newTolerance = getFaultTolerance(newCount);

@@ -1,7 +1,7 @@
 // Draws the state of the quorum: a square for each voter, a line at the majority, and a description.
 //
-// `quorum.size`, `quorum.required` and `quorum.up` count votes: all of them, those needed for a quorum, and those
-// available now. Lengths are in SVG units.
+// `quorum.size` is the total number of votes, `quorum.required` is the number needed for a quorum, and `quorum.up` is
+// the number available now. Lengths are in SVG units.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import type { Ensemble } from "../../live/protocol";
@@ -22,13 +22,14 @@ const SQUARE_GAP = 4;
 const FONT_SIZE = 16;
 const LINE_HEIGHT = 20;
 
+/** With more votes than this, the squares are small. */
 const MAX_LARGE_SQUARES = 7;
 const SMALL_SQUARE_SIZE = 10;
 const LARGE_SQUARE_SIZE = 15;
 const TEXT_GAP = 12;
 
 /**
- * Positions the squares. Those of voters that are up come first, so they reach the majority line if there is a quorum.
+ * Positions the squares. The available votes come first, so they reach the majority line if there is a quorum.
  */
 function layoutMeter(ensemble: Ensemble): MeterLayout {
   const { quorum } = ensemble;

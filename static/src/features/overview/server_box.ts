@@ -17,6 +17,7 @@ interface ServerBoxOptions {
   onSelect: () => void;
 }
 
+/** Maps a server's role to the suffix of its `is-…` CSS class. */
 const DISPLAY_STATES: Record<Server["role"], string> = {
   leading: "leading",
   standalone: "leading",
@@ -28,12 +29,15 @@ const DISPLAY_STATES: Record<Server["role"], string> = {
   unknown: "unknown",
 };
 
+/** A box of less than this height shows only the server's id. */
 const MIN_HEIGHT_FOR_TEXT = 60;
+/** The y coordinates of the two status lines below the heading. */
 const LINE_BASELINES = [42, 60];
 
 /** Centers the id vertically in a box without other text. */
 const ID_BASELINE_OFFSET = 7;
 const BADGE_INSET = 10;
+// The baseline offset and the font size of the id in the badge, as fractions of the badge's size.
 const BADGE_BASELINE_RATIO = 0.2;
 const BADGE_FONT_RATIO = 0.58;
 const TITLE_ROLE_GAP = 5;
@@ -66,6 +70,7 @@ function getTooltip(server: Server): string {
   return formatServerAddress(server) + version + reason;
 }
 
+/** Returns the server's id, or a dot if the id is too long to fit. */
 function formatShortId(server: Server): string {
   return hasShortId(server) ? server.id : "·";
 }

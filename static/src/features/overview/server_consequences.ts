@@ -26,6 +26,7 @@ const GERUNDS: Record<string, string> = {
 export interface QuorumForecast {
   /** The number of voters that would still be up. */
   up: number;
+  /** Whether the ensemble would have no quorum. */
   lost: boolean;
   message: string;
 }
@@ -41,6 +42,10 @@ export function forecastQuorum(server: Server, ensemble: Ensemble, method = "ser
   return forecast(server, ensemble, subject, method === "server.pause" ? "resumed" : "started again");
 }
 
+/**
+ * `subject` starts the message, as in "Killing server 2". `recovery` says how the server comes back: "resumed" or
+ * "started again".
+ */
 function forecastMajorityQuorum(server: Server, ensemble: Ensemble, subject: string, recovery: string): QuorumForecast {
   const { size, required, has_quorum: hasQuorum } = ensemble.quorum;
   const isUp = hasQuorum ? isServing(server) : server.role !== "down" && server.role !== "unknown";
@@ -59,7 +64,10 @@ function forecastMajorityQuorum(server: Server, ensemble: Ensemble, subject: str
   return { up, lost: false, message: `${subject} leaves ${up} of ${size} servers. ${describeMargin(up - required)}` };
 }
 
-/** With groups or weights, counting servers is not enough, so the bridge flags those that the quorum depends on. */
+/**
+ * With groups or weights, counting servers is not enough. Instead, the backend sets `quorum_critical` on each server
+ * whose loss would break the quorum.
+ */
 function forecastHierarchicalQuorum(
   server: Server,
   ensemble: Ensemble,
@@ -107,7 +115,7 @@ export function getRemovalBlocker(server: Server, ensemble: Ensemble): string {
   return `${subject} of the ${remaining.length} remaining voters would be serving, and ${required} are needed.`;
 }
 
-/** Returns the line next to an action's button: what the action would do, or why it is unavailable. */
+/** Returns the text next to an action's button: what the action would do, or why it is unavailable. */
 export function describeServerAction(action: Action, server: Server, ensemble: Ensemble): string {
   const { method } = action;
   const available = isAvailable(action, server.actions);

@@ -38,7 +38,7 @@ export interface ServerText {
 const MIN_COLUMN_WIDTH = 62;
 const MAX_BOX_WIDTH = 340;
 const ROW_GAP = 22;
-/** The size of the id badge for each width of a box. The first match applies. */
+/** The size of the badge, by the width of the box. The first matching entry applies. */
 const BADGE_SIZES = [
   { minWidth: 240, size: 48 },
   { minWidth: 190, size: 40 },
@@ -111,6 +111,7 @@ export function layoutServerText(box: ServerBox, now: number): ServerText {
 
   const title = `server ${escapeInvisible(server.id)}`;
   const role = formatRole(server);
+  // `status` and `detail` are the two status lines. Each is a list of alternative texts, longest first.
   const [status, detail] = getServerStatusLines(server, now);
   const isFailing = server.role === "down" || server.role === "looking";
   const isLagging = (server.lag ?? 0) > 0;
@@ -125,7 +126,7 @@ export function layoutServerText(box: ServerBox, now: number): ServerText {
     return { title, role, headingFontSize: fullHeadingSize, lines: [statusLine, detailLine], lineFontSize };
   }
 
-  // The title and the role do not fit on one line, so only one status line is certain to be shown.
+  // The title and the role cannot share the heading, so there may be space for only one status line. Choose that line.
   const mainStatus = isFailing
     ? fitLine([...status, ...detail])
     : firstFit([...detail, ...status], width, lineFontSize, { bold: isLagging }) ||

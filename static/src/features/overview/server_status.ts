@@ -1,7 +1,10 @@
 // Labels and status lines for ZooKeeper servers.
 //
-// In a server, `role` is its part in the ensemble, `process` is the state of its process if the lab started it, and
-// `link` is a fault on its network links. `contact` is absent while the server responds to Zooscope.
+// These fields of `Server` are used below:
+// - `role`: the server's part in the ensemble.
+// - `process`: the state of its process, if the demo lab started it.
+// - `link`: a fault on its network links.
+// - `contact`: "lost" or "never" if it does not respond to Zooscope. The field is absent while it responds.
 import { escapeInvisible } from "../../format/names";
 import { formatZxid, pluralize } from "../../format/numbers";
 import { formatAge, formatDuration } from "../../format/times";
@@ -78,7 +81,7 @@ export function getServerStatusLines(server: Server, now: number): [string[], st
   return [getLoadVariants(server), getReplicationVariants(server)];
 }
 
-/** `link` is the bridge's name for a fault, such as "slow" or "partial partition". */
+/** Returns the alternative texts for a network fault, such as "slow" or "partial partition". */
 function getLinkVariants(link: string): string[] {
   if (link === "slow") return ["slow links", "slow"];
   return link.endsWith(" partition") ? [link, link.replace(" partition", "")] : [link];
@@ -96,6 +99,7 @@ function getLoadVariants(server: Server): string[] {
 
 function getReplicationVariants(server: Server): string[] {
   const lag = server.lag === undefined ? "" : `${server.lag} behind`;
+  // The leader cannot lag behind, so the text says what it does instead: it commits transactions.
   const progress = server.role === "leading" ? "commits" : lag;
   const zxid = server.zxid ? `zxid ${formatZxid(server.zxid)}` : "";
   return zxid && progress ? [`${zxid} · ${progress}`, progress] : [zxid || progress];

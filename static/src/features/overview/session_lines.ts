@@ -1,6 +1,7 @@
-// Draws a line from each node to the server that holds its session.
+// Draws a line from each node (a client process) in the diagram to the server that holds its session.
 //
-// `node.link` is a fault on the node's network link: "slow", or a kind of partition. Lengths are in SVG units.
+// `node.slot` is the node's index in the diagram's grid. `node.link` names a fault on the node's network link: "slow",
+// or a kind of partition. It is empty if the link is healthy. Lengths are in SVG units.
 
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
@@ -14,30 +15,30 @@ export interface SessionLine {
   node: Node;
   path: string;
   end: Point;
-  /** Points on the line for a step marker, from the middle outward. */
+  /** Points on the line at which a marker can be placed, ordered from the middle outward. */
   points: Point[];
   kind: "alive" | "unresponsive" | "selected";
 }
 
-/** Positions along a line, where 0 is the node and 1 is the server. */
+/** The positions of `SessionLine.points`, where 0 is the node and 1 is the server. */
 const SAMPLE_POSITIONS = [0.5, 0.38, 0.62, 0.26, 0.74];
-/** A client sends a heartbeat after a third of its session timeout, which is 4 s in the lab. */
+/** A client sends a heartbeat after a third of its session timeout. The demo lab's timeout is 4 s. */
 const HEARTBEAT_SECONDS = 1.333;
 /** Offsets the animation of each slot, so that the heartbeats do not move in unison. */
 const HEARTBEAT_STAGGER_SECONDS = 0.31;
 
-// The space at each side of a server's box in which no line ends.
+// No line ends near the sides of a server's box. Each inset is a fraction of the box's width, up to a maximum.
 const MAX_LEFT_INSET = 28;
 const INSET_RATIO = 0.2;
 const FLAG_CLEARANCE = 12;
 const MAX_RIGHT_INSET = 44;
-/** The vertical distance from each end of a curve to its Bézier control point. */
+// The vertical distance from each end of a curve to its Bézier control point is a fraction of the curve's height.
 const MIN_CONTROL_OFFSET = 14;
 const CONTROL_OFFSET_RATIO = 0.52;
 
 /**
  * Lays out a line for each connected node. `starts` maps the ID of a node to the point where its line starts.
- * `selectedId` is "" if no node is selected. Highlighted lines come last, so that they are painted on top.
+ * `selectedId` is "" if no node is selected. Selected and unresponsive lines come last, so they are painted on top.
  *
  * The ends are spread along the top of each server in the order of the nodes, so that few lines cross.
  */

@@ -1,4 +1,4 @@
-// SVG paths. Each is centered on the origin unless stated otherwise.
+// SVG paths for the symbols on the overview page. Each is centered on the origin unless stated otherwise.
 
 /** The origin is the middle of the crown's base. */
 export const CROWN_PATH = "M-15 0L-18 -15L-8 -8.7L0 -21L8 -8.7L18 -15L15 0Z";
@@ -14,6 +14,7 @@ export const SLOW_LINK_PATH = "M-6 0C-4 -4 -2 -4 0 0S4 4 6 0";
 export function getTombstonePaths(radius: number): { stone: string; ground: string; cross: string } {
   const halfWidth = radius * 0.55;
   const bottom = radius * 0.67;
+  // The height at which the straight sides meet the rounded top.
   const shoulder = -radius * 0.15;
   return {
     stone: `M${-halfWidth} ${bottom}V${shoulder}a${halfWidth} ${halfWidth} 0 0 1 ${2 * halfWidth} 0V${bottom}Z`,
@@ -25,5 +26,6 @@ export function getTombstonePaths(radius: number): { stone: string; ground: stri
 /** Returns the `stroke-dasharray` that draws only a fraction of a circle. */
 export function getPartialRingDashes(radius: number, fraction: number): string {
   const circumference = 2 * Math.PI * radius;
+  // The gap is longer than the circumference, so that the dash does not repeat.
   return `${(circumference * fraction).toFixed(2)} ${(circumference + 1).toFixed(2)}`;
 }

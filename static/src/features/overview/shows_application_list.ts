@@ -1,15 +1,19 @@
 import type { ViewState } from "../../live/view";
 
 /**
- * Returns whether the overview shows the list of applications instead of the diagram. The diagram is shown in the lab,
- * and in presentation mode once an application is selected.
+ * Returns whether the overview lists the applications that use ZooKeeper, instead of showing the diagram. The list is
+ * the default. The diagram is shown in the demo lab, and for the selected application in presentation mode.
  */
 export function showsApplicationList(view: ViewState): boolean {
   // `view.group` is the path of the selected application, or "" if none is selected.
-  return view.status !== null && !view.status.lab && !(view.presentationMode && view.group !== "");
+  const isPresentingApplication = view.presentationMode && view.group !== "";
+  return view.status !== null && !view.status.lab && !isPresentingApplication;
 }
 
-/** Returns whether an application with tables is open. Its page then takes the place of the overview. */
+/**
+ * Returns whether the page of the selected application takes the place of the overview. Only an application with tables
+ * of details, such as its members, has a page.
+ */
 export function showsApplicationPage(view: ViewState): boolean {
   const group = view.groups?.groups[view.group];
   return view.page === "overview" && showsApplicationList(view) && group?.has_tables === true;

@@ -1,6 +1,9 @@
-// Divides the upper part of the diagram into a grid of slots, one for each node. From top to bottom, a slot holds the
-// space for watch arcs, the node's ring and its lines of text. The grid depends only on the width and the number of
-// slots in use, so nodes do not move when others join or leave. All lengths are in SVG units.
+// Divides the upper part of the diagram into a grid of slots, one for each node (client process). The width of a slot
+// is called the pitch. From top to bottom, a slot holds the space for watch arcs, the ring that depicts the node, and
+// the node's lines of text. A watch arc is a curve from a node to the node whose znode it watches.
+//
+// The grid depends only on the width and the number of slots in use, so nodes rarely move when others join or leave.
+// All lengths are in SVG units.
 import { clamp, type Point } from "./geometry";
 
 /**
@@ -119,6 +122,7 @@ export function layoutSlots(
   // When presentation mode enlarges the name, the other text and the line spacing grow with it.
   const fontIncrease = nameFontSize - defaultNameFontSize;
   const defaultFontSize = detail === "tiny" ? TINY_FONT_SIZE : FONT_SIZE;
+  // The other text grows only by the amount by which the enlarged name exceeds the largest default size.
   const fontSize = defaultFontSize + (fontIncrease !== 0 ? nameFontSize - LARGE_FONT_SIZE : 0);
   const relaxedLineHeight = detail === "full" ? LARGE_LINE_HEIGHT : LINE_HEIGHT;
   const lineHeight =
@@ -169,6 +173,7 @@ function getDetailLevel(pitch: number): DetailLevel {
   return pitch >= MIN_PITCH_FOR_DETAIL.small ? "small" : "tiny";
 }
 
+/** Returns the font size of names in presentation mode. For a narrow slot it is 0 or less, so the default size wins. */
 function getPresentationFontSize(pitch: number, isCompact: boolean): number {
   const fontSize = PRESENTATION_FONT_SIZES.find(({ minPitch }) => pitch >= minPitch)?.fontSize ?? 0;
   return isCompact ? fontSize - COMPACT_PRESENTATION_FONT_REDUCTION : fontSize;

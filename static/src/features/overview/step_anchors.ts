@@ -1,4 +1,7 @@
 // Decides where in the diagram each numbered step of the summary sentence is shown. That place is the step's anchor.
+//
+// The summary sentence describes a chain of events, such as a failover. The diagram shows one group of nodes, such as
+// the candidates of an election. A node is a client process, drawn as a disc with a line to the server of its session.
 
 import { parentOf } from "../../format/paths";
 import type { Diagram, Mark, Node, SummaryEntry, Timeline } from "../../live/protocol";
@@ -14,7 +17,14 @@ import type { Diagram, Mark, Node, SummaryEntry, Timeline } from "../../live/pro
  */
 export type SummaryStep = Mark;
 
-/** "status" and "detail" are a node's two status lines. A step with the anchor "none" is not shown in the diagram. */
+/**
+ * - "disc": the node's disc.
+ * - "status" and "detail": the first and second status lines under the node.
+ * - "znode", "watch" and "session": the name of the node's znode, its watch arc, and the line to its server.
+ * - "storage": the node's write to the external storage, in the scenario about fencing tokens.
+ * - "server" and "ensemble": one server, or the ensemble as a whole.
+ * - "none": the step is not shown in the diagram.
+ */
 type StepAnchor =
   "disc" | "status" | "detail" | "znode" | "watch" | "session" | "storage" | "server" | "ensemble" | "none";
 
@@ -75,7 +85,10 @@ function anchorNodeStep(step: SummaryStep, eventKind: string, diagram: Diagram |
   return { step, anchor: getNodeAnchor(node, step, eventKind), targetId: node.id };
 }
 
-/** Returns whether a step concerns a group that is not displayed. A step without a path concerns the main group. */
+/**
+ * Returns whether a step concerns a group other than the displayed one, `diagram.group`. A step without a path concerns
+ * the group that is shown by default, `diagram.followed`.
+ */
 function isInOtherGroup(step: SummaryStep, diagram: Diagram): boolean {
   const group = step.path ? parentOf(step.path) : diagram.followed;
   return Boolean(group && diagram.group && diagram.group !== group);
@@ -96,6 +109,7 @@ function getNodeAnchor(node: Node, step: SummaryStep, eventKind: string): StepAn
   // If several watches fired, their arcs converge and a marker on one arc would be ambiguous, so use the discs.
   if (eventKind === "watch") return step.also?.length ? "disc" : "watch";
   if (step.on === "storage") return "storage";
+  // The first status line shows that a node has become the leader, or has acknowledged a new leader.
   return eventKind === "leads" || eventKind === "acknowledged" ? "status" : "disc";
 }
 
@@ -104,5 +118,6 @@ function getSessionAnchor(node: Node, step: SummaryStep): StepAnchor {
   if (node.state === "dead") return "detail";
   // The node has restarted since this step, so its session line shows a newer session.
   if (node.joined_at !== undefined && step.at < node.joined_at) return "disc";
+  // If the node's server is unknown, there is no session line either.
   return node.server ? "session" : "status";
 }

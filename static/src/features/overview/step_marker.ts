@@ -4,7 +4,10 @@ import { svg, type SVGTemplateResult } from "lit";
 const BASELINE_RATIO = 0.43;
 const FONT_SIZE_RATIO = 1.36;
 
-/** Renders the numbered disc that links a step of the summary sentence to a place in the diagram or the timeline. */
+/**
+ * Renders a numbered disc in the diagram or the timeline. The summary above the diagram describes recent events in
+ * numbered steps, and the disc shows where a step happened.
+ */
 export function renderStepMarker(step: number, x: number, y: number, radius: number, label = ""): SVGTemplateResult {
   return svg`<g class="step-marker" transform="translate(${x} ${y})">
     <title>${label ? `step ${step}: ${label}` : `step ${step}`}</title>

@@ -3,6 +3,11 @@
 //
 // This module lists the possible positions of each marker and the obstacles to avoid. marker_placement.ts then chooses
 // among the positions. Lengths are in SVG units.
+//
+// A node is a client process. It is drawn as a disc inside a ring, with lines of text below, and occupies one slot of a
+// grid. `slots.pitch` is the width of a slot. A step's anchor names the element that its marker belongs to: "disc",
+// "znode" (the line with the znode's name), "status" and "detail" (the two status lines), "watch" (an arc between
+// nodes), "session" (the line to a server), "storage" (a card that shows the node's last write) or "server".
 
 import type { Diagram, Node } from "../../live/protocol";
 import { textWidth } from "../../ui/text_width";
@@ -37,28 +42,40 @@ const SMALL_MARKER_RADIUS = 8.5;
 const MIN_RING_RADIUS_FOR_LARGE_MARKER = 34;
 /** Directions from a node's center, clockwise from 3 o'clock. The upper left is preferred. */
 const RING_ANGLES_DEGREES = [225, 200, 245, 180, 160, 340, 315, 0, 20, 140, 40, 262];
-/** The possible positions on the top edge of a server's box, as distances from its right corner. */
+/** The possible positions on the top edge of a server's box, as distances from its right end. */
 const SERVER_INSETS = [18, 43, 68, 93];
 /** Markers with these anchors should stay in the node's slot. The others are on a line or a card outside it. */
 const IN_SLOT_ANCHORS = new Set<AnchoredStep["anchor"]>(["disc", "status", "detail", "znode"]);
 
-/** A marker on a watch arc uses only the points before this index, which are the first two thirds of the arc. */
+/** A watch arc is sampled at 24 points. A marker uses only those before this index, which are the first two thirds. */
 const ARC_CANDIDATES_END = 16;
+/** The distance from a storage card's top right corner to its marker. */
 const CARD_CORNER_INSET = 6;
+/** The space between a line of text and its marker. */
 const TEXT_GAP = 3;
+/** The total space that a second marker leaves around the first one, if both follow the same line of text. */
 const SECOND_MARKER_GAP = 5;
 
-// Approximate sizes of the elements that markers avoid.
+// The remaining constants approximate the elements that markers avoid. A "rise" is an upward offset.
+
+// Text under a node. The leader's line has wider letter spacing, and a failure line can start with a pause icon.
 const FONT_ASCENT_RATIO = 0.72;
 const FONT_DESCENT_RATIO = 0.2;
 const LEADER_LETTER_SPACING_FACTOR = 1.17;
 const PAUSE_ICON_WIDTH = 18;
+
+// A watch arc's arrowhead and label.
 const ARROWHEAD_RADIUS = 7;
 const ARC_LABEL_RISE = 5;
 const ARC_LABEL_FONT_SIZE = 13.5;
 const ARC_LABEL_HALF_HEIGHT = 6;
+
+// A storage card. Its right end is left free for a marker.
 const CARD_INSET = 4;
 const CARD_FREE_CORNER_WIDTH = 26;
+
+// A node's disc and decorations. The ratios are fractions of the ring's radius. A node whose session has ended has a
+// dismiss button at its upper right. The chip at the lower right names its server. The leader has a crown.
 const DISC_RATIO = 0.78;
 const RING_CLEARANCE = 2;
 const CORNER_OFFSET_RATIO = 0.78;
@@ -69,6 +86,8 @@ const CHIP_HALF_HEIGHT = 8;
 const CROWN_RISE = 16;
 const CROWN_HALF_WIDTH = 16;
 const CROWN_HALF_HEIGHT = 11;
+
+// A server's box. The badge is the square with the server's id, and the flag marks the leader.
 const BADGE_MARGINS = 20;
 const TEXT_INSET_WITHOUT_BADGE = 8;
 const SERVER_HEADING_TOP = 11;
@@ -78,7 +97,10 @@ const FLAG_RISE = 9;
 const FLAG_HALF_WIDTH = 8;
 const FLAG_HALF_HEIGHT = 10;
 
-/** Places the markers of nodes and servers. The ensemble's markers are drawn next to its title instead. */
+/**
+ * Places the markers of nodes and servers. Steps without a `targetId` are skipped. If such a step concerns the whole
+ * ensemble, its marker is drawn elsewhere, next to the ensemble's title.
+ */
 export function layoutStepMarkers(steps: readonly AnchoredStep[], scene: DiagramScene): PlacedMarker[] {
   const requests = steps.filter(({ targetId }) => targetId).map((step) => createRequest(step, scene));
   return placeMarkers(requests, findObstacles(scene));
@@ -135,8 +157,8 @@ export function getCandidates({ anchor, targetId }: AnchoredStep, scene: Diagram
     case "znode":
       return [...nextToLine(statusIndex - 1), ...nextToLine(statusIndex), ...aroundRing];
     case "watch":
-      // Use only the arc of the watch that fired, and only its first two thirds. After that arc has faded, the
-      // marker moves to the ring, because the node's current watch is not the one that the step describes.
+      // Use only the arc of the watch that fired. After that arc has faded, the marker moves to the ring, because the
+      // node's current watch is not the one that the step describes.
       return [...(findFiredArc(targetId, scene)?.points.slice(1, ARC_CANDIDATES_END) ?? []), ...aroundRing];
     case "session":
       return [...(scene.sessionLines.find((line) => line.node.id === targetId)?.points ?? []), ...aroundRing];
@@ -161,7 +183,7 @@ function getPointsAroundRing(center: Point, ringRadius: number, markerRadius: nu
   );
 }
 
-/** Returns positions to the right of a box, to its left, and to the right of a marker that is already there. */
+/** Returns three positions: to the right of a box, to its left, and further right in case the first one is taken. */
 function getPointsNextToBox(box: BoundingBox | undefined, markerRadius: number): Point[] {
   if (!box) return [];
   const y = (box.top + box.bottom) / 2;
@@ -186,6 +208,7 @@ function getTextBoxes(center: Point, { name, inlineZnode, znode, lines }: NodeTe
     });
   };
   if (name) {
+    // In a compact layout, the znode's name follows the node's name on the same line.
     const suffixWidth = inlineZnode
       ? textWidth(inlineZnode.prefix + inlineZnode.zeros, fontSize) +
         textWidth(inlineZnode.digits, fontSize, { bold: true }) +

@@ -12,7 +12,7 @@ import type { Point } from "./geometry";
 import { CHECK_PATH, CROSS_PATH } from "./shapes";
 import "./storage.css";
 
-/** A card under a node that shows its latest write. */
+/** A card that shows the latest write of a node, which is a client process in the diagram. */
 export interface WriteCard {
   write: Write;
   writerName: string;
@@ -29,6 +29,7 @@ const CARD_HEIGHT = 70;
 const CARD_GAP = 10;
 const TITLE_WIDTH = 112;
 
+/** Alternative texts that follow the title "The storage". The first one that fits is shown. */
 const FENCING_NOTES = [
   "is outside ZooKeeper. It rejects any fencing token lower than the highest it has accepted.",
   "rejects any fencing token lower than the highest it has accepted.",
@@ -47,7 +48,10 @@ const VERDICT_ICON_Y = 55;
 const VERDICT_TEXT_X = 28;
 const VERDICT_BASELINE = 60;
 
-/** Places each card under its writer, or further right if cards would overlap. `arrowStarts` is keyed by node id. */
+/**
+ * Places each card under its writer, or further right if cards would overlap. `arrowStarts` maps the ID of each node to
+ * the point at which its arrow starts.
+ */
 export function layoutWriteCards(
   writes: readonly Write[],
   nodes: Readonly<Record<string, Node>>,
@@ -77,7 +81,7 @@ export function layoutWriteCards(
 }
 
 export function renderStorage(cards: readonly WriteCard[], titleBaseline: number, width: number): SVGTemplateResult {
-  // The rule appears only after a refused write, because students may be asked to predict it.
+  // Explain the fencing rule only after a write has been refused, because students may be asked to predict the refusal.
   const notes = cards.some(({ write }) => write.verdict === "refused") ? FENCING_NOTES : ["is outside ZooKeeper."];
   const note = firstFit(notes, width - TITLE_WIDTH, NOTE_FONT_SIZE);
   return svg`

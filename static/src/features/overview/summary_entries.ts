@@ -1,8 +1,10 @@
 // Selects the summary entry that the overview shows.
 //
-// The summary is a list of entries. Each is a sentence about one chain of related events, with numbered steps.
+// The summary is a list of entries. Each is a sentence about one chain of events, with numbered steps (`marks`).
 // `view.eventChainId` is the ID of the entry that the user has selected, or null to show the latest.
-// `diagram.group` is the displayed group, and `diagram.followed` is the main group, which the summary describes.
+//
+// A group is a znode whose children represent an application's processes, which are called nodes. `diagram.group` is
+// the path of the displayed group. `diagram.followed` is the path of the main group, which the summary describes.
 
 import type { Diagram, ScenarioRun, Summary, SummaryEntry, Timeline } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
@@ -11,8 +13,8 @@ import { overviewHooks } from "./extensions";
 import { anchorSteps } from "./step_anchors";
 
 /**
- * A highlight is the key moment of a scenario, which can be replayed in slow motion. The replay starts this long
- * before the highlight.
+ * A highlight is the key moment of a scenario (a scripted experiment in the demo lab). Its slow-motion replay starts
+ * this long before the highlight.
  */
 export const HIGHLIGHT_LEAD_MS = 100;
 /** The summary entry about a highlight is published at most this long after it. */
@@ -32,7 +34,7 @@ export function getSelectedEntry(summary: Summary | null, entryId: string | null
   return summary?.entries[entryId ?? latestId] ?? null;
 }
 
-/** Returns the selected entry and its neighbors. It falls back to the latest entry, or null if there is none. */
+/** Returns the selected entry, or else the latest, with the IDs of its neighbors. Null if there are no entries. */
 export function getSummaryPosition({ summary, eventChainId }: ViewState): SummaryPosition | null {
   if (!summary) return null;
   const { order } = summary;
@@ -70,7 +72,8 @@ export function getSummaryAt(
   if (!recorded || !latest || scenario?.highlight_at === undefined) return recorded;
   const highlightAt = scenario.highlight_at;
   if (at < highlightAt - HIGHLIGHT_LEAD_MS || at > highlightAt + MAX_HIGHLIGHT_DELAY_MS) return recorded;
-  // The IDs of a scenario's entries start with the ID of its run.
+  // Find this run's first entry that ends at or after the highlight, with 1 ms of tolerance. The IDs of a run's
+  // entries start with the ID of the run.
   const entry = latest.order
     .map((id) => latest.entries[id]!)
     .find(({ id, end = 0 }) => id.startsWith(scenario.run) && end >= highlightAt - 1);
@@ -92,6 +95,7 @@ function filterSummary(summary: Summary, diagram: Diagram, timeline: Timeline | 
     const entry = summary.entries[id]!;
     const steps = entry.marks ?? [];
     const involvesOnlyServers = steps.length > 0 && steps.every((step) => step.on === "server");
+    // `anchorSteps` locates each step in the diagram. `targetId` is "" if the step matches no node there.
     return involvesOnlyServers || anchorSteps(entry, diagram, timeline, []).some(({ targetId }) => targetId);
   });
   return { ...summary, order };

@@ -1,3 +1,5 @@
+// The summary is a list of entries. Each entry is one sentence about a chain of related events, such as a failover.
+// This panel shows one entry at a time. A `SummaryPosition` is that entry and its place in the list.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
@@ -14,7 +16,7 @@ import { getNextEntryId, getSummaryPosition, type SummaryPosition } from "./summ
 import { getSentenceLength, renderSentence } from "./summary_sentence";
 import "./summary.css";
 
-/** The most characters that a sentence of each length class has. */
+/** The maximum number of characters for each length class. See `classifyLength`. */
 const MAX_CHARACTERS = { short: 120, medium: 150, long: 240 };
 const MIN_DISPLAYED_AGE_MS = 1_000;
 
@@ -100,16 +102,18 @@ function renderNavigation(view: ViewState, { index, count, previousId, nextId }:
 
 function getEmptyMessage({ status, diagram }: ViewState): string {
   if (!status || status.state === "connecting") return "Waiting for ZooKeeper.";
-  // `diagram.followed` is the main group. For any other group, the summary is filtered to that group's events.
+  // A group is an election, a lock or a list of members. `diagram.group` is the displayed group, and `diagram.followed`
+  // is the default one. For any group but the default, the summary has only that group's events.
   if (diagram?.group && diagram.group !== diagram.followed)
     return `No recent events in ${escapeInvisible(diagram.group)}.`;
   return `Watching ${status.cluster}. No events yet.`;
 }
 
+/** Renders the button that starts another node (a client process). It exists only in the demo lab. */
 function renderAddButton(view: ViewState): TemplateResult | typeof nothing {
   const { method } = ADD_NODE;
   if (!view.permissions.has(method) || !view.status?.lab || overviewHooks.hidesAddButton(view)) return nothing;
-  // A running action is listed as "method id". This action has no target, so its `id` is "".
+  // A running action is listed as "method id". This action has no target, so the key ends with the space.
   const isBusy = view.runningActions.has(`${method} `);
   return html`<button
     class="add-node"

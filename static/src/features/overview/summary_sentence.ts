@@ -1,7 +1,10 @@
-// Renders the sentence of a summary entry.
+// Renders the sentence of a summary entry, which describes a chain of related events, such as a failover.
 //
 // A sentence is a list of parts. A part is plain text, a step number, or the name of a node, server, znode or
-// application. A name links to the ID or path in its `ref` field. The part for an application has the kind "system".
+// application. A node is a client process. A name links to the ID or path in its `ref` field. The part for an
+// application has the kind "system".
+//
+// To control line wrapping, the sentence is split into phrases. A line can break only between two phrases.
 
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, parseSequentialName, renderTruncatedName, renderZnodeName } from "../../format/names";
@@ -9,13 +12,14 @@ import { applyTypography } from "../../format/text";
 import type { Part } from "../../live/protocol";
 import type { Command, ViewState } from "../../live/view";
 
-/** A word, including its trailing space, or a name or step number. */
+/** Either a plain word with its trailing space, or the `Part` for a name or step number. */
 type SentenceToken = string | Part;
 
 /** Matches after each space, except between a number and its unit. */
 const WORD_BOUNDARY = /(?<=(?:^|\D) )|(?<=\d )(?!(?:ms|s|min)\b)/;
 /** A phrase up to this length stays on one line. Longer ones may wrap, because names can have any length. */
 const MAX_NOWRAP_LENGTH = 40;
+const NO_BREAK_SPACE = "\u00a0";
 
 export function isStepNumber(part: Part | undefined): boolean {
   return part?.kind === "numeral";
@@ -74,7 +78,9 @@ function renderPhrase(view: ViewState, phrase: readonly SentenceToken[]): unknow
   if (phrase.every((token) => typeof token === "string")) return phrase.join("");
   const content = phrase.map((token, index) => {
     if (typeof token !== "string") return renderPart(view, token);
-    return token.trimEnd() + (token.endsWith(" ") && index < phrase.length - 1 ? "\u00a0" : "");
+    // Spaces within the phrase must not break. The space after the last word moves outside the <span>.
+    const hasInnerSpace = token.endsWith(" ") && index < phrase.length - 1;
+    return token.trimEnd() + (hasInnerSpace ? NO_BREAK_SPACE : "");
   });
   const lastToken = phrase.at(-1);
   const separator = typeof lastToken === "string" && lastToken.endsWith(" ") ? " " : "";

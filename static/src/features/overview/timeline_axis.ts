@@ -1,6 +1,7 @@
 // Draws the timeline's time axis. Lengths are in pixels.
 //
-// A burst is a run of events so close together that the timeline magnifies their interval.
+// A burst is a series of events so close together that the timeline magnifies their interval. A burst's caption shows
+// its duration. `start` and `end` are times, and `left` and `right` are the corresponding x coordinates.
 
 import { svg, type SVGTemplateResult } from "lit";
 import { formatDuration, formatTimeOfDay } from "../../format/times";
@@ -31,7 +32,7 @@ const CAPTION_MARGIN_PX = 6;
 const CAPTION_FONT_SIZE_PX = 14.6;
 const NARROW_TICK_SPACING_PX = 64;
 const TICK_SPACING_PX = 72;
-/** The minimum distances from a tick to other text, which leave space for half of the tick's label. */
+// The minimum distances from a tick to other text. They leave space for half of the tick's own label.
 const TICK_TO_LABEL_PX = 32;
 const TICK_TO_CAPTION_PX = 34;
 

@@ -12,12 +12,13 @@ const FONT_SIZE_PX = 14;
 const RESERVED_WIDTH_PX = 24;
 const PADDING_PX = 10;
 const BASELINE_PX = 18;
+/** The box goes above an event only if there is more space than this. */
 const MIN_SPACE_ABOVE_PX = 40;
 /** The distances from the event to the top of the box. */
 const OFFSET_ABOVE_PX = 38;
 const OFFSET_BELOW_PX = 12;
 
-/** Circles an event and shows its description above it, or below it in the top lanes. */
+/** Circles an event and shows its description in a box above it. Near the top of the timeline, the box goes below. */
 export function renderEventDetails(placed: PlacedEvent, timeline: Timeline, timelineWidth: number): SVGTemplateResult {
   const text = truncateToWidth(describeEvent(placed.event, timeline), timelineWidth - RESERVED_WIDTH_PX, FONT_SIZE_PX);
   const width = textWidth(text, FONT_SIZE_PX) + 2 * PADDING_PX;
@@ -33,7 +34,8 @@ export function renderEventDetails(placed: PlacedEvent, timeline: Timeline, time
 /** Returns the event's exact time, label, delay after its cause, zxid and path. */
 export function describeEvent(event: TimelineEvent, timeline: Timeline): string {
   const cause = timeline.events[event.cause ?? ""];
-  // Without a cause, `delta` counts from the first event of the burst, which is a run of nearly simultaneous events.
+  // `event.delta` is the time since the event's cause. If there is no cause, it is the time since the start of the
+  // event's burst, which is a series of nearly simultaneous events.
   const reference = cause ? `“${escapeInvisible(cause.label)}”` : "the burst began";
   const parts = [
     formatTimeOfDay(event.at, 3),

@@ -6,10 +6,14 @@ const TICK = svg`<path class="tick" d="M0 -5V5"></path>`;
 const FAILURE_DISC = svg`<circle class="failure-fill" r="7.5"></circle>`;
 const NODE_RING = svg`<circle class="node-ring" r="6.5"></circle>`;
 
-/** Renders the symbol for an event, centered on the origin. */
+/**
+ * Renders the symbol for a timeline event, centered on the origin. `lane` is the event's row in the timeline: a client
+ * process ("node"), the ensemble, or "znodes" for changes to the tree.
+ */
 export function renderEventSymbol({ lane, kind }: TimelineEvent): SVGTemplateResult {
   if (lane === "znodes") {
     if (kind === "deleted") return svg`<path class="tick deletion" d="M0 -6V6"></path>`;
+    // A gap is a period in which changes were not observed.
     return kind === "gap" ? svg`<circle class="gap-marker" r="3.5"></circle>` : TICK;
   }
   switch (kind) {
@@ -22,6 +26,7 @@ export function renderEventSymbol({ lane, kind }: TimelineEvent): SVGTemplateRes
       return svg`
         <rect class="failure-fill" x="-8" y="-8" width="16" height="16" rx="3"></rect>
         <path class="failure-glyph" d="M-2.8 -4V4M2.8 -4V4"></path>`;
+    // A network link was cut or, in the next case, restored.
     case "cut":
       return svg`${FAILURE_DISC}<path class="failure-glyph" d="M-5 0H-2.2M2.2 0H5M-1.8 -4L1.8 4"></path>`;
     case "healed":
@@ -29,15 +34,18 @@ export function renderEventSymbol({ lane, kind }: TimelineEvent): SVGTemplateRes
     case "resumed":
     case "started":
       return svg`${NODE_RING}<path class="node-glyph" d="M-2 -3.2L3.4 0L-2 3.2Z"></path>`;
+    // A node ("leads") or a ZooKeeper server ("leading") became the leader.
     case "leads":
     case "leading":
       return svg`<circle class="leader-dot" r="6"></circle>`;
+    // A node recognized the new leader.
     case "acknowledged":
       return svg`
         <rect class="text-backdrop" x="-7" y="-7" width="14" height="14"></rect>
         <path class="check" d=${CHECK_PATH}></path>`;
     case "watch":
       return svg`<circle class="watch-dot" r="4.5"></circle>`;
+    // A node started a session or reconnected.
     case "session":
     case "reconnected":
       return svg`<circle class="node-ring" r="5.5"></circle>`;

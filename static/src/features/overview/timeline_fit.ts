@@ -1,5 +1,7 @@
-// Fits the timeline into its panel. A lane is the row of one node, of the ensemble or of the znodes. Lanes with nothing
-// to show are listed together in one collapsed row.
+// Fits the timeline into its panel.
+//
+// A lane is a row of the timeline. Each client process has one, as do the ensemble and the znodes. Lanes with nothing
+// to show are listed together in one collapsed row. Presentation mode enlarges the timeline for a projector.
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { Timeline } from "../../live/protocol";
@@ -13,7 +15,7 @@ import { getTimelineRange } from "./timeline_range";
 const MIN_WIDTH_PX = 240;
 const PRESENTATION_ZOOM = 1.25;
 const PRESENTATION_MAX_LANES = 6;
-/** During time travel, the time bar takes some of the height. */
+/** While the page shows a past time, the playback controls take some of the height. */
 const PRESENTATION_PLAYBACK_MAX_LANES = 4;
 
 /** The layout of the timeline, and how it fits into the available space. */
@@ -22,6 +24,7 @@ export interface FittedTimeline {
   /** The width of the drawing, before zooming. */
   width: number;
   zoom: number;
+  /** Whether the displayed time range ends at the present. */
   endsNow: boolean;
   /** The number of lanes that fit without scrolling. */
   visibleLaneCount: number;
@@ -33,6 +36,7 @@ export interface FittedTimeline {
   preferredHeight: number;
 }
 
+// Until the panel has been measured, the number of lanes that fit is estimated from the height of the window.
 const SHORT_WINDOW_HEIGHT_PX = 850;
 const SHORT_WINDOW_LANE_ESTIMATE = 5;
 const DEFAULT_LANE_ESTIMATE = 10;
@@ -41,7 +45,7 @@ const NARROW_GUTTER_PX = 66;
 const GUTTER_PX = 92;
 const MIN_VISIBLE_LANES = 2;
 const MAX_LISTED_NAMES = 3;
-/** The first match applies. */
+/** Lanes get shorter as their number grows. The first entry whose `minLanes` is reached applies. */
 const LANE_HEIGHTS = [
   { minLanes: 10, heightPx: 16 },
   { minLanes: 9, heightPx: 18 },
@@ -56,6 +60,7 @@ export function fitTimeline(
   availableHeight: number | null,
 ): FittedTimeline {
   const { presentationMode, now } = view;
+  // The entry is the chain of related events that the timeline focuses on. `eventChainId` is null for the latest one.
   const entry = getSelectedEntry(view.summary, view.eventChainId);
   const range = getTimelineRange(entry, view.eventChainId !== null, now);
   const zoom = presentationMode ? PRESENTATION_ZOOM : 1;
@@ -82,7 +87,8 @@ export function fitTimeline(
     gutter: isNarrow ? NARROW_GUTTER_PX : GUTTER_PX,
     laneHeight,
     isNarrow,
-    // A presentation has already dropped its surplus lanes. One extra line covers the collapsed row.
+    // In presentation mode, the surplus lanes have already been dropped, so let all the others be shown. The extra line
+    // is for the collapsed row.
     visibleLaneCount: presentationMode ? PRESENTATION_MAX_LANES + 1 : Math.max(visibleLaneCount, MIN_VISIBLE_LANES),
   });
   const lineCount = layout.rows.length + (layout.collapsedRow ? 1 : 0);

@@ -1,7 +1,10 @@
 // Chooses and places the labels in the timeline.
 //
 // A lane is one row. A span is a period during which a lane was in one state, such as leading or paused. A burst is a
-// run of nearly simultaneous events, which the timeline magnifies.
+// series of nearly simultaneous events, which the timeline magnifies.
+//
+// Each event or span becomes a request that lists alternative texts (`variants`). `placeLabels` then chooses one that
+// fits. An event has a `stepNumber` above 0 if it is a numbered step in the sentence that summarizes what happened.
 
 import { escapeInvisible } from "../../format/names";
 import { formatDecimal } from "../../format/numbers";
@@ -73,8 +76,10 @@ const LEFT_MARGIN_PX = 1;
 const RIGHT_MARGIN_PX = 3;
 /** How far each kind of symbol extends to either side. Labels stay clear of it. */
 const SYMBOL_RADIUS_PX = { tick: 2, event: 6, step: 9, failure: 10 };
+/** A longer event name is truncated to `TRUNCATED_NAME_LENGTH`. */
 const MAX_NAME_LENGTH = 60;
 const TRUNCATED_NAME_LENGTH = 48;
+/** A shorter offset is formatted in milliseconds, so a label can omit its unit. */
 const MAX_UNITLESS_OFFSET_MS = 950;
 const SPAN_LABEL_MARGIN_PX = 10;
 const LABEL_PADDING_PX = 4;
@@ -84,6 +89,7 @@ const LEADER_SPAN_PRIORITY = 5.1;
 
 /** Chooses and places the labels of events and spans. */
 export function layoutTimelineLabels({ events, spans, scale }: TimelinePlacement, isNarrow: boolean): TimelineLabel[] {
+  // A "gap" event marks a period that Zooscope did not observe. It has no label.
   const eventRequests = events
     .filter(({ event }) => event.kind !== "gap")
     .map((placed) => {
@@ -102,6 +108,7 @@ export function layoutTimelineLabels({ events, spans, scale }: TimelinePlacement
 function requestEventLabel(placed: PlacedEvent, burst: Burst | undefined, isNarrow: boolean): StyledLabelRequest {
   const { event, x, y, stepNumber } = placed;
   const priority = getPriority(placed);
+  // An ordinary change to a znode is drawn as a small tick, without a label.
   const isRoutineWrite = event.lane === "znodes" && !burst && stepNumber === 0;
   const offsetMs = burst ? event.at - burst.start : 0;
   const texts = isRoutineWrite ? [] : getEventTexts(event, offsetMs, isNarrow && priority < MIN_NARROW_PRIORITY);
@@ -140,7 +147,7 @@ function getEventTexts(event: TimelineEvent, offsetMs: number, omitsName: boolea
 
 /**
  * Returns the label request for a span, or null if it needs no label. An unresponsive or paused span shows its
- * duration. A leader's span is labeled only if its election is not shown, because that event has its own label.
+ * duration. A leader's span needs no label if the election event is visible, because that event has its own.
  */
 function requestSpanLabel(span: PlacedSpan, events: readonly PlacedEvent[]): StyledLabelRequest | null {
   const isFailure = span.kind === "unresponsive" || span.kind === "paused";

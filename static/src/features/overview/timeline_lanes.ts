@@ -1,7 +1,8 @@
 // Draws the body of the timeline. Lengths are in pixels, and `y` is the vertical center of a lane.
 //
-// A lane is the row of one node, of the ensemble or of the znodes. A span is a period during which a lane was in one
-// state, and a "gap" span is a period without data. A burst is a run of nearly simultaneous events, which is magnified.
+// A lane is a row of the timeline. There is one for each node (client process), one for the ensemble and one for the
+// znodes. A span is a period during which a lane was in one state, and a "gap" span is a period without data. A burst
+// is a series of nearly simultaneous events. The time axis is magnified during a burst.
 
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
@@ -19,6 +20,7 @@ import type { MagnifiedBurst } from "./timeline_scale";
 
 export interface LaneOptions {
   selectedLaneId: string | null;
+  /** Whether the right edge of the timeline is the present moment, which is then marked with a vertical line. */
   endsNow: boolean;
   onHover: (event: TimelineEvent | null) => void;
   onClick: (event: TimelineEvent) => void;
@@ -59,10 +61,11 @@ const WEDGE_HALF_HEIGHT_PX = { left: 5.5, right: 1 };
 export function renderTimelineLanes(layout: TimelineLayout, options: LaneOptions): SVGTemplateResult {
   const { scale, height, rows } = layout;
   const names = rows.map(({ lane }) => escapeInvisible(lane.name));
-  // The ensemble has a baseline instead of "alive" spans.
+  // The ensemble's lane shows one continuous line instead of its "alive" spans. See `renderBaseline`.
   const ensembleY = rows.find(({ lane }) => lane.id === "ensemble")?.y;
   const spans = layout.spans.filter(({ kind, y }) => kind !== "alive" || y !== ensembleY);
-  // An event that is a step of the summary sentence is drawn as a step marker instead of its symbol.
+  // An event that is a step of the summary sentence is drawn as a step marker instead of its symbol. The other
+  // events have the step number 0.
   const plainEvents = layout.events.filter(({ stepNumber }) => stepNumber === 0);
   const steps = layout.events.filter(({ stepNumber }) => stepNumber);
   return svg`
@@ -104,6 +107,7 @@ function renderRow(row: LaneRow, layout: TimelineLayout, names: string[], isSele
     ${renderBaseline(row, layout)}`;
 }
 
+/** Renders the horizontal line along the lane of the ensemble or of the znodes. */
 function renderBaseline({ lane, y }: LaneRow, { scale, spans }: TimelineLayout): unknown {
   if (isNodeLane(lane.id)) return nothing;
   // The ensemble's line starts when one of its servers first responded.
@@ -112,6 +116,7 @@ function renderBaseline({ lane, y }: LaneRow, { scale, spans }: TimelineLayout):
   return svg`<path class="lane-baseline ${lane.id}" d="M${roundPx(left)} ${y}H${scale.right}"></path>`;
 }
 
+/** Renders the line of text that stands in for the lanes that have nothing to show. */
 function renderCollapsedRow({ collapsedRow, scale }: TimelineLayout): unknown {
   if (!collapsedRow) return nothing;
   const text = truncateToWidth(collapsedRow.text, scale.right - TEXT_MARGIN_PX, LABEL_FONT_SIZE_PX);
@@ -163,6 +168,7 @@ function renderLink({ from, to, isWatch }: CausalLink): SVGTemplateResult {
   if (Math.abs(to.y - from.y) < MIN_ARROW_HEIGHT_PX) {
     return svg`<g class=${className}><path d="M${fromX} ${from.y}L${toX} ${to.y}"></path></g>`;
   }
+  // Draw an S-shaped curve that ends in a triangular arrowhead. `direction` is 1 for down and -1 for up.
   const direction = Math.sign(to.y - from.y);
   const startY = from.y + direction * CAUSE_CLEARANCE_PX;
   const endY = to.y - direction * EFFECT_CLEARANCE_PX;

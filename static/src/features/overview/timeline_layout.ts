@@ -1,7 +1,8 @@
 // Lays out the timeline's rows, events and labels.
 //
-// A lane is the row of one node, of the ensemble or of the znodes. A span is a period during which a lane was in one
-// state, and a "gap" span is a period without data. `entry` is the displayed summary entry, whose steps are numbered.
+// A lane is a row of the timeline. Each client process has one, as do the ensemble and the znodes. A span is a period
+// during which a lane was in one state, and a "gap" span is a period without data. `entry` is the chain of related
+// events that the overview currently describes. Those events are numbered in the timeline.
 
 import { formatDuration } from "../../format/times";
 import type { Lane, SummaryEntry, Timeline } from "../../live/protocol";
@@ -50,11 +51,15 @@ export const LANES_PADDING_PX = 2;
 
 // The placement of gap labels.
 const MIN_EDGE_DISTANCE_PX = 14;
+/** The width that the text cannot use, which leaves room for the label's padding and margins. */
 const RESERVED_WIDTH_PX = 24;
 const LABEL_PADDING_PX = 16;
 const LEFT_MARGIN_PX = 4;
 const RIGHT_MARGIN_PX = 6;
-/** The space that a gap label keeps from other things: `x` between their edges, and `y` between their centers. */
+/**
+ * The minimum distance from a gap label to another gap label, to an event and to an event's label. `x` is measured
+ * between their edges, and `y` between their centers.
+ */
 const CLEARANCE_PX = { gapLabel: { x: 4, y: 26 }, event: { x: 10, y: 20 }, label: { x: 0, y: 20 } };
 
 /** Calculates the position of everything below the axis. */

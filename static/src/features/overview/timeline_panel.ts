@@ -29,7 +29,10 @@ const CROWDED_LANE_COUNT = 12;
 const TALL_LOG_THRESHOLD_PX = 200;
 const SCROLL_END_TOLERANCE_PX = 2;
 
-/** The timeline, with one lane for each node, the ensemble and the znodes. It can be switched to a log of changes. */
+/**
+ * The timeline of events. It has a horizontal lane for each node (a client process), one for the ensemble and one for
+ * the znodes. The user can switch it to a log of znode changes.
+ */
 @customElement("zs-timeline")
 export class TimelinePanel extends AppComponent {
   /** The event under the pointer or the keyboard cursor. */
@@ -51,10 +54,10 @@ export class TimelinePanel extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    const content = sized(
-      { width: this.view.width, height: 0 },
-      () => ({}),
-      ({ width }) => this.renderContent(width),
+    // `sized` renders the content again whenever the container is resized. It needs no state here.
+    const createEmptyState = () => ({});
+    const content = sized({ width: this.view.width, height: 0 }, createEmptyState, ({ width }) =>
+      this.renderContent(width),
     );
     return html`<div class="timeline">${content}</div>`;
   }
@@ -81,7 +84,7 @@ export class TimelinePanel extends AppComponent {
     </div>`;
   }
 
-  /** The log is about as high as the lanes that it replaces. */
+  /** Renders the log, at about the height of the lanes that it replaces. */
   private renderLog({ layout }: FittedTimeline): TemplateResult {
     const isTall = layout.height > TALL_LOG_THRESHOLD_PX;
     return html`<div class="log-frame ${isTall ? "tall" : ""}"><zs-change-table></zs-change-table></div>`;
@@ -187,6 +190,7 @@ export class TimelinePanel extends AppComponent {
   };
 
   private readonly seekToEvent = ({ at }: TimelineEvent): void => {
+    // `after` goes to the first recorded state that includes the event, which can be slightly later than `at`.
     if (this.view.recording) this.view.dispatch({ type: "seek", at, after: true });
   };
 

@@ -1,7 +1,8 @@
 // Positions the timeline's events and spans.
 //
-// A lane is one row. A burst is a run of nearly simultaneous events, which the scale can magnify. `entry` is the
-// displayed summary entry, whose steps are numbered.
+// A lane is one row of the timeline, and a span is a period within a lane. A burst is a run of nearly simultaneous
+// events, which the scale can magnify. `entry` is the summary entry, a sentence above the diagram that describes a
+// chain of events as numbered steps (`entry.marks`). The timeline repeats those numbers on the corresponding events.
 
 import type { Span, SummaryEntry, Timeline, TimelineEvent } from "../../live/protocol";
 import type { Point } from "./geometry";
@@ -10,7 +11,7 @@ import { type Burst, createTimelineScale, findBurstAt, findBursts, type Timeline
 
 export interface PlacedEvent extends Point {
   event: TimelineEvent;
-  /** The event's step number in the summary entry, or 0 if it is not one of its steps. */
+  /** The event's step number in the summary entry, or 0 if the event is not a step. */
   stepNumber: number;
 }
 
@@ -26,6 +27,7 @@ export interface PlacedSpan {
   endsAfterRange: boolean;
 }
 
+/** A line from an event to the event that it caused. */
 export interface CausalLink {
   from: Point;
   to: Point;
@@ -44,7 +46,7 @@ const STEP_MARKER_SPACING_PX = 17;
 /** A cause and its effect that are further apart are linked only if they are in the same magnified burst. */
 const MAX_LINK_WIDTH_PX = 40;
 
-/** One step outweighs any number of other events in a burst. */
+/** In a burst's priority, one step outweighs all other events, because their count is capped. */
 const PRIORITY_PER_STEP = 1_000;
 const MAX_COUNTED_EVENTS = 20;
 
@@ -126,7 +128,7 @@ function placeSpans(
   });
 }
 
-/** Links each event to its cause, if that is nearby and in another lane. */
+/** Links each event to its cause, if the cause is nearby and in another lane. */
 function linkCauses(events: readonly PlacedEvent[], scale: TimelineScale): CausalLink[] {
   const eventsById = new Map(events.map((placed) => [placed.event.id, placed]));
   return events.flatMap((effect) => {

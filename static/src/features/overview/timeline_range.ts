@@ -1,5 +1,7 @@
-// Chooses the time range that the timeline displays, based on the summary entry in the overview's headline. An entry
-// covers the events from `at` to `end`, and is `open` while more events are expected.
+// Chooses the time range that the timeline displays.
+//
+// The range depends on the summary entry, which is the sentence about a chain of events at the top of the overview. An
+// entry covers the events from `at` to `end`, and is `open` while more events are expected.
 
 import type { SummaryEntry } from "../../live/protocol";
 
@@ -20,8 +22,8 @@ const SELECTED_RANGE_FACTOR = 1.7;
 /**
  * Returns the time range to display.
  *
- * The range is centered on an entry that the user has selected. Otherwise it ends now, and grows to keep the latest
- * entry in view until that is too old.
+ * If the user has selected the entry, the range is centered on it. Otherwise, the range ends now and grows to keep the
+ * entry in view. Once the entry is too old for that, the default range is used.
  */
 export function getTimelineRange(
   entry: Pick<SummaryEntry, "at" | "end" | "open"> | null,

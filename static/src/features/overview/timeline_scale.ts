@@ -37,16 +37,18 @@ interface BurstAllocation {
   paddingMs: number;
 }
 
+/** Consecutive events belong to the same burst if they are at most this far apart. */
 const MAX_BURST_GAP_MS = 50;
 /** A longer run of events is a steady stream of writes rather than a burst. */
 const MAX_BURST_DURATION_MS = 1_000;
 const MAX_MAGNIFIED_BURSTS = 3;
 const MIN_BURST_WIDTH_PX = 56;
-/** A burst asks for this base width, plus a fixed width for each of its events. */
+/** The preferred width of a burst is this base width, plus a fixed width for each of its events. */
 const BURST_BASE_WIDTH_PX = 40;
 const BURST_WIDTH_PER_EVENT_PX = 42;
+/** A burst is magnified only if that makes it at least this many times as wide. */
 const MIN_MAGNIFICATION = 1.5;
-/** The largest shares of the width for all bursts together, for the most important one, and for each other one. */
+/** The maximum fraction of the width for all bursts together, for the top-priority burst, and for any other burst. */
 const MAX_WIDTH_SHARE = { total: 0.58, first: 0.42, other: 0.22 };
 
 /** The padding on each side of a burst is a fraction of its duration plus a fixed time. */
@@ -133,8 +135,8 @@ export function findBurstAt({ bursts }: TimelineScale, timeMs: number): Magnifie
 }
 
 /**
- * Assigns a width to each burst that is worth magnifying, and returns them in order of time. `candidates` must be
- * sorted by priority, because the width can run out.
+ * Assigns a width to each burst that is worth magnifying, and returns the results in order of time. `candidates` must
+ * be sorted by priority, because the width can run out.
  */
 function allocateWidth(candidates: readonly Burst[], durationMs: number, totalWidth: number): BurstAllocation[] {
   const allocations: BurstAllocation[] = [];

@@ -1,4 +1,5 @@
-// Draws each watch as an arc from the watcher to the watched node. Longer arcs are higher, so that arcs do not cross.
+// Draws each watch as an arc between two nodes (client processes): from the watcher to the owner of the watched znode.
+// Longer arcs are higher, so that arcs do not cross.
 //
 // Each node is drawn as a ring in a grid cell called a slot, and `slots.pitch` is the width of a slot. The span of an
 // arc is the horizontal distance that it covers. The leader has a crown on top of its ring. Lengths are in SVG units.
@@ -11,9 +12,9 @@ import { getWatchedNodes } from "./node_state";
 import { getSlotCenter, type SlotGrid } from "./slot_grid";
 
 const FIRED_WATCH_FADE_MS = 10_000;
-/** Positions along an arc, where 0 is its start and 1 is its end. */
+/** The positions at which `ArcShape.points` are computed, where 0 is the start of an arc and 1 is its end. */
 const SAMPLE_POSITIONS = Array.from({ length: 24 }, (_, index) => 0.06 + 0.04 * index);
-/** An arc that ends closer to the top of the leader's ring would touch the crown. */
+/** The minimum angle between the top of the leader's ring and the end of an arc, so that the arc misses the crown. */
 const CROWN_CLEARANCE_RADIANS = 0.6;
 const PAINT_ORDER = { pale: 0, plain: 1, strong: 2 };
 
@@ -22,7 +23,7 @@ interface ArcShape {
   /** The SVG path of the arrowhead. */
   head: string;
   tip: Point;
-  /** Points along the arc, starting at the watcher, for placing step markers on it or away from it. */
+  /** Points along the arc, starting at the watcher. They are used to place numbered markers on or away from the arc. */
   points: Point[];
   /** Names the watched node if it is in another row. */
   label?: { text: string; x: number; y: number };
@@ -33,6 +34,7 @@ export interface WatchArc extends ArcShape {
   watcherId: string;
   /** A "watch" arc is an active watch. A "fired" arc is one that was triggered recently and is fading out. */
   kind: "watch" | "fired";
+  /** How prominently the arc is drawn. */
   weight: keyof typeof PAINT_ORDER;
   /** Falls from 1 to 0 while a fired watch fades out. */
   strength: number;
@@ -85,6 +87,7 @@ export function layoutWatchArcs(diagram: Diagram, slots: SlotGrid, selectedId: s
         description: `${watcherName} watches ${escapeInvisible(watched.name)}`,
       });
     }
+    // `fired` describes the watch that fired last. `fired.on` is the ID of the node that was being watched.
     const { fired } = watcher;
     const changedNode = fired && diagram.nodes[fired.on];
     if (!changedNode || changedNode === watcher || now - fired.at >= FIRED_WATCH_FADE_MS) continue;
@@ -102,8 +105,8 @@ export function layoutWatchArcs(diagram: Diagram, slots: SlotGrid, selectedId: s
 }
 
 /**
- * Returns the horizontal distance that the tallest arc covers. Heights are relative to this distance, so it is at
- * least four slots. Otherwise an arc between neighbors could get the full height.
+ * Returns the span at which an arc reaches the full height. This is the longest span in the diagram, but at least four
+ * slots if the row is that wide. Without that minimum, an arc between neighbors could get the full height.
  */
 function getMaxSpan(diagram: Diagram, { columns, pitch }: SlotGrid): number {
   let maxColumns = Math.min(MIN_TALLEST_ARC_COLUMNS, columns - 1);
@@ -120,7 +123,7 @@ function getMaxSpan(diagram: Diagram, { columns, pitch }: SlotGrid): number {
 function layoutArrow(watcher: Node, watched: Node, slots: SlotGrid, maxSpan: number): ArcShape {
   const from = getSlotCenter(slots, watcher.slot);
   const to = getSlotCenter(slots, watched.slot);
-  // An arc to another row would cross the text in between.
+  // An arc to another row would cross the text in between. The stub shows the target's `numeral`, a short label.
   if (from.y !== to.y) return layoutStub(from, slots, escapeInvisible(watched.numeral).slice(0, MAX_LABEL_LENGTH));
   const maxHeight = slots.arcHeight - (slots.rows === 1 ? SINGLE_ROW_TOP_MARGIN : MULTI_ROW_TOP_MARGIN);
   return layoutArc(from, to, slots.ringRadius, maxHeight, maxSpan, watched.leads);
@@ -181,6 +184,7 @@ export function layoutArc(
   // The middle of a cubic Bézier curve is at 0.25 * endsY + 0.75 * controlY. Solve for the middle to be at `peakY`.
   const endsY = (start.y + tip.y) / 2;
   const controlY = (peakY - 0.25 * endsY) / 0.75;
+  // Moving the control points toward each other by about a fifth of the width makes the sides of the arc lean inward.
   const controlInset = Math.abs(tip.x - start.x) * (0.16 + 0.06 * relativeSpan);
   const control1 = { x: start.x + direction * controlInset, y: controlY };
   const control2 = { x: tip.x - direction * controlInset, y: controlY };

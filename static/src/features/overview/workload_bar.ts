@@ -1,7 +1,7 @@
-// While the lab's workload runs, a bar under each node shows its queued tasks.
+// While the lab's workload runs, a bar under each node (client process) in the diagram shows the node's queued tasks.
 //
-// The leader assigns tasks, and the other nodes are workers that run them. A slot is the grid cell of a node, and
-// `slots.pitch` is its width. Lengths are in SVG units.
+// The workload is a stream of tasks. The leader assigns them, and the other nodes are workers that run them. A slot is
+// the grid cell of a node, and `slots.pitch` is its width. A node is drawn as a ring. Lengths are in SVG units.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { formatCount, formatDecimal } from "../../format/numbers";
 import type { Diagram, Workload } from "../../live/protocol";
@@ -19,7 +19,7 @@ export interface WorkloadBar {
   variants: string[];
 }
 
-// The task counts of a full bar. They match the limits of the bridge's workload.
+// The numbers of tasks at which a bar is full. They match the backend's limits.
 const MAX_WORKER_QUEUE = 24;
 const MAX_UNASSIGNED_TASKS = 500;
 
@@ -34,7 +34,7 @@ const FILL_INSET = 1;
 const MIN_FILL_WIDTH = 2;
 /** In a narrower slot, a label is only a number. */
 const MIN_PITCH_FOR_LABELS = 66;
-/** The space that a label leaves free in its slot, on both sides together. */
+/** The sum of a label's left and right margins within its slot. */
 const LABEL_MARGINS = 4;
 const MAX_BAR_WIDTH = 72;
 const BAR_MARGINS = 10;
@@ -58,7 +58,7 @@ export function describeWorkload(workload: Workload): string {
   return `${formatCount(done)} of ${formatCount(tasks)} tasks are done, ${formatTaskRate(rate)}${violations}.`;
 }
 
-/** Returns the bars by node id: unassigned tasks for the leader, and the tasks in their queues for the others. */
+/** Returns the bars by node ID. The leader's bar shows the unassigned tasks, and a worker's bar shows its queue. */
 export function getWorkloadBars(workload: Workload | null, diagram: Diagram | null): Map<string, WorkloadBar> {
   const bars = new Map<string, WorkloadBar>();
   if (!workload || !diagram) return bars;
@@ -75,7 +75,7 @@ function getLeaderBar({ waiting = 0 }: Workload): WorkloadBar {
 }
 
 function getWorkerBar(workload: Workload, nodeId: string): WorkloadBar | null {
-  // A node registers as a new worker with each session, so it can have several.
+  // A node registers as a new worker in each session, so one node can have several workers.
   const workers = Object.values(workload.workers ?? {}).filter((worker) => worker.node === nodeId);
   // Tasks in the queue of a worker that is gone are orphaned until the leader reassigns them.
   const orphaned = sum(workers.map(({ gone, queue = 0 }) => (gone ? queue : 0)));
@@ -83,7 +83,7 @@ function getWorkerBar(workload: Workload, nodeId: string): WorkloadBar | null {
     const variants = [`${orphaned} orphaned`, `${orphaned} left`, `${orphaned}`];
     return { fraction: orphaned / MAX_WORKER_QUEUE, tone: "fail", variants };
   }
-  // There is no bar without a live worker, which includes a node that never registered.
+  // A node without a live worker has no bar. `every` is also true for a node that never registered.
   if (workers.every((worker) => worker.gone)) return null;
   const queued = sum(workers.map((worker) => worker.queue ?? 0));
   const rate = formatTaskRate(sum(workers.map((worker) => worker.rate ?? 0)));

@@ -1,6 +1,7 @@
 // The key metrics at the top of the production overview.
 //
-// The values come from recorded topics, so they follow time travel. `dashboard/api/overview.py` computes the same
+// The values come from topics, which are values that the server keeps up to date. These topics are also recorded, so
+// during time travel the tiles show the metrics of the displayed time. `dashboard/api/overview.py` computes the same
 // metrics for the REST API.
 
 import { html, type TemplateResult } from "lit";
@@ -22,6 +23,7 @@ const WRITE_RATE_SECONDS = 10;
 /** The first page of sessions in the default order. No other page is recorded for time travel. */
 const SESSIONS_TOPIC = sessionsTopic({ offset: 0, order: "name", reverse: false, filter: "", show: "all" });
 
+/** The link target for the charts on the Servers page. */
 const SERVER_CHARTS = { page: "servers", params: { range: "2h" } } as const;
 
 /** The row of tiles. Each has a current value and its trend, and links to the page that explains it. */
@@ -35,6 +37,7 @@ export class KeyMetrics extends AppComponent {
   /** The charts are parsed again only when the topic changes or the clock enters a new time bucket. */
   private chartCache: { value: Charts; bucket: number; data: ChartData } | null = null;
 
+  /** The time span of chart data to load. Time travel far into the past needs the longer span. */
   private get chartSpan(): Charts["span"] {
     const { playback, serverNow, now } = this.view;
     return playback && serverNow - now > TREND_DURATION_MS ? "24h" : "2h";
@@ -51,6 +54,7 @@ export class KeyMetrics extends AppComponent {
   protected override render(): TemplateResult {
     const { view } = this;
     const metrics = [this.getLatency(), this.getWrites(), this.getSessions(), this.getZnodes(), this.getDataSize()];
+    // Without a connection or a quorum, the values may be outdated.
     const tiles = areStatesCurrent(view) ? metrics : metrics.map((tile) => this.markStale(tile));
     return html`<ul class="tiles" aria-label="Key metrics">
       ${[getQuorumTile(view), ...tiles].map((tile) => renderTile(this, tile))}
@@ -69,7 +73,7 @@ export class KeyMetrics extends AppComponent {
 
   private getLatency(): Tile {
     const servers = Object.values(this.view.ensemble?.servers ?? {}).filter(isServing);
-    // Without a request count, the servers report only their average since the last election.
+    // A server that reports no request count has no recent latency either, only its average since the last election.
     const isSinceElection = servers.length > 0 && servers.every(({ requests }) => requests === undefined);
     const getLatency = (server: Server) => (isSinceElection ? server.latency : server.recent_latency);
     const latencies = servers.map(getLatency).filter((latency) => latency !== undefined);
@@ -88,6 +92,7 @@ export class KeyMetrics extends AppComponent {
   }
 
   private getWrites(): Tile {
+    // `rates` has the number of writes in each second, oldest first.
     const rates = this.view.status?.rates?.slice(-WRITE_RATE_SECONDS) ?? [];
     return {
       label: "Writes",
@@ -103,7 +108,9 @@ export class KeyMetrics extends AppComponent {
     const { value: sessions } = this.sessions;
     // Without a quorum, the servers close all connections, so the list lacks sessions that still exist.
     if (!sessions || !areStatesCurrent(this.view)) return { ...tile, value: NO_VALUE, note: "no data" };
-    const value = `${sessions.connections === false ? "≥ " : ""}${formatCount(sessions.total)}`;
+    // If the servers do not list their connections, some sessions may be unknown.
+    const isLowerBound = sessions.connections === false;
+    const value = `${isLowerBound ? "≥ " : ""}${formatCount(sessions.total)}`;
     return { ...tile, value, note: `with ${pluralize(sessions.ephemerals ?? 0, "ephemeral")}` };
   }
 
@@ -126,6 +133,8 @@ export class KeyMetrics extends AppComponent {
     const sizes = details.map(({ data_size: size }) => size).filter((size) => size !== undefined);
     const tile = { label: "Data size", ...this.getTrendFields("data_size") };
     if (!sizes.length) {
+      // Each server names the sources of metrics that are unavailable. "hidden" means that the size is withheld
+      // because it would include hidden znodes.
       const sources = details.flatMap(({ missing = [] }) => missing.map(({ source }) => source));
       const reason = sources.includes("hidden") ? "hidden" : "requires mntr";
       return { ...tile, value: NO_VALUE, note: sources.length ? reason : "no data", target: SERVER_CHARTS };

@@ -5,7 +5,7 @@ import type { PageName } from "../../live/view";
 import type { AppComponent } from "../../ui/app_component";
 import { onPlainClick } from "../../ui/on_plain_click";
 
-/** Where a link leads: another page, or an application or a server on this one. */
+/** Where a link leads: another page, or the details of an application (`group` is its path) or of a server. */
 export type LinkTarget =
   { page: Exclude<PageName, "overview">; params?: Record<string, string> } | { group: string } | { server: string };
 

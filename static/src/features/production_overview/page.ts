@@ -13,12 +13,17 @@ import { renderStatusBanner } from "./status_banner";
 import "../../ui/styles/status_page.css";
 import "./page.css";
 
-/** The Overview page of a cluster without a lab: the most severe problem, key metrics, applications, servers, events. */
+/**
+ * The Overview page of a production cluster. It shows the most severe problem, key metrics, applications, servers and
+ * recent events. The demo lab has a different overview.
+ */
 @customElement("zs-production-overview")
 export class ProductionOverview extends AppComponent {
+  /** Subscribes to the server metrics. Returning null skips the subscription when there are no servers. */
   private readonly servers = new TopicController(this, () =>
     this.view.status?.data_directory ? null : ("servers" as const),
   );
+  /** Whether the full change log replaces the tables and the recent events. */
   private readonly changes = new QueryParam(this, "changes", "hidden", ["shown", "hidden"]);
 
   constructor() {
@@ -54,7 +59,7 @@ export class ProductionOverview extends AppComponent {
     </div>`;
   }
 
-  /** A data directory has no servers, metrics or events. */
+  /** Renders the overview of snapshot and log files viewed offline. There are no servers, metrics or events. */
   private renderDataDirectory(directory: DataDirectory): TemplateResult {
     return html`<div class="production-overview is-directory">
       <h1 class="visually-hidden">Overview</h1>

@@ -1,4 +1,7 @@
 // Ranks what is wrong with the cluster. `dashboard/api/overview.py` does the same for the REST API.
+//
+// A finding is a problem that a health check has found. An application, or group, is a set of clients that coordinate
+// through ZooKeeper, such as the candidates of an election.
 import { html } from "lit";
 import { escapeInvisible, renderTruncatedName } from "../../format/names";
 import { getActiveAlerts } from "../../live/alerts";
@@ -29,8 +32,9 @@ const REDUNDANT_RULE_KINDS = ["health", "application", "server-down"];
  * Returns the problems, the most severe first. Critical findings come first, because they can end in an outage.
  * Findings that are only warnings come last, because they tend to persist and must not hide a failure.
  *
- * A lost quorum or connection is reported by the connection banner instead. The other states are then out of date, so
- * they are omitted. Only critical findings remain while the data is not stale, because one may name the cause.
+ * A lost quorum or connection is not listed, because the connection banner reports it. During such an outage, most
+ * problems are out of date and are omitted. Critical findings are the exception, because one of them may name the
+ * cause. They are omitted only if the page receives no updates at all (`connection.stale`).
  */
 export function findProblems(view: ViewState): Problem[] {
   const criticalFindings = findFindings(view, "critical");

@@ -9,9 +9,10 @@ import { formatRole, isQuorumLost, ROLE_LABELS, sortServers } from "../overview"
 import { NO_VALUE, type Tile } from "./tile";
 
 const MAX_SERVER_ICONS = 9;
-/** A server whose ID is unknown has its address as its ID. Its icon shows "?" instead of such a long ID. */
+/** An icon shows "?" instead of a longer ID. IDs are long if the real one is unknown and the address stands in. */
 const MAX_ICON_LABEL_LENGTH = 3;
 
+/** Returns the overview tile that shows how many servers are up, with an icon for each server. */
 export function getQuorumTile({ ensemble, connection, now }: ViewState): Tile {
   const tile = { label: "Quorum", target: { page: "servers" } } as const;
   if (!ensemble || ensemble.answered === false) {
@@ -38,7 +39,7 @@ export function describeQuorum(quorum: Quorum): Pick<Tile, "value" | "note" | "t
   const value = `${up} of ${size}${unit === "servers" ? "" : ` ${unit}`}`;
   if (quorum.uncertain) return { value: "Unknown", note: "too few servers respond", tone: "stale" };
   if (isQuorumLost(quorum)) return { value, note: "no quorum", tone: "critical" };
-  // Zooscope cannot see every voter, so the count would understate how many are up.
+  // `lower_bound` means that Zooscope cannot see every voter, so the count could understate how many are up.
   if (quorum.lower_bound) return { value: "Available", note: "some voters are unknown" };
   const note = tolerance ? `tolerates ${pluralize(tolerance, "failure")}` : "tolerates no failure";
   return { value, note, tone: up < size ? "warning" : undefined };

@@ -1,3 +1,6 @@
+// The list of recent events on the Overview page. It merges two sources:
+// - A summary entry is a sentence about a chain of related events, such as a failover. Its `parts` are pieces of text.
+// - A burst is a series of changes of the same kind to one znode or subtree.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
@@ -11,17 +14,21 @@ import { TopicController } from "../../ui/topic_controller";
 import { isStepNumber, renderSentence } from "../overview";
 import "./recent_events.css";
 
-/** This summary entry describes the cluster as Zooscope found it, which the rest of the page shows already. */
+/** This entry describes the cluster's initial state rather than an event, so the list omits it. */
 const INITIAL_ENTRY_ID = "c0";
 
+/** The length of the list until the user clicks "Show all". */
 const INITIAL_ROW_COUNT = 8;
 /**
- * Bursts of znode changes get at most this many rows if other events can fill the rest. Otherwise routine writes would
- * push a failover off the list.
+ * Bursts get at most this many rows, unless there are too few summary entries to fill the list. Without this limit,
+ * routine writes would push a failover off the list.
  */
 const RESERVED_BURST_ROWS = 4;
 const MIN_DISPLAYED_DURATION_MS = 1_000;
-/** The history uses the servers' time of a change, which differs slightly from when Zooscope received it. */
+/**
+ * Widens the time range of a link to the History tab. The history uses the servers' timestamps, which differ slightly
+ * from the times at which Zooscope received the changes.
+ */
 const HISTORY_MARGIN_MS = 5_000;
 
 const BURST_VERBS: Record<Burst["kind"], string> = {
@@ -82,6 +89,7 @@ export class RecentEvents extends AppComponent {
     </li>`;
   }
 
+  /** Renders a sentence such as "/config was changed." or "12 znodes created under /tasks by worker-1 in 3 s." */
   private renderBurst(burst: Burst): TemplateResult {
     const { navigation } = this.services;
     const { kind, path, count, start, end } = burst;
@@ -90,6 +98,7 @@ export class RecentEvents extends AppComponent {
     const range = { from: start - HISTORY_MARGIN_MS, to: end + HISTORY_MARGIN_MS };
     const renderHistoryLink = (label: string) =>
       html`<button class="overview-action" @click=${() => navigation.showChanges(path, range)}>${label}</button>`;
+    // If a burst is `incomplete`, its count is only a lower bound.
     if (count === 1 && !burst.incomplete) {
       const subject = kind === "acl" ? html`The ACL of ${pathLink}` : pathLink;
       return html`${subject} was ${BURST_VERBS[kind]}. ${renderHistoryLink(kind === "data" ? "Diff" : "History")}`;
@@ -114,7 +123,10 @@ function formatAmount({ kind, count, ephemeral }: Burst): string {
   return pluralize(count, ephemeral ? "ephemeral znode" : "znode");
 }
 
-/** Removes each step number and the space before it, because this page has no diagram for them to refer to. */
+/**
+ * Removes each step number, and the space before it, from a sentence. Step numbers refer to markers in a diagram, which
+ * this page does not have.
+ */
 function withoutStepNumbers(parts: readonly Part[]): Part[] {
   return parts
     .map((part, index) => (isStepNumber(parts[index + 1]) ? { ...part, text: part.text.trimEnd() } : part))

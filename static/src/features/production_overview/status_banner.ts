@@ -10,7 +10,10 @@ import "./status_banner.css";
 
 const HEALTH_PAGE: LinkTarget = { page: "health" };
 
-/** The page that a count such as "2 alerts" links to. A count of applications links to the most severe one instead. */
+/**
+ * The page that a count such as "2 alerts" links to. Applications have no such page, so their count links to the
+ * application with the most severe problem.
+ */
 const LIST_TARGETS: Partial<Record<Problem["kind"], LinkTarget>> = {
   server: { page: "servers" },
   finding: HEALTH_PAGE,
@@ -25,7 +28,7 @@ export function renderStatusBanner(host: AppComponent): unknown {
     const action = renderLink(host, worst.target, `View ${worst.kind}`, "btn-quiet");
     return renderBanner(worst.severity, worst.render(), html`${renderOthers(host, others)} ${action}`);
   }
-  // The connection banner is shown instead of this banner.
+  // If the connection has a problem, the connection banner is shown instead of this banner.
   if (view.connection.state !== "LIVE" || view.connection.hasWarning) return nothing;
   const action = renderLink(host, HEALTH_PAGE, "View checks", "btn-quiet");
   const health = view.store.value("health");
@@ -37,6 +40,7 @@ export function renderStatusBanner(host: AppComponent): unknown {
   const skipped = reports.flatMap((report) => report.skipped ?? []);
   const findings = reports.flatMap((report) => Object.values(report.findings ?? {}));
   const silencedCount = findings.filter(({ silence }) => silence).length;
+  // Count the applications whose status is unknown. A group of znodes without a `kind` is not a known application.
   const unknownCount = Object.values(view.groups.groups).filter(
     (group) => group.kind && getApplicationState(group) === "unknown",
   ).length;
@@ -51,7 +55,7 @@ export function renderStatusBanner(host: AppComponent): unknown {
 }
 
 function renderBanner(health: ClusterHealth, message: unknown, actions: unknown): TemplateResult {
-  // Only the label is announced, because the message changes with every measurement.
+  // Screen readers announce only the label, because the message changes with every measurement.
   return html`<section class="status-banner" data-health=${health} aria-label="Status">
     <span role="status">${renderHealthLabel(health)}</span>
     <p class="status-banner-message">${message}</p>
@@ -63,6 +67,7 @@ function renderOthers(host: AppComponent, problems: readonly Problem[]): unknown
   if (!problems.length) return nothing;
   const links = [...new Set(problems.map(({ kind }) => kind))].map((kind, index) => {
     const matches = problems.filter((problem) => problem.kind === kind);
+    // A single problem links to its own details, and several problems link to the page that lists them.
     const target = (matches.length > 1 && LIST_TARGETS[kind]) || matches[0]!.target;
     return html`${index ? ", " : ""}${renderLink(host, target, pluralize(matches.length, kind))}`;
   });

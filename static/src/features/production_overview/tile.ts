@@ -5,6 +5,7 @@ import "./tile.css";
 
 export const NO_VALUE = "–";
 
+/** A card on the overview that shows one key figure, such as the quorum, and links to its details. */
 export interface Tile {
   label: string;
   value: string;
@@ -16,7 +17,7 @@ export interface Tile {
   chart: unknown;
   /** The formatted length of time that the chart covers. */
   chartDuration?: string;
-  /** "stale" marks the last known value. */
+  /** Selects the tile's color. "stale" means that the value is unknown or may be out of date. */
   tone?: "stale" | "warning" | "critical" | undefined;
 }
 

@@ -1,3 +1,4 @@
+// Computes the trend of a metric over the last hour, and draws it as a sparkline.
 import { html, nothing, svg } from "lit";
 import type { ChartData, MetricKind } from "../ensemble";
 
@@ -7,18 +8,19 @@ const WIDTH = 200;
 const HEIGHT = 32;
 /** Keeps the stroke inside the view box. */
 const MARGIN = 2;
-/** Keeps a constant value from filling the whole box. */
+/** The scale extends above the largest value by this factor. Otherwise, a constant value would fill the whole box. */
 const HEADROOM_FACTOR = 1.25;
 
-/** The recent values of a metric, one per bucket. The first one is never null. */
+/** The recent values of a metric, one per time bucket. Null marks a bucket without data, and never comes first. */
 export interface Trend {
   values: (number | null)[];
   durationMs: number;
 }
 
 /**
- * Returns the mean of a metric's series for the hour before `now`, or for as long as there is data. Returns null if
- * there are too few values to draw a line.
+ * Returns the trend of a metric during the hour before `now`, starting at the first bucket that has data. If the metric
+ * has several series, such as one per server, they are averaged. Returns null if there are too few values to draw a
+ * line.
  */
 export function getTrend(data: ChartData | null, kind: MetricKind, now: number): Trend | null {
   const series = data?.metrics.find((metric) => metric.kind === kind)?.series;
@@ -38,6 +40,7 @@ export function getTrend(data: ChartData | null, kind: MetricKind, now: number):
 export function renderSparkline(trend: Trend | null): unknown {
   if (!trend) return nothing;
   const { values } = trend;
+  // If all values are zero, use 1 to avoid dividing by zero.
   const maxValue = HEADROOM_FACTOR * Math.max(...values.map((value) => value ?? 0)) || 1;
   // Each run of consecutive values is drawn as a separate line.
   const runs: { x: string; y: string }[][] = [[]];
@@ -52,7 +55,7 @@ export function renderSparkline(trend: Trend | null): unknown {
   const paths = runs
     .filter((run) => run.length)
     .map((run) => {
-      // "h0" makes a single point visible.
+      // "h0" appends a segment of length zero, so that a run with a single point is drawn as a dot.
       const line = `M${run.map(({ x, y }) => `${x} ${y}`).join("L")}h0`;
       return svg`<path class="sparkline-area" d="${line}V${HEIGHT}H${run[0]!.x}Z"></path>
         <path class="sparkline-line" d=${line}></path>`;

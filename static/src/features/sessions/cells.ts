@@ -1,4 +1,7 @@
-// The table cells that are too long to be written inline in `columns.ts`.
+// Renders the cells of the sessions table that are too long to be written inline in `columns.ts`.
+//
+// A group is an election, a lock or a registry, and a role is a session's part in a group. `ended` is null while a
+// session is alive.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, parseSequentialName } from "../../format/names";
 import { formatCount } from "../../format/numbers";
@@ -17,13 +20,14 @@ export const NO_VALUE = "—";
 /** Everything that a cell can show. */
 export interface CellContext extends SessionRow {
   view: ViewState;
+  /** Whether the ensemble has a leader. Without one, sessions cannot expire. */
   hasLeader: boolean;
   isNew: boolean;
   isExpanded: boolean;
   onToggle: () => void;
 }
 
-/** Describes a role that is not the leading one. The kind "" means that the group's pattern was not recognized. */
+/** The labels for a session that does not lead its group, by kind of group. The kind "" is an unrecognized group. */
 const ROLE_LABELS: Record<GroupRole["kind"], string> = {
   "": "ephemeral in",
   election: "candidate in",
@@ -52,6 +56,7 @@ export function serverCell({ session, view }: CellContext): unknown {
   const server = view.ensemble?.servers[id]
     ? renderInspectLink(view, { kind: "server", id }, formatServer(id))
     : escapeInvisible(id);
+  // `connected` is undefined if the servers do not list their connections.
   if (session.connected !== false) return server || NO_VALUE;
   return html`<span class="sessions-disconnected">${icon("i-warn")}disconnected</span>
     ${server ? html`<small>was on ${server}</small>` : nothing}`;
@@ -70,23 +75,25 @@ export function ephemeralCountCell({ session, ended }: CellContext): unknown {
 }
 
 export function rolesCell({ session, view }: CellContext): unknown {
+  // `roles` has only the first few roles, and `roleCount` is their total number.
   const { roles = [], role_count: roleCount = 0 } = session;
   return [...roles.map((role) => renderRoleLink(view, role)), renderOmittedCount(roleCount - roles.length)];
 }
 
 function renderRoleLink(view: ViewState, role: GroupRole): TemplateResult {
-  const { path, group, kind, leads, znodes = 1 } = role;
+  const { path, group, kind, leads, znodes: znodeCount = 1 } = role;
   const symbol = leads
     ? html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`
     : glyph("ephemeral", { sequential: parseSequentialName(path) !== null });
-  const count = kind && znodes > 1 ? ` (${formatCount(znodes)} znodes)` : nothing;
+  // For an unrecognized group, `formatRole` already includes the count.
+  const count = kind && znodeCount > 1 ? ` (${formatCount(znodeCount)} znodes)` : nothing;
   const select = (): void => view.dispatch({ type: "select", selection: { kind: "znode", path } });
   return html`<button type="button" class="sessions-role" data-tooltip=${escapeInvisible(path)} @click=${select}>
     ${symbol}<span>${formatRole(role)} <b>${escapeInvisible(group)}</b>${count}</span>
   </button>`;
 }
 
-function formatRole({ kind, leads, znodes = 1 }: GroupRole): string {
+function formatRole({ kind, leads, znodes: znodeCount = 1 }: GroupRole): string {
   if (leads) return kind === "lock" ? "holds lock" : "leader of";
-  return !kind && znodes > 1 ? `${formatCount(znodes)} ephemerals in` : ROLE_LABELS[kind];
+  return !kind && znodeCount > 1 ? `${formatCount(znodeCount)} ephemerals in` : ROLE_LABELS[kind];
 }

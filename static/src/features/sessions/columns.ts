@@ -19,17 +19,17 @@ export interface SessionColumn {
   label: string;
   /** Returns the cell's content: text or a template. */
   render: (cell: CellContext) => unknown;
-  /** Makes the column sortable. The bridge does the sorting. `label` is for the "Sort by" menu on phones. */
+  /** Makes the column sortable. The backend does the sorting. `label` appears in the "Sort by" menu on phones. */
   sort?: { order: SessionOrder; label: string };
-  /** Numbers are right-aligned, and the bridge sorts them in descending order first. */
+  /** Numeric columns are right-aligned, and their initial sort order is descending. */
   isNumeric?: boolean;
   /** Secondary columns are hidden when the table is narrow. */
   isSecondary?: boolean;
-  /** Whether only running servers report the value. Such a column is omitted when viewing a data directory. */
+  /** Whether the value comes from running servers. The column is omitted when data files are viewed offline. */
   needsServers?: boolean;
   /** Hides the column unless this is true for at least one session on the page. */
   hasValue?: (session: Session) => boolean;
-  /** A class for cells that have their own layout. On phones, such cells are not prefixed with the label. */
+  /** A CSS class for cells that have their own layout. On phones, such cells are not prefixed with the label. */
   className?: string;
 }
 

@@ -3,14 +3,17 @@ import type { Node } from "../../live/protocol";
 import { icon, severityMeter } from "../../ui/icons";
 import type { ViewState } from "../../live/view";
 
-/** Renders the "Expire session" action in the inspector of a node. */
+/** The highest level of the meter that shows how disruptive an action is. */
+const MAX_SEVERITY = 3;
+
+/** Renders the "Expire session" action in the panel with the details of a node, which is a client process. */
 export function renderExpireAction(view: ViewState, node: Node): TemplateResult | typeof nothing {
   const { session } = node;
   if (!view.permissions.has("session.expire") || !session) return nothing;
   const disabledReason = getDisabledReason(view, node);
   const isDisabled = disabledReason !== "";
   return html`<div class="action-group" data-impact="destructive">
-    <h3>${severityMeter(3)}Bypasses the session timeout</h3>
+    <h3>${severityMeter(MAX_SEVERITY)}Bypasses the session timeout</h3>
     <div class="action-row" aria-disabled=${isDisabled}>
       <button
         class="btn-line"
@@ -25,6 +28,7 @@ export function renderExpireAction(view: ViewState, node: Node): TemplateResult 
   </div>`;
 }
 
+/** Returns why the action is unavailable, or "" if it is available. */
 function getDisabledReason(view: ViewState, node: Node): string {
   if (node.state === "dead") return "Its session has ended.";
   if (view.diagram?.leaderless) return "Sessions cannot expire while there is no quorum.";

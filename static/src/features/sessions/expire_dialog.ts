@@ -23,7 +23,10 @@ const CONFIRMATION_LENGTH = 5;
 
 const MAX_LISTED_ITEMS = 8;
 
-/** Expires a session, after a live preview of the znodes that would be deleted and the groups that would change. */
+/**
+ * Expires a session. The dialog first shows a live preview of the znodes that would be deleted, and of the groups
+ * (elections, locks and registries) that would change.
+ */
 @customElement("zs-expire-dialog")
 export class ExpireDialog extends Dialog {
   readonly kind = "expire";
@@ -34,7 +37,7 @@ export class ExpireDialog extends Dialog {
    * the user can confirm.
    */
   @state() private isForced = false;
-  /** Whether the bridge has refused a request because the preview was out of date. */
+  /** Whether a request was refused because the preview was out of date. */
   @state() private wasPreviewStale = false;
   /** The displayed preview. It is frozen during the request, so that the dialog keeps showing what was confirmed. */
   private preview: ExpiryPreview | null = null;
@@ -77,11 +80,13 @@ export class ExpireDialog extends Dialog {
   }
 
   private get isValid(): boolean {
+    // `refusal` is the reason why this session cannot be expired.
     if (!this.preview?.exists || this.preview.refusal || this.view.connection.stale) return false;
     return !this.needsConfirmation || this.confirmation === this.expectedConfirmation;
   }
 
   private async send(): Promise<Outcome<ExpiredSession>> {
+    // The request describes the preview that the user confirmed, so that it fails if the preview is out of date.
     const expected = { ephemeral_count: this.ephemeralCount, fingerprint: this.preview?.fingerprint ?? "" };
     const outcome = await this.services.api.request("POST", "/api/sessions/{id}/expire", {
       params: { id: this.sessionId },
@@ -147,6 +152,8 @@ function renderPreview(sessionId: string, preview: ExpiryPreview): TemplateResul
     session?.client && `client ${escapeInvisible(session.client)}`,
     session?.server && `on ${formatServer(session.server)}`,
   ];
+  // `close_bytes` is the size of the transaction that closes the session. It is only a lower bound if Zooscope cannot
+  // see the whole tree.
   const partialTreeNote = html`<p>
     Part of the tree is not visible, so it may own more. Zooscope checks the full size with the server before closing
     the session.

@@ -13,6 +13,7 @@ export function renderExpiryCountdown(session: Session, now: number, hasLeader: 
       ${renderRing(null)}<span><b>—</b><small>${hasLeader ? "unknown" : "suspended"}</small></span>
     </span>`;
   }
+  // `expiry` is the source of the expiry time. "server" means the ensemble's leader.
   const isExact = session.expiry === "server";
   const source = isExact
     ? "as reported by the leader. The leader rounds up to the next tick, so this can exceed the timeout"
@@ -34,6 +35,7 @@ export function getRemainingTime(session: Session, now: number): { ms: number; f
   if (session.expires_at === undefined) return null;
   const ms = Math.max(0, session.expires_at - now);
   if (ms === 0) return { ms, fraction: 0 };
+  // If the timeout is unknown, the fraction is 1.
   const timeoutMs = session.timeout || ms;
   return { ms, fraction: Math.min(1, ms / timeoutMs) };
 }
@@ -43,7 +45,10 @@ function isAtRisk({ connected, last_seen_at: lastSeenAt, timeout }: Session, now
   return lastSeenAt !== undefined && !!timeout && now - lastSeenAt > timeout * AT_RISK_TIMEOUT_FRACTION;
 }
 
-/** Renders a ring that is filled to `fraction`. `pathLength` makes the dash lengths percentages of the circle. */
+/**
+ * Renders a ring that is filled to `fraction`, or an empty ring for null. `pathLength` makes the dash lengths
+ * percentages of the circle. The gap of 101% after the dash keeps the pattern from repeating.
+ */
 function renderRing(fraction: number | null): TemplateResult {
   const arc =
     fraction === null

@@ -15,7 +15,7 @@ export function formatAge(at: number, now: number): string {
   return formatTimeAgo(Math.max(0, now - at));
 }
 
-/** Formats a client's address. It can be unknown for a short session, because Zooscope polls the servers for it. */
+/** Formats a client's address. Zooscope polls the servers for addresses, so it can miss that of a short session. */
 export function formatClientAddress(address?: string): string {
   return `Client address: ${address ? escapeInvisible(address) : "unknown"}.`;
 }
@@ -37,6 +37,7 @@ export function formatEndCause({ cause = "", user }: EndedSession): string {
 
 /** Formats the state of a recorded session, such as "active" or "expired, 10:42:11". */
 export function formatActivityState({ exists, ended_at: endedAt, cause, user }: SessionActivity, now: number): string {
+  // `exists` is undefined if Zooscope cannot tell whether the session is still open.
   if (exists) return "active";
   if (!endedAt) return exists === false ? "ended" : "unknown";
   const time = formatPointInTime(endedAt, now);
@@ -47,14 +48,16 @@ export function formatActivityState({ exists, ended_at: endedAt, cause, user }: 
 export function formatSessionTotals(sessions: Sessions): string {
   const { total, unconnected = 0, ephemerals = 0 } = sessions;
   if (total === 0) return "No sessions found.";
+  // `connections` is false if some servers do not list their connections, so that sessions may be missing.
   const qualifier = sessions.connections === false ? "At least " : "";
   const totals = `${qualifier}${pluralize(total, "session")} and ${pluralize(ephemerals, "ephemeral znode")}`;
   if (unconnected === 0) return `${totals}.`;
-  // Only the leader expires sessions.
+  // Only the leader expires sessions, so no session expires while the ensemble has no leader.
   const outcome = sessions.has_leader === false ? "" : " and will expire";
   return `${totals}; ${pluralize(unconnected, "session has", "sessions have")} no connection${outcome}.`;
 }
 
+/** Describes the session churn, which is the number of sessions that ended in the last minute. */
 export function formatChurn(churn: SessionChurn | undefined): string {
   if (!churn)
     return "Session churn: no data. It requires the transaction stream, or mntr or AdminServer on the leader.";

@@ -50,7 +50,7 @@ const SUBSET_LABELS: Record<SessionSubset, { label: string; emptyMessage: string
 
 const DATA_DIRECTORY_NOTE = "Sessions without ephemeral znodes appear only under Top writers.";
 
-/** Lists the sessions. The bridge sorts, filters and paginates them, so only the visible rows are loaded. */
+/** Lists the sessions. The backend sorts, filters and paginates them, so only the visible rows are loaded. */
 @customElement("zs-sessions-page")
 export class SessionsPage extends AppComponent {
   private readonly tab = new QueryParam<SessionsTab>(this, "tab", "sessions", TABS);
@@ -99,6 +99,7 @@ export class SessionsPage extends AppComponent {
     const request = this.services.navigation.takeSessionRequest();
     if (!request) return;
     const { id } = request;
+    // `history` asks for the session's writes instead of its details.
     if (request.history) return this.showWrites(id);
     this.tab.value = "sessions";
     this.subset.value = "all";
@@ -155,7 +156,8 @@ export class SessionsPage extends AppComponent {
     const { sessions } = this.result;
     const totals = html`<p class="explanation">${formatSessionTotals(sessions)}</p>`;
     const isDataDirectory = Boolean(this.view.status?.data_directory);
-    // Only a leader counts the sessions that end. Without one, the missing churn is not a configuration problem.
+    // Churn is the rate at which sessions end, and only the leader counts it. If it is missing because there is no
+    // leader, omit the note that would blame the configuration.
     if (!isDataDirectory && !sessions.churn && sessions.has_leader === false) return totals;
     return html`${totals}
       <p class="explanation">${isDataDirectory ? DATA_DIRECTORY_NOTE : formatChurn(sessions.churn)}</p>`;
@@ -189,7 +191,8 @@ export class SessionsPage extends AppComponent {
 
   private renderToolbar(): TemplateResult {
     const isDataDirectory = Boolean(this.view.status?.data_directory);
-    // A data directory has no connections, and lists only sessions with ephemeral znodes.
+    // When Zooscope reads a data directory instead of a live cluster, no session is connected and every listed session
+    // has ephemeral znodes, so those two filters would be useless.
     const subsets = isDataDirectory ? (["all", "members"] as const) : SESSION_SUBSETS;
     return html`<div class="sessions-tools">
       <zs-filter-field
@@ -284,9 +287,9 @@ export class SessionsPage extends AppComponent {
     return SUBSET_LABELS[show].emptyMessage;
   }
 
-  private renderPagination({ offset, matching, order }: Sessions): unknown {
+  private renderPagination({ offset, matching, order: idsOnPage }: Sessions): unknown {
     if (matching <= SESSION_ROWS && offset === 0) return nothing;
-    const end = offset + order.length;
+    const end = offset + idsOnPage.length;
     const moveBy = (pages: number) => () => this.goToPage(this.query.offset / SESSION_ROWS + 1 + pages);
     return html`<nav class="sessions-pagination" aria-label="Pagination">
       <button type="button" class="btn-quiet" ?disabled=${offset === 0} @click=${moveBy(-1)}>

@@ -24,6 +24,7 @@ export class SessionDetails extends AppComponent {
   @property({ attribute: false }) session!: Session;
   @property({ attribute: false }) onShowWrites: () => void = () => {};
 
+  /** What expiring the session would do: the znodes that it would delete, and the applications that it would affect. */
   private readonly preview = new TopicController(this, () => sessionTopic(this.session.id));
   private readonly watchQuery = new WatchQuery(() => this.requestUpdate());
 
@@ -36,6 +37,7 @@ export class SessionDetails extends AppComponent {
     const { value: preview, problem } = this.preview;
     if (!preview) return renderMutedNote(problem?.message ?? "Loading…");
     if (!preview.exists) return renderMutedNote("This session has ended.");
+    // A group is a detected election, lock or registry. `impacts` may list only some of the affected groups.
     const { impacts = [], group_count: groupCount = 0 } = preview;
     return html`<zs-subject-findings kind="session" .subject=${this.session.id}></zs-subject-findings>
       <div class="sessions-detail-grid">
@@ -66,6 +68,7 @@ export class SessionDetails extends AppComponent {
       <p><button type="button" class="link" @click=${this.onShowWrites}>Show writes</button></p>`;
   }
 
+  /** Renders the button or, if the backend would refuse to expire the session, the reason for that `refusal`. */
   private renderExpireButton({ refusal }: ExpiryPreview): unknown {
     if (!this.view.permissions.has("session.expire")) return nothing;
     if (refusal?.code === "too-large") return note("problem", `${refusal.message} ${refusal.hint ?? ""}`);

@@ -14,6 +14,7 @@ export function buildSessionRows(sessions: Sessions, previousRows: readonly Sess
     const session = sessions.sessions[id];
     return session ? [{ session, ended: null }] : [];
   });
+  // Put each session that has just ended back at its previous position.
   previousRows.forEach(({ session }, index) => {
     const ended = sessions.ended?.[session.id];
     if (ended && !sessions.sessions[session.id]) rows.splice(index, 0, { session, ended });

@@ -25,6 +25,7 @@ interface SessionsTableOptions {
 /** Renders one page of sessions. On phones, CSS turns each row into a card. */
 export function renderSessionsTable(options: SessionsTableOptions): TemplateResult {
   const { rows, view } = options;
+  // A column that defines `hasValue` is optional. It appears only if some row has a value for it.
   const columns = getSessionColumns(view.status).filter(
     ({ hasValue }) => !hasValue || rows.some(({ session }) => hasValue(session)),
   );
@@ -62,6 +63,7 @@ function renderHeader(column: SessionColumn, { query, onSort }: SessionsTableOpt
 }
 
 function renderRow(row: SessionRow, columns: readonly SessionColumn[], options: SessionsTableOptions): TemplateResult {
+  // A session's row remains for a few seconds after the session has ended. `ended` is null while it is open.
   const { session, ended } = row;
   const { view, hasLeader } = options;
   const isExpanded = !ended && options.expandedId === session.id;
@@ -88,7 +90,7 @@ function renderCell(column: SessionColumn, cell: CellContext, isRowHeader: boole
   const { label, className } = column;
   const classes = classMap({ ...getLayoutClasses(column), ...(className ? { [className]: true } : {}) });
   if (isRowHeader) return html`<th scope="row" class=${classes}>${column.render(cell)}</th>`;
-  // Cards have no header row, so CSS prefixes each value with `data-name`.
+  // Cards have no header row, so CSS prefixes each value with `data-name`. A cell with its own class has no prefix.
   return html`<td class=${classes} data-name=${className ? nothing : label}>${column.render(cell)}</td>`;
 }
 

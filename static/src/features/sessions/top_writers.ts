@@ -19,6 +19,7 @@ import { formatActivityState, formatAge } from "./labels";
 import { ACTIVITY_TIMEOUT_MS } from "./writer_details";
 
 const HOUR_MS = 3_600_000;
+/** A write rate is computed over at least this long, so that a very short session does not get an absurd rate. */
 const MIN_RATE_PERIOD_MS = 1_000;
 /** The value of the `hours` parameter that selects the whole history. */
 const ALL_HOURS = "0";
@@ -32,6 +33,7 @@ interface WritersResult {
 /** Sets the URL so that `TopWriters` shows only one session, expanded, over the whole history. */
 export function filterTopWriters(query: QueryParams, sessionId: string): void {
   query.setParam("hours", ALL_HOURS);
+  // "writers" is the search text, and "writer" is the ID of the expanded row.
   query.setParam("writers", sessionId);
   query.setParam("writer", sessionId);
 }
@@ -43,6 +45,7 @@ export class TopWriters extends AppComponent {
   private readonly filter = new QueryParam<string>(this, "writers", "");
   private readonly expandedId = new QueryParam<string>(this, "writer", "");
 
+  /** Reloads when the range or filter changes, and when the files of a ZooKeeper data directory finish loading. */
   private readonly task = new Task(this, {
     args: () =>
       [Number(this.hours.value), this.filter.value.trim(), this.view.status?.data_directory?.loading] as const,
@@ -139,16 +142,19 @@ export class TopWriters extends AppComponent {
 function getActiveMs(session: SessionActivity, since: number, now: number): number {
   const firstSeenAt = session.started_at ?? session.first_write_at;
   const start = Math.max(since, firstSeenAt ?? since);
+  // If the session is gone but its end was not recorded, assume that it ended with its last write.
   const estimatedEnd = session.exists === false ? session.last_write_at : undefined;
   const end = session.ended_at ?? estimatedEnd ?? now;
   return Math.max(MIN_RATE_PERIOD_MS, end - start);
 }
 
+/** Explains why some writes have no session. `unknown` is the number of such writes, and `writes` is the total. */
 function renderUnattributedWrites({ writes, unknown, sessions }: SessionActivityList): unknown {
   if (unknown === 0) return nothing;
   const total = pluralize(writes, "write");
   const share = unknown === writes ? total : `${formatCount(unknown)} of ${total}`;
-  // Only the transaction stream reports when sessions start.
+  // Zooscope sees changes either through watches or, with --learner, through the leader's stream of transactions. Only
+  // that stream reports when sessions start.
   const hasTransactionStream = sessions.some((session) => session.started_at);
   const reason = hasTransactionStream
     ? "Zooscope missed these transactions and detected the changes later."

@@ -24,10 +24,14 @@ const CHANGE_VERBS: Record<RecordedChange["kind"], string> = {
   data: "updated",
   deleted: "deleted",
   acl: "changed the ACL of",
+  // A gap is a period in which changes were not observed, so there is no verb for it.
   gap: "",
 };
 
-/** The expanded row of a top writer: its lifetime, the paths it wrote to, and its most recent changes. */
+/**
+ * The details of one session in the table of the sessions that write the most: its lifetime, the paths that it wrote
+ * to, and its most recent changes.
+ */
 @customElement("zs-writer-details")
 export class WriterDetails extends AppComponent {
   @property() sessionId = "";

@@ -15,7 +15,10 @@ import "./traced_clients.css";
 
 const VERDICT_ICONS = { right: "i-check", wrong: "i-warn", unknown: "i-info" } as const;
 
-/** Lists the clients that connect through the tracing proxy, each with a verdict and its recent requests. */
+/**
+ * Lists the ZooKeeper clients that connect through the tracing proxy, with their recent requests. Each client has a
+ * verdict, which says whether it follows the leader election recipe correctly.
+ */
 @customElement("zs-traced-clients")
 export class TracedClients extends AppComponent {
   private readonly tracing = new TopicController(this, () => "tracing");
@@ -26,6 +29,7 @@ export class TracedClients extends AppComponent {
   }
 
   protected override render(): TemplateResult {
+    // Tracing is unavailable while the page shows a past time.
     if (this.view.playback) return liveOnlyNotice(this.view);
     if (!this.tracing.value) return renderNote("Loading…");
     const { address, clients, omitted_count: omittedCount } = this.tracing.value;
@@ -73,6 +77,7 @@ export class TracedClients extends AppComponent {
     </li>`;
   }
 
+  /** Renders a list of links to znodes. Paths that are also in `childWatches` are marked as watches on children. */
   private renderPaths(heading: string, paths: readonly string[], childWatches: readonly string[] = []): TemplateResult {
     const items = paths.map((path) => {
       const select = (): void => this.view.dispatch({ type: "select", selection: { kind: "znode", path } });
@@ -93,7 +98,8 @@ export class TracedClients extends AppComponent {
 
 function describeClient(client: TracedClient, now: number): { name: string; facts: string[]; isConnected: boolean } {
   const { session, group, position, timeout } = client;
-  // Developers recognize their client by its znode rather than by its session ID.
+  // Developers recognize their client by its znode rather than by its session ID. `group` is the path of the election
+  // that the client has joined, so the client's znode is a child of that path.
   const memberPath = client.znodes.find((path) => parentOf(path) === group);
   const fallbackName = session ? `Session ${session}` : "A client";
   const disconnection = formatDisconnection(client, now);

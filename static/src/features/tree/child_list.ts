@@ -1,7 +1,10 @@
 // Combines the loaded pages of one znode's children into a single list.
 //
-// A page is a run of `CHILD_ROWS` consecutive children, which the bridge sends as one topic. A tombstone is the row of
-// a deleted child, which stays in the tree for a while.
+// A page is a range of `CHILD_ROWS` consecutive children, to which the browser subscribes. Its `order` lists their
+// names, starting with the child at index `offset`, and its `rows` has their details by name.
+//
+// A tombstone is the row of a deleted child, which stays in the tree for a while. The summary is the description of
+// recent events on the overview page.
 import { sequenceNumber } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { Children, Row } from "../../live/protocol";
@@ -30,13 +33,14 @@ export function getPageOffsets(from: number, to: number): number[] {
 export interface ChildPage {
   value: Children | null;
   unsubscribe: () => void;
+  /** When the tree last needed this page. Pages that have not been needed for a while are unsubscribed. */
   lastNeededAt: number;
 }
 
 /**
  * The loaded children of one expanded znode.
  *
- * Children arrive in overlapping pages, such as 0–199 and 100–299. Each page is a separate topic, so two pages can
+ * Children arrive in overlapping pages, such as 0–199 and 100–299. Each page is updated separately, so two pages can
  * disagree while children are created and deleted. Rows therefore come from the primary page, which is the one in the
  * viewport. Another page is used only if it agrees with the pages that are closer to the viewport.
  */
@@ -66,6 +70,7 @@ export class ChildList implements ChildSource {
     return this.unfilteredTotal > CHILD_ROWS || this.filter !== "";
   }
 
+  /** Returns the child at an index, or undefined if it is not loaded. */
   at(index: number): Row | undefined {
     for (const { offset = 0, order, rows } of this.usablePages) {
       const name = index >= offset ? order[index - offset] : undefined;
@@ -149,9 +154,9 @@ export class ChildList implements ChildSource {
     const tombstones: Tombstone[] = Object.values(deleted);
     for (const tombstone of tombstones.slice(-MAX_REMEMBERED_DELETIONS))
       this.recentDeletions.set(tombstone.name, tombstone);
-    for (const [name, at] of summaryChildren) {
+    for (const [name, eventTime] of summaryChildren) {
       if (Object.hasOwn(deleted, name)) continue;
-      tombstones.push({ kind: null, ...this.recentDeletions.get(name), name, at, isFaded: true });
+      tombstones.push({ kind: null, ...this.recentDeletions.get(name), name, at: eventTime, isFaded: true });
     }
     // A map iterates in insertion order, so this forgets the oldest deletions.
     for (const name of this.recentDeletions.keys()) {
@@ -161,13 +166,14 @@ export class ChildList implements ChildSource {
     return tombstones;
   }
 
+  /** Positions tombstones among the children. Drops those that do not match the filter or whose child exists. */
   private placeTombstones(tombstones: readonly Tombstone[]): PlacedTombstone[] {
     const placed: PlacedTombstone[] = [];
     for (const tombstone of tombstones) {
       const { name } = tombstone;
       if (!name.includes(this.filter) || this.usablePages.some(({ rows }) => Object.hasOwn(rows, name))) continue;
-      const before = this.findInsertionIndex(name);
-      if (before !== undefined) placed.push({ before, tombstone });
+      const nextChildIndex = this.findInsertionIndex(name);
+      if (nextChildIndex !== undefined) placed.push({ before: nextChildIndex, tombstone });
     }
     return placed.sort(
       (a, b) => a.before - b.before || (this.sortsBefore(a.tombstone.name, b.tombstone.name) ? -1 : 1),
@@ -177,6 +183,7 @@ export class ChildList implements ChildSource {
   /** Returns the index that a deleted child would have, or undefined if its neighbors are not loaded. */
   private findInsertionIndex(name: string): number | undefined {
     for (const { offset = 0, order } of this.usablePages) {
+      // Find the position within this page by binary search.
       let low = 0;
       let high = order.length;
       while (low < high) {

@@ -1,7 +1,8 @@
 // Subscribes to the pages of children near the viewport, and evicts those that are no longer needed.
 //
-// A page is a run of consecutive children of one znode, which the bridge sends as one topic. A list's primary page is
-// the one in the viewport. A page is idle if the latest call to `load` did not need it.
+// A page is a batch of consecutive children of one znode. Each page is a separate topic, which is a value that the
+// backend keeps up to date for its subscribers. A list's primary page is the one in the viewport. A page is idle if the
+// latest call to `load` did not need it.
 import type { TopicSource } from "../../live/store";
 import { type ChildOrder, childrenTopic } from "../../live/topics";
 import { ChildList, type ChildPage, getPageOffsets } from "./child_list";
@@ -56,8 +57,8 @@ export class ChildPageCache {
   /**
    * Subscribes to `ranges`, given in order of priority, and evicts idle pages. Returns true if anything changed.
    *
-   * Fast scrolling leaves many pages behind, and the bridge recomputes each one whenever a child changes. Without
-   * `keepsIdlePages`, they are evicted at once.
+   * Fast scrolling leaves many pages behind, and the backend recomputes each one whenever a child changes. Set
+   * `keepsIdlePages` to false to evict such pages at once.
    */
   load(ranges: readonly ChildRange[], now: number, { keepsIdlePages = true } = {}): boolean {
     const needed: { list: ChildList; offset: number }[] = [];
@@ -78,7 +79,7 @@ export class ChildPageCache {
     return evictedCount + missing.length > 0;
   }
 
-  /** Unsubscribes from all pages. The lists keep their lengths and remembered indexes. */
+  /** Unsubscribes from all pages. Each list still remembers its length and the indexes of known children. */
   close(): void {
     for (const list of this.lists.values()) closePages(list);
   }

@@ -5,7 +5,10 @@ import type { ChildQuery } from "./child_page_cache";
 
 const ORDERS: readonly ChildOrder[] = ["name", "number", "newest", "size"];
 
-/** The sort order and filter that the user has chosen for each parent. The URL holds only the most recent choice. */
+/**
+ * Remembers how the user has sorted and filtered the children of each znode in the tree. The URL holds only the most
+ * recent choice.
+ */
 export class ChildQueries {
   /** The path of the parent whose sort order and filter are in the URL. */
   parentInUrl: string | null = null;

@@ -4,7 +4,9 @@
 // keyboard focus, and is -1 if there is none. Type-ahead moves to a name as the user types its first characters.
 import type { TreeLayout, TreeLine } from "./layout";
 
+/** Type-ahead searches at most this many lines. */
 const MAX_TYPE_AHEAD_LINES = 5_000;
+/** Each of these characters, including the space, is a shortcut of the page, so type-ahead ignores it. */
 const GLOBAL_SHORTCUT_KEYS = " /?[]";
 
 /** The effect of a key. An empty object means that the key was handled but does nothing. */
@@ -61,7 +63,7 @@ export function isTypeAheadKey(key: string): boolean {
   return Array.from(key).length === 1 && !GLOBAL_SHORTCUT_KEYS.includes(key);
 }
 
-/** Moves to the first tree item from `start` on, skipping toolbars and notes. */
+/** Moves to the first znode or deleted znode, searching from the line `start` in `direction`. */
 function moveToItem(layout: TreeLayout, start: number, direction: 1 | -1): KeyEffect {
   for (let lineNumber = start; lineNumber >= 0 && lineNumber < layout.length; lineNumber += direction) {
     const kind = layout.at(lineNumber)?.kind;

@@ -1,14 +1,17 @@
+// Flattens the znode tree into numbered lines, so that the virtualized list can render only the visible ones.
 import { joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
 import type { Row } from "../../live/protocol";
 
 /** A deleted child that remains visible in the tree for a while. */
 export interface Tombstone {
   name: string;
+  /** When the child was deleted. */
   at: number;
   kind: Row["kind"] | null;
+  /** The name of the client that owned the znode. */
   holder?: string;
   /**
-   * True if the deletion is no longer recent, and the line remains only because the overview's summary mentions it.
+   * True if the deletion is no longer recent, and the line remains only because the overview page mentions the znode.
    */
   isFaded?: boolean;
 }
@@ -23,6 +26,7 @@ export interface PlacedTombstone {
 export interface ChildSource {
   /** The number of children that match the filter. */
   total: number;
+  /** Whether a toolbar for sorting and filtering appears above the children. */
   hasToolbar: boolean;
   /** A message to show above the children, or "" if there is none. */
   note: string;
@@ -74,7 +78,7 @@ export class TreeLayout {
   private readonly segments: LineSegment[] = [];
   private readonly expandedChildren: Map<string, string[]>;
 
-  /** `sources` has every expanded parent, including the root. Parents whose position is unknown are skipped. */
+  /** `sources` has every expanded parent by path, including the root. A parent at an unknown index is skipped. */
   constructor(private readonly sources: ReadonlyMap<string, ChildSource>) {
     this.expandedChildren = new Map([...sources.keys()].map((path) => [path, []]));
     for (const path of sources.keys()) if (path !== ROOT) this.expandedChildren.get(parentOf(path))?.push(path);
@@ -146,7 +150,7 @@ export class TreeLayout {
 
     // The list of children is interrupted by the subtree of each expanded child, and by each tombstone. Subtrees are
     // collected first and the sort is stable, so a subtree stays directly under its parent even if a tombstone has the
-    // same position.
+    // same position. `before` is the index of the child that follows the interruption.
     const splits: { before: number; expandedPath?: string; tombstone?: Tombstone }[] = [];
     for (const expandedPath of this.expandedChildren.get(parent) ?? []) {
       const index = source.indexOf(nameOf(expandedPath));

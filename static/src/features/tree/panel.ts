@@ -19,11 +19,15 @@ const BULK_ACTION_LABELS: Record<string, string> = {
 /** The znode tree with its search box, bulk actions and legend. `VirtualTree` renders the rows. */
 @customElement("zs-tree-panel")
 export class TreePanel extends AppComponent {
-  /** Whether the summary is on screen, so that rows can show the numbers of its steps. */
+  /**
+   * Whether the summary of recent events is on screen. The summary has numbered steps, and the rows of the znodes
+   * involved then show the same numbers.
+   */
   @property({ attribute: false }) isSummaryVisible = false;
 
   private readonly input = new TreeInput(this);
   private detachTree: (() => void) | undefined;
+  /** The values that the last render depended on. */
   private renderedInputs: readonly unknown[] = [];
 
   constructor() {
@@ -38,17 +42,18 @@ export class TreePanel extends AppComponent {
     this.detachTree = undefined;
   }
 
-  /** The reason why the tree cannot be shown at the selected point in time, or null. */
+  /** While the page shows an earlier time, the reason why the tree is unavailable for that time. Otherwise null. */
   private get playbackProblem(): Problem | null {
     if (!this.view.playback) return null;
     const { store } = this.services;
+    // The tree has a subscription ("topic") for each list of children. Find one that has failed.
     const topic = store.topics.find((key) => key.startsWith("children") && store.problem(key));
     return topic ? store.problem(topic) : null;
   }
 
   /**
-   * Whether the legend needs "not ephemeral". Without the transaction stream, Zooscope cannot distinguish persistent
-   * znodes from containers and TTL znodes.
+   * Whether the legend needs the entry "not ephemeral". Unless Zooscope streams the ensemble's transactions, it cannot
+   * distinguish persistent znodes from containers and TTL znodes. The demo lab omits this entry.
    */
   private get hasUnknownKinds(): boolean {
     return !this.view.status?.lab && !this.view.status?.transactions;

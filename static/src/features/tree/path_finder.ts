@@ -1,3 +1,7 @@
+// Navigates the znode tree to a path.
+//
+// The tree loads children in pages, so it cannot scroll to a znode until it knows the znode's index among its siblings.
+// All data comes from topics, which are values that the browser subscribes to, such as a znode or a page of children.
 import { escapeInvisible } from "../../format/names";
 import { ancestorsOf, nameOf, parentOf, ROOT, getPathError } from "../../format/paths";
 import type { Children } from "../../live/protocol";
@@ -20,6 +24,7 @@ export interface NavigableTree {
 }
 
 interface WaitOptions<Value> {
+  /** Keeps waiting until a value satisfies this condition. By default, the first value is accepted. */
   until?: (value: Value) => boolean;
   /** How long to wait, or null to wait indefinitely. */
   timeoutMs?: number | null;
@@ -31,6 +36,7 @@ export class PathFinder extends Observable {
   message = "";
   hasFailed = false;
   private lookup = new AbortController();
+  /** The number of `waitFor` calls that have not resolved yet. A lookup is running if this is positive. */
   private pendingWaitCount = 0;
 
   constructor(
@@ -40,7 +46,7 @@ export class PathFinder extends Observable {
     super();
   }
 
-  /** Selects the path that the user entered, or explains why it cannot. Returns true on success. */
+  /** Selects the path that the user entered and returns true. On failure, sets `message` and returns false. */
   async goTo(path: string): Promise<boolean> {
     const signal = this.reset();
     const error = getPathError(path);
@@ -57,7 +63,7 @@ export class PathFinder extends Observable {
     return true;
   }
 
-  /** Scrolls to a znode that was selected elsewhere. A znode that was just created can take a moment to appear. */
+  /** Scrolls to a znode that was selected elsewhere. If it is not found, waits briefly in case it was just created. */
   async show(path: string): Promise<void> {
     const signal = this.reset();
     if (this.tree.isVisible(path)) return;
@@ -128,6 +134,7 @@ export class PathFinder extends Observable {
   private async findIndex(parent: string, name: string, signal: AbortSignal): Promise<number | null> {
     const firstPage = await this.loadPage(parent, 0, signal);
     if (!firstPage) return null;
+    // A page's `order` is the list of its children's names. `CHILD_ROWS` is the page size.
     if (firstPage.order.includes(name)) return firstPage.order.indexOf(name);
     if (firstPage.total <= CHILD_ROWS) return null;
     // The binary search over the pages requires name order.

@@ -1,12 +1,15 @@
+// The tree loads its rows in pages, with one WebSocket subscription per page. It also loads a margin of rows above and
+// below the viewport, which grows in the direction of scrolling.
+
 /**
- * The minimum time between subscription updates. Dragging the scroll bar passes hundreds of pages, but a browser may
- * send only 20 WebSocket messages per second.
+ * The minimum time between subscription updates. Dragging the scroll bar passes hundreds of pages, but the server
+ * accepts only 20 WebSocket messages per second from a browser.
  */
 const MIN_LOAD_INTERVAL_MS = 200;
 const MIN_MARGIN_LINES = 40;
 /** Rows are requested this long before the viewport reaches them. */
 const LOOKAHEAD_MS = 450;
-/** If the lookahead would be longer than this, it is skipped, because the rows would arrive too late anyway. */
+/** If the margin would exceed this, scrolling is too fast for rows to arrive in time, so the minimum margin is used. */
 const MAX_LOOKAHEAD_LINES = 600;
 const SCROLL_END_DELAY_MS = 150;
 /** Scrolling counts as fast above this speed, about 2,000 px/s. A row then crosses the viewport in about 300 ms. */

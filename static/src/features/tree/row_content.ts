@@ -1,7 +1,9 @@
 // Builds the content of the tree's rows: the markup, the accessible name and the tooltip.
 //
-// The summary is the sentence in the overview's headline. Its numbered steps can refer to znodes, whose rows then show
-// the numbers. A znode is "unreadable" if Zooscope has no access to it, and "redacted" if Zooscope hides its data.
+// The summary is the description of recent events on the overview page. Its steps are numbered, and the row of a znode
+// that a step refers to shows that number.
+//
+// A znode is "unreadable" if Zooscope has no access to it, and "redacted" if Zooscope hides its data.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, parseSequentialName, renderTruncatedName, renderZnodeName } from "../../format/names";
 import { formatZnodeKind } from "../../format/znode_kind";
@@ -13,6 +15,7 @@ import type { Tombstone } from "./layout";
 
 const LARGE_CHILD_COUNT = 1_000;
 
+/** The signs that mark a row as recently changed, with their descriptions for screen readers. */
 const CHANGE_LABELS = { "": "", "+": "just created", "~": "data just changed", "±": "children just changed" } as const;
 export type ChangeSign = keyof typeof CHANGE_LABELS;
 
@@ -82,6 +85,7 @@ export function tombstoneContent({ name, kind, holder }: Tombstone, { path, dept
 
 /** Renders a znode's name. A name with invisible characters is not truncated, so that its escapes stay visible. */
 function renderName(name: string, depth: number, isSequential: boolean, tooltip: string): TemplateResult {
+  // The children of the root are shown with a leading slash.
   const text = depth === 1 ? `/${name}` : name;
   if (isSequential || escapeInvisible(text) !== text) return renderZnodeName(text, { sequential: isSequential });
   return renderTruncatedName(text, [], tooltip);

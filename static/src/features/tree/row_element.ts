@@ -1,7 +1,8 @@
 // Updates the DOM element of a single row in the tree.
 //
-// A line is an entry of the flattened tree, and a `RowElement` is the DOM element that shows it. `line.row` is the
-// znode's data, which is null until it has loaded. A tombstone is the line of a deleted znode.
+// A line is an entry of the flattened tree, and a `RowElement` is the DOM element that shows it. A line is a znode, a
+// recently deleted znode, a note, or the space for a toolbar. `line.row` holds the properties of a znode, and is null
+// until they have loaded. `line.tombstone` holds what is remembered about a deleted znode.
 import { html, nothing, render } from "lit";
 import type { Row } from "../../live/protocol";
 import { icon } from "../../ui/icons";
@@ -15,7 +16,7 @@ import {
   znodeContent,
 } from "./row_content";
 
-/** How long a change stays highlighted. It matches the time for which the bridge reports a deleted child. */
+/** How long a change stays highlighted. The backend keeps listing a deleted child for the same time. */
 const CHANGE_HIGHLIGHT_MS = 10_000;
 export const MAX_INDENT_LEVEL = 24;
 
@@ -23,12 +24,14 @@ export const MAX_INDENT_LEVEL = 24;
 export interface RowContext {
   now: number;
   selectedPath: string | null;
-  /** The ephemeral znodes of the selected node. */
+  /** The ephemeral znodes of the client process that is selected in the diagram. */
   ownedPaths: ReadonlySet<string>;
+  /** The overview's summary numbers the steps of an event. These are the step numbers to show on each znode. */
   stepsByPath: ReadonlyMap<string, readonly number[]>;
   isExpanded: (path: string) => boolean;
+  /** The number of the line that has the keyboard focus. */
   activeLine: number;
-  /** Null if the user cannot run bulk actions. */
+  /** The znodes that are checked for a bulk action, or null if the user cannot run bulk actions. */
   checkedPaths: { has(path: string): boolean } | null;
 }
 
@@ -50,8 +53,10 @@ export class RowElement {
     const row = znode?.row;
     const isSelected = path !== null && path === context.selectedPath;
     const isExpanded = path !== null && context.isExpanded(path);
+    // Undefined means that the row has no checkbox.
     const isChecked = row && path !== null ? context.checkedPaths?.has(path) : undefined;
     const changeSign = row ? getChangeSign(row, context.now, isExpanded) : "";
+    // A faded tombstone is still listed, but is no longer highlighted.
     const deletedAt = line.kind === "deleted" && !line.tombstone.isFaded ? line.tombstone.at : null;
     const changedAt = changeSign ? (row?.changed_at ?? null) : deletedAt;
     const steps = context.stepsByPath.get(path ?? "") ?? [];
@@ -125,6 +130,7 @@ function getContent(line: TreeLine, details: RowDetails): RowContent {
   return { template: line.kind === "note" ? html`<span class="row-note">${line.text}</span>` : html`` };
 }
 
+/** Returns the sign for a recent change: "+" if created, "~" if the data changed, "±" if the children did, or "". */
 function getChangeSign(row: Row, now: number, isExpanded: boolean): ChangeSign {
   if (row.changed_at == null || now - row.changed_at >= CHANGE_HIGHLIGHT_MS) return "";
   if (row.change === "created") return "+";
@@ -134,8 +140,8 @@ function getChangeSign(row: Row, now: number, isExpanded: boolean): ChangeSign {
 }
 
 /**
- * Returns the number of times that the clock's second has changed since `at`. Unlike the elapsed time, this increases
- * for all rows at once, so their highlights fade in the same frame.
+ * Returns the age of a change in seconds. Both times are rounded down to whole seconds first, so that the ages of all
+ * rows increase at the same moment and their highlights fade in the same frame.
  */
 function getAgeSeconds(at: number, now: number): number {
   return Math.max(0, Math.floor(now / 1000) - Math.floor(at / 1000));

@@ -5,7 +5,9 @@ import { ROW_HEIGHT_PX } from "./scroll_scale";
 export type NumberedLine = readonly [lineNumber: number, line: TreeLine];
 
 /**
- * Keeps the row elements of a container in sync with the rendered lines.
+ * Keeps the row elements of a container in sync with the visible part of the znode tree.
+ *
+ * A line is the data for one entry of the flattened tree, and a row is the element that displays it.
  *
  * A line keeps its element while it is rendered, and a new line reuses the element of a line that has scrolled out of
  * view. Lit's `repeat` would create a new element for each new line instead, which makes scrolling slower.
@@ -20,7 +22,7 @@ export class RowList {
     const linesByKey = new Map<string, NumberedLine>();
     for (const numberedLine of lines) {
       let key = getKey(numberedLine[1]);
-      // Two pages that were updated at different times can contain the same znode.
+      // Children are loaded in batches. Two batches that were updated at different times can contain the same znode.
       while (linesByKey.has(key)) key += " duplicate";
       linesByKey.set(key, numberedLine);
     }
@@ -33,8 +35,8 @@ export class RowList {
     let cursor = this.container.firstElementChild;
     for (const [key, [lineNumber, line]] of linesByKey) {
       let row = this.rowsByKey.get(key);
-      // If this line already has a row, remove the free rows in front of it. Moving the row past them would have the
-      // same result, but the browser would have to lay it out again.
+      // If this line already has a row, detach the free rows at the cursor, so that the row can stay where it is.
+      // Moving the row ahead of them would give the same order, but the browser would have to lay the row out again.
       while (row && cursor && freeRows.has(cursor)) {
         const next: Element | null = cursor.nextElementSibling;
         cursor.remove();

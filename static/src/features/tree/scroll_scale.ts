@@ -6,11 +6,12 @@ const MAX_CANVAS_HEIGHT_PX = 12_000_000;
 /**
  * Converts between the scroll offset and the position in the full list.
  *
- * The canvas is the element that scrolls, and is normally as tall as the list. If the list exceeds the maximum height,
- * the canvas is compressed: scrolling it by one pixel moves the list by more than one.
+ * The "canvas" is the content element of the scroll container, and is normally as tall as the list. If the list exceeds
+ * the maximum height, the canvas is compressed: scrolling by one pixel moves the list by more than one pixel.
  */
 export class ScrollScale {
   readonly canvasHeight: number;
+  /** The number of pixels that the list moves for each scrolled pixel. */
   private readonly ratio: number;
 
   constructor(lineCount: number, viewportHeight: number) {

@@ -22,6 +22,7 @@ import "./search.css";
 
 const MAX_LOADED_DELETIONS = 500;
 const MAX_LISTED_DELETIONS = 5;
+/** The number of hits (search results) by which each key moves the highlight. */
 const KEY_STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1, PageDown: 8, PageUp: -8 };
 
 const MODES: readonly { mode: SearchMode; label: string; tooltip: string }[] = [
@@ -42,14 +43,20 @@ export function focusTreeSearch(): void {
   document.querySelector<HTMLInputElement>(".search-field input")?.focus();
 }
 
-/** The field above the tree. It goes to a path, or searches paths, data and deleted znodes. */
+/**
+ * The search field above the znode tree, with its results.
+ *
+ * If the text is a path, `PathFinder` navigates to it. For any other text, `ZnodeSearch` searches the names and the
+ * data of znodes. This component also searches the history for deleted znodes.
+ */
 @customElement("zs-tree-search")
 export class TreeSearchBox extends AppComponent {
   /** While the field is empty, a fingerprint of the inputs of the last render. Otherwise null. */
-  private emptyState: string | null = null;
+  private emptyRenderFingerprint: string | null = null;
 
   /**
-   * Searches the history for deleted znodes. It depends on `runCount`, so that repeating a search finds new matches.
+   * Searches the history for deleted znodes. `runCount` increases with every search, so the task runs again even if the
+   * user repeats the same text.
    */
   private readonly deletionTask = new Task(this, {
     args: () => [this.deletionQuery, this.search.runCount] as const,
@@ -81,7 +88,10 @@ export class TreeSearchBox extends AppComponent {
     return this.services.tree.finder;
   }
 
-  /** The text to search for among deleted znodes, or "". A path is searched for only if it does not exist now. */
+  /**
+   * The text to search for among deleted znodes, or "" to skip that search. The history supports only substring
+   * searches. A path is searched for only after navigating to it has failed.
+   */
   private get deletionQuery(): string {
     const { isPath, mode, submittedText } = this.search;
     const isApplicable = isPath ? this.finder.hasFailed : mode === "substring";
@@ -94,16 +104,16 @@ export class TreeSearchBox extends AppComponent {
    */
   protected override shouldUpdate(): boolean {
     const { text, mode, fieldFilter } = this.search;
-    const previous = this.emptyState;
-    this.emptyState = text ? null : JSON.stringify([mode, fieldFilter, this.finder.message]);
-    return this.emptyState === null || this.emptyState !== previous;
+    const previous = this.emptyRenderFingerprint;
+    this.emptyRenderFingerprint = text ? null : JSON.stringify([mode, fieldFilter, this.finder.message]);
+    return this.emptyRenderFingerprint === null || this.emptyRenderFingerprint !== previous;
   }
 
   protected override updated(): void {
     this.toggleAttribute("data-active", this.search.text !== "");
   }
 
-  /** Returns the latest deletion of each matching znode, newest first, without the descendants of deleted subtrees. */
+  /** Returns the latest deletion of each matching znode, newest first. Of a deleted subtree, keeps only the root. */
   private async loadDeletions(text: string, signal: AbortSignal): Promise<DeletionResult> {
     if (!text) return { deletions: [], problem: null };
     const { ok, value, problem } = await this.services.api.request("GET", "/api/history", {
@@ -146,8 +156,8 @@ export class TreeSearchBox extends AppComponent {
   private readonly handleSubmit = async (event: Event): Promise<void> => {
     event.preventDefault();
     const { search } = this;
-    // Enter opens the highlighted hit if there is one. Otherwise it goes to a typed path, opens the first hit, or
-    // starts a search that has no results yet.
+    // Enter does the first of these that applies: open the highlighted hit, go to the typed path, open the first hit,
+    // or start the search.
     if (search.activeIndex >= 0) return this.openHit(search.activeIndex);
     if (search.isPath || !search.text) {
       const wasFound = await this.finder.goTo(search.text);
@@ -155,6 +165,7 @@ export class TreeSearchBox extends AppComponent {
     } else if (search.hits.length) {
       this.openHit(0);
     } else if (!search.results.name) {
+      // `results.name` holds the results of the search in names. It is undefined until those have arrived.
       search.run();
     }
   };
@@ -169,6 +180,7 @@ export class TreeSearchBox extends AppComponent {
     const hit = this.search.hits[index];
     if (!hit) return;
     this.search.setActiveIndex(index);
+    // A hit in a znode's data has an excerpt in `text`. Highlight that match in the inspector.
     if (hit.text) this.services.navigation.highlightMatch(hit.path, splitExcerpt(hit));
     void this.finder.goTo(hit.path);
   }
@@ -176,6 +188,7 @@ export class TreeSearchBox extends AppComponent {
   protected override render(): TemplateResult {
     const { search, finder } = this;
     const { hits } = search;
+    // This note is shown during playback. `liveStatus` is null in a recording file, which has no live tree.
     const playbackNote = html`<p class="search-status">Search uses the live tree, not the selected point in time.</p>`;
     const statusClass = finder.hasFailed ? "failed" : "";
     return html`<div class="tree-search">
@@ -218,6 +231,7 @@ export class TreeSearchBox extends AppComponent {
 
   private renderModeButtons(): TemplateResult {
     const { search } = this;
+    // A field is the part of a znode to search in: its name or its data. Null means both.
     const fieldButtons = [null, ...SEARCH_FIELDS].map((field) =>
       renderToggle(field ? FIELD_LABELS[field] : "all", search.fieldFilter === field, () =>
         search.setFieldFilter(field),
@@ -262,6 +276,7 @@ export class TreeSearchBox extends AppComponent {
     if (this.deletionTask.status === TaskStatus.PENDING)
       return html`<p class="search-history">Searching deleted znodes…</p>`;
     const { deletions = [], problem } = this.deletionTask.value ?? {};
+    // "no-recording" means that the history is disabled, which is not an error.
     if (problem && problem.code !== "no-recording") {
       const message = `Could not search deleted znodes. ${escapeInvisible(problem.message)}`;
       return html`<p class="search-history failed">${message}</p>`;

@@ -11,7 +11,8 @@ export function searchHit(hit: SearchHit, id: string, isActive: boolean, onSelec
   const isSequential = parseSequentialName(nameOf(hit.path)) !== null;
   const znode = [escapeInvisible(hit.path), formatZnodeKind(hit.kind, isSequential)].filter(Boolean).join(", ");
   const label = [`In ${FIELD_LABELS[hit.matched_in]}`, znode, escapeInvisible(hit.text ?? "")];
-  // Only a hit in data has `text`. `start` and `end` refer to that excerpt if there is one, and otherwise to the path.
+  // A hit in a znode's data has an excerpt in `text`, and `start` and `end` locate the match in that excerpt. For a hit
+  // in the path, they locate the match in the path.
   const path = hit.text ? renderEscaped(hit.path) : highlight(hit.path, hit.start, hit.end);
   return html`<li
     id=${id}
@@ -33,7 +34,7 @@ export function keepFocus(event: Event): void {
   event.preventDefault();
 }
 
-/** Splits a data excerpt around the match. The bridge's offsets count code points, not UTF-16 code units. */
+/** Splits a data excerpt around the match. The backend's offsets count code points, not UTF-16 code units. */
 export function splitExcerpt({ text = "", start, end }: SearchHit): { before: string; match: string; after: string } {
   const characters = Array.from(text);
   const slice = (from: number, to?: number): string => characters.slice(from, to).join("");

@@ -1,7 +1,8 @@
 // Renders the status line below the search field.
 //
-// A search covers two fields, paths and data, and has a separate result for each. The bridge caches only the first
-// `preview` bytes of each znode's data. A full data search reads the rest from ZooKeeper.
+// A search covers two fields, paths and data, and has a separate result for each. The backend caches only the first
+// `preview` bytes of each znode's data, so a normal search covers only those. The user can then request a full data
+// search (`search.fullData`), which reads the rest from ZooKeeper.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
@@ -31,7 +32,7 @@ export function searchStatus(search: ZnodeSearch): TemplateResult {
     ${search.fields.map((field) => renderUnreadableNote(field, search.results[field]?.omitted_count))}`;
 }
 
-/** Returns the result of the field whose search has made the least progress, or undefined until all have started. */
+/** Returns the result of the field whose search has made the least progress, or undefined if any has no result. */
 function getSlowestResult({ fields, results }: ZnodeSearch): Search | undefined {
   const loaded = fields.flatMap((field) => results[field] ?? []);
   if (loaded.length < fields.length) return undefined;
@@ -46,6 +47,7 @@ function formatHitCounts(search: ZnodeSearch): string {
     field === "data" && previewBytes && !hasFullData
       ? `the first ${formatCount(previewBytes)} bytes of data`
       : FIELD_LABELS[field];
+  // `fieldFilter` limits `hits` to one field. While it is set, the other field may still have matches.
   if (!search.hits.length && !search.fieldFilter) return `no matches in ${fields.map(describeField).join(" or ")}`;
   const counts = fields.map((field) => {
     const { length } = search.getHits(field);
@@ -63,6 +65,7 @@ function renderFullDataStatus(search: ZnodeSearch): unknown {
   if (fullData.isLoading)
     return html`<span>Searching all data…</span><progress aria-label="Searching all data"></progress>`;
   if (fullData.problem) return renderProblem(fullData.problem);
+  // `partialCount` is the number of znodes whose data could not be read in full.
   if (fullData.partialCount === 0) return html`<span>Searched all data.</span>`;
   const znodes = pluralize(fullData.partialCount, "znode");
   const message = `For ${znodes}, only the first ${formatCount(previewBytes)} bytes were searched.`;

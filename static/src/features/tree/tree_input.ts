@@ -13,16 +13,20 @@ const LONG_PRESS_MS = 500;
 const LONG_PRESS_TOLERANCE_PX = 10;
 const KEYBOARD_MENU_INDENT_PX = 40;
 const TYPE_AHEAD_TIMEOUT_MS = 800;
+/** A range selection, such as a Shift-click, examines at most this many lines after its first line. */
 const MAX_RANGE_LINES = 2_000;
 
 /** Letters are not bound to actions here, because they are used for type-ahead. */
 const ACTION_KEYS: Record<string, ZnodeActionId> = { Delete: "delete", F2: "rename", Insert: "create" };
 
+/** A line of the flattened tree that shows a znode whose details (`row`) have been loaded. */
 type LoadedLine = Extract<TreeLine, { kind: "znode" }> & { path: string; row: Row };
 
 /**
- * Handles pointer and keyboard input on the tree's rows. A plain click opens a znode in the inspector. Ctrl-click,
- * Shift-click and Space check znodes for a bulk action.
+ * Handles pointer and keyboard input on the tree's rows.
+ *
+ * A plain click opens a znode in the inspector (the details pane). Ctrl-click, Shift-click and Space tick the
+ * checkboxes of znodes, which selects them for a bulk action. The "active" line is the one that has the keyboard focus.
  */
 export class TreeInput {
   private longPress: AbortController | undefined;
@@ -36,7 +40,7 @@ export class TreeInput {
     return this.host.services.tree;
   }
 
-  /** The multiple selection, or null if the user cannot run bulk actions. */
+  /** The checked znodes, or null if the user cannot run bulk actions. */
   private get selection(): ZnodeSelection | null {
     const { permissions, znodeSelection } = this.host.services;
     return permissions.paths.canDoMoreThanRead ? znodeSelection : null;
@@ -123,6 +127,7 @@ export class TreeInput {
       typedPrefix: this.typeAhead.prefix,
     });
     if (!effect) return false;
+    // The user has taken over, so cancel any pending scroll to a znode.
     tree.cancelReveal();
     if (effect.togglePath !== undefined) tree.toggle(effect.togglePath);
     if (effect.selectPath !== undefined) tree.select(effect.selectPath);
@@ -147,7 +152,8 @@ export class TreeInput {
     } else if (key === "Escape" && selection.size) {
       selection.clear();
     } else if (action && line) {
-      // Without an active line, the global shortcut applies the action to the znode in the inspector.
+      // If there is no active line, this branch is skipped. The global keyboard shortcut then applies the action to the
+      // znode in the inspector.
       this.host.services.znodeActions.run(action, this.getTargets(line), this.host.view);
     } else {
       return false;
@@ -155,7 +161,10 @@ export class TreeInput {
     return true;
   }
 
-  /** Checks all loaded rows from the selection's anchor, or else from `previousLine`, to `endLine`. */
+  /**
+   * Adds all loaded rows in a range to the selection. The range ends at `endLine`. It starts at the selection's anchor,
+   * which an earlier click has set, or at `previousLine` if there is no anchor.
+   */
   private checkRange(selection: ZnodeSelection, previousLine: TreeLine | undefined, endLine: number): void {
     const { layout } = this.tree;
     const anchor = selection.rangeStart(isLoaded(previousLine) ? previousLine.path : null);
@@ -179,6 +188,7 @@ export class TreeInput {
     this.host.services.toasts.add("note", `${pluralize(selection.size, "znode")} selected.`, reason);
   }
 
+  /** Opens the context menu for a line. Returns whether it was opened. */
   private openMenu(lineNumber: number, x: number, y: number): boolean {
     const { tree, host } = this;
     const line = tree.layout.at(lineNumber);
@@ -187,7 +197,9 @@ export class TreeInput {
     return host.services.znodeActions.openMenu(host.view, this.getTargets(line), { x, y }, tree.treeElement);
   }
 
-  /** Returns the checked znodes, or only the line's znode if it is not among them. */
+  /**
+   * Returns the znodes that an action applies to: all checked znodes, or only the line's znode if that is unchecked.
+   */
   private getTargets(line: TreeLine): ActionTarget[] {
     const { selection } = this;
     if (selection?.size && (!isLoaded(line) || selection.has(line.path)))

@@ -1,3 +1,6 @@
+// Extracts the parts of the view state that the znode tree highlights.
+//
+// The summary is the sentence at the top of the overview. It describes a chain of related events in numbered steps.
 import { nameOf, parentOf, ROOT } from "../../format/paths";
 import type { ViewState } from "../../live/view";
 
@@ -7,15 +10,16 @@ export interface ViewHighlights {
   /** The ephemeral znodes of the client that is selected in the diagram. */
   ownedPaths: string[];
   /**
-   * The znodes that the numbered steps of the overview's summary mention. The tree shows each step's number on its
-   * row, and keeps a tombstone for a znode that has been deleted (see child_list.ts). `step` is null while the summary
-   * is not on screen.
+   * The znodes that the summary's steps mention. The tree shows the step's number on the znode's row. If the znode has
+   * been deleted, the tree keeps a struck-through row for it. `at` is the time of the step. `step` is its number, or
+   * null while the summary is not on screen.
    */
   summaryZnodes: { path: string; at: number; step: number | null }[];
 }
 
 export function getViewHighlights(view: ViewState, isSummaryVisible: boolean): ViewHighlights {
   const { selection, summary, diagram } = view;
+  // Unless the user has chosen a chain of events, the summary shows the latest one.
   const eventChainId = view.eventChainId ?? summary?.order.at(-1);
   // The protocol calls the steps `marks`, and their numbers `n`.
   const steps = summary?.entries[eventChainId ?? ""]?.marks ?? [];
@@ -28,7 +32,7 @@ export function getViewHighlights(view: ViewState, isSummaryVisible: boolean): V
   };
 }
 
-/** Maps the names of the summary's znodes under `parent` to the times of their steps, for their tombstones. */
+/** Returns the children of `parent` that the summary mentions, as a map from the child's name to the step's time. */
 export function getSummaryChildren({ summaryZnodes }: ViewHighlights, parent: string): Map<string, number> {
   return new Map(
     summaryZnodes.filter(({ path }) => parentOf(path) === parent).map(({ path, at }) => [nameOf(path), at]),

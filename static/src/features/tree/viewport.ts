@@ -10,8 +10,8 @@ const ANCHOR_COUNT = 6;
 /**
  * The visible part of the tree. All lengths are in pixels.
  *
- * It tracks two positions: `top` in the full list of lines, and `scrollTop` on the canvas, which is the element that
- * scrolls. Normally they are equal.
+ * The tree is a list of lines, and the lines in view are rendered as rows on the canvas, which is the element that
+ * scrolls. The viewport tracks two positions: `top` in the list, and `scrollTop` on the canvas. They are usually equal.
  *
  * When lines are inserted or removed above the viewport, the visible rows should stay in place on screen. Moving all
  * rows on the canvas and scrolling by the same distance would repaint them on every update. Instead, only `top`
@@ -36,7 +36,10 @@ export class Viewport {
     return this.scrollTop - this.top;
   }
 
-  /** Whether the list is taller than the canvas. In that case, every scroll event changes `shift`. */
+  /**
+   * Whether the list is taller than the canvas, whose height browsers limit. Scrolling the canvas by one pixel then
+   * moves the list by more than one, so every scroll event changes `shift`.
+   */
   get isCompressed(): boolean {
     return this.scale.isCompressed;
   }
@@ -66,7 +69,7 @@ export class Viewport {
   handleScroll(scrollTop: number): boolean {
     if (Math.abs(scrollTop - this.scrollTop) < 1) return false;
     // Discard the drift at either end, so that the ends of the scroll bar match the ends of the list. Anywhere else,
-    // that could move the rows against the direction of scrolling.
+    // keep the drift, because discarding it could move the rows against the direction of scrolling.
     const isAtEnd = scrollTop <= 0 || scrollTop >= this.canvasHeight - this.height;
     const drift = isAtEnd ? 0 : this.top - this.scale.toListTop(this.scrollTop);
     this.scrollTop = scrollTop;

@@ -1,7 +1,9 @@
 // Implements virtual scrolling for the znode tree, whose children are loaded in pages. It uses these terms:
 // - A line is an entry of the flattened tree. The layout maps line numbers to znodes.
 // - A group is a znode that Zooscope recognizes as an election, a lock or a list of members.
-// - Drift is a temporary mismatch between the scroll offset and the position in the list. See `Viewport`.
+// - Drift is a temporary mismatch between the scroll offset and the position in the list. It arises when lines are
+//   inserted or removed above the viewport.
+// - An anchor is a visible znode that keeps its position on screen when that happens.
 import { render } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { ancestorsOf, isUnder, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
@@ -29,14 +31,15 @@ declare module "../../ui/services" {
 /** The number of lines that are rendered beyond each edge of the viewport. */
 const OVERSCAN_LINES = 12;
 /**
- * Scrolling triggers a render when fewer rendered lines than this remain beyond an edge. Each render therefore adds
- * about five rows. Ten would take most of a frame.
+ * Scrolling triggers a render when fewer rendered lines than this remain beyond an edge. The value is close to
+ * `OVERSCAN_LINES`, so that each render adds only about five rows. Adding ten would take most of an animation frame.
  */
 const MIN_OVERSCAN_LINES = 8;
 /** Nobody can read a row that is moving, so data changes are applied less often during scrolling. */
 const SCROLLING_UPDATE_INTERVAL_MS = 250;
-/** Applying changes can repaint every row, and fast scrolling leaves no time for that in a frame. */
+/** During fast scrolling, changes are applied even less often, because applying them can repaint every row. */
 const FAST_SCROLLING_UPDATE_INTERVAL_MS = 1_000;
+/** Pages around the viewport are requested outward in steps of this many lines. */
 const PREFETCH_STEP_LINES = 50;
 const TICK_INTERVAL_MS = 1_000;
 /**
@@ -48,12 +51,15 @@ const FILTER_DEBOUNCE_MS = 180;
 /** The assumed height of the viewport while the tree is hidden. */
 const FALLBACK_HEIGHT_PX = 600;
 /**
- * Resizing the container of the rows lays out all of them again, so it grows in steps and the last rows overflow it.
- * A step is shorter than the viewport, because the browser would scroll to a container that is out of view on focus.
+ * The height of the rows' container is rounded down to a multiple of this, because every resize lays out all rows
+ * again. The last few rows overflow the container.
+ *
+ * The step must be shorter than the viewport, so that a part of the container is always visible. Otherwise, the browser
+ * would scroll to the container when it receives the focus.
  */
 const CONTAINER_STEP_PX = 8 * ROW_HEIGHT_PX;
 const MAX_AUTO_EXPANDED_GROUPS = 4;
-/** This group is not expanded automatically, because it can have hundreds of members and has its own page. */
+/** The demo lab's classroom election is not expanded automatically. It has its own page and can be very large. */
 const CLASSROOM_GROUP_PATH = "/class";
 
 interface TreeElements {
@@ -94,9 +100,14 @@ export class VirtualTree {
   private highlights: ViewHighlights = { selectedPath: null, ownedPaths: [], summaryZnodes: [] };
 
   private elements: TreeElements | null = null;
+  /** The lines that exist in the DOM. `to` is exclusive. */
   private renderedRange = { from: 0, to: 0 };
+  /** Whether any rendered row is still waiting for its data. */
   private hasPlaceholders = false;
-  /** The time for which highlights are drawn. It stands still during scrolling, because fading repaints every row. */
+  /**
+   * The current time for fading the highlights of changed rows. It stands still during scrolling, because each step of
+   * the fade repaints the rows.
+   */
   private highlightTime = 0;
   /**
    * Whether `layout` is up to date. It is "stale" after a data change, which can wait while the user scrolls. It is
@@ -157,7 +168,7 @@ export class VirtualTree {
     };
   }
 
-  /** Receives each view state, and renders only if a part that rows depend on has changed. */
+  /** Stores the new view state. Schedules a render only if something that affects the rows has changed. */
   setView(view: ViewState, isSummaryVisible: boolean): void {
     const haveGroupsChanged = view.groups !== this.view?.groups;
     this.view = view;
@@ -180,12 +191,13 @@ export class VirtualTree {
     this.prefetcher.recordScroll(viewport.top / ROW_HEIGHT_PX);
     viewport.saveAnchors(this.layout);
     const { from, to } = viewport.getLineRange(MIN_OVERSCAN_LINES);
-    const isCovered = from >= this.renderedRange.from && to <= this.renderedRange.to;
-    if (!isCovered || viewport.isCompressed || this.isLayoutDue) return this.render();
+    const isAlreadyRendered = from >= this.renderedRange.from && to <= this.renderedRange.to;
+    // A list that exceeds the maximum element height is "compressed". Its rows must be moved on every scroll event.
+    if (!isAlreadyRendered || viewport.isCompressed || this.isLayoutDue) return this.render();
     this.prefetcher.schedule();
   };
 
-  /** Makes sure that the active line is visible when the tree receives the focus. */
+  /** When the tree receives the focus, activates the first visible line if the active line is out of view. */
   readonly handleFocus = (): void => {
     const { top, height } = this.viewport;
     const first = Math.ceil(top / ROW_HEIGHT_PX);
@@ -230,6 +242,7 @@ export class VirtualTree {
     this.render();
   }
 
+  /** Records a znode's index among its siblings, so that the tree can scroll to it before its page has loaded. */
   rememberIndex(path: string, index: number): void {
     this.cache.lists.get(parentOf(path))?.rememberIndex(nameOf(path), index);
   }
@@ -289,7 +302,10 @@ export class VirtualTree {
     if (selectedPath !== null && selectedPath !== ROOT) void this.finder.show(selectedPath);
   }
 
-  /** Expands the first few groups, such as elections and locks, unless the user has already toggled them. */
+  /**
+   * Expands groups automatically, but skips those that have been toggled before. It stops once
+   * `MAX_AUTO_EXPANDED_GROUPS` paths have been toggled, whether automatically or by the user.
+   */
   private expandNewGroups({ groups, status }: ViewState): void {
     const paths = Object.values(groups?.groups ?? {}).map(({ path }) => path);
     for (const path of paths.sort()) {
@@ -319,7 +335,7 @@ export class VirtualTree {
     else this.render();
   };
 
-  /** Fades highlights, evicts idle pages and corrects the scroll drift. */
+  /** Runs every second to fade highlights, unsubscribe from unused pages and correct the drift. */
   private readonly tick = (): void => {
     this.prefetcher.loadNow();
     const isAtRest = !this.prefetcher.isScrolling(performance.now(), DRIFT_CORRECTION_DELAY_MS);
@@ -327,7 +343,7 @@ export class VirtualTree {
     this.scheduleRender();
   };
 
-  /** Marks the layout as stale, and renders in the first animation frame in which it is due. */
+  /** Marks the layout as stale, and renders in the first animation frame in which `isLayoutDue` is true. */
   private readonly scheduleRender = (): void => {
     if (this.layoutState === "current") this.layoutState = "stale";
     if (this.isRenderScheduled || !this.elements) return;
@@ -363,8 +379,11 @@ export class VirtualTree {
     const { znodeSelection } = this.services;
     for (const [path, list] of this.cache.lists) {
       const row = path === ROOT ? undefined : this.findRow(path);
-      list.refresh(row && (row.children ?? 0), getSummaryChildren(this.highlights, path));
+      // The list uses the child count from its parent's row until its first page has loaded.
+      const expectedChildCount = row && (row.children ?? 0);
+      list.refresh(expectedChildCount, getSummaryChildren(this.highlights, path));
       if (!znodeSelection.size) continue;
+      // A tombstone is the row of a deleted child. Deleted znodes must not stay checked for a bulk action.
       for (const { tombstone } of list.tombstones) znodeSelection.remove(joinPath(path, tombstone.name));
     }
     this.layout = new TreeLayout(this.cache.lists);
@@ -398,6 +417,7 @@ export class VirtualTree {
     // Scrolling can change which pages provide the rows, and then the layout must be rebuilt.
     const havePagesChanged = this.cache.setVisibleRanges(this.layout.getRangesByParent(visible.from, visible.to));
     if (havePagesChanged) this.updateLayout();
+    // `needsSync` means that the drift must be corrected now, because it could make an end of the list unreachable.
     const { needsSync } = viewport;
     if (needsSync) viewport.syncScrollTop();
     this.writeDom(elements);
@@ -407,6 +427,7 @@ export class VirtualTree {
   }
 
   private writeDom({ canvas, rows, toolbars }: TreeElements): void {
+    // `shift` is the distance from a line's position in the list to its position on the canvas.
     const { canvasHeight, shift } = this.viewport;
     this.renderedRange = this.viewport.getLineRange(OVERSCAN_LINES);
     const { from, to } = this.renderedRange;
@@ -415,6 +436,7 @@ export class VirtualTree {
     this.hasPlaceholders = lines.some(([, line]) => line.kind === "znode" && !line.row);
 
     canvas.style.height = `${canvasHeight}px`;
+    // Round down to a multiple of the step. If that gives 0, use the exact height.
     rows.container.style.height = `${canvasHeight - (canvasHeight % CONTAINER_STEP_PX) || canvasHeight}px`;
     rows.render(lines, this.getRowContext(), shift);
     const activeId = this.activeLine >= from && this.activeLine < to ? getRowId(this.activeLine) : "";
@@ -452,6 +474,7 @@ export class VirtualTree {
       stepsByPath: getStepsByPath(highlights),
       isExpanded: this.isExpanded,
       activeLine: this.activeLine,
+      // Null hides the checkboxes, which are useless to a user who can only read.
       checkedPaths: permissions.paths.canDoMoreThanRead ? znodeSelection : null,
     };
   }

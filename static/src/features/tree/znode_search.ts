@@ -1,3 +1,7 @@
+// Searches the names and data of all znodes.
+//
+// The search runs in the bridge, which is the backend process that caches the ZooKeeper tree. The browser subscribes to
+// one topic (a value that the bridge keeps up to date) for matching names, and to another for matching data.
 import { formatCount } from "../../format/numbers";
 import type { Hit, Problem, Search } from "../../live/protocol";
 import { type SearchMode, searchTopic, type TopicKey } from "../../live/topics";
@@ -26,19 +30,23 @@ export interface SearchHit extends Hit {
   matched_in: SearchField;
 }
 
-/** The bridge caches only the start of each value. This one-time search reads the rest from ZooKeeper. */
+/**
+ * The state of a one-time search that reads complete values from ZooKeeper. The regular search can miss matches,
+ * because the bridge caches only the start of each value.
+ */
 interface FullDataSearch {
   isLoading: boolean;
   hits: readonly SearchHit[];
   /** The number of znodes that were not read in time, or whose last known value is incomplete. */
   partialCount: number;
+  /** Whether the hits come from the last known state, because ZooKeeper is unreachable. */
   isStale?: boolean;
   problem: Problem | null;
 }
 
 const NO_ACTIVE_HIT = -1;
 
-/** The query and the live results of a search through the whole tree, which the bridge runs. */
+/** The query and the live results of a search. */
 export class ZnodeSearch extends Observable {
   text = "";
   /** The text that the results belong to. It follows `text` after a delay. */
@@ -46,13 +54,13 @@ export class ZnodeSearch extends Observable {
   /** Increases with every search, even for the same text. */
   runCount = 0;
   mode: SearchMode = "substring";
-  /** Lists only the hits in this field, or all hits if null. */
+  /** If set, only the hits in this field are listed. */
   fieldFilter: SearchField | null = null;
   results: Partial<Record<SearchField, Search>> = {};
   fullData: FullDataSearch | null = null;
   problem: Problem | null = null;
   isCanceled = false;
-  /** The hit that has the keyboard focus, or `NO_ACTIVE_HIT`. */
+  /** The index of the hit that has the keyboard focus, or `NO_ACTIVE_HIT`. */
   activeIndex = NO_ACTIVE_HIT;
   private limit = DEFAULT_HIT_LIMIT;
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
@@ -65,7 +73,8 @@ export class ZnodeSearch extends Observable {
     this.mode = SEARCH_MODES.find((mode) => mode === query.getParam("search-mode")) ?? "substring";
     this.fieldFilter = SEARCH_FIELDS.find((field) => field === query.getParam("search-in")) ?? null;
     this.submittedText = this.text;
-    // Navigating to another page clears the URL's parameters. The search stays open, so write them again.
+    // `query` holds the URL's parameters, which are cleared when the user navigates to another page. The search stays
+    // open, so write them again.
     query.subscribe(() => this.saveToUrl());
   }
 
@@ -187,7 +196,7 @@ export class ZnodeSearch extends Observable {
     query.setParam("search-in", hasQuery ? this.fieldFilter : null);
   }
 
-  /** Subscribes to the results for one field. The search always uses the live tree, even during time travel. */
+  /** Subscribes to the results for one field. The search uses the live tree even while the page shows the past. */
   private subscribeTo(field: SearchField): () => void {
     const { store } = this.services;
     const topic: TopicKey<"search"> = searchTopic(this.text, field === "name" ? "path" : "data", this.mode, this.limit);

@@ -1,6 +1,7 @@
-// The columns of the usage table. Growth and writes come from the recorded history, and cover the time from
-// `usage.since` to `usage.at`. `since` is absent if there is no history. `exists` is false for a subtree that has been
-// deleted.
+// The columns of the usage table, which has one row for each subtree. `exists` is false for a deleted subtree.
+//
+// Growth and writes come from the recorded history, and cover the time from `usage.since` to `usage.at`. `since` is
+// absent if there is no history.
 import { html, nothing } from "lit";
 import type { SubtreeUsage, Usage } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";

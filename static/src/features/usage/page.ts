@@ -32,6 +32,7 @@ export class UsagePage extends AppComponent {
   private readonly hours = new QueryParam<string>(this, "hours", "24", ["1", "24", "0"]);
 
   private readonly task = new Task(this, {
+    // The last argument is unused. It only reruns the task when a data directory has finished loading.
     args: () => [this.hours.value, this.view.playback === null, this.view.status?.data_directory?.loading] as const,
     task: ([hours, isLive], { signal }) => (isLive ? this.load(hours, signal) : initialState),
   });
@@ -90,10 +91,12 @@ export class UsagePage extends AppComponent {
     </div>`;
   }
 
+  /** Warns if the sorted column needs the change history, and that history is unavailable or too short. */
   private renderHistoryNote({ problem: historyProblem, since, at }: Usage): unknown {
     if (!this.sortColumn.needsHistory) return nothing;
     if (historyProblem) return problemNote(historyProblem);
     if (since === undefined) return nothing;
+    // The history covers the period from `since` to `at`, which is when the usage was calculated.
     const coversTimeRange = at - since >= Number(this.hours.value) * ALMOST_HOUR_MS;
     if (coversTimeRange) return nothing;
     return html`<p class="usage-note">The history starts ${formatDuration(at - since)} ago.</p>`;

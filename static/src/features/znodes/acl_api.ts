@@ -11,6 +11,7 @@ export interface ZnodeAcl {
   aclProblem: Problem | null;
   /** Why Zooscope cannot change the data, if that is known. */
   dataProblem: Problem | null;
+  /** The identities of Zooscope's own session, or null if the servers do not report them. */
   identities: ZooscopeIdentities;
 }
 
@@ -23,7 +24,7 @@ const MALFORMED_RESPONSE: Problem = { code: "failed", message: "Could not parse 
 
 /**
  * Fetches the ACL of a znode. With `allowStale`, it may return the last known ACL during an outage. Such an ACL is for
- * display only, because it lacks Zooscope's identities, which the lockout check needs.
+ * display only. It lacks Zooscope's identities, which are needed to check whether an edit would lock Zooscope out.
  */
 export async function fetchAcl(api: ApiClient, path: string, { allowStale = false } = {}): Promise<AclResult> {
   const outcome = await api.request("GET", "/api/acl", { query: { path, allow_stale: allowStale } });

@@ -23,7 +23,7 @@ const MODE_CHOICES = [
 const CONFLICT_WARNING =
   "This ACL changed after you opened it. Your version is above, and the current version is below.";
 
-/** Edits the ACL of a znode or, as a job, of a subtree. */
+/** Edits the ACL of a znode. Applying the ACL to a whole subtree starts a background job. */
 @customElement("zs-acl-dialog")
 export class AclDialog extends Dialog {
   readonly kind = "acl";
@@ -59,6 +59,7 @@ export class AclDialog extends Dialog {
     return !this.isRecursive || this.mode === "replace";
   }
 
+  /** Whether the new ACL would certainly deny READ or ADMIN to Zooscope's session, which has `original.identities`. */
   private get causesLockout(): boolean {
     return this.replacesAcl && hasCertainLockout(this.draft, this.original?.identities);
   }
@@ -67,6 +68,7 @@ export class AclDialog extends Dialog {
     const { draft, original } = this;
     if (!original || getAclError(draft) || (this.causesLockout && !this.isLockoutConfirmed)) return false;
     if (this.isRecursive) return this.confirmation === this.path;
+    // Saving requires a change. The comparison cannot see a new password, because digests are masked.
     const hasNewPassword = draft.some(({ password }) => password !== "");
     return this.conflicting !== null || hasNewPassword || !aclsEqual(draft, original.entries);
   }
@@ -78,6 +80,7 @@ export class AclDialog extends Dialog {
 
   protected override render(): TemplateResult {
     const { path, original, draft, replacesAcl, conflicting, isRecursive, causesLockout } = this;
+    // `aclProblem` is the reason why Zooscope cannot change this ACL, if there is one.
     if (!original || original.aclProblem) return this.renderReadOnly();
     const onChange = (edited: AclDraft): void => void (this.draft = edited);
     const confirmLockout = (isChecked: boolean): void => void (this.isLockoutConfirmed = isChecked);
@@ -161,6 +164,7 @@ export class AclDialog extends Dialog {
   private async save(): Promise<Outcome<Changed>> {
     const { path } = this;
     const { api } = this.services;
+    // After a conflict, the user has chosen to overwrite the other client's ACL, so expect that ACL's version.
     const aversion = (this.conflicting ?? this.original)?.aversion ?? 0;
     const body = { acl: this.draft.map(toRequestEntry), aversion };
     const outcome = await api.request("PUT", "/api/acl", { query: { path }, body });

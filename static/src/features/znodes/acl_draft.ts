@@ -39,6 +39,7 @@ export function getAclEntryError(entry: DraftAclEntry): string {
   if (perms === "") return "Select a permission, or remove this entry.";
   switch (scheme) {
     case "digest":
+      // An existing entry, whose digest is masked, stays valid without a new password.
       if (isMaskedDigest(entry) && password === "") return "";
       if (user === "") return "Enter a username.";
       if (user.includes(":")) return "A username cannot contain ':'.";

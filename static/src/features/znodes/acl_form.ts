@@ -22,6 +22,7 @@ interface AclFormOptions {
    * form does not warn about lockouts.
    */
   replacesAcl?: boolean;
+  /** The identities of Zooscope's own session. They determine whether the ACL would lock out Zooscope. */
   identities?: ZooscopeIdentities;
 }
 
@@ -40,7 +41,7 @@ const SCHEME_LABELS: Record<string, string> = {
 
 const ID_PLACEHOLDERS: Record<string, string> = { ip: "10.1.0.0/16", x509: "CN=worker", sasl: "worker@EXAMPLE.ORG" };
 
-/** Renders the editable entries of an ACL, with warnings about lockouts. */
+/** Renders the editable entries of an ACL. It warns about lockouts, in which clients or Zooscope would lose access. */
 export function renderAclForm({
   draft,
   onChange,
@@ -52,6 +53,7 @@ export function renderAclForm({
     return renderEntry(entry, index + 1, update, () => onChange(draft.toSpliced(index, 1)));
   });
   const lockouts = replacesAcl && !getAclError(draft) ? findLockouts(draft, identities) : [];
+  // A lockout that is only "possible" gets the tone "unknown". A certain lockout is shown as an error.
   return html`<div class="acl-entries">
     ${entries}
     <button type="button" class="btn-text" @click=${() => onChange([...draft, NEW_ENTRY])}>
@@ -116,7 +118,7 @@ function renderIdentityInputs(entry: DraftAclEntry, position: number, update: Up
   const renderInput = (field: "id" | "user" | "password", label: string, placeholder: string): TemplateResult => {
     const handleInput = (event: Event): void => {
       const { value } = event.target as HTMLInputElement;
-      // The existing digest is not valid for another username.
+      // Changing the username clears `id`, because the digest in it is valid only for the old username.
       update(field === "user" ? { user: value, id: "" } : { [field]: value });
     };
     return html`<input
@@ -134,6 +136,7 @@ function renderIdentityInputs(entry: DraftAclEntry, position: number, update: Up
     case "auth":
       return html`<span class="acl-entry-spacer"></span>`;
     case "digest":
+      // The digest of an existing entry is masked. It stays unchanged unless the user enters a new password.
       return html`${renderInput("user", "Username", "username")}
       ${renderInput("password", "Password", isMaskedDigest(entry) ? "unchanged" : "password")}`;
     default:

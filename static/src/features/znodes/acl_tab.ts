@@ -26,6 +26,7 @@ export class AclTab extends AppComponent {
     this.observe(() => this.services.permissions);
   }
 
+  /** The shared object that loads and holds the ACL of the znode in the inspector. */
   private get inspectedAcl() {
     return this.services.znodeActions.inspectedAcl;
   }
@@ -35,8 +36,10 @@ export class AclTab extends AppComponent {
   }
 
   protected override render(): TemplateResult {
+    // `problem` says why the ACL could not be loaded. `acl.aclProblem` says why Zooscope cannot change it.
     const { problem } = this.inspectedAcl;
     const acl = this.inspectedAcl.get(this.path);
+    // "acl" is the ID of the action that edits an ACL.
     const isAllowedToEdit = this.isAvailable("acl");
     return html`${problemNote(problem)} ${acl ? this.renderAcl(acl) : nothing}
       ${acl || problem ? nothing : html`<p class="znode-empty">Loading…</p>`}
@@ -68,7 +71,7 @@ export class AclTab extends AppComponent {
     return this.target !== undefined && this.services.znodeActions.isAvailable(id, this.path);
   }
 
-  /** Whether Zooscope displays data that the ACL does not make world-readable. */
+  /** Returns whether Zooscope displays this znode's data although the ACL does not allow everyone to read it. */
   private exposesRestrictedData({ entries }: ZnodeAcl): boolean {
     if (this.target?.unreadable || this.target?.redacted) return false;
     return !entries.some(({ scheme, perms }) => scheme === "world" && perms.includes("r"));

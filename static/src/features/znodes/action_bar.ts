@@ -54,7 +54,7 @@ export class ZnodeActionBar extends AppComponent {
   }
 }
 
-/** Explains why a user who can change other znodes cannot change this one. Otherwise returns "". */
+/** Explains why this znode cannot be changed. Returns "" if the user can change it, or cannot change any znode. */
 function describeRestriction(permissions: PathPermissions, path: string): string {
   if (permissions.isProtected(path)) {
     return isInSubtree(SYSTEM_PATH, path)

@@ -9,7 +9,7 @@ import "../../ui/menu.css";
 
 const VIEWPORT_MARGIN_PX = 8;
 
-/** Displays the menu that `ZnodeActions` has opened. */
+/** The context menu for znodes. The `ZnodeActions` service opens it and holds its state. */
 @customElement("zs-action-menu")
 export class ActionMenu extends AppComponent {
   @query(".menu") private element!: HTMLElement | null;
@@ -59,6 +59,7 @@ export class ActionMenu extends AppComponent {
     </div>`;
   }
 
+  /** Positions and focuses a menu that has just opened. Its size is known only after it has been rendered. */
   protected override updated(): void {
     const { menu } = this.services.znodeActions;
     if (menu === this.displayedMenu) return;
@@ -118,6 +119,7 @@ function keepInViewport(position: number, size: number, viewportSize: number): n
   return Math.max(VIEWPORT_MARGIN_PX, Math.min(position, viewportSize - size - VIEWPORT_MARGIN_PX));
 }
 
+/** Returns the next button after `index` whose label starts with the letter `initial`, wrapping around at the end. */
 function findNextByInitial(buttons: readonly HTMLElement[], index: number, initial: string): HTMLElement | undefined {
   const candidates = [...buttons.slice(index + 1), ...buttons.slice(0, index + 1)];
   return candidates.find((button) => button.textContent.trim().toLowerCase().startsWith(initial.toLowerCase()));

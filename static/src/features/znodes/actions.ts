@@ -35,7 +35,7 @@ export interface ZnodeAction {
   /** Whether the action can apply to several selected znodes at once. */
   supportsMultiple: boolean;
   isPermitted(permissions: PathPermissions, path: string): boolean;
-  /** Returns why the action cannot apply to this znode for any user, or "" if it can. */
+  /** Returns why no user can run the action on this znode, or "" if there is no such reason. */
   getDisabledReason(target: ActionTarget): string;
   describe(target: ActionTarget): string;
 }
@@ -222,7 +222,7 @@ export function permittedActions(permissions: PathPermissions, paths: readonly s
   return candidates.filter((action) => paths.every((path) => action.isPermitted(permissions, path)));
 }
 
-// Each of the following functions returns the reason for disabling an action, or "" if it does not apply.
+// Each of the following functions returns the reason for disabling an action, or "" if the reason does not apply.
 
 function rejectRoot({ path }: ActionTarget): string {
   return path === ROOT ? "Not available for the root znode." : "";

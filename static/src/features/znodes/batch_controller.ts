@@ -9,7 +9,10 @@ import { closeButton } from "../../ui/form";
 import { icon } from "../../ui/icons";
 import "./batch.css";
 
-/** The step states, in the order in which a finished batch lists them. */
+/**
+ * The states of a step, in the order in which a finished batch lists them. A step is the operation on one znode.
+ * "unknown" means that it may or may not have been applied.
+ */
 const STEP_STATES = ["unknown", "failed", "running", "waiting", "done"] as const;
 
 type StepState = (typeof STEP_STATES)[number];
@@ -42,6 +45,7 @@ const MAX_LISTED_STEPS = 100;
 /** Runs an operation on several znodes, one at a time, and renders the result of each. */
 export class BatchController implements ReactiveController {
   phase: "ready" | "running" | "stopping" | "finished" = "ready";
+  /** Null until the batch starts. From then on, the list of znodes is fixed. */
   private startedSteps: BatchStep[] | null = null;
   /** The toast that reports the result if the dialog was closed early. */
   private toastId: number | null = null;
@@ -66,6 +70,7 @@ export class BatchController implements ReactiveController {
     return this.phase === "finished" && others.length ? `${progress}; ${others.join(", ")}.` : `${progress}.`;
   }
 
+  /** If the dialog is closed while the batch runs, stops after the current step and shows the result in a toast. */
   hostDisconnected(): void {
     if (this.phase === "ready" || this.phase === "finished") return;
     this.phase = "stopping";

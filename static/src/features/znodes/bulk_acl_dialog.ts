@@ -18,6 +18,7 @@ export class BulkAclDialog extends Dialog {
   readonly kind = "acl";
 
   @state() private draft = INITIAL_DRAFT;
+  /** Whether the user has accepted a lockout, which is an ACL that denies READ or ADMIN to everyone or to Zooscope. */
   @state() private isLockoutConfirmed = false;
 
   private readonly batch = new BatchController(this, {
@@ -60,6 +61,7 @@ export class BulkAclDialog extends Dialog {
     );
   }
 
+  /** Replaces one znode's ACL. The current ACL is fetched first, because the request needs its version. */
   private async replaceAcl(path: string) {
     const { api } = this.services;
     const { acl, problem } = await fetchAcl(api, path);

@@ -14,8 +14,8 @@ import { BatchController } from "./batch_controller";
 import type { SelectedZnode } from "./selection";
 
 /**
- * In a delete request, this version matches any version. If a znode's version counter has overflowed to -1, a
- * conditional delete is therefore impossible.
+ * ZooKeeper treats this version as a wildcard. A znode whose version counter has overflowed and reached -1 therefore
+ * cannot be deleted conditionally.
  */
 const ANY_VERSION = -1;
 
@@ -35,6 +35,7 @@ export class BulkDeleteDialog extends Dialog {
   readonly kind = "many";
 
   @state() private confirmation = "";
+  /** The selected paths, without those that are inside another selected subtree. */
   private readonly paths: readonly string[];
   private readonly znodes: readonly SelectedZnode[];
   /**
@@ -42,12 +43,15 @@ export class BulkDeleteDialog extends Dialog {
    */
   private confirmed: { heading: string; sizes: ReadonlyMap<string, SubtreeSize> | null } | null = null;
 
+  /** Counts each subtree periodically. The counts stop changing once the user starts to confirm them. */
   private readonly counter = new SubtreeCounter(
     this,
     () => this.paths,
     () => !this.confirmed && this.confirmation === "",
   );
+  /** Offers to export the subtrees first. Its `pendingLabel` is set while an export is running. */
   private readonly backup = new BackupController(this, () => this.paths);
+  /** Deletes each path as a separate step. Its phase is "ready" until the deletion starts. */
   private readonly batch = new BatchController(this, {
     getPaths: () => this.paths,
     describe: () => this.heading,
@@ -75,7 +79,7 @@ export class BulkDeleteDialog extends Dialog {
     return `Delete ${total ? pluralize(total.znodes, "znode") : pluralize(this.paths.length, "selected znode")}`;
   }
 
-  /** The selected paths that have children. It is empty until all have been counted. */
+  /** The selected paths that have children. The list is empty until every subtree has been counted. */
   private get subtreePaths(): string[] {
     const sizes = this.counter.all;
     return this.paths.filter((path) => (sizes?.get(path)?.znodes ?? 0) > 1);
@@ -96,6 +100,7 @@ export class BulkDeleteDialog extends Dialog {
     if (this.batch.phase !== "ready") return this.batch.renderProgress();
     const { total, problem } = this.counter;
     const subtreeCount = this.subtreePaths.length;
+    // Until the count arrives, use the numbers of children that the znodes had when they were selected.
     const needsTypedConfirmation = total ? subtreeCount > 0 : this.znodes.some(({ children }) => children > 0);
     const confirmationField = textField({
       label: "Confirmation",
@@ -136,6 +141,7 @@ export class BulkDeleteDialog extends Dialog {
     const znode = this.znodes.find((candidate) => candidate.path === path);
     if (!size?.exists || !znode) return { ok: false, problem: ALREADY_DELETED };
     if (size.znodes > 1) {
+      // A subtree is deleted by a background job. `max_znodes` limits it to the number that the user confirmed.
       const body = { path, confirm: path, znodes: size.znodes, max_znodes: size.znodes };
       const outcome = await jobs.start("/api/jobs/delete", { body });
       if (!outcome.ok) return outcome;

@@ -48,7 +48,10 @@ export class CreateDialog extends Dialog {
   @state() private editedAcl: AclDraft | null = null;
 
   private readonly parent = new ZnodeSubscription(this, () => this.parentPath);
-  /** Follows the znode at the entered path, to report a name that is taken. The path "" subscribes to nothing. */
+  /**
+   * Watches the znode at the entered path, so that the dialog can report a name that is already taken. While the name
+   * is invalid, the path is "", which subscribes to nothing.
+   */
   private readonly existing = new ZnodeSubscription(
     this,
     () => (getNameError(this.parentPath, this.name, { parents: true }) ? "" : this.path),
@@ -82,6 +85,7 @@ export class CreateDialog extends Dialog {
   private get acl(): AclDraft {
     const { aclPreset, editedAcl } = this;
     if (aclPreset === "custom" && editedAcl) return editedAcl;
+    // An unedited custom ACL starts as the read-only preset. That preset needs Zooscope to be authenticated.
     const isOpen = aclPreset === "open" || !this.services.permissions.paths.hasZooKeeperAuth;
     return (isOpen ? OPEN_ACL : READ_ONLY_ACL).map(toDraftEntry);
   }
@@ -136,8 +140,8 @@ export class CreateDialog extends Dialog {
   }
 
   private renderExpectedName(): TemplateResult | string {
-    // The sequence number comes from the direct parent's Stat. For a name with a "/", the dialog does not have that
-    // Stat.
+    // The sequence number is predicted from the Stat of the direct parent. If the name contains a "/", the direct
+    // parent is not `parentPath`, so its Stat is unknown.
     const expectedName = this.name.includes("/") ? null : predictSequentialName(this.name, this.parent.value?.stat);
     if (expectedName === null) return "The server appends a sequence number.";
     return html`Expected name: <bdi class="mono">${escapeInvisible(expectedName)}</bdi>.`;
@@ -210,6 +214,7 @@ export class CreateDialog extends Dialog {
 
   private handleCreated(path: string): void {
     const { znodeActions, toasts, navigation } = this.services;
+    // Remember the type, because a znode's Stat does not reveal whether it is a container or has a TTL.
     znodeActions.kinds.recordCreation(path, this.mode);
     this.close();
     toasts.add("done", `Created ${truncateName(path)}.`, "");

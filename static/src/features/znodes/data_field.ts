@@ -17,6 +17,7 @@ export function renderDataField(input: DataInput, onChange: ChangeHandler): Temp
   const { text, file, size } = input;
   const isFile = input.format === "file";
   const isEmpty = isFile ? file === null : text === "";
+  // No error is shown until the user has entered something.
   const error = isEmpty ? "" : input.error;
   const sizeText = size === 0 ? "No data" : pluralize(size, "byte");
   const hint = isFile && isEmpty ? LIMIT_HINT : `${sizeText}. ${LIMIT_HINT}`;

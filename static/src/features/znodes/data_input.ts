@@ -10,7 +10,7 @@ export interface InputFile {
   base64: string;
 }
 
-/** The data of a new znode as it was entered. It is immutable, so that a large value is validated only once. */
+/** The data that the user has entered for a new znode. Instances are immutable, so a value is validated only once. */
 export class DataInput {
   /** The size of the data in bytes. */
   readonly size: number;
@@ -41,6 +41,7 @@ export class DataInput {
       case "hex":
         return Math.floor(stripWhitespace(this.text).length / 2);
       case "base64":
+        // Four base64 characters encode three bytes.
         return Math.floor((stripWhitespace(this.text).replace(/=+$/, "").length * 3) / 4);
       default:
         return new TextEncoder().encode(this.text).length;
@@ -58,6 +59,7 @@ export class DataInput {
       case "file":
         return this.file ? "" : "Choose a file.";
       case "text":
+        // With the `u` flag, \p{Cs} matches only surrogates that are not part of a pair.
         if (!/\p{Cs}/u.test(this.text)) return "";
         return "The text contains an unpaired surrogate, which cannot be encoded as UTF-8.";
     }

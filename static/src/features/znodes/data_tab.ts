@@ -23,8 +23,10 @@ import { targetOfZnode } from "./targets";
 import "./data_tab.css";
 
 /**
- * Displays a znode's data in the chosen or the most readable format. The element keeps state for one znode, so render
- * it with `keyed(path, …)`.
+ * Displays a znode's data in the format that the user chose, or else in the most readable one. The browser itself can
+ * display JSON, text and hex. Other formats, and values that the browser has only in part, are decoded by the server.
+ *
+ * The element keeps state for one znode, so render it with `keyed(path, …)`.
  */
 @customElement("zs-data-tab")
 export class DataTab extends AppComponent {
@@ -50,7 +52,7 @@ export class DataTab extends AppComponent {
     return this.znode.stat?.data_length ?? this.previewLength;
   }
 
-  /** The number of bytes that the page has. For a large value, the topic contains only the beginning. */
+  /** The number of bytes in `znode.data`. For a large value, the browser receives only the beginning. */
   private get previewLength(): number {
     return this.znode.preview ?? 0;
   }
@@ -77,6 +79,7 @@ export class DataTab extends AppComponent {
   /** The format of the chosen decoder, if the browser can produce it without the server. */
   private get localFormat(): DataFormat | undefined {
     const format = this.content.formats.find((candidate) => LOCAL_DECODERS[candidate] === this.decoder);
+    // Only hex can be produced from a part of the data.
     return this.isTruncated && format !== "hex" ? undefined : format;
   }
 
@@ -86,6 +89,7 @@ export class DataTab extends AppComponent {
     if (!this.hasUpdated) this.decoder = getPreferredDecoder(path);
     if (changes.has("znode")) this.content = detectContent(data, { isTruncated: this.isTruncated });
     if (this.hasVisibleData) void decoders.ensureLoaded(api);
+    // The ACL determines whether the edit button is offered.
     if (this.isEditable && !this.hiddenReason) znodeActions.inspectedAcl.ensureLoaded(path, this.view.serverNow);
   }
 
@@ -112,6 +116,7 @@ export class DataTab extends AppComponent {
     const isPartial = this.isTruncated && !decoded;
     const previewSize = formatBytes(this.previewLength);
     const size = isPartial ? `first ${previewSize} of ${formatBytes(this.dataLength)}` : formatSize(this.dataLength);
+    // "not-live" means that the server has no current data, which is not a failure of the decoder.
     const failure = problem && (problem.code === "not-live" ? problem.message : `Decoding failed: ${problem.message}`);
     const warning = decoded?.warning || failure;
     const decoders = this.services.decoders.all;
@@ -149,6 +154,7 @@ export class DataTab extends AppComponent {
     </button>`;
   }
 
+  /** Tells the user to which znodes the chosen decoder applies. */
   private renderPreferenceScope(): TemplateResult | typeof nothing {
     if (this.decoder === AUTO_DECODER) return nothing;
     const { path } = this.znode;
@@ -201,7 +207,8 @@ export class DataTab extends AppComponent {
   private getDecodeRequest(): DecodeInput | null {
     const { decoder, isTruncated } = this;
     if (!this.hasVisibleData || this.localFormat) return null;
-    // To decode a truncated value, the server reads the live znode, which may differ from the recorded value.
+    // To decode a truncated value, the server reads the live znode. That would be the wrong value while the page shows
+    // an earlier time.
     if (this.view.playback && isTruncated) return null;
     const { hasPlugins } = this.services.decoders;
     if (decoder === AUTO_DECODER && !needsServerDecoding(this.content, isTruncated, hasPlugins)) return null;

@@ -15,6 +15,7 @@ export class DataViewer extends Component {
   /** A search match to highlight and scroll to. */
   @property({ attribute: false }) match: SearchMatch | null = null;
   @state() private isExpanded = false;
+  /** The match that was last scrolled into view. */
   private revealedMatch: SearchMatch | null = null;
 
   protected override render(): TemplateResult {
@@ -32,12 +33,14 @@ export class DataViewer extends Component {
     requestAnimationFrame(() => {
       const box = mark.closest(".code");
       if (!box) return;
+      // Center the match in the box, and then scroll the page if the match is still out of view.
       box.scrollTop += mark.getBoundingClientRect().top - box.getBoundingClientRect().top - box.clientHeight / 2;
       mark.scrollIntoView({ block: "nearest" });
     });
   }
 
   private renderText(text: string): TemplateResult {
+    // Each line is a list of runs. A run is a piece of text with uniform styling, such as the search match.
     const lines = splitLines(text, this.match && findMatch(this.match, text));
     const matchLineIndex = lines.findIndex((line) => line.some((run) => run.isMatch));
     const visibleLines =

@@ -4,7 +4,7 @@ import { Observable } from "../../ui/observable";
 
 const RETRY_DELAY_MS = 30_000;
 
-/** The server's decoders, loaded once when they are first needed. */
+/** The list of the decoders that the server has for znode data. It is loaded once, when it is first needed. */
 export class DecoderCatalog extends Observable {
   all: readonly DecoderInfo[] = [];
   /** The earliest time for the next request, on the `performance.now()` clock. Infinity once the list is loaded. */

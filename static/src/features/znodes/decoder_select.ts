@@ -4,15 +4,19 @@ import type { Choice, DecoderInfo } from "../../api/endpoints";
 import type { DataContent, DataFormat } from "../../format/content";
 import { escapeInvisible } from "../../format/names";
 
-/** The decoders that the browser implements itself, by the format that they display. */
+/** Maps each format that the browser can display without the server to the name of its decoder. */
 export const LOCAL_DECODERS: Record<DataFormat, string> = { json: "json", text: "text", hex: "raw" };
 
 const LOCAL_DECODER_LABELS: Record<string, string> = { json: "JSON", text: "text", raw: "hex" };
 
 interface DecoderSelectOptions {
+  /** The name of the selected decoder. */
   selected: string;
+  /** The znode's data, with the formats that the browser has detected. */
   content: DataContent;
+  /** The server's decoding of the data, if any. */
   decoded: DecodedData | null;
+  /** All decoders of the server. A decoder that has a `problem` cannot be used. */
   decoders: readonly DecoderInfo[];
   onSelect: (decoder: string) => void;
 }
@@ -58,6 +62,7 @@ export function renderDecoderSelect({
 /** Returns the server's suggestions, then the local decoders, with hex last. */
 function suggestDecoders(content: DataContent, decoded: DecodedData | null): Choice[] {
   const formats: DataFormat[] = [...content.formats.filter((format) => format !== "hex"), "hex"];
+  // The labels stay empty, because `renderOption` takes them from `LOCAL_DECODER_LABELS`.
   const local = formats.map((format) => ({ name: LOCAL_DECODERS[format], label: "" }));
   const remote = (decoded?.choices ?? []).filter(({ name }) => !hasDecoder(local, name));
   return [...remote, ...local];

@@ -29,7 +29,7 @@ export class DeleteDialog extends Dialog {
 
   /** The revision when the dialog opened, or when the user last accepted a newer one. */
   @state() private accepted: ZnodeRevision | null = null;
-  /** The revision on the screen. The store may already have a newer one. */
+  /** The revision that was last rendered. The subscription may already have received a newer one. */
   private displayed: ZnodeRevision | null = null;
 
   private readonly znode = new ZnodeSubscription(this, () => this.path);
@@ -52,7 +52,8 @@ export class DeleteDialog extends Dialog {
 
   private get isValid(): boolean {
     const latest = getRevision(this.znode.value);
-    if (!latest || this.childCount > 0 || this.backup.pendingLabel) return false;
+    const isBackupRunning = this.backup.pendingLabel !== "";
+    if (!latest || this.childCount > 0 || isBackupRunning) return false;
     const wasRecreated = compareRevisions(this.accepted, latest) === "recreated";
     const isDisplayCurrent = compareRevisions(this.displayed, latest) === "same";
     return !wasRecreated && isDisplayCurrent;
@@ -69,6 +70,7 @@ export class DeleteDialog extends Dialog {
     if (this.znode.exists === false) {
       return messageDialog("Not found", html`<p>${renderZnodePath(path)} no longer exists.</p>`, this.close);
     }
+    // A difference is reported in a note with the tone "unknown", which is the style for warnings.
     const difference = compareRevisions(accepted, displayed);
     const changeWarning = `The znode just changed from version ${accepted?.version} to version ${displayed?.version}.`;
     return this.form.render(
@@ -125,6 +127,7 @@ export class DeleteDialog extends Dialog {
   }
 
   private send() {
+    // Submitting accepts the displayed revision. The request fails if the znode no longer matches that revision.
     this.accepted = this.displayed;
     const { version = 0, czxid = "", mzxid = "" } = this.accepted ?? {};
     return this.services.api.request("DELETE", "/api/znodes", {

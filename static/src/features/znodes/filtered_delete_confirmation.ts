@@ -11,13 +11,15 @@ import { BackupController, type FollowUp, JobDialog } from "../jobs";
 
 export type DeleteFilter = RequestOf<"POST", "/api/jobs/delete-filtered">["body"];
 
-/** Applies the dry run of a filtered delete, after the user has typed the path. */
+/** Deletes the znodes that a dry run has matched, once the user has typed the path to confirm. */
 @customElement("zs-filtered-delete-confirmation")
 export class FilteredDeleteConfirmation extends Dialog {
+  /** Reuses the styles of the recursive delete dialog. */
   readonly kind = "clear";
 
   @state() private confirmation = "";
 
+  /** Offers to export the subtree first. Its `pendingLabel` is set while the deletion must wait for that export. */
   private readonly backup = new BackupController(this, () => [this.filter.path]);
   private readonly form = new FormController<JobResponse>(this, {
     describe: () => `Delete by filter under ${truncateName(this.filter.path)}`,
@@ -51,6 +53,7 @@ export class FilteredDeleteConfirmation extends Dialog {
   }
 
   private renderHistoryWarning(count: number): TemplateResult | typeof nothing {
+    // These are the numbers of znodes whose data and whose ACLs the history could restore.
     const { data = 0, acls = 0 } = this.dryRun.report?.restorable ?? {};
     const losses = [
       ...(data < count ? [`the data of ${pluralize(count - data, "znode")}`] : []),
@@ -59,6 +62,7 @@ export class FilteredDeleteConfirmation extends Dialog {
     return losses.length ? note("unknown", `The history cannot restore ${losses.join(" or ")}.`) : nothing;
   }
 
+  /** Returns a Restore button for the finished job, if it deleted znodes that the history can bring back. */
   private readonly getFollowUps = ({ report }: Job): FollowUp[] => {
     if (!report?.zxid || !report.counts["delete"] || !this.dryRun.report?.restorable?.data) return [];
     // The report has the last zxid before the job, so restore the deletions from the next zxid on.

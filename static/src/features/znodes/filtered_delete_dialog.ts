@@ -11,7 +11,7 @@ import { type DeleteFilter, FilteredDeleteConfirmation } from "./filtered_delete
 import { parseDuration } from "./parse_duration";
 import "./filtered_delete.css";
 
-/** Defines a filter and starts its dry run, from which the user can go on to delete the matches. */
+/** Lets the user delete the znodes that match a filter. It starts a dry run, whose report offers the deletion. */
 @customElement("zs-filtered-delete-dialog")
 export class FilteredDeleteDialog extends Dialog {
   readonly kind = "delete-filtered";
@@ -40,7 +40,9 @@ export class FilteredDeleteDialog extends Dialog {
     const ageSeconds = parseAge(this.ageText);
     const keepCount = parseCount(this.keepText);
     const depth = parseCount(this.depthText);
-    if ([ageSeconds, keepCount, depth].includes(NaN) || !(this.pattern || ageSeconds || keepCount)) return null;
+    const hasInvalidField = [ageSeconds, keepCount, depth].includes(NaN);
+    const hasCriterion = Boolean(this.pattern || ageSeconds || keepCount);
+    if (hasInvalidField || !hasCriterion) return null;
     return {
       path: this.path,
       pattern: this.pattern,
@@ -117,6 +119,7 @@ export class FilteredDeleteDialog extends Dialog {
     </fieldset>`;
   }
 
+  /** Returns the buttons that appear below the report of the dry run. */
   private readonly getFollowUps = (dryRun: Job): FollowUp[] => {
     const { dialogs } = this.services;
     const { filter } = this;

@@ -15,8 +15,8 @@ export interface IdentityCredentials {
   user: string;
   password: string;
   /**
-   * A token that the server issues on the first use of the credentials, or "" until then. Later requests that include
-   * it do not count toward the rate limit on password guesses.
+   * A token that Zooscope's backend issues on the first use of the credentials, or "" until then. Later requests that
+   * include the token do not count toward the rate limit on password guesses.
    */
   ticket: string;
 }
@@ -30,6 +30,7 @@ export class IdentityDialog extends Dialog {
 
   @state() private path: string;
   @state() private credentials: IdentityCredentials;
+  /** What the identity can access at `path`, or null until that has been loaded. */
   @state() private report: IdentityView | null = null;
   @state() private problem: Problem | null = null;
   @state() private isLoading = false;
@@ -111,6 +112,7 @@ export class IdentityDialog extends Dialog {
     const outcome = await this.services.api.request("POST", "/api/identity", { body: { path, ...credentials } });
     if (requestId !== this.latestRequestId) return;
     this.isLoading = false;
+    // Ignore the response if the dialog has been closed or the credentials have been edited in the meantime.
     if (!this.isConnected || credentials !== this.credentials) return;
     this.problem = outcome.problem;
     if (!outcome.ok) return;
@@ -119,7 +121,7 @@ export class IdentityDialog extends Dialog {
     this.saveCredentials(this.credentials);
   }
 
-  /** Opens a new dialog, so that its first field gets the focus. */
+  /** Forgets the credentials and returns to the form. It opens a new dialog, so that the first field gets the focus. */
   private readonly switchIdentity = (): void => {
     this.saveCredentials(NO_CREDENTIALS);
     this.services.dialogs.open(new IdentityDialog(this.path, NO_CREDENTIALS, this.saveCredentials));

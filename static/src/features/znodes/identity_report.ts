@@ -42,6 +42,8 @@ export function renderIdentityReport(
 
 /** Describes a user's permissions, such as "eve can read its data and list its children." */
 export function describeAccess(report: IdentityPermissions, user: string): string {
+  // Both sets of permissions are strings of letters from "cdrwa". The unverified ones apply only if the password is
+  // correct, which ZooKeeper does not report.
   const { permissions, unverified_permissions: unverified, acl_known: isAclKnown } = report;
   const verified =
     permissions || isAclKnown ? `${user} ${describePermissions(permissions)}.` : `${user} cannot read this znode.`;

@@ -3,7 +3,10 @@ import type { Problem } from "../../live/protocol";
 import { Observable } from "../../ui/observable";
 import { fetchAcl, type ZnodeAcl } from "./acl_api";
 
-/** The ACL of the znode in the inspector. It is loaded on demand, because ZooKeeper has no watches for ACLs. */
+/**
+ * The ACL of the znode that is open in the inspector (the details pane). The ACL is loaded on demand, because ZooKeeper
+ * has no watches for ACLs.
+ */
 export class InspectedAcl extends Observable {
   problem: Problem | null = null;
   isLoading = false;
@@ -46,6 +49,7 @@ export class InspectedAcl extends Observable {
     this.isStale = false;
     this.isLoading = true;
     this.notify();
+    // With `allowStale`, the last known ACL is accepted while ZooKeeper is unreachable.
     const { acl, problem } = await fetchAcl(this.api, path, { allowStale: true });
     if (requestId !== this.latestRequestId) return;
     // If a reload fails, the previous ACL stays visible with its timestamp.

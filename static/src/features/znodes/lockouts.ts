@@ -38,7 +38,10 @@ export function hasCertainLockout(entries: readonly AclEntry[], identities: Zoos
   return findLockouts(entries, identities).some(({ scope }) => scope !== "possible");
 }
 
-/** Returns whether Zooscope would have a permission, or undefined if no entry grants it to anyone. */
+/**
+ * Returns whether the ACL would grant Zooscope a permission: "yes", "maybe" or "no". Returns undefined if the ACL
+ * grants that permission to nobody.
+ */
 function findBestMatch(entries: readonly AclEntry[], permission: string, identities: ZooscopeIdentities) {
   const grants = entries.filter(({ perms }) => perms.includes(permission));
   const matches = grants.map((entry) => matchIdentity(entry, identities));
@@ -46,6 +49,7 @@ function findBestMatch(entries: readonly AclEntry[], permission: string, identit
 }
 
 function matchIdentity(entry: AclEntry & { user?: string }, identities: ZooscopeIdentities): IdentityMatch {
+  // "auth" stands for the identities of the session that sets the ACL, which is Zooscope's session.
   if (entry.scheme === "world" || entry.scheme === "auth") return "yes";
   if (!identities) return "maybe";
   if (identities.some(([scheme]) => scheme === "super")) return "yes";

@@ -3,7 +3,7 @@ import { escapeInvisible } from "../../format/names";
 import type { Znode } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 
-/** Names the owner of an ephemeral znode, with links to its node and its session. */
+/** Names the owner of an ephemeral znode, with links to its client in the diagram and to its session. */
 export function renderOwnerLine(
   view: ViewState,
   znode: Znode,

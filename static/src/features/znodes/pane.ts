@@ -29,19 +29,21 @@ type ZnodeTab = (typeof TABS)[number];
 
 const TAB_LABELS: Record<ZnodeTab, string> = { data: "Data", stat: "Stat", acl: "ACL", history: "History" };
 
-/** The inspector for a znode. After the znode is deleted, it keeps showing the last value. */
+/** The pane that shows a znode's details. If the znode is deleted, the pane keeps showing its last value. */
 @customElement("zs-znode-pane")
 export class ZnodePane extends AppComponent {
   @property() path = "";
+  /** The search match to highlight in the Data tab. */
   @state() private match: SearchMatch | null = null;
 
-  // The next two fields are not `@state`, because that would render on every update. The `topic` controller requests
-  // at most one render per frame instead.
+  // The next two fields are not `@state`, because every change of the znode would then cause a render. Instead,
+  // `this.topic` requests at most one render per animation frame.
   /** The last state in which the znode existed. */
   private znode: Znode | null = null;
   private deletedAtMs: number | null = null;
 
   private readonly tab = new QueryParam(this, "znode-tab", "data", TABS);
+  /** The subscription to the znode's live state. */
   private readonly topic = new TopicController(this, () => znodeTopic(this.path), {
     onValue: (value) => this.handleValue(value),
   });
@@ -57,6 +59,7 @@ export class ZnodePane extends AppComponent {
     return this.deletedAtMs !== null;
   }
 
+  /** The znode as a target for actions, or undefined if it has been deleted or has not loaded yet. */
   private get target() {
     return targetOfZnode(this.path, this.isDeleted ? null : this.znode)[0];
   }
@@ -67,6 +70,7 @@ export class ZnodePane extends AppComponent {
       this.match = null;
       this.requestedRange = null;
     }
+    // Another component can ask this pane to show the changes in a time range, or to highlight a search match.
     const request = this.services.navigation.takeZnodeRequest(this.path);
     if (request && "changes" in request) {
       this.tab.value = "history";
@@ -89,6 +93,7 @@ export class ZnodePane extends AppComponent {
   }
 
   protected override updated(): void {
+    // The History tab has now received the range, which must be applied only once.
     if (this.querySelector("zs-history-tab")) this.requestedRange = null;
   }
 
@@ -195,7 +200,10 @@ export class ZnodePane extends AppComponent {
     }
   }
 
-  /** Stores the topic's value. If the znode has been deleted, keeps its last state and notes the time instead. */
+  /**
+   * Stores the znode's new state, or null while none is loaded. If the znode has been deleted, keeps its last state and
+   * records the time of the deletion instead.
+   */
   private handleValue(value: Znode | null): void {
     if (!value || value.exists) {
       this.znode = value;

@@ -13,11 +13,13 @@ import { BackupController, type FollowUp, JobDialog } from "../jobs";
 /** Starts a job that deletes a subtree, after counting its znodes and having the user type its path. */
 @customElement("zs-recursive-delete-dialog")
 export class RecursiveDeleteDialog extends Dialog {
+  /** Selects the dialog's styles. "clear" is the ID of the action that deletes recursively. */
   readonly kind = "clear";
 
   @state() private confirmation = "";
   @state() private limitText = "";
 
+  /** Recounts the znodes periodically until the user starts typing, so that the confirmed count does not change. */
   private readonly counter = new SubtreeCounter(
     this,
     () => [this.path],
@@ -42,7 +44,8 @@ export class RecursiveDeleteDialog extends Dialog {
   }
 
   /**
-   * The default limit exceeds the count by this much (10%, at least 10), for znodes that are created during the job.
+   * The amount by which the default limit exceeds the count: 10%, but at least 10. It allows for znodes that are
+   * created while the job runs.
    */
   private get headroom(): number {
     return Math.max(10, Math.ceil(this.znodeCount / 10));
@@ -58,7 +61,8 @@ export class RecursiveDeleteDialog extends Dialog {
   private get isValid(): boolean {
     const { limit, znodeCount } = this;
     const isWithinLimit = znodeCount > 0 && limit !== null && znodeCount <= limit;
-    return isWithinLimit && this.confirmation === this.path && !this.backup.pendingLabel;
+    const isBackupRunning = this.backup.pendingLabel !== "";
+    return isWithinLimit && this.confirmation === this.path && !isBackupRunning;
   }
 
   protected override render(): TemplateResult {
@@ -97,6 +101,7 @@ export class RecursiveDeleteDialog extends Dialog {
     return outcome;
   }
 
+  /** Returns the buttons that the job's dialog offers as next steps. */
   private readonly getFollowUps = (job: Job): FollowUp[] => {
     const restore = this.services.znodeActions.getRestoreAction(this.path);
     return restore && job.state === "done" ? [{ label: "Restore…", variant: "quiet", onClick: restore }] : [];

@@ -9,6 +9,7 @@ export interface SelectedZnode {
   version: number;
   /** Distinguishes the znode from a re-created one with the same path and version. */
   czxid: string;
+  /** The number of children. */
   children: number;
 }
 

@@ -9,6 +9,7 @@ export interface DecodeInput {
   /** The complete data in base64, or null if the page has only a preview. */
   data: string | null;
   mzxid: string;
+  /** The ID of the decoder, which selects the format that the data is interpreted as. */
   decoder: string;
 }
 
@@ -16,7 +17,8 @@ export interface DecodeInput {
 const MIN_REQUEST_INTERVAL_MS = 400;
 
 /**
- * Values up to this length (about 40 KB of data) are sent in the request. The server reads larger ones from ZooKeeper.
+ * Values up to this length (about 40 KB of data) are sent in the request. For larger values, the request has only the
+ * path, and Zooscope's web server fetches the data.
  */
 const MAX_UPLOAD_BASE64_LENGTH = 56_000;
 
@@ -34,6 +36,7 @@ const DECODABLE_TEXT_PATTERNS = [
 
 /** Whether the server's decoders might produce something more readable than the browser can. */
 export function needsServerDecoding(content: DataContent, isTruncated: boolean, hasPlugins: boolean): boolean {
+  // `text` is null if the data is binary, and `json` is null unless the data is JSON.
   const { text, json, bytes } = content;
   if (!bytes.length) return false;
   if (isTruncated || hasPlugins || text === null) return true;
@@ -41,7 +44,7 @@ export function needsServerDecoding(content: DataContent, isTruncated: boolean, 
   return CONTROL_CHARACTER.test(text) || DECODABLE_TEXT_PATTERNS.some((pattern) => pattern.test(text));
 }
 
-/** Asks the server to decode the latest data of a znode. Requests are rate limited, and only one runs at a time. */
+/** Asks Zooscope's web server to decode a znode's latest data. Requests are rate limited and run one at a time. */
 export class ServerDecoder implements ReactiveController {
   private request: DecodeInput | null = null;
   private response: { request: DecodeInput; decoded: DecodedData | null; problem: Problem | null } | null = null;
@@ -56,7 +59,7 @@ export class ServerDecoder implements ReactiveController {
     host.addController(this);
   }
 
-  /** The decoded data. While a newer value is being decoded, it is the previous one, which avoids flicker. */
+  /** The decoded data. To avoid flicker, the previous result is kept while newer data is being decoded. */
   get value(): DecodedData | null {
     return this.response && isSameSource(this.response.request, this.request) ? this.response.decoded : null;
   }
@@ -76,6 +79,7 @@ export class ServerDecoder implements ReactiveController {
     this.request = null;
   }
 
+  /** Decodes the current request, and repeats if a newer request has replaced it in the meantime. */
   private async decodeLatest(): Promise<void> {
     this.isBusy = true;
     while (this.request) {

@@ -9,6 +9,7 @@ import type { Znode } from "../../live/protocol";
  */
 const CHILD_FIELDS: ReadonlySet<string> = new Set(["numChildren", "cversion", "pzxid"]);
 
+/** Later times are treated as invalid. */
 const MAX_TIMESTAMP_MS = Date.UTC(9999, 0);
 
 /** Lists the fields of a znode's Stat with their explanations. */
@@ -26,7 +27,7 @@ export function renderStatTab(znode: Znode, isDeleted: boolean): TemplateResult 
 }
 
 /**
- * Formats ctime or mtime in the user's time zone, to replace the UTC text from the bridge. Returns undefined for other
+ * Formats ctime or mtime in the user's time zone, to replace the UTC text in `stat_fields`. Returns undefined for other
  * fields, and for unset or invalid times.
  */
 function formatTimeField(znode: Znode, field: string): string | undefined {

@@ -4,12 +4,16 @@ import type { ViewState } from "../../live/view";
 import type { ActionTarget } from "./actions";
 import type { ZnodeSelection } from "./selection";
 
-/** Returns the znodes that a keyboard shortcut acts on: the multiple selection, or else the znode in the inspector. */
+/**
+ * Returns the znodes that a keyboard shortcut acts on. These are the znodes that are checked in the tree (`selection`)
+ * or, if there are none, the znode that is open in the details pane (`view.selection`).
+ */
 export function currentTargets(
   view: Pick<ViewState, "selection" | "store">,
   selection: ZnodeSelection,
 ): ActionTarget[] {
   if (selection.size) {
+    // The selection does not record whether a znode is ephemeral or unreadable, so both default to false.
     return selection.all.map(({ path, children }) => ({ path, children, ephemeral: false, unreadable: false }));
   }
   if (view.selection?.kind !== "znode") return [];

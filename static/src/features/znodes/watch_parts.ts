@@ -1,4 +1,4 @@
-// Markup that the lists of watches share.
+// Markup that is shared by the lists of ZooKeeper watches. `Watches` is the result of asking every server for them.
 import { html, nothing, type TemplateResult } from "lit";
 import type { Watches } from "../../api/endpoints";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
@@ -10,7 +10,8 @@ import { icon } from "../../ui/icons";
 import "./watches.css";
 
 export function formatWatchSummary(watches: Watches, nowMs: number): string {
-  const counts = `${pluralize(watches.watches, "watch", "watches")} on ${pluralize(watches.znodes, "znode")}`;
+  const { watches: watchCount, znodes: znodeCount } = watches;
+  const counts = `${pluralize(watchCount, "watch", "watches")} on ${pluralize(znodeCount, "znode")}`;
   return `${counts}, as of ${formatTimeOfDay(watches.at)}, ${formatTimeAgo(Math.max(0, nowMs - watches.at))}.`;
 }
 
@@ -24,6 +25,7 @@ export function renderQueryProblem(problem: Problem | null): TemplateResult | ty
 export function renderFailedServers({ servers }: Watches): TemplateResult | typeof nothing {
   const items = servers.flatMap(({ server, problem }) => {
     if (!problem) return [];
+    // Show a numeric server ID as "server 2", and any other ID as it is.
     const name = /^\d+$/.test(server) ? `server ${server}` : escapeInvisible(server);
     return html`<li>
       ${icon("i-warn")}<span><b>${name}</b> did not respond: ${escapeInvisible(problem)}</span>
@@ -44,6 +46,7 @@ export function renderEmptyMessage(message: string): TemplateResult {
 }
 
 export function renderWatcherName(view: ViewState, watches: Watches, sessionId: string): TemplateResult {
+  // `node` is the ID of the session's client process in the diagram, if any. `own` marks Zooscope's own session.
   const { node, own, name } = watches.sessions[sessionId] ?? {};
   const label = own ? "Zooscope" : escapeInvisible(name || `session ${sessionId}`);
   if (!node) return html`<span class="watcher-name" data-tooltip=${sessionId}>${label}</span>`;

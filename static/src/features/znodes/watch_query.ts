@@ -2,7 +2,7 @@ import type { ApiClient } from "../../api/client";
 import type { Watches } from "../../api/endpoints";
 import type { Problem } from "../../live/protocol";
 
-/** Queries the servers for their watches. It runs only on request, because it is expensive for the servers. */
+/** Asks the ZooKeeper servers for their watches. The query is expensive for them, so it runs only on request. */
 export class WatchQuery {
   isLoading = false;
   value: Watches | null = null;

@@ -97,7 +97,8 @@ function renderByZnode(view: ViewState, watches: Watches, filter: string): Templ
         </div>
       </li>`,
   );
-  return renderRows(rows, filter ? matches.length : watches.znodes, "znodes");
+  const { znodes: watchedZnodeCount } = watches;
+  return renderRows(rows, filter ? matches.length : watchedZnodeCount, "znodes");
 }
 
 function renderBySession(view: ViewState, watches: Watches, filter: string): TemplateResult {
@@ -115,7 +116,8 @@ function renderBySession(view: ViewState, watches: Watches, filter: string): Tem
         </div>
       </li>`,
   );
-  return renderRows(rows, filter ? matches.length : watches.watchers, "sessions");
+  const { watchers: watchingSessionCount } = watches;
+  return renderRows(rows, filter ? matches.length : watchingSessionCount, "sessions");
 }
 
 function renderRows(rows: readonly TemplateResult[], totalCount: number, pluralNoun: string): TemplateResult {

@@ -59,8 +59,10 @@ const MENU_GAP_PX = 4;
 /** Decides which actions are available for znodes, and opens their menu and dialogs. */
 export class ZnodeActions extends Observable {
   menu: ActionMenuState | null = null;
+  /** The ACL of the znode that is open in the details pane. */
   readonly inspectedAcl: InspectedAcl;
   readonly kinds = new ZnodeKinds();
+  /** The credentials last entered in "View as another identity", kept so that the dialog does not ask again. */
   private credentials = NO_CREDENTIALS;
 
   constructor(private readonly services: ZnodeActionServices) {
@@ -68,10 +70,12 @@ export class ZnodeActions extends Observable {
     this.inspectedAcl = new InspectedAcl(services.api);
   }
 
-  /** Returns the actions that the user is allowed to run on all paths. There are none during time travel. */
+  /** Returns the actions that the user is allowed to run on all of `paths`. */
   available(paths: readonly string[]): ZnodeAction[] {
     const { permissions, store, editor } = this.services;
+    // The store is frozen while the page is paused or shows the past.
     if (!permissions.paths.canDoMoreThanRead || store.frozen) return [];
+    // `editor.open` is null if the page has no data editor.
     return permittedActions(permissions.paths, paths).filter(({ id }) => id !== "edit" || editor.open !== null);
   }
 
@@ -125,6 +129,7 @@ export class ZnodeActions extends Observable {
       action,
       description: isSingle ? action.describe(firstTarget) : "",
       disabledReason: this.getDisabledReason(action, targets, view),
+      // The tree uses letters for type-ahead, so some actions have a different shortcut there.
       shortcut: (isInTree ? action.treeKey : undefined) ?? action.key,
     }));
     const title = isSingle ? firstTarget.path : pluralize(targets.length, "znode");

@@ -12,9 +12,11 @@ export interface KindDescription {
 }
 
 /**
- * Describes the kind of a znode, and remembers the kinds of znodes created on this page.
+ * Describes the kind of a znode, such as persistent or container.
  *
- * Without the transaction stream, Zooscope does not know whether a znode is a container or has a TTL (ZOOKEEPER-3583).
+ * ZooKeeper does not tell clients whether a znode is a container or has a TTL (ZOOKEEPER-3583). The kind can therefore
+ * be "unknown", unless Zooscope receives the servers' transactions. As a fallback, this class remembers the kinds of
+ * the znodes that the user has created in this browser tab.
  */
 export class ZnodeKinds {
   private readonly createdZnodes = new Map<string, { kind: ZnodeKind; czxid: string }>();

@@ -15,8 +15,9 @@ import {
 import { WatchQuery } from "./watch_query";
 
 /**
- * Lists the sessions that watch a znode, when the user asks for them. The element keeps the result for one znode, so
- * render it with `keyed(path, …)`.
+ * A button that queries the servers for the sessions that watch a znode, and the resulting list.
+ *
+ * The element does not clear its result when `path` changes, so render it with `keyed(path, …)`.
  */
 @customElement("zs-znode-watchers")
 export class ZnodeWatchers extends AppComponent {
