@@ -1,3 +1,5 @@
+// build.js runs Vite once for each page, with the page's name as the `mode`. The mode "file" builds the self-contained
+// HTML page that replays a saved recording.
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { defineConfig, type Plugin } from "vite";
@@ -24,10 +26,13 @@ const singleFilePlugin: Plugin = {
   generateBundle(_, bundle) {
     const inlined = { script: "", style: "" };
     for (const [name, file] of Object.entries(bundle)) {
+      // Escape each "<" that the HTML parser could mistake for markup inside the inline script.
       if (file.type === "chunk") inlined.script += file.code.replace(/<(?=\/script|script|!--)/gi, "\\x3C");
       else if (name.endsWith(".css")) inlined.style += String(file.source);
       delete bundle[name];
     }
+    // The values for the template's placeholders, such as @script@. `hash` lets the script pass the Content Security
+    // Policy, and `mark` is the favicon. Other placeholders are left for the server to fill in.
     const replacements: Record<string, string> = {
       ...inlined,
       hash: `sha256-${createHash("sha256").update(inlined.script).digest("base64")}`,
@@ -50,6 +55,7 @@ const getPageBuildOptions = (page: string) => ({
   rollupOptions: {
     // Django links one script and one style sheet per page, so code that lazy chunks share stays in the entry chunk.
     output: page === "main" ? { codeSplitting: { groups: [{ name: page, tags: ["$initial"] }] } } : {},
+    // "standalone" is only a style sheet, without a script.
     input: page === "standalone" ? "src/ui/styles/standalone.css" : `src/entries/${page}.ts`,
   },
 });

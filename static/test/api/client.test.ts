@@ -1,3 +1,6 @@
+// Tests the REST client. `client.run(method, id)` runs a named action, and `client.request` sends any request.
+//
+// A failed request has a `problem`. The problem code "unknown" means that a write may or may not have been applied.
 import { describe, expect, it, vi } from "vitest";
 import { actionUrl } from "../../src/api/actions";
 import { ApiClient, withQuery } from "../../src/api/client";
@@ -12,6 +15,7 @@ interface SentRequest {
   body: unknown;
 }
 
+/** Creates a client with a fake `fetch`, and counts how often the client reports a change to its running actions. */
 function createClient(respond: (url: string) => Promise<Response>) {
   const sentRequests: SentRequest[] = [];
   const fetcher = ((url: string, init?: RequestInit) => {
@@ -40,7 +44,7 @@ describe("ApiClient", () => {
     );
   });
 
-  it("sends the CSRF token and a request ID", async () => {
+  it("sends the CSRF token, and a random UUID as the request ID", async () => {
     saveCsrfToken("the-token");
     const { client, sentRequests } = createClient(() => json(200, { result: "ok" }));
     const outcome = await client.run("node.kill", "node-3");
@@ -73,7 +77,7 @@ describe("ApiClient", () => {
     await first;
     expect(client.busy.size).toBe(0);
     expect(sentRequests).toHaveLength(1);
-    expect(getBusyChangeCount()).toBe(2);
+    expect(getBusyChangeCount(), "the start and the end must each be reported once").toBe(2);
   });
 
   it("returns the server's problem", async () => {
@@ -92,12 +96,12 @@ describe("ApiClient", () => {
     [502, "unknown"],
     [403, "not-permitted"],
     [500, "failed"],
-  ])("maps status %i without a problem to %s", async (status, code) => {
+  ])("maps status %i to the code %s if the response is not JSON", async (status, code) => {
     const { client } = createClient(() => Promise.resolve(new Response("<h1>no</h1>", { status })));
     expect((await client.run("node.kill", "node-3"))?.problem?.code).toBe(code);
   });
 
-  it("supports all methods and sends a Blob unchanged", async () => {
+  it("supports PUT, POST and GET, sends a Blob unchanged, and omits the CSRF token from a GET", async () => {
     const { client, sentRequests } = createClient(() => json(200, {}));
     await client.request("PUT", "/api/acl", { query: { path: "/a" }, body: { acl: [], aversion: 0 } });
     const file = new Blob(["{}\n"], { type: "application/x-ndjson" });
@@ -125,6 +129,7 @@ describe("ApiClient", () => {
   });
 });
 
+// The server later determines whether the write was applied. The client polls for this verdict by the write's audit ID.
 describe("an unknown outcome", () => {
   const problem = { code: "unknown", message: "The connection was lost.", hint: "Look." };
 
@@ -140,6 +145,7 @@ describe("an unknown outcome", () => {
     const outcome = await client.request("POST", "/api/znodes");
     const reported = reportOutcome(client, toasts, "Create /a", outcome);
     expect(toasts.items).toMatchObject([{ tone: "unknown", title: "Create /a: outcome unknown." }]);
+    // The first two polls come after 1 s and 3 s.
     await vi.advanceTimersByTimeAsync(4_000);
     expect(await reported).toMatchObject({ verdict: "applied" });
     expect(sentRequests.map(({ method, url }) => `${method} ${url}`)).toEqual([
@@ -159,6 +165,7 @@ describe("an unknown outcome", () => {
     await vi.advanceTimersByTimeAsync(POLL_TIMEOUT_MS + 20_000);
     expect(await reported).toBeNull();
     expect(toasts.items[0]?.tone).toBe("unknown");
+    // The delay between polls grows to 15 s, so five minutes take fewer than 30 polls.
     expect(sentRequests.length).toBeLessThan(30);
   });
 });

@@ -20,6 +20,7 @@ test("parseDecodedData rejects malformed responses", () => {
   for (const malformedResponse of [
     {},
     { ...response, layers: null },
+    // A response must have either `text` or `hex`.
     { ...response, text: null },
     { ...response, choices: [{ name: 1 }] },
     { ...response, decoder: 1 },

@@ -18,7 +18,7 @@ describe("the account menu", () => {
     saveCsrfToken("abc");
   });
 
-  it("names the user and signs out with the CSRF token", () => {
+  it("names the user and has a sign-out form with the CSRF token", () => {
     const root = renderMenu({ user: "ann", role: "operator" });
     expect(root.querySelector(".account-identity")?.textContent).toContain("ann");
     const form = root.querySelector("form");
@@ -36,14 +36,16 @@ describe("the account menu", () => {
 
   it("offers a password change only to users with a password", () => {
     expect(links(renderMenu({ role: "operator" }))).not.toContain("/password");
+    // The server adds `data-password` to the page if the user has a password.
     document.body.innerHTML = '<div id="app" data-password></div>';
     expect(links(renderMenu({ role: "operator" }))).toContain("/password");
+    // `data-base` is the URL prefix of the current cluster.
     document.body.innerHTML = '<div id="app" data-base="/c/b" data-password></div>';
     expect(links(renderMenu({ role: "operator" }))).toContain("/c/b/password");
     document.body.innerHTML = "";
   });
 
-  it("mentions read-only mode", () => {
+  it("names the --allow-changes option only in read-only mode", () => {
     expect(renderMenu({ role: "operator", readOnly: true }).textContent).toContain("--allow-changes");
     expect(renderMenu({ role: "operator", readOnly: false }).textContent).not.toContain("--allow-changes");
   });

@@ -1,3 +1,12 @@
+// Tests `App` without rendering it. The tests play the backend by sending WebSocket frames, dispatch the user's
+// commands, and check the resulting view state.
+//
+// - The "bridge" is the backend process that talks to ZooKeeper.
+// - A "topic" is a value that the app subscribes to, and a "snapshot" frame carries its full value.
+// - The "hello" frame states the user's role and permissions. Its `run` changes when the bridge restarts.
+// - A "node" is a client process. `node(0)` builds node-1, `node(1)` builds node-2, and so on.
+// - A "group" is a set of nodes, such as an election. The diagram shows the main group unless the user opens another.
+// - "Time travel" displays a past state, either paused or played back from the recording.
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import type { Frame } from "../../src/api/endpoints";
 import { permissionsFromNames } from "../../src/live/permissions";
@@ -23,8 +32,11 @@ import { node, buildDiagram } from "../../gallery/samples";
 import { waitFor } from "../support/clock";
 
 const PERMISSIONS = ["node.add", "node.kill", "node.pause", "server.kill"];
+/** The requests sent over the WebSocket, such as "subscribe status". */
 let topicRequests: string[];
+/** The URLs of the REST requests. A method other than POST is included as a prefix. */
 let posts: string[];
+/** Produces the response to every REST request. */
 let respond: () => Promise<Response>;
 let socketState: SocketState;
 /** The frames of the fake recording. */
@@ -37,6 +49,7 @@ let services: Services;
 
 await loadLab();
 
+/** Renders the pending confirmation dialog synchronously, and confirms it. */
 function submitDialog(): void {
   const root = document.body.appendChild(document.createElement("div"));
   provideServices(root, services)(app.view());
@@ -46,6 +59,14 @@ function submitDialog(): void {
   root.remove();
 }
 
+/** Lets the time bar load the range of the recording, which makes time travel available. */
+async function loadRecording(): Promise<void> {
+  const isVisible = false;
+  app.timeTravel.timeBar.update(app.view(), isVisible);
+  await waitFor(() => expect(app.view().recording).not.toBeNull());
+}
+
+/** Sends the value of a topic. `seq` numbers the topic's successive values. */
 const sendSnapshot = (topic: string, data: object, seq = 1) =>
   app.connection.handleFrame({ type: "snapshot", topic, epoch: 1, seq, data });
 const sendHello = (fields: Partial<Hello>) =>
@@ -53,6 +74,7 @@ const sendHello = (fields: Partial<Hello>) =>
 const sendHeartbeat = (received = Date.now()) =>
   app.connection.handleFrame({ type: "heartbeat", at: received, viewers: 4 }, received);
 
+// Each test starts on the overview of a live lab with two nodes, as an operator.
 beforeEach(() => {
   history.replaceState(null, "", "/");
   topicRequests = [];
@@ -92,7 +114,7 @@ beforeEach(() => {
   sendSnapshot("diagram", buildDiagram([node(0), node(1)]));
 });
 
-it("hides the successor while a question is open", () => {
+it("hides the next leader while students vote on a question, so as not to reveal the answer", () => {
   sendHello({ role: "operator", permissions: PERMISSIONS, lab: true });
   sendSnapshot("diagram", { ...buildDiagram([node(0), node(1)]), next: "node-2" }, 2);
   const question = { id: "q", text: "Who is the next leader?", options: { a: "node-2" } };
@@ -117,6 +139,7 @@ describe("App in presentation mode", () => {
     expect(reloadApp().view().presentationMode).toBe(true);
     app.dispatch({ type: "toggle-presentation" });
     expect(reloadApp().view().presentationMode).toBe(false);
+    // Navigating to another page also turns the mode off.
     app.dispatch({ type: "toggle-presentation" });
     app.dispatch({ type: "navigate", page: "znodes" });
     expect(reloadApp().view().presentationMode).toBe(false);
@@ -133,6 +156,7 @@ describe("App in presentation mode", () => {
 });
 
 describe("App with an application list", () => {
+  // Outside the lab, the overview lists the groups as applications, and a node's ID is its session ID.
   const kafka = {
     path: "/kafka",
     kind: "election",
@@ -147,7 +171,7 @@ describe("App with an application list", () => {
     });
   });
 
-  it("opens the application of a selected node, and closes it after the node", () => {
+  it("opens the application of a selected node; Escape closes first the node and then the application", () => {
     app.dispatch({ type: "select", selection: { kind: "node", id: "0x1" } });
     expect(location.search).toBe("?group=%2Fkafka&node=0x1");
     app.dispatch({ type: "escape" });
@@ -171,6 +195,7 @@ describe("App with an application list", () => {
 
 describe("App", () => {
   it("restores a page's selection unless it was closed", () => {
+    // The overview and the lab page can show a selected node, but the znodes page cannot.
     const node = { kind: "node", id: "node-1" } as const;
     app.dispatch({ type: "select", selection: node });
     app.dispatch({ type: "navigate", page: "znodes" });
@@ -225,12 +250,14 @@ describe("App", () => {
     app.dispatch({ type: "navigate", page: "znodes" });
     app.dispatch({ type: "navigate", page: "servers" });
     expect(topicRequests).toEqual(["unsubscribe timeline"]);
+    // Presentation mode shows the overview.
     app.dispatch({ type: "toggle-presentation" });
     expect(topicRequests).toEqual(["unsubscribe timeline", "subscribe timeline"]);
+    // Turn the mode off, because it is saved in sessionStorage and would affect later tests.
     app.dispatch({ type: "toggle-presentation" });
   });
 
-  it("confirms killing a node but not pausing it", async () => {
+  it("asks for confirmation before killing a node, but not before pausing it", async () => {
     app.dispatch({ type: "run-action", method: "node.kill", id: "node-1" });
     expect(posts).toEqual([]);
     expect(services.dialogs.current).toMatchObject({ kind: "confirm", request: { method: "node.kill", id: "node-1" } });
@@ -242,6 +269,7 @@ describe("App", () => {
 
   describe("a partition that would lose the quorum", () => {
     const WARNING = "At most 1 of 3 servers could still reach each other, and a quorum needs 2.";
+    // Cut server 1 off from all other servers, in both directions.
     const body = { from: "server-1", to: "ensemble", both: true, seconds: 30 };
     beforeEach(() => {
       sendHello({ role: "operator", lab: true, permissions: [...PERMISSIONS, "link.cut"] });
@@ -255,6 +283,7 @@ describe("App", () => {
         network: true,
         quorum_warnings: { "server-1>ensemble": WARNING },
       });
+      // The lab has no warning for server 2, so that partition is requested at once.
       app.dispatch({
         type: "run-action",
         method: "link.cut",
@@ -283,7 +312,7 @@ describe("App", () => {
       expect(posts).toHaveLength(2);
     });
 
-    it("is confirmed and resent with force if the bridge rejects it", async () => {
+    it("asks for confirmation if the bridge rejects it, and reports a second rejection as an error", async () => {
       respond = () =>
         Promise.resolve(
           new Response(JSON.stringify({ problem: { code: "would-lose-quorum", message: WARNING, hint: "" } }), {
@@ -338,9 +367,11 @@ describe("App", () => {
         ));
     const sendStatus = (seq: number, state: string) =>
       sendSnapshot("status", { state, since: Date.now(), cluster: "demo", epoch: 1, lab: true }, seq);
+    // The first error is unrelated to the connection.
     respondWithProblem("not-possible");
     app.dispatch({ type: "run-action", method: "node.add", id: "" });
     await waitFor(() => expect(toasts.items).toHaveLength(1));
+    // The second error is caused by an outage, so it is dismissed when the outage ends.
     sendStatus(2, "stale");
     respondWithProblem("not-live");
     sendHello({ role: "operator", permissions: [...PERMISSIONS, "node.dismiss"] });
@@ -348,12 +379,13 @@ describe("App", () => {
     await waitFor(() => expect(toasts.items).toHaveLength(2));
     sendStatus(3, "live");
     expect(toasts.items).toMatchObject([{ title: "Add node: failed." }]);
+    // The first error remains until the same action succeeds.
     respond = () => Promise.resolve(new Response("{}"));
     app.dispatch({ type: "run-action", method: "node.add", id: "" });
     await waitFor(() => expect(toasts.items).toEqual([]));
   });
 
-  it("reports an unknown outcome as unknown", async () => {
+  it("reports the outcome of an action as unknown after a network error", async () => {
     respond = () => Promise.reject(new TypeError("network"));
     app.dispatch({ type: "run-action", method: "node.add", id: "" });
     await waitFor(() => expect(toasts.items).toHaveLength(1));
@@ -367,8 +399,9 @@ describe("App", () => {
     sendSnapshot("workload", { state: "creating" });
     expect(Object.keys(app.view().diagram?.nodes ?? {})).toHaveLength(2);
     expect(app.view()).toMatchObject({ now, frozen: true, playback: { playing: false } });
+    // The workload had no value when the page was paused, so its first value is displayed.
     expect(store.value("workload")).toEqual({ state: "creating" });
-    expect(getClockIntervalMs(app.view())).toBe(0);
+    expect(getClockIntervalMs(app.view()), "the diagram's clock must stop").toBe(0);
     app.dispatch({ type: "toggle-pause" });
     expect(Object.keys(app.view().diagram?.nodes ?? {})).toHaveLength(1);
     expect(app.view().playback).toBeNull();
@@ -392,8 +425,7 @@ describe("App", () => {
   });
 
   it("writes the displayed time to the URL and reads it back", async () => {
-    app.timeTravel.timeBar.update(app.view(), false);
-    await waitFor(() => expect(app.view().recording).not.toBeNull());
+    await loadRecording();
     const at = Date.now() - 3_600_000;
     app.dispatch({ type: "seek", at });
     await waitFor(() => expect(location.search).toBe(`?at=${at}`));
@@ -409,28 +441,28 @@ describe("App", () => {
 
   it("follows the lecturer's playback and stops with it", async () => {
     sendHello({ role: "viewer", permissions: [], lab: true });
-    app.timeTravel.timeBar.update(app.view(), false);
-    await waitFor(() => expect(app.view().recording).not.toBeNull());
+    await loadRecording();
     app.dispatch({ type: "follow-class", on: true });
     const at = Date.now() - 3_600_000;
     // The lecturer has been playing for 10 s at 10x speed.
     sendSnapshot("classroom", { admission: "open", follow_url: `/?at=${at}&play=${Date.now() - 10_000},10` });
     await waitFor(() => expect(app.view()).toMatchObject({ playback: { playing: true } }));
+    // The follower joins 100 s after `at`, and keeps playing from there.
     await waitFor(() => expect(app.view().now).toBeGreaterThan(at + 100_300));
     expect(app.view().now).toBeLessThan(at + 200_000);
+    // The lecturer pauses at `at`.
     sendSnapshot("classroom", { admission: "open", follow_url: `/?at=${at}` }, 2);
     await waitFor(() => expect(app.view()).toMatchObject({ now: at, playback: { playing: false } }));
   });
 
-  it("notifies the class once when playback starts and once when it stops", async () => {
+  it("shares the lecturer's URL with the students once when playback starts and once when it stops", async () => {
     const sharedUrls: string[] = [];
     vi.spyOn(services.api, "runClassroomAction").mockImplementation((_, body) => {
       sharedUrls.push((body as { url: string }).url);
       return new Promise(() => {});
     });
     sendHello({ lab: true });
-    app.timeTravel.timeBar.update(app.view(), false);
-    await waitFor(() => expect(app.view().recording).not.toBeNull());
+    await loadRecording();
     const at = Date.now() - 3_600_000;
     app.dispatch({ type: "lead-class", on: true });
     app.dispatch({ type: "seek", at });
@@ -445,6 +477,7 @@ describe("App", () => {
 
   it("queues rapid steps to previous events", async () => {
     for (let i = 0; i < 3; i += 1) app.dispatch({ type: "step-event", direction: -1 });
+    // The sample recording has events 19, 12.5, 8.1 and 2 hours ago.
     const thirdLastEventAt = Date.now() - 12.5 * 3_600_000;
     await waitFor(() => expect(Math.abs(app.view().now - thirdLastEventAt)).toBeLessThan(60_000));
   });
@@ -470,20 +503,21 @@ describe("App", () => {
     await waitFor(() => expect(toasts.items.at(-1)?.title).toContain("is in the future."));
     expect(app.view().playback).toBeNull();
     expect(location.search).toBe("");
-    expect(toasts.items).toHaveLength(1);
+    expect(toasts.items, "the second notice must replace the first").toHaveLength(1);
     app.dispatch({ type: "go-live" });
-    expect(toasts.items, "returning to the live view dismisses the notice").toEqual([]);
+    expect(toasts.items, "returning to the live view must dismiss the notice").toEqual([]);
   });
 
   it("stops the displayed time when no data arrives", () => {
+    // Reading the view while it is live records a time at which the data was current.
     app.view();
-    const last = Date.now() - 60_000;
-    sendHeartbeat(last);
+    const lastHeartbeatAt = Date.now() - 60_000;
+    sendHeartbeat(lastHeartbeatAt);
     expect(app.view().connection).toMatchObject({ state: "STALE", stale: true });
     expect(app.view().now).toBeLessThan(app.view().serverNow - 50_000);
   });
 
-  it("does not report live from a previous connection's status", () => {
+  it("is not live after a reconnect until the status and the diagram have been received again", () => {
     socketState = { kind: "waiting", since: Date.now(), retryAt: Date.now() + 300, reason: "Gone." };
     app.connection.handleClose();
     expect(app.view().connection.state).toBe("OFFLINE");
@@ -497,7 +531,7 @@ describe("App", () => {
     expect(app.view().connection).toMatchObject({ state: "LIVE", stale: false });
   });
 
-  it("does not report live from a previous bridge run", () => {
+  it("is not live after a bridge restart until the new bridge reports that it is", () => {
     app.connection.handleFrame({ type: "heartbeat", at: Date.now(), bridge: "down", since: Date.now() });
     expect(app.view().connection.state).toBe("BRIDGE DOWN");
     sendHello({ run: "r2", role: "operator", permissions: PERMISSIONS });
@@ -511,7 +545,7 @@ describe("App", () => {
     expect(app.view().connection.state).toBe("LIVE");
   });
 
-  it("treats values from before a bridge outage as outdated", () => {
+  it("is not live after a bridge outage until the status and the diagram have been received again", () => {
     app.connection.handleFrame({ type: "heartbeat", at: Date.now(), bridge: "down", since: Date.now() });
     sendHeartbeat();
     expect(app.view().connection.state).toBe("CONNECTING");
@@ -574,6 +608,7 @@ describe("keyboard shortcuts", () => {
     const view = app.view();
     expect(getCommandForKey(" ", view)).toEqual({ type: "toggle-pause" });
     expect(getCommandForKey("/", view)).toEqual({ type: "focus-search" });
+    // "[" goes to the previous event, but there is none.
     expect(getCommandForKey("[", view)).toBeNull();
     expect(getCommandForKey("?", view)).toEqual({ type: "open-dialog", name: "keys" });
     expect(getCommandForKey("x", view)).toBeNull();
@@ -582,13 +617,16 @@ describe("keyboard shortcuts", () => {
   it("are listed only if the user can use them", () => {
     const listed = (): string[] =>
       getShortcutSections(app.view()).flatMap(({ shortcuts }) => shortcuts.map((item) => item.keys[0] ?? ""));
+    // "a" adds a node.
     expect(listed()).toContain("a");
     sendHello({ role: "viewer", permissions: [] });
     expect(listed()).not.toContain("a");
+    // These keys change znodes.
     for (const key of ["n", "e", "m", "F2", "Del", "Insert"]) expect(listed()).not.toContain(key);
   });
 
   it("do not list letter keys as znode actions in the tree", () => {
+    // In the tree, typing letters ("a…z") jumps to a name. So "m" (move) and "e" (edit) do not work there, but F2 does.
     services.permissions.paths = permissionsFromNames(["znode.set", "subtree.move", "znode.create"]);
     const getSectionTitles = (key: string) =>
       getShortcutSections(app.view())
@@ -597,6 +635,7 @@ describe("keyboard shortcuts", () => {
     expect(getSectionTitles("m")).toEqual(["For the selected znode"]);
     expect(getSectionTitles("F2")).toEqual(["For the selected znode", "In the tree"]);
     expect(getSectionTitles("a…z")).toEqual(["In the tree"]);
+    // "e" is listed only once an editor is available.
     expect(getSectionTitles("e")).toEqual([]);
     services.editor.open = () => {};
     expect(getSectionTitles("e")).toEqual(getSectionTitles("m"));
@@ -604,7 +643,7 @@ describe("keyboard shortcuts", () => {
 });
 
 describe("the diagram's clock interval", () => {
-  it("is short only during a countdown", () => {
+  it("is short only while a node's session counts down to its expiry", () => {
     expect(getClockIntervalMs(app.view())).toBe(1_000);
     sendSnapshot("diagram", buildDiagram([node(0, { state: "paused", expires_at: Date.now() + 3_000 })]), 3);
     expect(getClockIntervalMs(app.view())).toBe(100);
@@ -612,7 +651,10 @@ describe("the diagram's clock interval", () => {
 });
 
 describe("change notifications", () => {
-  /** Returns the view state as of the last notification. */
+  /**
+   * Starts a new app. The returned function gives the view state as of the app's last `onChange` call, so it returns
+   * the same object until there is another call.
+   */
   function trackView(): () => ViewState {
     let view: ViewState;
     app = new App({ ...options, onChange: () => (view = app.view()) });
@@ -682,7 +724,7 @@ describe("the open group", () => {
     expect(location.search).toBe("");
   });
 
-  it("switches to a new scenario's group and can be reopened", () => {
+  it("is replaced by the main group when a scenario starts, and can be reopened during the scenario", () => {
     const sendScenario = (seq: number, startedAt: number) =>
       sendSnapshot(
         "scenario",
@@ -704,7 +746,10 @@ describe("the open group", () => {
     sendGroups(1, "/election", "/students/election");
     app.dispatch({ type: "open-group", path: "/students/election" });
     sendScenario(1, 100);
-    expect(topicRequests.at(-1), "a run that had already started does not switch the group").toBe(openGroupRequest);
+    expect(topicRequests.at(-1), "a scenario that was already running must not switch the group").toBe(
+      openGroupRequest,
+    );
+    // A later start time means that a new scenario has started.
     sendScenario(2, 200);
     expect(topicRequests.at(-1)).toBe("subscribe diagram");
     expect(location.search).toBe("");

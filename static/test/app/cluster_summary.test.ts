@@ -1,3 +1,5 @@
+// A "node" is a client process that takes part in a leader election. The "failover" sample is a live lab cluster with a
+// leader, several other nodes and one dead node.
 import { html, render } from "lit";
 import { expect, it } from "vitest";
 import { sample } from "../../gallery/samples";
@@ -22,16 +24,17 @@ it("names the last known leader during an outage", () => {
   }
 });
 
-it("excludes the leader from the count of other nodes", () => {
+it("excludes the leader and dead nodes from the count of other nodes", () => {
   const view = sample("failover");
   const { diagram } = view;
-  const nodes = Object.values(diagram!.nodes).filter(({ state }) => state !== "dead");
-  expect(renderText(renderClusterSummary(view))).toContain(` leads ${nodes.length - 1} other nodes`);
+  const livingNodes = Object.values(diagram!.nodes).filter(({ state }) => state !== "dead");
+  expect(renderText(renderClusterSummary(view))).toContain(` leads ${livingNodes.length - 1} other nodes`);
   const leaderOnlyDiagram = { ...diagram!, nodes: { [diagram!.leader!]: diagram!.nodes[diagram!.leader!]! } };
   expect(renderText(renderClusterSummary({ ...view, diagram: leaderOnlyDiagram }))).toContain(" leads no other node");
 });
 
-it("summarizes all applications outside the lab", () => {
+it("summarizes the applications of a production cluster, and opens one on a click", () => {
+  // The sample has 8 recognized applications. Two have problems, including the first one, /service/orders-db.
   const commands: Command[] = [];
   const view = {
     ...sample("systems-9"),
@@ -46,7 +49,7 @@ it("summarizes all applications outside the lab", () => {
   ]);
 });
 
-it("can be closed while it shows a removed node", () => {
+it("lets the user close the pane of a node that has been removed", () => {
   const commands: Command[] = [];
   const view = { ...sample("failover"), dispatch: (command: Command) => commands.push(command) };
   expect(renderText(renderNodePane(view, "node-99"))).toContain("no longer in the diagram");
@@ -55,11 +58,12 @@ it("can be closed while it shows a removed node", () => {
 });
 
 it("reports the self-check and explains a mismatch", () => {
+  // In the self-check, Zooscope compares samples from its copy of the tree with ZooKeeper.
   const view = sample("failover");
-  const textOf = (overhead: object): string =>
+  const renderWithSelfCheck = (overhead: object): string =>
     renderText(renderClusterSummary({ ...view, status: { ...view.status!, overhead } }));
-  expect(textOf({ checked: 640 })).toContain("640 samples compared with ZooKeeper, no mismatches");
-  expect(textOf({ checked: 640, mismatches: 1, last_mismatch_at: view.now })).toMatch(
+  expect(renderWithSelfCheck({ checked: 640 })).toContain("640 samples compared with ZooKeeper, no mismatches");
+  expect(renderWithSelfCheck({ checked: 640, mismatches: 1, last_mismatch_at: view.now })).toMatch(
     /1 mismatch, at \d\d:\d\d.* corrected.* Please report it/,
   );
 });

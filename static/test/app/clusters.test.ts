@@ -1,3 +1,4 @@
+// Tests the support for several clusters. The "twelve" sample only fills in the rest of the view.
 import { render } from "lit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { sample } from "../../gallery/samples";
@@ -10,6 +11,7 @@ import { renderClusterSwitcher } from "../../src/app/cluster_switcher";
 import { parseRoute, formatRoute } from "../../src/app/router";
 import type { Heartbeat, Hello } from "../../src/live/protocol";
 
+/** The first frame of a WebSocket connection. It lists all clusters, and `name` is the current one. */
 const hello: Hello = {
   type: "hello",
   run: "r",
@@ -22,6 +24,7 @@ const hello: Hello = {
     { name: "old", title: "Old" },
   ],
 };
+/** A periodic frame with the state of each cluster. "old" has no state yet, so it counts as connecting. */
 const heartbeat: Heartbeat = { type: "heartbeat", at: 0, states: { prod: "live", "test-1": "no-quorum" } };
 const renderSwitcher = (clusters = listClusters(hello, heartbeat), page: "overview" | "znodes" = "overview") => {
   const root = document.createElement("div");
@@ -31,7 +34,7 @@ const renderSwitcher = (clusters = listClusters(hello, heartbeat), page: "overvi
 };
 
 describe("the cluster switcher", () => {
-  it("lists the clusters of the hello with the states of the heartbeat", () => {
+  it("combines the clusters in the hello frame with their states in the heartbeat frame", () => {
     expect(listClusters(hello, heartbeat).map(({ name, state, isCurrent }) => [name, state, isCurrent])).toEqual([
       ["prod", "LIVE", true],
       ["test-1", "NO QUORUM", false],
@@ -42,6 +45,7 @@ describe("the cluster switcher", () => {
   });
 
   it("has no menu for a single cluster", () => {
+    // The list of clusters is empty if there is only one.
     expect(renderSwitcher([]).querySelector("details, a")).toBeNull();
     expect(renderSwitcher([]).querySelector(".cluster b")?.textContent).toBe(sample("twelve").status?.cluster);
   });
@@ -55,6 +59,7 @@ describe("the cluster switcher", () => {
       "/clusters",
     ]);
     expect(links.map((link) => link.getAttribute("aria-current"))).toEqual(["true", null, null, null]);
+    // The title is escaped, so its tags appear as text. The state follows in a separate element.
     expect(links[1]?.textContent?.replace(/\s+/g, " ").trim()).toBe("<b>Test</b>NO QUORUM");
     expect(renderSwitcher().querySelectorAll(".other-clusters .status-icon")).toHaveLength(2);
     expect(renderSwitcher().querySelector(".visually-hidden")?.textContent?.replace(/\s+/g, " ").trim()).toBe(
@@ -74,6 +79,7 @@ describe("the cluster switcher", () => {
     details
       .querySelector("a")
       ?.dispatchEvent(new FocusEvent("focusout", { relatedTarget: details.querySelector("summary"), bubbles: true }));
+    // The focus moved within the switcher, so the switcher stays open.
     expect(details.open).toBe(true);
     details
       .querySelector("a")
@@ -86,6 +92,7 @@ describe("cluster URLs", () => {
   beforeEach(() => {
     const root = document.createElement("div");
     root.id = "app";
+    // The server passes the current cluster's URL prefix in this attribute.
     root.dataset["base"] = "/c/prod";
     document.body.replaceChildren(root);
   });
@@ -101,7 +108,8 @@ describe("cluster URLs", () => {
     ]).toEqual(["/znodes", "/", "/znodes", "/c/production/znodes"]);
   });
 
-  it("are under the site's base path, even if a tunnel omits it", () => {
+  it("include the site's base path, and are also recognized without it", () => {
+    // A reverse proxy serves the site under /zoo. A user who bypasses the proxy with a tunnel has URLs without /zoo.
     document.documentElement.dataset["home"] = "/zoo";
     document.querySelector<HTMLElement>("#app")!.dataset["base"] = "/zoo/c/prod";
     expect([clusterUrl("/api/me"), otherClusterUrl("old", "/znodes")]).toEqual([
@@ -135,7 +143,8 @@ describe("a dialog", () => {
   it("names the cluster only if there are several", async () => {
     const view = { clusters: listClusters(hello, heartbeat), label: "production" };
     const page = await mountDialog(new QuestionDialog(), { view });
-    expect(page.text(".dialog-cluster")).toBe("Productionproduction");
+    // The cluster's title and its label are adjacent elements.
+    expect(page.text(".dialog-cluster")).toBe("Production" + "production");
     await page.setView({ clusters: [] });
     expect(page.texts(".dialog-cluster")).toEqual([]);
   });

@@ -12,19 +12,35 @@ function renderBanner(view: ViewState): HTMLButtonElement | null {
   return root.querySelector("button");
 }
 
+/** An ensemble whose zxid has moved backward, seen by a user who may accept its new state. */
+const ROLLED_BACK = sample("wiped");
+
 it("lets a permitted user accept an ensemble that has lost changes", () => {
   const commands: Command[] = [];
-  const view = { ...sample("wiped"), dispatch: (command: Command) => commands.push(command) };
+  const view = { ...ROLLED_BACK, dispatch: (command: Command) => commands.push(command) };
   renderBanner(view)!.click();
   expect(commands).toEqual([{ type: "run-action", method: "ensemble.accept", id: "" }]);
-  expect(renderBanner({ ...view, permissions: new Set() })).toBeNull();
-  expect(renderBanner({ ...view, connection: { ...view.connection, stale: true } })).toBeNull();
+});
+
+it("has no accept button without the permission", () => {
+  expect(renderBanner({ ...ROLLED_BACK, permissions: new Set() })).toBeNull();
+});
+
+it("has no accept button while the page receives no updates", () => {
+  expect(renderBanner({ ...ROLLED_BACK, connection: { ...ROLLED_BACK.connection, stale: true } })).toBeNull();
+});
+
+it("keeps the accept button if the connection is live but still warns of the lost changes", () => {
   const live = { state: "LIVE", since: 0, reason: "It was restored.", stale: false, hasWarning: true } as const;
-  expect(renderBanner({ ...view, connection: live })).not.toBeNull();
+  expect(renderBanner({ ...ROLLED_BACK, connection: live })).not.toBeNull();
+});
+
+it("has no accept button if the connection to ZooKeeper is merely lost", () => {
   expect(renderBanner(sample("stale"))).toBeNull();
 });
 
 it("shows the age of the data while catching up", () => {
+  // In this sample, Zooscope fell behind 2.4 s ago.
   renderBanner(sample("catching-up"));
   expect(root.textContent).toContain("Catching up: the data is 2 s old.");
 });

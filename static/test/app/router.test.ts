@@ -5,6 +5,7 @@ const parse = (url: string) => parseRoute(new URL(url, "http://zoo.test"));
 
 describe("router", () => {
   const routes: [string, Route][] = [
+    // `at` is the past time to display. `play` says when playback from that time started, and at what speed.
     ["/", { page: "overview", selection: null }],
     ["/znodes", { page: "znodes", selection: null }],
     [
@@ -34,11 +35,19 @@ describe("router", () => {
   });
 
   it("ignores invalid parameters", () => {
+    // The znodes page can show neither a node nor a group.
     expect(parse("/znodes/?node=node-2")).toEqual({ page: "znodes", selection: null });
-    expect(parse("/?group=relative")).toEqual({ page: "overview", selection: null });
     expect(parse("/znodes?group=%2Fa")).toEqual({ page: "znodes", selection: null });
+    // Paths must be absolute.
+    expect(parse("/?group=relative")).toEqual({ page: "overview", selection: null });
     expect(parse("/?znode=relative")).toEqual({ page: "overview", selection: null });
+  });
+
+  it("parses an invalid time as NaN, so that the app can report it", () => {
     expect(parse("/?at=yesterday")).toEqual({ page: "overview", selection: null, at: NaN });
+  });
+
+  it("falls back to the overview for an unknown page, and ignores an empty node ID", () => {
     expect(parse("/elsewhere?node=")).toEqual({ page: "overview", selection: null });
   });
 });

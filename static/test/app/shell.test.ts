@@ -33,7 +33,7 @@ it("makes the tree the main landmark on the znodes page", async () => {
   expect(page.find(".skip-link").getAttribute("href")).toBe("#tree");
 });
 
-it("explains that a page failed to download, until another page opens", async () => {
+it("shows an error if a page's code fails to download, and clears it when another page opens", async () => {
   const load = vi.spyOn(getPage("usage"), "load").mockRejectedValue(new TypeError("Failed to fetch"));
   onTestFinished(() => load.mockRestore());
   const page = await mountShell();
@@ -46,6 +46,7 @@ it("explains that a page failed to download, until another page opens", async ()
 it("advances the age of an outage without a new view state", async () => {
   const page = await mountShell();
   await page.setView({ serverNow: NOW, connection: { state: "STALE", since: NOW - 5_000, reason: "", stale: true } });
+  // Unlike `setView`, this assignment notifies no component. It only advances the clock that components read.
   page.view = { ...page.view, serverNow: NOW + 15_000 };
   await waitFor(() => {
     expect(page.text("zs-top-bar")).toContain("STALE 20 s");

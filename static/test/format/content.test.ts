@@ -9,12 +9,13 @@ const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const base64 = (data: string | Uint8Array): string =>
   btoa(String.fromCharCode(...(typeof data === "string" ? utf8(data) : data)));
 
-test("detectContent lists the formats that fit the data", () => {
+test("detectContent lists the formats that fit the data, best first", () => {
   expect(detectContent(base64('{"a":1}'))).toMatchObject({
     formats: ["json", "text", "hex"],
     description: "JSON, UTF-8",
   });
   expect(detectContent(base64("hello"))).toMatchObject({ formats: ["text", "hex"], text: "hello" });
+  // A bare number is valid JSON, but is shown as text.
   expect(detectContent(base64("12")).formats[0]).toBe("text");
   expect(detectContent(base64(Uint8Array.of(0xff, 0xfe, 0)))).toMatchObject({ formats: ["hex"], text: null });
   expect(detectContent(base64("a\u0000b")).formats).toEqual(["hex", "text"]);
@@ -32,22 +33,28 @@ test("detectContent reports and strips a byte order mark", () => {
   });
 });
 
-test("a preview that ends inside a character is text, but not JSON", () => {
+test("a truncated preview is text even if it ends inside a character, and is never JSON", () => {
+  // "名" takes three bytes. The loop cuts off the final quote, and one or two of those bytes.
   const bytes = utf8('{"name":"naïve 名"');
   for (const droppedBytes of [1, 2])
     expect(
       detectContent(base64(bytes.subarray(0, bytes.length - 1 - droppedBytes)), { isTruncated: true }).text,
     ).toMatch(/^\{"name":"naïve /);
   expect(detectContent(base64("{}"), { isTruncated: true }).json).toBeNull();
+  // Complete data that ends inside a character is not text.
   expect(detectContent(base64(bytes.subarray(0, bytes.length - 2))).text).toBeNull();
 });
 
 test("formatJson keeps every token as written", () => {
+  // Parsing and serializing would change 2.0, round the large integer, and drop one of the two "a" keys.
   expect(formatJson('{"a":[1,2.0,{}],"b":{"c":[]},"id":9007199254740993,"a":null}')).toBe(
     '{\n  "a": [\n    1,\n    2.0,\n    {}\n  ],\n  "b": {\n    "c": []\n  },\n' +
       '  "id": 9007199254740993,\n  "a": null\n}',
   );
   expect(formatJson('{"a":"x, {y}: [\\"z\\"]"}')).toBe('{\n  "a": "x, {y}: [\\"z\\"]"\n}');
+});
+
+test("formatJson rejects anything but a valid object or array", () => {
   for (const invalidText of ["{", "{a:1}", "[1,]", "true", '"text"', "", "alert(1)"])
     expect(formatJson(invalidText)).toBeNull();
 });
@@ -55,6 +62,7 @@ test("formatJson keeps every token as written", () => {
 test("formatJson agrees with JSON.stringify on random values", () => {
   const generator = random(4);
   const value = (source: Random, depth: number): unknown => {
+    // 0 is a number, 1 a string, 2 a boolean, 3 null, 4 an array and 5 an object. Deep values are always scalars.
     const kind = source.below(depth > 3 ? 4 : 6);
     if (kind === 0) return source.below(1e6) / 100;
     if (kind === 1) return String.fromCharCode(...Array.from({ length: source.below(6) }, () => 1 + source.below(300)));
@@ -70,13 +78,14 @@ test("formatJson agrees with JSON.stringify on random values", () => {
   }
 });
 
-test("formatJson rejects very deep nesting", () => {
+test("formatJson rejects nesting beyond its limit of 200 levels", () => {
   const deep = "[".repeat(30_000) + "]".repeat(30_000);
   expect(formatJson(deep)).toBeNull();
   expect(formatJson("[".repeat(150) + "]".repeat(150))).not.toBeNull();
 });
 
 test("splitLines escapes bidirectional controls and keeps whitespace", () => {
+  // Each line is a list of pieces of text.
   expect(splitLines("a\n  b\tc\r\n")).toEqual([
     [{ text: "a", isEscaped: false }],
     [{ text: "  b\tc", isEscaped: false }],
@@ -91,6 +100,7 @@ test("splitLines escapes bidirectional controls and keeps whitespace", () => {
 
 test("findMatch uses the context to locate a match", () => {
   const text = formatJson('{"portal":1,"port":{"to":[80]}}')!;
+  // The formatted text has eight lines. This returns the highlighted part of each one.
   const getHighlightedText = (before: string, match: string, after: string) =>
     splitLines(text, findMatch({ before, match, after }, text)).map((line) =>
       line
@@ -98,15 +108,19 @@ test("findMatch uses the context to locate a match", () => {
         .map(({ text }) => text)
         .join(""),
     );
+  // The context selects the key "port" instead of the start of "portal".
   expect(getHighlightedText('{"portal":1,"', "port", '":{"')).toEqual(["", "", "port", "", "", "", "", ""]);
+  // A match can span the whitespace that formatting added.
   expect(getHighlightedText("", '"port":{"to"', ":[80]")).toEqual(["", "", '"port": {', '    "to"', "", "", "", ""]);
   expect(findMatch({ before: "", match: "gone", after: "" }, text)).toBeNull();
   expect(findMatch({ before: "", match: " ", after: "" }, text)).toBeNull();
+  // Special characters of regular expressions are matched literally. The result is [start, end].
   expect(findMatch({ before: "(", match: "a.*", after: "[" }, "a.b (a.*[")).toEqual([5, 8]);
 });
 
-test("hexDump formats rows", () => {
+test("hexDump formats a range of rows, with eight bytes in each", () => {
   const bytes = Uint8Array.from([...utf8("ABCDEFGHI"), 0]);
+  // The arguments are the first row and the exclusive end row.
   expect(hexDump(bytes, 0, 2)).toEqual([
     ["00000", "41 42 43 44 45 46 47 48", "ABCDEFGH"],
     ["00008", "49 00                  ", "I·"],

@@ -29,7 +29,7 @@ import { ancestorsOf, getPathError, isUnder, joinPath, nameOf, parentOf } from "
 import { childrenTopic, znodeTopic } from "../../src/live/topics";
 import { random } from "../features/tree/random";
 
-test("a time on another day includes the date", () => {
+test("a point in time is shown with its date unless it is today, and with its year unless it is this year", () => {
   const now = new Date(2026, 2, 3, 10, 42, 18).getTime();
   const format = (...parts: [number, number, number, number, number]) =>
     formatPointInTime(new Date(...parts).getTime(), now);
@@ -85,8 +85,10 @@ describe("names", () => {
   test("parses sequence numbers", () => {
     expect(parseSequentialName("c_0000000003")).toEqual({ prefix: "c_", zeros: "000000000", digits: "3" });
     expect(parseSequentialName("c_0000000000")).toEqual({ prefix: "c_", zeros: "000000000", digits: "0" });
+    // ZooKeeper's counter overflows to negative numbers. The minus sign then counts as part of the padding.
     expect(parseSequentialName("c_-2147483648")).toEqual({ prefix: "c_", zeros: "-", digits: "2147483648" });
     expect(parseSequentialName("lock-0000000003")).toEqual({ prefix: "lock-", zeros: "000000000", digits: "3" });
+    // A sequence number has at least 10 characters.
     expect(parseSequentialName("c_003")).toBeNull();
     expect(sequenceNumber("_c_1f-latch-0000000012")).toBe(12);
     expect(sequenceNumber("c_-2147483648")).toBe(-2147483648);
@@ -107,8 +109,13 @@ describe("names", () => {
   });
 });
 
-test("formats kinds, ordinals and lists", () => {
-  expect([formatZnodeKind("ephemeral", true), formatZnodeKind("ttl")]).toEqual(["ephemeral sequential", "TTL"]);
+test("formats znode kinds", () => {
+  const isSequential = true;
+  expect(formatZnodeKind("ephemeral", isSequential)).toBe("ephemeral sequential");
+  expect(formatZnodeKind("ttl")).toBe("TTL");
+});
+
+test("formats ordinals", () => {
   expect([1, 2, 3, 4, 11, 12, 13, 21, 111, 112].map(formatOrdinal)).toEqual([
     "1st",
     "2nd",
@@ -121,16 +128,25 @@ test("formats kinds, ordinals and lists", () => {
     "111th",
     "112th",
   ]);
+});
+
+test("joins a list with commas and a final 'and'", () => {
   expect([[], ["a"], ["a", "b"], ["a", "b", "c"]].map(formatList)).toEqual(["", "a", "a and b", "a, b and c"]);
 });
 
-test("formats numbers and sizes", () => {
+test("formats counts with thousands separators", () => {
   expect([formatCount(100_000), pluralize(1, "znode"), pluralize(3_000, "znode")]).toEqual([
     "100,000",
     "1 znode",
     "3,000 znodes",
   ]);
+});
+
+test("shows a decimal place only for fractions below 10", () => {
   expect([0, 0.42, 3, 9.96, 34.6, 1_234.5].map(formatDecimal)).toEqual(["0", "0.4", "3", "10", "35", "1,235"]);
+});
+
+test("formats sizes in binary units", () => {
   expect([0, 148, 1024, 1536, 65_536, 1_048_576, 1_500_000, 412 * 2 ** 20, 7.8 * 2 ** 30].map(formatBytes)).toEqual([
     "0 B",
     "148 B",
@@ -144,7 +160,7 @@ test("formats numbers and sizes", () => {
   ]);
 });
 
-test("formats durations, ages and countdowns", () => {
+test("rounds a duration to a precision that suits its length", () => {
   expect([-5, 0.4, 6, 949, 4_000, 4_212, 12_400, 59_700, 7_800_000, 200_000_000].map(formatDuration)).toEqual([
     "0 ms",
     "0.4 ms",
@@ -157,6 +173,9 @@ test("formats durations, ages and countdowns", () => {
     "2 h 10 min",
     "2 days",
   ]);
+});
+
+test("rounds an age down to a whole unit", () => {
   expect([-5, 900, 12_900, 130_000, 7_800_000, 200_000_000].map(formatAge)).toEqual([
     "0 s",
     "0 s",
@@ -166,11 +185,17 @@ test("formats durations, ages and countdowns", () => {
     "2 days",
   ]);
   expect([400, 7_900].map(formatTimeAgo)).toEqual(["just now", "7 s ago"]);
+});
+
+test("shows tenths of a second only near the end of a countdown", () => {
   expect([-5, 400, 4_000, 32_400, 300_000].map(formatCountdown)).toEqual(["0.0 s", "0.4 s", "4.0 s", "32 s", "5 min"]);
+});
+
+test("shows a range of durations as one value if its ends are equal", () => {
   expect([formatDurationRange(2_700, 6_000), formatDurationRange(4_000, 4_000)]).toEqual(["2.7–6 s", "4 s"]);
 });
 
-test("a zxid keeps all its digits", () => {
+test("a zxid keeps all its digits, and other text is left unchanged", () => {
   expect(["0x500001a2f", "0xffffffffffffffff", "<b>"].map(formatZxid)).toEqual([
     "0x500001a2f",
     "0xffffffffffffffff",
@@ -191,12 +216,7 @@ describe("paths", () => {
     expect(isUnder("/a/b", "/a")).toBe(true);
   });
 
-  test.each([
-    ["/", ""],
-    ["/a", ""],
-    ["/a b/ü", ""],
-    ["/...", ""],
-  ])("accepts %j", (path) => expect(getPathError(path)).toBe(""));
+  test.each(["/", "/a", "/a b/ü", "/..."])("accepts %j", (path) => expect(getPathError(path)).toBe(""));
 
   test.each([
     ["", "Enter a path"],
@@ -207,11 +227,13 @@ describe("paths", () => {
     ["/.", "relative"],
     ["/a\u0000b", "\\u0000"],
     ["/a\ue000", "\\uE000"],
+    // The limit is 16,000 characters after percent-encoding, which turns the slash into three characters.
     [`/${"x".repeat(15_998)}`, "16,001 characters"],
   ])("rejects %j", (path, message) => expect(getPathError(path)).toContain(message));
 });
 
-test("topic keys are encoded like the bridge's", () => {
+test("subscription keys are percent-encoded in the same way as on the backend", () => {
+  // The arguments are the path, offset, order and filter. The limit is always 200 children.
   expect(childrenTopic("/", 0)).toBe("children?path=%2F&offset=0&limit=200");
   expect(childrenTopic("/a b/ü'()", 400, "newest", "x&y")).toBe(
     "children?path=%2Fa%20b%2F%C3%BC%27%28%29&offset=400&limit=200&order=newest&filter=x%26y",

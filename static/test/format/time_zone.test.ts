@@ -7,6 +7,7 @@ import { fromInputValue, saveTimeZone, toInputValue } from "../../src/format/tim
 const NOW = Date.UTC(2026, 2, 3, 20, 0, 0);
 const EARLIER = NOW - 3 * 3_600_000;
 
+// Put the browser in Kolkata. The offset is in minutes, and is negative east of Greenwich.
 beforeEach(() => void vi.spyOn(Date.prototype, "getTimezoneOffset").mockReturnValue(-330));
 afterAll(() => {
   vi.restoreAllMocks();
@@ -27,6 +28,7 @@ test("UTC applies to displayed and entered times, and is persisted", () => {
   expect(formatTimestamp(NOW)).toBe("2026-03-03 20:00:00 UTC");
   expect([formatTimeOfDay(EARLIER), formatPointInTime(EARLIER, NOW)]).toEqual(["17:00:00", "17:00:00"]);
   expect(parsePointInTime("17:00", NOW)).toBe(EARLIER);
+  // It is only 20:00, so "21:00" means yesterday.
   expect(parsePointInTime("21:00", NOW)).toBe(Date.UTC(2026, 2, 2, 21));
   expect(fromInputValue(toInputValue(NOW))).toBe(NOW);
   expect(fromInputValue("")).toBeNaN();

@@ -9,6 +9,7 @@ function renderText(content: unknown): string {
   return root.textContent.replace(/\s+/g, " ");
 }
 
+// The arguments of `truncateName` are the name, the maximum length, and the names that are shown next to it.
 describe("a long name", () => {
   const pods = ["0", "1"].map((n) => `kafka-broker-${n}.kafka-headless.production.svc.cluster.local`);
 
@@ -32,11 +33,15 @@ describe("a long name", () => {
 
   it("remains complete for screen readers and the clipboard", () => {
     expect(renderText(renderTruncatedName(pods[0]!, pods))).toBe(pods[0]);
+    // CSS truncates the name, and always shows the part in `data-end`. By default, that is the last ten characters.
     expect(root.querySelector("[data-end]")!.getAttribute("data-end")).toBe("ster.local");
     expect(renderText(renderTruncatedSentence(`${pods[0]} leads, ${pods[1]} is on standby.`))).toBe(
       `${pods[0]} leads, ${pods[1]} is on standby.`,
     );
     expect(root.querySelectorAll(".truncated-name")).toHaveLength(2);
+  });
+
+  it("keeps a distinct part in the middle visible when it is rendered", () => {
     const similarNames = ["blue", "green"].map((color) => `${"x".repeat(40)}-${color}-${"y".repeat(40)}`);
     renderText(renderTruncatedName(similarNames[0]!, similarNames));
     expect(root.querySelector("[data-end]")!.getAttribute("data-end")).toMatch(/^blue-y/);

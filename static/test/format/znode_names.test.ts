@@ -8,6 +8,8 @@ test("subtreeRoots and isInSubtree compare whole segments", () => {
   expect(isInSubtree("/a", "/ab")).toBe(false);
 });
 
+// The last column is part of the expected error message, or "" if the name is valid.
+// The option `parents` means that missing parents are created, so the name may contain slashes.
 test.each([
   ["", {}, "Enter a name."],
   ["", { sequential: true }, ""],
@@ -33,5 +35,8 @@ test("decodeName splits a percent-encoded URL", () => {
     ],
   });
   expect(decodeName("a%20b")).toEqual({ text: "a b", parameters: [] });
+});
+
+test("decodeName returns null for a name that is not validly percent-encoded", () => {
   for (const name of ["node-1", "100%", "%zz", "%ff", ""]) expect(decodeName(name)).toBeNull();
 });

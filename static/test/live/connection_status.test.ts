@@ -1,3 +1,5 @@
+// The bridge is the backend process that talks to ZooKeeper. `status` is its report on the cluster. A heartbeat is a
+// WebSocket frame that the web server sends regularly, and it says whether the bridge is up.
 import { describe, expect, it } from "vitest";
 import { ServerClock } from "../../src/live/server_clock";
 import { getConnectionStatus, type ConnectionInputs, describeConnectionLoss } from "../../src/live/connection_status";
@@ -12,6 +14,10 @@ const status = (state: Status["state"], overrides: Partial<Status> = {}): Status
   epoch: 1,
   ...overrides,
 });
+/**
+ * Returns the inputs for a healthy connection. `fresh` means that `status` arrived on the current connection, and
+ * `outdated` that some other value did not. `offset` is the bridge's clock minus the browser's.
+ */
 const inputs = (overrides: Partial<ConnectionInputs> = {}): ConnectionInputs => ({
   socket: { kind: "open", since: NOW - 60_000 },
   heartbeat: { frame: { type: "heartbeat", at: NOW }, received: NOW - 400 },
@@ -25,8 +31,13 @@ const inputs = (overrides: Partial<ConnectionInputs> = {}): ConnectionInputs => 
 
 it("reports a lost connection 3 s after the last heartbeat, even if the socket is open", () => {
   const open = { kind: "open", since: 0 } as const;
+  // The arguments are the socket, the time of the last frame, the current time and the state of the bridge.
   expect(describeConnectionLoss(open, NOW - 2_900, NOW)).toBe("");
   expect(describeConnectionLoss(open, NOW - 3_100, NOW)).toBe("Zooscope is not sending data.");
+});
+
+it("gives the reason for a lost connection, but none during the first attempt to connect", () => {
+  const open = { kind: "open", since: 0 } as const;
   expect(describeConnectionLoss(open, NOW, NOW, "down")).toBe(
     "The bridge process, which monitors ZooKeeper, is unreachable.",
   );
@@ -66,14 +77,14 @@ describe("getConnectionStatus", () => {
     expect(getConnectionStatus(inputs({ status: status("no-quorum"), outdated: true })).state).toBe("NO QUORUM");
   });
 
-  it("names the change source of a live cluster", () => {
+  it("says whether a live cluster's changes come from the transaction stream or from watches", () => {
     expect(getConnectionStatus(inputs({ status: status("live", { transactions: true }) })).reason).toMatch(
       /^Transaction stream\. /,
     );
     expect(getConnectionStatus(inputs()).reason).toMatch(/^Watch mode\. .*do not identify the writer/);
   });
 
-  it("warns about a restored cluster or a missing chroot", () => {
+  it("shows a problem as a warning only while the cluster is live", () => {
     const problem = { code: "restored", message: "The ensemble has lost changes.", hint: "It was restored." };
     const result = getConnectionStatus(inputs({ status: status("live", { problem }) }));
     expect(result).toMatchObject({
@@ -106,7 +117,7 @@ describe("getConnectionStatus", () => {
     expect(getConnectionStatus(inputs({ status: null })).state).toBe("CONNECTING");
   });
 
-  it("reports since when the bridge is down", () => {
+  it("reports when the bridge went down", () => {
     const result = getConnectionStatus(
       inputs({
         heartbeat: { frame: { type: "heartbeat", at: NOW, bridge: "down", since: NOW - 9_000 }, received: NOW },
@@ -116,6 +127,7 @@ describe("getConnectionStatus", () => {
   });
 
   it("explains how to start a bridge that has never responded", () => {
+    // The heartbeat includes a command only if the bridge has never responded.
     const getReason = (command: string) =>
       getConnectionStatus(
         inputs({
@@ -141,6 +153,7 @@ describe("getConnectionStatus", () => {
     const result = getConnectionStatus(
       inputs({ socket: { kind: "waiting", since: NOW - 2_000, retryAt: NOW + 2_500, reason: "Gone." }, offset: 100 }),
     );
+    // The bridge's clock is 100 ms ahead, so both times are 100 ms later than the socket's.
     expect(result).toEqual({
       state: "OFFLINE",
       since: NOW - 1_900,
@@ -148,6 +161,7 @@ describe("getConnectionStatus", () => {
       reason: "Gone.",
       stale: true,
     });
+    // The remaining 2.5 s are rounded up.
     expect(formatConnectionState(result, NOW + 100)).toBe("OFFLINE, retry in 3 s");
   });
 
@@ -186,9 +200,11 @@ describe("formatConnectionState", () => {
   });
 });
 
+// `addSample` takes a frame's send time on the server's clock and its arrival time on the browser's.
 describe("ServerClock", () => {
   it("uses the frame with the least delay", () => {
     const clock = new ServerClock();
+    // The server's clock is 1,000 ms ahead. The fastest frame took 3 ms, so the estimate is 3 ms too low.
     for (const delay of [80, 3, 40, 500]) clock.addSample(10_000, 9_000 + delay);
     expect(clock.offset).toBe(997);
   });
@@ -200,7 +216,8 @@ describe("ServerClock", () => {
     expect(clock.offset).toBe(-30_000);
   });
 
-  it("follows a slow drift within its window", () => {
+  it("follows a slow drift by forgetting old samples", () => {
+    // Sample i has an offset of -i ms. Only the last 30 samples count, so the estimate is about -70.
     const clock = new ServerClock();
     for (let i = 0; i < 100; i++) clock.addSample(i * 1000 - i, i * 1000);
     expect(clock.offset).toBeLessThan(-65);

@@ -1,7 +1,8 @@
+// Tests JSON merge patches (RFC 7386), in which null removes a key.
 import { describe, expect, it } from "vitest";
 import { applyPatch, type JsonObject } from "../../src/live/merge_patch";
 
-// Each case is [description, value, patch, expected result]. zkbridge tests its merge patch with the same cases.
+// Each case is [description, value, patch, expected result]. The Python backend is tested with the same cases.
 const CASES: [string, JsonObject, JsonObject, JsonObject][] = [
   ["an empty patch", { a: 1 }, {}, { a: 1 }],
   ["a new key", { a: 1 }, { b: 2 }, { a: 1, b: 2 }],
@@ -22,7 +23,7 @@ describe("applyPatch", () => {
   it.each(CASES)("applies %s", (_, value, patch, result) => {
     const before = JSON.stringify(value);
     expect(JSON.parse(JSON.stringify(applyPatch(value, patch)))).toEqual(result);
-    expect(JSON.stringify(value)).toBe(before);
+    expect(JSON.stringify(value), "the original value must not be modified").toBe(before);
   });
 
   it("preserves the identity of unchanged parts", () => {
@@ -34,12 +35,13 @@ describe("applyPatch", () => {
   });
 
   it("treats __proto__ as an ordinary key", () => {
+    // In an object literal, "__proto__" would set the prototype. `JSON.parse` creates a real key.
     const patch = JSON.parse(
       '{"rows": {"__proto__": {"name": "__proto__"}, "constructor": {"name": "constructor"}}}',
     ) as JsonObject;
     const after = applyPatch({ rows: {} }, patch) as { rows: Record<string, unknown> };
     expect(Object.keys(after.rows).sort()).toEqual(["__proto__", "constructor"]);
-    expect(({} as Record<string, unknown>)["name"]).toBeUndefined();
+    expect(({} as Record<string, unknown>)["name"], "Object.prototype must not be polluted").toBeUndefined();
     const afterRemoval = applyPatch(
       after as unknown as JsonObject,
       JSON.parse('{"rows": {"__proto__": null}}') as JsonObject,

@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import { permittedActions } from "../../src/features/znodes/actions";
 import { formatPrefixes, PathPermissions, permissionsFromNames } from "../../src/live/permissions";
 
+// `permissionsFromNames` grants the named permissions everywhere, with /zookeeper as the only protected prefix.
 describe("PathPermissions", () => {
   const permissions = new PathPermissions(
     [
@@ -9,6 +10,7 @@ describe("PathPermissions", () => {
       { permission: "subtree.delete", prefix: "/" },
       { permission: "subtree.export", prefix: "/" },
     ],
+    // The protected prefixes, which nobody may change.
     ["/zookeeper", "/app/kept"],
   );
 
@@ -19,16 +21,17 @@ describe("PathPermissions", () => {
     expect(permissions.allows("znode.set", "/app")).toBe(false);
   });
 
-  it("exclude protected prefixes, and their ancestors for recursive actions", () => {
+  it("forbid changes under a protected prefix, and recursive changes to its ancestors", () => {
     expect(permissions.allows("znode.create", "/app/kept")).toBe(false);
     expect(permissions.allows("znode.create", "/app/kept/x")).toBe(false);
     expect(permissions.allowsInSubtree("subtree.delete", "/app")).toBe(false);
     expect(permissions.allowsInSubtree("subtree.delete", "/app/other")).toBe(true);
     expect(permissions.allowsInSubtree("subtree.delete", "/")).toBe(false);
+    // An export changes nothing, so protection does not apply to it.
     expect(permissions.allowsInSubtree("subtree.export", "/")).toBe(true);
     expect(
       permissionsFromNames(["subtree.import"]).allowsInSubtree("subtree.import", "/"),
-      "an import skips /zookeeper",
+      "an import at the root must be allowed, because it skips /zookeeper",
     ).toBe(true);
     expect(permissionsFromNames(["subtree.import"]).allowsInSubtree("subtree.import", "/zookeeper")).toBe(false);
   });
@@ -36,13 +39,12 @@ describe("PathPermissions", () => {
   it("report a path as protected only if the user could otherwise change it", () => {
     expect(permissions.isProtected("/app/kept/x")).toBe(true);
     expect(permissions.isProtected("/app/other")).toBe(false);
-    expect(permissionsFromNames(["subtree.export"]).isProtected("/zookeeper"), "the user has no write permission").toBe(
-      false,
-    );
+    // This user has no write permission.
+    expect(permissionsFromNames(["subtree.export"]).isProtected("/zookeeper")).toBe(false);
     expect(permissionsFromNames(["znode.set"]).isProtected("/zookeeper/quota")).toBe(true);
   });
 
-  it("list the writable prefixes without duplicates", () => {
+  it("list the writable prefixes, omitting nested and read-only ones", () => {
     expect(
       new PathPermissions(
         [
@@ -53,6 +55,9 @@ describe("PathPermissions", () => {
         [],
       ).writablePrefixes,
     ).toEqual(["/app"]);
+  });
+
+  it("are described by at most three prefixes", () => {
     expect(formatPrefixes(["/a", "/b", "/c", "/d", "/e"])).toBe("under /a, /b, /c and 2 other paths");
   });
 
@@ -62,11 +67,12 @@ describe("PathPermissions", () => {
     expect(permissionsFromNames(["znode.set"]).canDoMoreThanRead).toBe(true);
   });
 
-  it("limit the actions for several znodes to bulk actions", () => {
+  it("offer only bulk actions for several znodes, and only read actions for a protected one", () => {
     const ids = (paths: string[]) =>
       permittedActions(permissionsFromNames(["znode.create", "znode.delete", "subtree.move"]), paths).map(
         ({ id }) => id,
       );
+    // "copy-path" and "compare" change nothing. "rename" and "move" both use the permission "subtree.move".
     expect(ids(["/a"])).toEqual(["copy-path", "compare", "create", "rename", "move", "delete"]);
     expect(ids(["/a", "/b"])).toEqual(["copy-path", "delete"]);
     expect(ids(["/zookeeper/quota"])).toEqual(["copy-path", "compare"]);

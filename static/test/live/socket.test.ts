@@ -1,8 +1,18 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { backoffDelayMs, LiveSocket } from "../../src/live/socket";
 
+const CLOSE_ABNORMAL = 1006;
+const CLOSE_SERVICE_RESTART = 1012;
+const CLOSE_UNAUTHENTICATED = 4401;
+const CLOSE_BAD_ORIGIN = 4403;
+
+/**
+ * Replaces the browser's WebSocket. Tests play the server with `open`, `receive` and `drop`. A connection counts as
+ * successful only once the server has sent a "hello" frame.
+ */
 class FakeSocket {
   static readonly OPEN = 1;
+  /** Every socket that was created, one per connection attempt. */
   static all: FakeSocket[] = [];
   readyState = 0;
   sent: unknown[] = [];
@@ -25,7 +35,7 @@ class FakeSocket {
   receive(frame: object) {
     this.onmessage?.({ data: JSON.stringify(frame) });
   }
-  drop(code = 1006) {
+  drop(code = CLOSE_ABNORMAL) {
     this.readyState = 3;
     this.onclose?.({ code, reason: "" });
   }
@@ -50,6 +60,8 @@ afterEach(() => {
 
 describe("LiveSocket", () => {
   it("backs off from 0.3 to 10 s with jitter", () => {
+    // The arguments are the attempt and a random number from 0 to 1. The delay is 300 ms * 2^attempt, capped at 10 s.
+    // The random number scales it to between 50% and 100%, but never below 300 ms.
     expect(backoffDelayMs(0, 0)).toBe(300);
     expect(backoffDelayMs(3, 1)).toBe(2_400);
     expect(backoffDelayMs(3, 0)).toBe(1_200);
@@ -78,6 +90,7 @@ describe("LiveSocket", () => {
     latestSocket().receive({ type: "hello", run: "a", cluster: "demo", at: 0 });
     latestSocket().drop();
     expect(events.closed).toHaveBeenCalledOnce();
+    // `since` is the start of the outage, and does not change while reconnecting.
     expect(socket.state).toMatchObject({ kind: "waiting", since: 1_000_000 });
     vi.advanceTimersByTime(300);
     expect(FakeSocket.all).toHaveLength(2);
@@ -90,6 +103,7 @@ describe("LiveSocket", () => {
   });
 
   it("staggers reconnects after a web process restart", () => {
+    // The delay is 300 ms, plus a random share of 5 s.
     for (const [random, delay] of [
       [0, 300],
       [0.5, 2_800],
@@ -98,7 +112,7 @@ describe("LiveSocket", () => {
       vi.spyOn(Math, "random").mockReturnValue(random);
       latestSocket().open();
       latestSocket().receive({ type: "hello", run: "a", cluster: "demo", at: 0 });
-      latestSocket().drop(1012);
+      latestSocket().drop(CLOSE_SERVICE_RESTART);
       expect(socket.state).toMatchObject({ kind: "waiting", retryAt: Date.now() + delay });
       vi.advanceTimersByTime(delay);
     }
@@ -119,6 +133,7 @@ describe("LiveSocket", () => {
 
   it("closes a connection that is idle for 12 s", () => {
     latestSocket().open();
+    // The timeout is checked only every 500 ms.
     vi.advanceTimersByTime(12_600);
     expect(events.closed).toHaveBeenCalledOnce();
     expect(socket.state.kind).not.toBe("open");
@@ -130,7 +145,7 @@ describe("LiveSocket", () => {
       type: "error",
       problem: { code: "not-authenticated", message: "Your session has ended.", hint: "Open a join link again." },
     });
-    latestSocket().drop(4401);
+    latestSocket().drop(CLOSE_UNAUTHENTICATED);
     expect(socket.state).toMatchObject({ kind: "refused", reason: "Your session has ended. Open a join link again." });
     vi.advanceTimersByTime(60_000);
     expect(FakeSocket.all).toHaveLength(1);
@@ -142,7 +157,7 @@ describe("LiveSocket", () => {
       type: "error",
       problem: { code: "bad-request", message: "Not this address.", hint: "See ZOOSCOPE_ORIGINS." },
     });
-    latestSocket().drop(4403);
+    latestSocket().drop(CLOSE_BAD_ORIGIN);
     expect(socket.state).toMatchObject({ kind: "refused", reason: "Not this address. See ZOOSCOPE_ORIGINS." });
   });
 
@@ -156,7 +171,8 @@ describe("LiveSocket", () => {
     expect(socket.state).toMatchObject({ reason: "Zooscope cannot be reached." });
   });
 
-  it("retries once after losing authentication, in case of a new session", () => {
+  it("retries once, after 1 s, if an authenticated connection is rejected", () => {
+    // A password change ends the session, but the browser may already have the cookie of a new one.
     latestSocket().open();
     latestSocket().receive({ type: "hello", run: "a", cluster: "c", at: 0 });
     const rejectAsUnauthenticated = () => {
@@ -164,7 +180,7 @@ describe("LiveSocket", () => {
         type: "error",
         problem: { code: "not-authenticated", message: "Your session has ended.", hint: "" },
       });
-      latestSocket().drop(4401);
+      latestSocket().drop(CLOSE_UNAUTHENTICATED);
     };
     rejectAsUnauthenticated();
     expect(socket.state).toMatchObject({ kind: "waiting", reason: "Your session has ended." });
@@ -178,6 +194,7 @@ describe("LiveSocket", () => {
   });
 
   it("reconnects at once when the network returns", () => {
+    // Fail often enough to reach the longest backoff.
     for (let i = 0; i < 6; i++) {
       latestSocket().drop();
       vi.advanceTimersByTime(10_000);

@@ -1,3 +1,5 @@
+// A topic is a value that the browser subscribes to. The server sends a snapshot of the whole value, followed by
+// deltas that patch it. Each delta must have the snapshot's `epoch` and the next sequence number, `seq`.
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { TopicStore } from "../../src/live/store";
 import type { Delta, Snapshot } from "../../src/live/protocol";
@@ -50,12 +52,13 @@ describe("TopicStore", () => {
     expect(receivedValues).toEqual([{ a: 1 }, { a: 1, b: 2 }]);
   });
 
-  it("stores volatile metrics without notifying listeners, unless the key is a node ID", () => {
+  it("does not notify listeners if only a constantly changing measurement such as last_seen_at changes", () => {
     store.subscribe("diagram", listener);
     store.handleFrame(snapshot({ nodes: { a: { last_seen_at: 1 } } }));
     store.handleFrame(delta({ nodes: { a: { last_seen_at: 2 } } }, 2));
     expect(receivedValues).toHaveLength(1);
     expect(store.value("diagram")).toEqual({ nodes: { a: { last_seen_at: 2 } } });
+    // Here, "last_seen_at" is the ID of a node rather than a measurement. Adding and removing that node both notify.
     store.handleFrame(delta({ nodes: { last_seen_at: { slot: 1 } } }, 3));
     store.handleFrame(delta({ nodes: { last_seen_at: null } }, 4));
     expect(receivedValues).toHaveLength(3);
@@ -69,8 +72,8 @@ describe("TopicStore", () => {
   });
 
   it.each([
-    ["a gap", delta({ a: 3 }, 3)],
-    ["a repeat", delta({ a: 3 }, 1)],
+    ["a skipped sequence number", delta({ a: 3 }, 3)],
+    ["a repeated sequence number", delta({ a: 3 }, 1)],
     ["another epoch", delta({ a: 3 }, 2, 2)],
   ])("requests one snapshot after %s, and ignores deltas until it arrives", (_, unexpectedDelta) => {
     store.subscribe("diagram", listener);
@@ -115,7 +118,8 @@ describe("TopicStore", () => {
 
   it("sends nothing while disconnected", () => {
     store.closed();
-    store.subscribe("diagram", listener)();
+    const unsubscribe = store.subscribe("diagram", listener);
+    unsubscribe();
     expect(requests).toEqual([]);
   });
 
@@ -127,7 +131,7 @@ describe("TopicStore", () => {
     expect(store.problem("diagram")).toBeNull();
   });
 
-  it("clears an evicted topic and resubscribes later", () => {
+  it("clears a topic that the server ends because of its subscription limit, and resubscribes later", () => {
     store.subscribe("diagram", listener);
     store.handleFrame(snapshot({ a: 1 }));
     store.handleFrame({
@@ -140,6 +144,7 @@ describe("TopicStore", () => {
     store.handleFrame(delta({ a: 2 }, 2));
     expect(store.value("diagram")).toBeNull();
     expect(requests).toHaveLength(1);
+    // The store retries after 30 s.
     vi.advanceTimersByTime(60_000);
     expect(requests).toEqual(["subscribe diagram", "subscribe diagram"]);
     store.handleFrame(snapshot({ a: 3 }));
@@ -171,11 +176,13 @@ describe("TopicStore", () => {
   });
 
   it("shows pinned values while frozen and gives live listeners the latest", () => {
+    // During playback, the store is frozen, and `pin` sets the past value that a topic displays.
     const liveValues: unknown[] = [];
     store.subscribe("diagram", listener);
     store.live.subscribe("diagram", (value) => liveValues.push(value));
     store.handleFrame(snapshot({ a: 3 }));
     const newTopics: string[] = [];
+    // The callback pins a value for each topic that is first subscribed to while the store is frozen.
     store.freeze((topic) => {
       newTopics.push(topic);
       store.pin(topic, { of: topic }, null, { isJump: true });
@@ -185,12 +192,22 @@ describe("TopicStore", () => {
     store.handleFrame(delta({ a: 4 }, 2));
     expect(store.value("diagram")).toEqual({ a: 2 });
     store.subscribe("summary", listener);
+    // A topic with only live listeners needs no pinned value, so it is in neither list below.
     store.live.subscribe("groups", () => {});
     expect(newTopics).toEqual(["summary"]);
     expect(store.topics).toEqual(["diagram", "summary"]);
-    store.unfreeze(true);
-    // Null signals a jump in time.
-    expect(receivedValues).toEqual([{ a: 3 }, null, { a: 1 }, { a: 2 }, { of: "summary" }, null, { a: 4 }, null]);
+    const isJump = true;
+    store.unfreeze(isJump);
+    expect(receivedValues).toEqual([
+      { a: 3 }, // The snapshot.
+      null, // Null announces a jump in time.
+      { a: 1 }, // The first pinned value.
+      { a: 2 }, // The second pinned value, which is not a jump.
+      { of: "summary" }, // The value that the callback pinned.
+      null, // Unfreezing is another jump.
+      { a: 4 }, // The latest value of "diagram".
+      null, // "summary" has no live value.
+    ]);
     expect(liveValues).toEqual([{ a: 3 }, { a: 4 }]);
   });
 
@@ -200,7 +217,7 @@ describe("TopicStore", () => {
     expect(store.value("diagram")).toBeNull();
   });
 
-  it("treats values as outdated after a bridge restart until snapshots arrive", () => {
+  it("treats values as outdated after a backend restart until every topic has a new snapshot", () => {
     store.subscribe("diagram", listener);
     store.subscribe("status", () => {});
     store.handleFrame(snapshot({ a: 1 }));
@@ -215,7 +232,7 @@ describe("TopicStore", () => {
     expect([store.isFresh("status"), store.outdated]).toEqual([true, true]);
     store.handleFrame(snapshot({ a: 3 }, 1, 1));
     expect(store.outdated).toBe(false);
-    // The hub resubscribes to every topic, so the snapshots arrive unprompted.
+    // After a restart, the server sends new snapshots on its own, so the store must not subscribe again.
     expect(requests).toEqual(["subscribe diagram", "subscribe status"]);
   });
 
@@ -223,6 +240,7 @@ describe("TopicStore", () => {
     store.subscribe("diagram", listener);
     store.handleFrame(snapshot({ a: 1 }));
     store.markOutdated();
+    // "groups" has no value yet, and the error ends the subscription to "diagram".
     store.subscribe("groups", () => {});
     store.handleFrame({ type: "error", topic: "diagram", problem: { code: "too-many", message: "Too many." } });
     expect(store.outdated).toBe(false);

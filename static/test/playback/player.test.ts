@@ -1,3 +1,10 @@
+// Tests the player, which shows the dashboard at a past time ("time travel").
+//
+// A topic is a value to which the page subscribes. The "diagram" and "status" topics are recorded, and the player
+// downloads them in segments. The topics of the znode tree are not recorded, so it requests them from the history.
+//
+// The recording starts at `START_MS`, and the present is 80 s later. The fake values have an `at` field with their
+// offset from `START_MS`, so `{ at: 80_000 }` is the live value. `player.at` is an absolute time, or null when live.
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { Frame } from "../../src/api/endpoints";
 import { Player } from "../../src/playback/player";
@@ -9,12 +16,14 @@ const START_MS = 1_800_000_000_000;
 /** Segments last ten seconds. Nothing was recorded between 20 and 60 s. */
 const SEGMENT_OFFSETS_MS = [0, 10_000, 60_000, 70_000];
 
+/** The requests so far: "5050" for the segment at that offset, and "/topic 5050" for a topic from the history. */
 let requests: string[];
 let store: TopicStore;
 let player: Player;
+/** The `at` field of each diagram that was displayed. */
 let displayedTimes: unknown[];
 let historyLatencyMs: number;
-/** The end of the recorded data. */
+/** The offset at which the recorded data ends. */
 let recordedUntil: number;
 
 /** Returns the segment for a time. It has a diagram frame every 100 ms, whose value is the frame's own offset. */
@@ -33,6 +42,9 @@ function segmentAt(at: number): object {
     frames,
   };
 }
+
+const getSegmentRequests = (): string[] => requests.filter((item) => !item.includes("topic"));
+const getHistoryRequests = (): string[] => requests.filter((item) => item.includes("topic"));
 
 beforeEach(() => {
   vi.setSystemTime(START_MS + 80_000);
@@ -83,17 +95,19 @@ it("waits for a time that has not been recorded yet", async () => {
 
 it("shows recorded topics and loads the others from the history", async () => {
   await player.seekTo(START_MS + 5_050);
+  // The last diagram frame before 5,050 is at 5,000.
   expect([player.at, store.value("diagram")]).toEqual([START_MS + 5_050, { at: 5_000 }]);
   await vi.advanceTimersByTimeAsync(1_000);
   expect(store.value("children?path=%2F")).toEqual({ topic: "children?path=%2F", at: 5_050 });
+  // This time is in the segment that is already loaded, so it needs no new segment request.
   await player.seekTo(START_MS + 2_000);
   expect(store.value("diagram")).toEqual({ at: 2_000 });
-  expect(requests.filter((item) => !item.includes("topic"))).toEqual(["5050"]);
+  expect(getSegmentRequests()).toEqual(["5050"]);
   player.goLive();
   expect(store.value("diagram")).toEqual({ at: 80_000 });
 });
 
-it("seeks to the nearest recorded time", async () => {
+it("seeks to the end of a gap if the requested time is inside it", async () => {
   await player.seekTo(START_MS + 30_000);
   expect(player.at).toBe(START_MS + 60_000);
 });
@@ -103,47 +117,52 @@ it("plays in real time with one request per segment, across a gap and back to li
   player.play();
   await vi.advanceTimersByTimeAsync(500);
   expect(displayedTimes.slice(-3)).toEqual([9_300, 9_400, 9_500]);
+  // 1.5 s at this speed covers 15 s, which reaches the gap at 20 s. Playback skips to the end of the gap.
   player.speed = 10;
   await vi.advanceTimersByTimeAsync(1_500);
   expect(player.at! - START_MS).toBeGreaterThan(60_000);
+  // 2 s at this speed is more than the rest of the recording, so the player returns to the live view.
   player.speed = 60;
   await vi.advanceTimersByTimeAsync(2_000);
   expect(player.at).toBeNull();
   expect(store.value("diagram")).toEqual({ at: 80_000 });
-  expect(requests.filter((item) => !item.includes("topic")).length).toBeLessThanOrEqual(SEGMENT_OFFSETS_MS.length + 1);
-  // The tree did not change.
-  expect(requests.filter((item) => item.includes("topic")).length).toBeLessThanOrEqual(3);
+  expect(getSegmentRequests().length).toBeLessThanOrEqual(SEGMENT_OFFSETS_MS.length + 1);
+  // The zxid never changes, so the tree is reloaded only a few times, and not for every frame.
+  expect(getHistoryRequests().length).toBeLessThanOrEqual(3);
 });
 
-it("loads only the last target of a drag", async () => {
+it("loads only the last time when many seeks follow each other, as in a drag", async () => {
   void player.seekTo(START_MS + 1_000);
   for (let at = 12_000; at < 18_000; at += 100) void player.seekTo(START_MS + at);
   await vi.advanceTimersByTimeAsync(100);
   expect(player.at).toBe(START_MS + 17_900);
-  expect(requests.filter((item) => !item.includes("topic"))).toEqual(["17900"]);
+  expect(getSegmentRequests()).toEqual(["17900"]);
 });
 
 it("loads a topic that is subscribed to during time travel", async () => {
   await player.seekTo(START_MS + 5_000);
   store.subscribe("status", () => {});
   store.subscribe("znode?path=%2Fa", () => {});
+  // "status" is in the loaded segment, so it is available at once. The znode has to come from the history.
   expect([store.value("status"), store.value("znode?path=%2Fa")]).toEqual([{ zxid: "0x1" }, null]);
   await vi.advanceTimersByTimeAsync(10);
   expect(store.value("znode?path=%2Fa")).toMatchObject({ at: 5_000 });
 });
 
 it("clears the previous tree if the history is slow", async () => {
-  const at = () => (store.value("children?path=%2F") as { at?: number } | null)?.at ?? null;
+  const getTreeTime = () => (store.value("children?path=%2F") as { at?: number } | null)?.at ?? null;
   await player.seekTo(START_MS + 5_000);
   await vi.advanceTimersByTimeAsync(1_000);
   historyLatencyMs = 2_000;
+  // After a seek, the previous tree stays on screen for 300 ms.
   await player.seekTo(START_MS + 6_000);
-  expect(at()).toBe(5_000);
+  expect(getTreeTime()).toBe(5_000);
   await vi.advanceTimersByTimeAsync(500);
-  expect(at()).toBeNull();
+  expect(getTreeTime()).toBeNull();
+  // History requests run one at a time. The response for 6,000 arrives first and is discarded.
   await player.seekTo(START_MS + 7_000);
   await vi.advanceTimersByTimeAsync(2_000);
-  expect(at()).toBeNull();
+  expect(getTreeTime()).toBeNull();
   await vi.advanceTimersByTimeAsync(2_000);
-  expect(at()).toBe(7_000);
+  expect(getTreeTime()).toBe(7_000);
 });

@@ -1,7 +1,14 @@
+// A segment is a part of the recording that is used for time travel. It consists of frames. Each frame has either the
+// full value (`data`) of a topic, such as "diagram", or a JSON merge patch for that value.
 import { expect, it } from "vitest";
 import type { Frame } from "../../src/api/endpoints";
 import { Segment } from "../../src/playback/recording";
 
+/** A segment caches the value at every 50th frame. Such a frame is called a keyframe. */
+const KEYFRAME_INTERVAL = 50;
+
+// Patch i sets `n` to i, adds its own key and deletes the previous patch's key (null deletes). A skipped patch would
+// therefore leave a stale key behind.
 const patches = Array.from({ length: 300 }, (_, i): Frame => ({
   at: 1_000 + i * 10,
   topic: "diagram",
@@ -18,10 +25,17 @@ const segment = new Segment({ begin: 990, end: 5_000, complete: true, frames });
 
 it("returns the value at any time, in any order", () => {
   const value = (i: number) => ({ n: i, name: "x", [`at${i}`]: true });
+  // Seek forward and backward, to 5 ms after patch i.
   for (const i of [299, 0, 120, 119, 121, 7, 299])
     expect(segment.value("diagram", 1_000 + i * 10 + 5)).toEqual(value(i));
+});
+
+it("returns a full value unchanged until the next patch", () => {
   expect(segment.value("diagram", 995)).toEqual({ n: -1, name: "x" });
   expect(segment.value("diagram", 4_500)).toEqual({ n: 1_000 });
+});
+
+it("returns null before the first frame, and for a topic that was not recorded", () => {
   expect(segment.value("diagram", 900)).toBeNull();
   expect(segment.value("groups", 1_500)).toBeNull();
 });
@@ -37,32 +51,41 @@ it("applies only the patches since the last keyframe when seeking backward", () 
     },
   }));
   const countedSegment = new Segment({ ...segment.data, frames: [frames[0]!, ...countedFrames] });
+  // This first read replays the patches from the start, and caches the keyframes.
   countedSegment.value("diagram", patches[290]!.at);
   patchCount = 0;
   expect(countedSegment.value("diagram", patches[280]!.at)).toMatchObject({ n: 280 });
-  expect(patchCount).toBeLessThan(50);
+  expect(patchCount).toBeLessThan(KEYFRAME_INTERVAL);
 });
 
 it("returns the same object while the value is unchanged", () => {
   expect(segment.value("diagram", 1_005)).toBe(segment.value("diagram", 1_009));
 });
 
-it("returns the time of the first frame after an event", () => {
+it("displays an event at the next timeline frame if that follows within 2 s", () => {
   expect(segment.getEventDisplayTime(4_000)).toBe(4_050);
+});
+
+it("displays an event at its own time if no timeline frame follows within 2 s", () => {
+  // The next timeline frame is at 4,050. Diagram frames do not count.
   expect(segment.getEventDisplayTime(1_500)).toBe(1_500);
 });
 
-it("waits for a class's new leader, not just the watch notification", () => {
+it("displays a failover in the classroom's election only once there is a new leader", () => {
+  const eventAt = 2_001.5;
+  const leaderLeftAt = 2_003;
+  const timelineUpdatedAt = 2_010;
+  const newLeaderAt = 2_040;
   const classroomFrames: Frame[] = [
     { at: 990, topic: "classroom", data: { leader: "fern" } },
-    { at: 2_003, topic: "classroom", patch: { leader: null } },
-    { at: 2_040, topic: "classroom", patch: { leader: "otter" } },
+    { at: leaderLeftAt, topic: "classroom", patch: { leader: null } },
+    { at: newLeaderAt, topic: "classroom", patch: { leader: "otter" } },
   ];
   const lesson = new Segment({
     begin: 990,
     end: 5_000,
     complete: true,
-    frames: [...classroomFrames, { at: 2_010, topic: "timeline", data: {} }],
+    frames: [...classroomFrames, { at: timelineUpdatedAt, topic: "timeline", data: {} }],
   });
-  expect(lesson.value("classroom", lesson.getEventDisplayTime(2_001.5))).toEqual({ leader: "otter" });
+  expect(lesson.value("classroom", lesson.getEventDisplayTime(eventAt))).toEqual({ leader: "otter" });
 });

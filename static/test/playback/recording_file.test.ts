@@ -1,3 +1,4 @@
+// A recording file is a standalone page with embedded data. It answers the page's API requests without a server.
 import { expect, test } from "vitest";
 import { RecordingFile } from "../../src/playback/recording_file";
 // `whole` lists all children of a znode, and `windows` maps topics to the pages that the server returns for them.
@@ -9,7 +10,9 @@ async function gzipToBase64(value: unknown): Promise<string> {
   return btoa(String.fromCharCode(...bytes));
 }
 
+/** Returns a change that stands for two writes. A "gap" is not a change, but a period without observations. */
 const change = (at: number, path: string, kind = "data") => ({ at, path, kind, writes: 2 });
+/** The recording covers the times from 10 to 30. */
 const HEADER = {
   version: "1",
   cluster: "demo",
@@ -32,10 +35,14 @@ const HEADER = {
   ],
 };
 
-/** Builds and reads a recording file. Its last line is "end", unless the file is truncated. */
+/**
+ * Builds and reads a recording file. Its lines are the header, the tree, one line for each recorded time range
+ * (segment), and "end". A truncated file lacks the last line.
+ */
 async function readFile({ isTruncated = false } = {}): Promise<RecordingFile | null> {
   const tree = [
     { at: 10, topic: "children?path=%2Fapp", data: windows.whole },
+    // At time 20, the child "a" is deleted.
     { at: 20, topic: "children?path=%2Fapp", patch: { rows: { a: null } } },
   ];
   const segment = async (begin: number, to: number) =>
@@ -52,6 +59,7 @@ async function readFile({ isTruncated = false } = {}): Promise<RecordingFile | n
 }
 
 async function request(url: string): Promise<any> {
+  // In a recording file, the page puts API paths into the URL's fragment.
   return (await (await readFile())!.fetch(`#${url}`)).json();
 }
 
@@ -62,18 +70,32 @@ test("paginates children in the same way as the server", async () => {
       ...value,
     });
   }
+});
+
+test("omits a child after its deletion", async () => {
   const later = (
     await request(`/api/recording/topic?at=20&topic=${encodeURIComponent("children?path=%2Fapp&order=name")}`)
   ).value;
   expect([later.order.includes("a"), later.total]).toEqual([false, windows.whole.total - 1]);
 });
 
-test("serves segments, overviews and znode history", async () => {
+test("serves the next segment for a time between segments, and the last one for a time after the end", async () => {
+  // The segments cover 10 to 20 and 25 to 30.
   expect((await request("/api/recording?at=22")).begin).toBe(25);
   expect((await request("/api/recording?at=99")).begin).toBe(25);
+});
+
+test("counts the writes in each part of a time range", async () => {
+  // The first half has the changes at 12 and 13, and the second half has the change at 29.
   expect((await request("/api/recording/overview?from=10&to=30&parts=2")).parts).toEqual([4, 2]);
+});
+
+test("serves the latest changes of a znode, including gaps", async () => {
   const history = await request("/api/history?path=%2Fapp&latest=true&limit=3&gaps=true");
   expect(history.map(({ at }: { at: number }) => at)).toEqual([12, 14, 29]);
+});
+
+test("reports that other endpoints are unavailable", async () => {
   expect((await request("/api/acl?path=%2Fapp")).problem.message).toBe("Not available in a recording file.");
 });
 

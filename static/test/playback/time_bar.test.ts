@@ -1,3 +1,8 @@
+// Tests the time bar, the slider with which the user goes to a past time.
+//
+// The bar shows an "overview" of the recording: a histogram of changes (`parts`) and notable events (`marks`). By
+// default, its window covers up to a day. `NOW` is 10:42 on March 3, 2026. `sampleRecording` has four events:
+// "node-3 leads" 19 h ago, "node-5 was killed" 12.5 h ago, "The quorum was lost" 8.1 h ago and "node-2 leads" 2 h ago.
 import { html, render } from "lit";
 import { expect, it, vi } from "vitest";
 import { sampleRecording } from "../../gallery/recording";
@@ -42,15 +47,19 @@ function recordingWithOverview(overview: object) {
 it("clips histogram buckets that extend beyond the track", () => {
   const root = document.createElementNS("http://www.w3.org/2000/svg", "svg");
   const layout = { height: 44, baseline: 30, maxBarHeight: 20, tickLabelY: 42 };
-  render(
-    drawHistogram([3, 0, 5, 9], (index) => index * 1_000 - 700, 1_800, 1_800, layout),
-    root,
-  );
+  const trackWidth = 1_800;
+  const handleX = trackWidth;
+  // The buckets start at x = -700, 300, 1,300 and 2,300. The second one is empty, and the last one is off the track.
+  const getBucketX = (index: number) => index * 1_000 - 700;
+  render(drawHistogram([3, 0, 5, 9], getBucketX, trackWidth, handleX, layout), root);
   const paths = [...root.querySelectorAll("path")].map((path) => path.getAttribute("d"));
-  expect(paths.join("")).toBe("M0 30v-11.5H299V30zM1300 30v-14.9H1800V30z");
+  // A bar's height is 20 × √(count / 9), and the bar ends 1 px before the next bucket.
+  const barClippedOnTheLeft = "M0 30v-11.5H299V30z";
+  const barClippedOnTheRight = "M1300 30v-14.9H1800V30z";
+  expect(paths.join("")).toBe(barClippedOnTheLeft + barClippedOnTheRight);
 });
 
-it("finds adjacent events, even outside the window", async () => {
+it("finds the previous (-1) and next (1) event, even outside the window", async () => {
   const { page, model } = await mountTimeBar();
   expect(page.root.querySelectorAll(".time-mark")).toHaveLength(4);
   const findMessage = async (direction: -1 | 1, from: number) => {
@@ -59,6 +68,7 @@ it("finds adjacent events, even outside the window", async () => {
   };
   expect(await findMessage(-1, NOW)).toBe("node-2 leads");
   expect(await findMessage(1, NOW)).toBeNull();
+  // Zoom in to one minute, so that the window contains no event.
   await page.click("Min");
   await waitFor(() => expect(model.overview!.marks).toHaveLength(0));
   expect(await findMessage(-1, NOW - 3 * HOUR_MS)).toBe("The quorum was lost");
@@ -72,17 +82,20 @@ it("seeks while dragging, and snaps a click to an event", async () => {
   const track = page.find<SVGElement>(".time-svg");
   const width = Number(track.getAttribute("width"));
   track.setPointerCapture = () => {};
+  // The track covers the last 24 hours, so the fraction 0.5 is 12 hours ago and 0.75 is 6 hours ago.
   const fire = (type: string, fraction: number) =>
     track.dispatchEvent(new PointerEvent(type, { clientX: fraction * width }));
   fire("pointerdown", 0.25);
   fire("pointermove", 0.75);
   fire("pointerup", 0.75);
   fire("pointermove", 0.1);
+  // The press and the first move each seek. The move after the release does not.
   expect(seekTo).toHaveBeenCalledTimes(2);
   fire("pointerdown", 0.5);
   fire("pointerup", 0.5);
   expect(page.commands).toEqual([
     { type: "seek", at: NOW - 6 * HOUR_MS },
+    // `after` asks for the state just after the event.
     { type: "seek", at: NOW - 12 * HOUR_MS, after: true },
   ]);
 });
@@ -92,10 +105,11 @@ it("reloads the overview three times after an event, and otherwise once a minute
   const overview = vi.spyOn(recording, "overview");
   const view = sample("failover");
   const model = createModel(recording);
+  // The first update sees the sample's events as new. For the next 8 s, the model reloads every 4 s.
   const requestSeconds: number[] = [];
   for (let second = 0; second < 130; second += 4) {
     overview.mockClear();
-    model.update({ ...view, serverNow: NOW + second * 1_000 }, true);
+    model.update({ ...view, serverNow: NOW + second * 1_000 }, /* isVisible */ true);
     if (overview.mock.calls.length) requestSeconds.push(second);
     await advanceClock(0);
   }

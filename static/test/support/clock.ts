@@ -1,5 +1,6 @@
 import { vi } from "vitest";
 
+/** The duration of one animation frame. */
 export const FRAME_MS = 16;
 const WAIT_LIMIT_MS = 5_000;
 

@@ -12,18 +12,19 @@ import type { Services } from "../../src/ui/services";
 import { advanceClock, FRAME_MS } from "./clock";
 
 export interface MountOptions {
-  /** Overrides fields of the sample view state. */
+  /** Overrides fields of the default view state, which is a lab cluster just after a failover. */
   view?: Partial<ViewState>;
-  /** Topic values by key, sent when a component subscribes. */
+  /** The values of topics (the data that components subscribe to), by topic key. Each is sent on subscription. */
   topics?: Record<string, object>;
   /** A store to use instead of the one that serves `topics`. */
   store?: TopicStore;
   /** Answers and records REST requests. */
   server?: FakeApi;
+  /** The initial URL of the page. */
   url?: string;
 }
 
-/** Renders a template with real services and a fake backend. It is removed when the test ends. */
+/** Renders a template with real services and a fake backend. The rendered page is removed when the test ends. */
 export async function mount(template: unknown, options: MountOptions = {}): Promise<Fixture> {
   const fixture = new Fixture(options);
   await fixture.render(template);
@@ -38,6 +39,7 @@ export async function mountDialog(dialog: Dialog, options: MountOptions = {}): P
   return fixture;
 }
 
+/** A rendered page, with helpers to query it, interact with it and change its data. */
 export class Fixture {
   readonly root = document.createElement("div");
   readonly services: Services;
@@ -83,13 +85,14 @@ export class Fixture {
     await this.settle();
   }
 
+  /** Sends a new value of a topic to its current and future subscribers. */
   async setTopic(topic: string, data: object): Promise<void> {
     this.topics[topic] = data;
     this.services.store.handleFrame({ type: "snapshot", topic, epoch: 1, seq: 1, data });
     await this.settle();
   }
 
-  /** Advances the clock by `delayMs`, then by a few frames, in which fake requests finish and components render. */
+  /** Advances the clock by `delayMs`, then by a few frames so that fake requests finish and components render. */
   async settle(delayMs = 0): Promise<void> {
     await advanceClock(delayMs + 2 * FRAME_MS);
     // The second step also waits for any module that the first one started to load.
@@ -103,7 +106,7 @@ export class Fixture {
     return element;
   }
 
-  /** Returns the text of the first match, or of everything, with whitespace collapsed. */
+  /** Returns the text of the first match, or of the whole page, with whitespace collapsed. */
   text(selector?: string): string {
     return textOf(selector ? this.find(selector) : this.root);
   }
@@ -136,6 +139,7 @@ export class Fixture {
     await this.settle();
   }
 
+  /** Creates a store that answers each subscription with the value in `topics`, if there is one. */
   private createStore(): TopicStore {
     const store = new TopicStore((operation, topic) => {
       const data = this.topics[topic];

@@ -1,7 +1,8 @@
+// Tests how the user's choice of a decoder for znode data is remembered. "auto" means that there is no preference.
 import { expect, test } from "vitest";
 import { getPreferredDecoder, setPreferredDecoder } from "../../src/ui/decoder_preferences";
 
-test("a preference applies to siblings, except for an encoding or under the root", () => {
+test("a preference applies to siblings, unless it is a text encoding or the znode is a child of the root", () => {
   localStorage.clear();
   setPreferredDecoder("/config/a", "msgpack");
   expect([
@@ -9,18 +10,20 @@ test("a preference applies to siblings, except for an encoding or under the root
     getPreferredDecoder("/config"),
     getPreferredDecoder("/config/a/b"),
   ]).toEqual(["msgpack", "auto", "auto"]);
+  // "text-gbk" is a text encoding.
   setPreferredDecoder("/config/a", "text-gbk");
   expect(
     [getPreferredDecoder("/config/a"), getPreferredDecoder("/config/b")],
-    "an encoding is not shared with siblings",
+    "a text encoding must not be shared with siblings",
   ).toEqual(["text-gbk", "msgpack"]);
   setPreferredDecoder("/top", "hex");
   expect([getPreferredDecoder("/top"), getPreferredDecoder("/other")]).toEqual(["hex", "auto"]);
+  // Choosing "auto" removes the siblings' shared preference, but not the encoding of /config/a.
   setPreferredDecoder("/config/c", "auto");
   expect([getPreferredDecoder("/config/a"), getPreferredDecoder("/config/b")]).toEqual(["text-gbk", "auto"]);
 });
 
-test("the oldest preferences are evicted", () => {
+test("only the latest 200 preferences are kept", () => {
   for (let index = 0; index < 300; index += 1) setPreferredDecoder(`/many/${index}/x`, "cbor");
   expect([getPreferredDecoder("/many/0/x"), getPreferredDecoder("/many/299/y")]).toEqual(["auto", "cbor"]);
 });

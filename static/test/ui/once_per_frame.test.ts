@@ -8,6 +8,7 @@ it("coalesces the requests of one frame into one call", () => {
   request();
   vi.advanceTimersToNextFrame();
   request();
+  // Many frames pass, but only the first of them has a pending request.
   vi.advanceTimersByTime(500);
   expect(callback).toHaveBeenCalledTimes(2);
 });

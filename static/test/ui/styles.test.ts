@@ -2,7 +2,7 @@ import { html, render } from "lit";
 import { expect, it } from "vitest";
 import { styles } from "../../src/ui/icons";
 
-it("sets each property and removes omitted ones", () => {
+it("the styles directive sets each CSS property, and removes those that a later render omits", () => {
   const root = document.createElement("div");
   const draw = (properties: Record<string, string>) => render(html`<p style=${styles(properties)}></p>`, root);
   draw({ height: "28px", "--in": "2" });

@@ -32,6 +32,7 @@ describe("Tooltip", () => {
     button.focus();
     button.parentElement!.dispatchEvent(new Event("scroll"));
     expect(page.text("zs-tooltip")).toBe("Pause (Space)");
+    // A tap opens the tooltip of the span, which does not have the focus.
     firePointer(page.find("span"), "pointerdown", "touch");
     page.find("span").parentElement!.dispatchEvent(new Event("scroll"));
     expect(page.text("zs-tooltip")).toBe("");
@@ -43,6 +44,7 @@ describe("Tooltip", () => {
     expect(page.text("zs-tooltip")).toBe("Latest transaction ID");
     firePointer(page.button("Pause"), "pointerdown", "touch");
     expect(page.text("zs-tooltip")).toBe("");
+    // The finger stays down, so waiting turns the touch into a long press.
     await waitFor(() => expect(page.text("zs-tooltip")).toBe("Pause (Space)"));
   });
 });

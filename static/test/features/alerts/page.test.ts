@@ -8,13 +8,22 @@ import { type Fixture, mount } from "../../support/mount";
 
 const PAGE = html`<zs-alerts-page></zs-alerts-page>`;
 
-/** The badge is rendered second, because it relies on another subscriber to the topic. */
+/**
+ * Four firing alerts: a critical one for a quorum that was lost 48 s ago, two warnings (the second has no current data)
+ * and one for information. The webhook is failing, and the most recently resolved alert lasted 61 s.
+ */
+const FOUR_ALERTS = ALERTS["firing"]!;
+/** Five rules, none of which is firing. */
+const NO_ALERTS = ALERTS["quiet"]!;
+
+/** Mounts the page, and then adds the badge. The badge does not subscribe to the alerts, so the page must load them. */
 async function mountPage(alerts: Alerts | null): Promise<Fixture> {
   const page = await mount(PAGE, { topics: alerts ? { alerts } : {} });
   await page.render(html`${PAGE}${renderAlertBadge(page.view)}`);
   return page;
 }
 
+/** Returns a state with one firing alert, which is critical by default. */
 const firing = (fields: Partial<Alert>): Alerts => ({
   rules: {},
   firing: { key: { rule: "down", severity: "critical", since: NOW, fired_at: NOW, message: "", ...fields } },
@@ -22,7 +31,7 @@ const firing = (fields: Partial<Alert>): Alerts => ({
 
 describe("AlertsPage", () => {
   it("lists the most severe alerts first, with their start time", async () => {
-    const page = await mountPage(ALERTS["firing"]!);
+    const page = await mountPage(FOUR_ALERTS);
     const severities = [...page.root.querySelectorAll(".alerts-row")].map((row) => row.getAttribute("data-severity"));
     expect(severities).toEqual(["critical", "warning", "warning", "info"]);
     const rows = page.texts(".alerts-row");
@@ -30,7 +39,15 @@ describe("AlertsPage", () => {
       /^The ensemble has no quorum: it needs 2 of 3, has 1\. critical · no-quorum · since \d\d:\d\d:\d\d ?, 48 s ago$/,
     );
     expect(rows[2]).toContain("no current data");
+  });
+
+  it("reports a failing webhook", async () => {
+    const page = await mountPage(FOUR_ALERTS);
     expect(page.text()).toContain("Webhook delivery is failing: connection refused");
+  });
+
+  it("shows how long a resolved alert lasted", async () => {
+    const page = await mountPage(FOUR_ALERTS);
     expect(page.text(".alerts-resolved tbody td:nth-child(2)")).toBe("1 min");
   });
 
@@ -42,7 +59,7 @@ describe("AlertsPage", () => {
   };
 
   it.each<[string, Alerts | null]>([
-    ["No alerts are firing. 5 rules evaluated.", ALERTS["quiet"]!],
+    ["No alerts are firing. 5 rules evaluated.", NO_ALERTS],
     ["1 rule evaluated. No data: lag.", rulesWithoutData],
     ["This cluster has no alert rules.", {}],
     ["No data yet.", null],
@@ -52,18 +69,20 @@ describe("AlertsPage", () => {
     expect(page.texts(".alert-badge")).toEqual([]);
   });
 
+  // If several Zooscope instances monitor a cluster, `sender` says which one sends the notifications.
   it.each<[Alerts, string]>([
     [{ sender: "another" }, "Another Zooscope instance sends the notifications."],
     [{ sender: "unknown" }, "unknown which Zooscope instance sends"],
     [{ sender: "nobody" }, "Notifications are not being sent:"],
     [{ sender: "this", webhook: { state: "ok" } }, "Webhook: the last delivery succeeded."],
     [{ webhook: { state: "unknown" } }, "Webhook: untested"],
-  ])("reports the delivery status %j first", async (alerts, text) => {
+  ])("describes the delivery status %j in the first note", async (alerts, text) => {
     const page = await mountPage(alerts);
     expect(page.text(".alerts-note")).toContain(text);
   });
 
   it("warns about an unreachable standby bridge", async () => {
+    // A bridge is a backend process that talks to ZooKeeper.
     const page = await mountPage({});
     expect(page.text()).not.toMatch(/bridge/i);
     await page.setView({ unreachableBridges: ["bridge2:7400"] });
@@ -84,7 +103,8 @@ describe("AlertsPage", () => {
 });
 
 it("counts the alerts in a badge that opens the page", async () => {
-  const page = await mountPage(ALERTS["firing"]!);
+  const page = await mountPage(FOUR_ALERTS);
+  // The count and the label are adjacent elements, with no space between them.
   expect(page.text(".alert-badge[data-severity=critical]")).toBe("4alerts");
   page.find(".alert-badge").click();
   expect(page.commands).toEqual([{ type: "navigate", page: "alerts" }]);

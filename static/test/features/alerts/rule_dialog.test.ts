@@ -5,6 +5,7 @@ import { type Fixture, mountDialog } from "../../support/mount";
 
 const RULES = { lag: { kind: "lag", above: 100 }, down: { kind: "server-down" } };
 
+/** Opens the list of `RULES`. A test of a rule finds that it would not fire, and fails to notify the receiver "ops". */
 function openRuleList(): Promise<Fixture> {
   const server = new FakeApi();
   server.handlers.push(({ pathname }) =>
@@ -17,7 +18,7 @@ function openRuleList(): Promise<Fixture> {
 
 const savedRules = (dialog: Fixture) => dialog.server.requests.find(({ method }) => method === "PUT")?.body;
 
-it("saves an edited rule in its position, and returns to the list", async () => {
+it("keeps the position of a renamed rule when saving it, and returns to the list", async () => {
   const dialog = await openRuleList();
   await dialog.click("Edit lag");
   await dialog.fill("Name", "slow");
@@ -25,6 +26,7 @@ it("saves an edited rule in its position, and returns to the list", async () => 
   expect(dialog.button("Save rule").disabled).toBe(true);
   await dialog.fill("Threshold", "500");
   await dialog.click("Save rule");
+  // "warning" is the default severity. The rules are compared as JSON, so that their order is checked too.
   const rules = { slow: { kind: "lag", severity: "warning", above: 500 }, down: RULES.down };
   expect(JSON.stringify(savedRules(dialog))).toBe(JSON.stringify({ rules }));
   expect(dialog.text("#dialog-title")).toBe("Alert rules");
@@ -48,5 +50,6 @@ it("reports a failed test notification", async () => {
 it("resets the rules with a single request", async () => {
   const dialog = await openRuleList();
   await dialog.click("Reset to configured rules");
+  // The GET request is the initial load of the list.
   expect(dialog.server.requests.map(({ method }) => method)).toEqual(["GET", "DELETE"]);
 });

@@ -1,3 +1,4 @@
+// Tests the list of applications that use ZooKeeper. The protocol calls an application a group.
 import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { sample } from "../../../gallery/samples";
@@ -7,6 +8,11 @@ import { showsApplicationList } from "../../../src/features/overview";
 import type { ViewState } from "../../../src/live/view";
 import { mount } from "../../support/mount";
 
+/**
+ * A production cluster with eight recognized applications, including /kafka, a healthy /hbase and /service/orders-db.
+ * orders-db is led by pg3, after a short time without a leader. A ninth row, /legacy/sync, is not recognized: three
+ * sessions own ephemeral znodes there.
+ */
 const VIEW = sample("systems-9");
 const GROUPS = VIEW.groups!;
 const ORDERS_DB = "/service/orders-db";
@@ -19,11 +25,12 @@ it("replaces the diagram, except in the lab and for an application in presentati
   expect(showsApplicationList(VIEW)).toBe(true);
   expect(showsApplicationList({ ...VIEW, presentationMode: true })).toBe(true);
   expect(showsApplicationList({ ...VIEW, presentationMode: true, group: "/kafka" })).toBe(false);
+  // The "failover" sample is a lab.
   expect(showsApplicationList(sample("failover"))).toBe(false);
 });
 
 describe("the application list", () => {
-  it("marks leaders, except in an unrecognized layout", async () => {
+  it("shows the leader and the leader history of an application, unless it is unrecognized", async () => {
     const panel = await mountPanel();
     expect(panel.text(`${row(ORDERS_DB)} .application-leader`)).toBe("Leader: pg3");
     expect(panel.text(`${row("/legacy/sync")} .application-leader`)).toBe("Leader: –");
@@ -43,6 +50,7 @@ describe("the application list", () => {
     const panel = await mountPanel();
     const initialOrder = panel.texts(".application-name b");
     panel.find(".application-row").dispatchEvent(new Event("pointermove", { bubbles: true }));
+    // A broken application would normally move up the list.
     const groups = { ...GROUPS.groups, "/hbase": { ...GROUPS.groups["/hbase"]!, state: "broken" as const } };
     await panel.setView({ groups: { ...GROUPS, groups } });
     expect(panel.texts(".application-name b")).toEqual(initialOrder);
@@ -66,6 +74,7 @@ describe("the application list", () => {
   });
 
   it("shows every state as unknown without a quorum", async () => {
+    // This sample has the same applications as `VIEW`.
     const panel = await mountPanel(sample("systems-noquorum"));
     expect(panel.text("header p")).toMatch(/^8 applications, as of \d\d:\d\d:\d\d\.$/);
     expect(panel.texts(".state-icon:not([data-state=unknown])")).toEqual([]);
@@ -79,8 +88,9 @@ describe("the application list", () => {
   });
 });
 
+// The leader bar shows who has led an application over time.
 describe("the leader bar", () => {
-  it("covers a day, or less if the history is shorter", () => {
+  it("covers 1, 6 or 24 hours, whichever is the shortest range that includes every history", () => {
     const now = 1e12;
     const getHours = (minutes: number) =>
       getLeaderBarHours({ "/a": [], "/b": [{ leader: "a", since: now - minutes * 60_000 }] }, now);
@@ -88,11 +98,13 @@ describe("the leader bar", () => {
   });
 
   it("shows the time between two observed terms as unknown", async () => {
+    // pg1 led from 50 to 30 minutes ago. pg3 was first seen 15 minutes ago, and was already the leader then.
     const terms = [
       { leader: "pg1", since: VIEW.now - 3_000_000, until: VIEW.now - 1_800_000, session: "0x1" },
       { leader: "pg3", since: VIEW.now - 900_000, since_or_earlier: true, session: "0x3" },
     ];
     const panel = await mountPanel({ groups: { ...GROUPS, leader_history: { [ORDERS_DB]: terms } } });
+    // The bar covers an hour. Its first unobserved part precedes pg1's term, and the second lies between the terms.
     const { style } = panel.root.querySelectorAll<HTMLElement>(`${row(ORDERS_DB)} .is-unobserved`)[1]!;
     expect([style.left, style.width]).toEqual(["50%", "25%"]);
   });

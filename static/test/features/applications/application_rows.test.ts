@@ -1,3 +1,5 @@
+// An application's `layout` is the software that Zooscope has recognized, such as "HDFS". `application` takes a path,
+// a layout, the member names and the leader's index. It names the application after the last segment of the path.
 import { expect, it } from "vitest";
 import { application } from "../../../gallery/applications";
 import { getMemberName } from "../../../src/features/applications/application";
@@ -5,10 +7,12 @@ import { buildRows, keepRowOrder } from "../../../src/features/applications/appl
 import type { Group } from "../../../src/live/protocol";
 
 const hdfs = (path: string, fields: Partial<Group> = {}) => application(path, "HDFS", ["nn1"], 0, fields);
+/** 60 ClickHouse applications named "0" to "59". Only "7" needs attention. */
 const tables = Array.from({ length: 60 }, (_, index) =>
   application(`/t/${index}`, "ClickHouse", ["a"], null, index === 7 ? { state: "attention" } : {}),
 );
 
+/** Returns the name of each row. A row that stands for many collapsed applications is formatted as "COUNT LAYOUT". */
 function getRowNames(groups: readonly Group[], filter = "", expandedLayouts: string[] = []): string[] {
   const rows = buildRows(groups, filter, expandedLayouts);
   return rows.map((row) => (row.type === "layout" ? `${row.groups.length} ${row.name}` : row.name));
@@ -23,7 +27,9 @@ it("puts problems first and unrecognized layouts last", () => {
 it("collapses many applications of one layout, except those that need attention", () => {
   const groups = [...tables, hdfs("/b")];
   expect(getRowNames(groups)).toEqual(["7", "59 ClickHouse", "b"]);
+  // Expanding the collapsed row adds its 59 applications to the three rows.
   expect(getRowNames(groups, "", ["ClickHouse"])).toHaveLength(62);
+  // Nothing is collapsed if all applications have the same layout.
   expect(getRowNames(tables)).toHaveLength(60);
 });
 
@@ -31,6 +37,7 @@ it("filters by path, layout, name and member", () => {
   const groups = [...tables, hdfs("/b")];
   expect(getRowNames(groups, "hdfs")).toEqual(["b"]);
   expect(getRowNames(groups, " NN1 /b")).toEqual(["b"]);
+  // This matches /t/5 and /t/50 to /t/59.
   expect(getRowNames(groups, "/t/5")).toHaveLength(11);
 });
 
@@ -42,6 +49,7 @@ it("keeps the previous order, with a placeholder for a removed row", () => {
 });
 
 it("names a member by its session if it has no label and no readable znode name", () => {
+  // A znode name is readable if it is short and ends in a sequence number. This one is too long.
   const path = "/l/_c_6a1f0c1e-0000-4000-8000-000000000000-latch-0000000003";
   expect(getMemberName({ path, session: "0x200000a3c4d0007" })).toBe("session 0x200000a3c4d0007");
   expect(getMemberName({ path, session: "0x200000a3c4d0007", label: "w1" })).toBe("w1");

@@ -7,6 +7,7 @@ import type { Group } from "../../../src/live/protocol";
 import { mount } from "../../support/mount";
 
 const GROUP: Group = { path: "/db", kind: "election", layout: "Patroni", members: [], message: "pg1 is the primary." };
+/** The API's response with one page of a table. `matching` is the number of rows on all pages. */
 const PAGE: ApplicationTable = {
   table: "members",
   tables: [{ id: "members", title: "Members", counts: { ok: 1 } }],
@@ -29,12 +30,13 @@ function mountTables(handler: RequestHandler = () => PAGE, url = "/") {
 
 it("formats cells by their column's type, and links the name to its znode", async () => {
   const page = await mountTables();
+  // The first cell is the row's status. The row has no value for Timeline.
   expect(page.texts("tbody tr > *")).toEqual(["Healthy", "pg2", "–", "2 KiB"]);
   page.find("tbody a").click();
   expect(page.commands).toEqual([{ type: "select", selection: { kind: "znode", path: "/db/members/pg2" } }]);
 });
 
-it("sorts a measurement in descending order first, and keeps the order in the URL", async () => {
+it("sorts a column of sizes in descending order first, and keeps the order in the URL", async () => {
   const page = await mountTables();
   await page.click("Lag");
   expect([location.search, page.server.requests.at(-1)?.query.get("sort")]).toEqual(["?sort=-lag", "-lag"]);
@@ -44,6 +46,7 @@ it("sorts a measurement in descending order first, and keeps the order in the UR
 
 it("refreshes at once when the application's status changes", async () => {
   const page = await mountTables();
+  // The periodic refresh comes only after 3 s.
   await page.settle(1_000);
   expect(page.server.requests).toHaveLength(1);
   await page.render(renderTables({ ...GROUP, message: "There is no primary." }));
@@ -52,6 +55,7 @@ it("refreshes at once when the application's status changes", async () => {
 });
 
 it("shows the progress of the first update instead of an empty table", async () => {
+  // The first response says that the table is 40% built. The second one is complete.
   const responses = [{ ...PAGE, rows: [], matching: 0, progress: 0.4 }];
   const page = await mountTables(() => responses.pop() ?? PAGE);
   expect(page.text()).toContain("Analyzing znodes…");
@@ -63,6 +67,7 @@ it("shows the progress of the first update instead of an empty table", async () 
 it("dims the rows and shows their time when a refresh fails", async () => {
   const page = await mountTables();
   page.server.handlers.unshift(() => [503, { problem: { code: "not-live", message: "Zooscope is disconnected." } }]);
+  // The table refreshes every 3 s.
   await page.settle(3_500);
   expect(page.text()).toMatch(/Zooscope is disconnected\..*These rows are from \d\d:\d\d/);
   expect(page.texts("[data-stale=true] tbody th")).toEqual(["pg2"]);
@@ -73,5 +78,6 @@ it("returns to the last page when the URL's page no longer exists", async () => 
     ({ query }) => (query.get("offset") === "0" ? PAGE : { ...PAGE, rows: [] }),
     "/?page=9",
   );
+  // The only page is the first one, which needs no parameter in the URL.
   expect([location.search, page.texts("tbody th")]).toEqual(["", ["pg2"]]);
 });

@@ -1,3 +1,4 @@
+// The lecturer's browser is "leading": it publishes its URL as `follow_url`. Students' browsers can follow that URL.
 import { describe, expect, it, vi } from "vitest";
 import { LecturerSync } from "../../../src/features/classroom/lecturer_sync";
 
@@ -7,6 +8,7 @@ describe("LecturerSync", () => {
     const sync = new LecturerSync({ publish: () => {}, navigate });
     sync.update({ follow_url: "/znodes" });
     expect(navigate).not.toHaveBeenCalled();
+    // Starting to follow navigates to the latest URL at once. A repeated URL is ignored.
     sync.setFollowing(true);
     sync.update({ follow_url: "/servers" });
     sync.update({ follow_url: "/servers" });
@@ -22,10 +24,13 @@ describe("LecturerSync", () => {
     const publish = vi.fn();
     const sync = new LecturerSync({ publish, navigate: () => {} });
     sync.setLocalUrl("/classroom");
+    // Starting to lead publishes the current URL at once.
     sync.setLeading(true);
+    // Of two URLs in quick succession, only the second is published.
     sync.setLocalUrl("/");
     sync.setLocalUrl("/?group=%2Fa");
     vi.runAllTimers();
+    // An unchanged URL is not published again.
     sync.setLocalUrl("/?group=%2Fa");
     vi.runAllTimers();
     sync.setLeading(false);

@@ -1,3 +1,5 @@
+// In the classroom, each student's phone has a ZooKeeper session and takes part in a leader election. A phone's
+// `number` is the sequence number of its znode, and the classroom's `last` field describes the latest departure.
 import { render } from "lit";
 import { describe, expect, it, vi } from "vitest";
 import { renderPhonePage, type PhoneView } from "../../../src/features/classroom/phone_page";
@@ -6,6 +8,7 @@ import type { Classroom } from "../../../src/live/protocol";
 import { waitFor } from "../../support/clock";
 
 const NOW = 1_000_000;
+/** The queue is fern (the leader), otter, maple, heron. lynx has left. */
 const CLASSROOM: Classroom = {
   admission: "open",
   timeout: 4_000,
@@ -19,6 +22,7 @@ const CLASSROOM: Classroom = {
   },
 };
 
+/** Renders the page of the phone "maple". */
 function renderPage(classroom: Classroom | null, overrides: Partial<PhoneView> = {}): HTMLElement {
   const element = document.createElement("div");
   render(
@@ -40,11 +44,13 @@ function renderPage(classroom: Classroom | null, overrides: Partial<PhoneView> =
   );
   return element;
 }
+/** Returns an element's text, with whitespace collapsed and removed before punctuation. */
 const text = (element: Element | null): string =>
   element?.textContent
     ?.replace(/\s+/g, " ")
     .replace(/ ([.,:])/g, "$1")
     .trim() ?? "";
+/** Returns the classroom with changes to the phone "maple". */
 const withOwnPhone = (
   overrides: Partial<NonNullable<Classroom["phones"]>[string]>,
   classroomOverrides: Partial<Classroom> = {},
@@ -109,11 +115,13 @@ describe("the phone page", () => {
   });
 
   it("explains a session that has expired or is about to", () => {
+    // A phone that is "in" but has a `reason` lost its previous session and has rejoined.
     expect(
       text(
         renderPage(withOwnPhone({ reason: "asleep", since: NOW - 5_000, number: 40 })).querySelector(".phone-event"),
       ),
     ).toMatch(/stopped responding, so its session expired.*a new session/);
+    // 2.5 s of the 4 s timeout are left, which is rounded to 3 s.
     expect(text(renderPage(withOwnPhone({ state: "unresponsive", since: NOW - 1_500, reason: "crashed" })))).toContain(
       "In about 3 s your session expires",
     );
@@ -124,6 +132,7 @@ describe("the phone page", () => {
     const getEventText = (name: string): string =>
       text(renderPage({ ...CLASSROOM, leader: "", last }, { name }).querySelector(".phone-event"));
     expect(getEventText("maple")).toBe("fern left, so you moved up. You were not notified.");
+    // otter watches fern, so it is about to be notified.
     expect(getEventText("otter")).toBe("");
   });
 
@@ -149,6 +158,7 @@ describe("the phone page", () => {
         ).querySelector(".phone-result"),
       ),
     ).toBe("You were right. It watched the leader.");
+    // A phone that has crashed still sees its result.
     const crashed = withOwnPhone(
       { state: "gone", since: NOW, reason: "crashed" },
       { question: { ...question, open: false, correct: "b" } },
@@ -157,6 +167,7 @@ describe("the phone page", () => {
   });
 
   it("shows no position while the class is unavailable", () => {
+    // Null means that no data has arrived yet, and an empty object that there is no class.
     expect(text(renderPage(null))).toContain("is connecting to the class");
     expect(text(renderPage({}))).toContain("No class in progress");
     for (const leader of ["maple", "fern"]) {
@@ -178,6 +189,7 @@ describe("PhoneSession", () => {
       post: vi.fn(async () => ({ ok: true as const, problem: null, value: { name: "maple" }, auditId: null })),
       onChange: vi.fn(),
       onWatchFired: vi.fn(),
+      // Skip all delays.
       schedule: (callback: () => void) => callback(),
     };
     return { options, session: new PhoneSession(options) };
@@ -189,14 +201,16 @@ describe("PhoneSession", () => {
     await waitFor(() => expect(session.name).toBe("maple"));
     session.update(CLASSROOM);
     expect(options.onWatchFired).not.toHaveBeenCalled();
+    // Both updates have the same `fired_at`, so they describe the same notification.
     session.update(withOwnPhone({ fired_at: 5 }));
     session.update(withOwnPhone({ fired_at: 5, watches: "fern" }));
     expect(options.onWatchFired).toHaveBeenCalledTimes(1);
+    // After a restart, the class no longer lists this phone, which therefore sends a second join request.
     session.update({ admission: "open" });
     expect(options.post.mock.calls).toEqual([["/api/phones"], ["/api/phones"]]);
   });
 
-  it("clears the no-lab error when the class is available again", async () => {
+  it("clears the error and joins when an unreachable class is available again", async () => {
     const { options, session } = createSession();
     options.post.mockResolvedValueOnce({
       ok: false,
@@ -206,6 +220,7 @@ describe("PhoneSession", () => {
     } as never);
     await session.run("join");
     expect(session.problem?.code).toBe("no-lab");
+    // An empty `admission` means that the class is still unavailable.
     session.update({ admission: "" });
     expect(session.problem).not.toBeNull();
     session.update(CLASSROOM);

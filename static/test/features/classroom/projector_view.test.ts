@@ -1,3 +1,10 @@
+// In the classroom, each student's phone has a ZooKeeper session and takes part in a leader election.
+//
+// `classroom(now, count, questionState)` builds a class of `count` phones, in the order otter, maple, heron, birch,
+// lynx, wren, tansy and so on. It also lists the previous leader, fern, which crashed. Its session expired 3 s ago,
+// after 4.1 s of silence. The optional question has four options, and 196 of 200 participants have answered it.
+//
+// The permission "scenario.run" makes a user the lecturer. A view with `playback` shows a past time (time travel).
 import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
 import "../../../src/features/classroom/overview_extension";
@@ -26,6 +33,7 @@ function text(template: unknown): string {
   return (container.textContent ?? "").replace(/\s+/g, " ").trim();
 }
 
+/** Returns the summary as plain text. Bare numbers, as in "fern crashed 1.", refer to markers in the diagram. */
 const summarize = (value: Classroom, now = NOW): string =>
   describeLatestEvent(value, now)
     .parts.map((part) => part.text)
@@ -63,11 +71,10 @@ describe("the class summary", () => {
       ["fern", 1],
       ["otter", 2],
     ]);
+    // A departed phone leaves the diagram after 10 s, and the step numbers disappear with it.
     const later = describeLatestEvent(value, NOW + 10_000);
-    expect([summarize(value, NOW + 10_000).split(".")[0], later.steps.size], "fern has left the diagram").toEqual([
-      "fern crashed",
-      0,
-    ]);
+    expect(summarize(value, NOW + 10_000).split(".")[0]).toBe("fern crashed");
+    expect(later.steps.size).toBe(0);
   });
 
   it("gives no step number to a phone that has rejoined", () => {
@@ -78,6 +85,7 @@ describe("the class summary", () => {
   });
 
   it("reports the end of a class until the next one starts", () => {
+    // `last` describes the latest departure, and `wave` a series of departures in quick succession.
     const last = { ...value.last!, reason: "dismissed" as const };
     const wave = { departed_count: 7, notified_count: 0, since: NOW, until: NOW, reason: "dismissed" as const };
     expect(summarize({ admission: "closed", last, wave })).toBe("The class is over. All sessions were closed.");
@@ -123,25 +131,28 @@ describe("the class summary", () => {
 });
 
 describe("the projector view", () => {
-  it("features the front of the queue, and keeps departed phones for 10 s", () => {
+  it("shows the first eight phones prominently, and keeps departed phones for 10 s", () => {
     const value = classroom(NOW, 300, null);
     const { featured, others } = splitQueue(value, NOW, 8);
     expect(featured).toEqual(["fern", "otter", "maple", "heron", "birch", "lynx", "wren", "tansy"]);
+    // These are the 300 phones and fern.
     expect(new Set([...featured, ...others]).size).toBe(301);
     const later = splitQueue(value, NOW + 10_000, 8);
     expect(later.featured[0]).toBe("otter");
-    expect(later.others).toHaveLength(292);
+    expect(later.others).toHaveLength(300 - 8);
   });
 
   it("fits any number of dots into the grid", () => {
     for (const dots of [1, 32, 192, 350]) {
-      const { columns, spacing } = fitDotGrid(dots, 1130, 190);
-      expect(columns * spacing).toBeLessThanOrEqual(1130);
-      expect(Math.ceil(dots / columns) * spacing).toBeLessThanOrEqual(190);
+      const [width, height] = [1130, 190];
+      const { columns, spacing } = fitDotGrid(dots, width, height);
+      expect(columns * spacing).toBeLessThanOrEqual(width);
+      expect(Math.ceil(dots / columns) * spacing).toBeLessThanOrEqual(height);
     }
   });
 
   it("does not describe departed phones as watching", () => {
+    // At most two departed phones are shown by name, so the third is only counted.
     const phones = Object.fromEntries(
       ["fern", "otter", "maple"].map((name, number) => [name, { state: "gone", since: NOW, number } satisfies Phone]),
     );
@@ -164,6 +175,7 @@ describe("the projector view", () => {
       [...container.querySelectorAll(".projector-actions button")].map((button) => button.textContent?.trim() ?? "");
     render(renderClassroom(view), container);
     expect(buttons()).toEqual(["Ask a question", "Start presenting", "Close the class", "End the class"]);
+    // The lecturer is now presenting, which means that the students' browsers follow this one.
     view.following.isLeading = true;
     render(renderClassroom({ ...view, classroom: { ...view.classroom, admission: "closed" } }), container);
     expect(buttons()).toEqual(["Ask a question", "Stop presenting", "Open the class", "End the class"]);
@@ -191,6 +203,7 @@ describe("the projector view", () => {
       classroom: classroom(NOW, 7, null),
       permissions: new Set<string>(),
     };
+    // This browser has not joined as a phone.
     view.participation.phone = "";
     expect(text(renderClassroom(view))).toContain("Join on this device");
     expect(text(renderClassroom({ ...view, playback: { playing: false, liveStatus: null } }))).not.toContain(
@@ -210,9 +223,8 @@ describe("the projector view", () => {
     render(renderClassroom(view), container);
     expect(container.querySelectorAll(".projector-sidebar .qr")).toHaveLength(1);
     render(renderClassroom({ ...view, classroom: classroom(NOW, 7, "open") }), container);
-    expect(container.querySelectorAll(".projector-sidebar .qr"), "latecomers can join during a question").toHaveLength(
-      1,
-    );
+    // The code stays visible during a question, so that latecomers can join.
+    expect(container.querySelectorAll(".projector-sidebar .qr")).toHaveLength(1);
     render(renderClassroom({ ...view, classroom: { admission: "open" } }), container);
     expect(container.querySelectorAll(".projector-main .qr")).toHaveLength(1);
     expect(container.querySelectorAll(".projector-sidebar .qr")).toHaveLength(0);
@@ -229,6 +241,7 @@ describe("the projector view", () => {
   });
 
   it("hides everything that could reveal the answer to an open question", () => {
+    // This view has an election among several clients, and an ensemble of three servers that has a quorum.
     const healthy = sample("healthy");
     const getPageText = (question: "open" | "closed"): string => {
       const view = hideAnswers({ ...healthy, classroom: classroom(NOW, 7, question) });
@@ -239,6 +252,7 @@ describe("the projector view", () => {
       const projectorPage = renderClassroom({ ...view, participation: { ...view.participation, phone: "maple" } });
       const container = document.createElement("div");
       render(renderDiagram(view), container);
+      // The quorum meter's majority mark has no text, so represent it by a phrase that contains "majority".
       const bar = container.querySelector(".majority") ? "a bar at the majority" : "";
       return [
         text(renderClusterSummary(view)),
@@ -251,6 +265,7 @@ describe("the projector view", () => {
       ].join(" ");
     };
     const [open, closed] = [getPageText("open"), getPageText("closed")];
+    // These phrases reveal the order of the election or the size of the quorum.
     for (const giveaway of [
       "is next in line",
       "3rd in line",
@@ -269,6 +284,7 @@ describe("the projector view", () => {
 
   it("explains fencing only after the storage has rejected a write", () => {
     const note = (verdict: "accepted" | "refused"): string | null | undefined => {
+      // The storage is an external system that checks fencing tokens. Its card shows the latest write.
       const card = {
         write: { node: "node-2", token: "0x12", verdict },
         writerName: "node-2",
@@ -321,11 +337,10 @@ describe("the projector view", () => {
       );
       return [...container.querySelectorAll("button")].map((button) => button.textContent?.trim());
     };
-    expect([buttons({ open: true }), buttons({}), buttons({ correct: "a" })]).toEqual([
-      ["Close voting", "Skip question"],
-      [],
-      ["Continue"],
-    ]);
+    expect(buttons({ open: true })).toEqual(["Close voting", "Skip question"]);
+    // Voting has closed, and the scenario runs until the correct answer is known.
+    expect(buttons({})).toEqual([]);
+    expect(buttons({ correct: "a" })).toEqual(["Continue"]);
   });
 
   it("allows voting during time travel, but not on a recorded question", () => {
@@ -337,15 +352,16 @@ describe("the projector view", () => {
     };
     const container = document.createElement("div");
     render(renderQuestionPanel(view, { isCompact: true }), container);
-    expect([
-      isQuestionOpen(view),
-      container.querySelectorAll(".question-panel li").length,
-      container.querySelectorAll("button").length,
-    ]).toEqual([false, 4, 0]);
+    // So far, the question is open only in the recording, so its options are not buttons.
+    expect(isQuestionOpen(view)).toBe(false);
+    expect(container.querySelectorAll(".question-panel li")).toHaveLength(4);
+    expect(container.querySelectorAll("button")).toHaveLength(0);
+    // Now the live class has an open question too.
     view.store.subscribe("classroom", () => {});
     view.store.handleFrame({ type: "snapshot", topic: "classroom", epoch: 1, seq: 1, data: classroom(NOW, 7, "open") });
     render(renderQuestionPanel(view, { isCompact: true }), container);
-    expect([isQuestionOpen(view), container.querySelectorAll(".question-panel li button").length]).toEqual([true, 4]);
+    expect(isQuestionOpen(view)).toBe(true);
+    expect(container.querySelectorAll(".question-panel li button")).toHaveLength(4);
   });
 
   it("shows vote buttons to students and controls to the lecturer", () => {

@@ -18,8 +18,9 @@ describe("QuestionDialog", () => {
     expect(page.button("Ask").disabled).toBe(true);
   });
 
-  it("sends the filled options and closes", async () => {
+  it("sends the nonempty options, trimmed, and closes", async () => {
     const page = await mountFilledDialog();
+    // Accept every request.
     page.server.handlers.push(() => ({}));
     await page.click("Ask");
     expect(page.server.requests).toMatchObject([{ body: { text: "Who leads?", options: ["node-1", "node-2"] } }]);

@@ -4,7 +4,9 @@ import { FakeApi } from "../../../gallery/fake_api";
 import "../../../src/features/clusters";
 import { mount } from "../../support/mount";
 
-it("lists problems first, and shows no status after a failed refresh", async () => {
+const REFRESH_INTERVAL_MS = 5_000;
+
+it("lists clusters with problems first, and shows no status after a failed refresh", async () => {
   const cluster = { label: "", connection: "live", problems: [], metrics: {} };
   const problem = { severity: "critical", kind: "application", subject: "/kafka", message: "No controller." };
   const clusters = [
@@ -15,10 +17,11 @@ it("lists problems first, and shows no status after a failed refresh", async () 
   server.handlers.unshift(() => [200, { clusters }]);
   const page = await mount(html`<zs-clusters-page></zs-clusters-page>`, { server });
   expect(page.texts(".health-label")).toEqual(["Critical", "Healthy"]);
+  // The problem links to the application /kafka in the cluster b.
   expect(page.find(".cluster-problem a").getAttribute("href")).toBe("/c/b/?group=%2Fkafka");
 
   server.handlers.unshift(() => [502, {}]);
-  await page.settle(5_000);
+  await page.settle(REFRESH_INTERVAL_MS);
   expect(page.texts(".health-label")).toEqual([]);
   expect(page.text()).toContain("No response from the server.");
 });

@@ -1,3 +1,4 @@
+// Tests the mode in which Zooscope shows the files of a ZooKeeper data directory instead of a live cluster.
 import { html } from "lit";
 import { expect, it } from "vitest";
 import { getAvailablePages } from "../../../src/app/pages";
@@ -10,15 +11,23 @@ import { ServerClock } from "../../../src/live/server_clock";
 import { TopicStore } from "../../../src/live/store";
 import { mount, mountDialog } from "../../support/mount";
 
-const AT = Date.UTC(2020, 2, 3, 12);
-const DIRECTORY = { path: "/backup", zxid: "0x000000020000001f", at: AT };
-const STATUS: Status = { state: "data-directory", since: AT, cluster: "backup", epoch: 1, data_directory: DIRECTORY };
+const LAST_TRANSACTION_AT = Date.UTC(2020, 2, 3, 12);
+const DIRECTORY = { path: "/backup", zxid: "0x000000020000001f", at: LAST_TRANSACTION_AT };
+const STATUS: Status = {
+  state: "data-directory",
+  since: LAST_TRANSACTION_AT,
+  cluster: "backup",
+  epoch: 1,
+  data_directory: DIRECTORY,
+};
 
 it("shows the last transaction, the progress and the number of problems", async () => {
   const problems = [{ code: "damaged-log", message: "log.1 is damaged." }];
   const status: Status = { ...STATUS, data_directory: { ...DIRECTORY, loading: "history", percent: 42, problems } };
   const page = await mount(html`<zs-data-directory-banner></zs-data-directory-banner>`, { view: { status } });
+  // The day and the time depend on the time zone.
   expect(page.text()).toMatch(/^Data directory as of zxid 0x20000001f, 2020-03-0.* 1 problem Loading the history 42%$/);
+  // A data directory has no running servers, so there is no Servers page.
   expect(getAvailablePages(page.view).map(({ name }) => name)).not.toContain("servers");
 
   await page.setView({ status: STATUS });
@@ -45,7 +54,7 @@ it("stops the clock at the last transaction, except while Zooscope is unreachabl
   store.subscribe("status", ignore);
   monitor.handleOpen();
   monitor.handleFrame({ type: "snapshot", topic: "status", epoch: 1, seq: 1, data: STATUS });
-  expect([monitor.status.state, monitor.serverNow]).toEqual(["DATA DIRECTORY", AT]);
+  expect([monitor.status.state, monitor.serverNow]).toEqual(["DATA DIRECTORY", LAST_TRANSACTION_AT]);
 
   socket = { kind: "refused", since: Date.now(), reason: "" };
   monitor.handleClose();

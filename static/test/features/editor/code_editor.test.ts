@@ -7,6 +7,7 @@ it("undoes a replacement separately from the typing around it", () => {
   const host = document.createElement("div");
   const editor = new CodeEditor(host, { text: "first", syntax: "text", eol: "\n", onChange() {}, onValidate() {} });
   const view = EditorView.findFromDOM(host.shadowRoot?.querySelector(".cm-editor") as HTMLElement) as EditorView;
+  // The user types, the application replaces the whole text, and the user types again.
   view.dispatch({ changes: { from: "first".length, insert: " mine" }, userEvent: "input.type" });
   editor.replace("theirs");
   view.dispatch({ changes: { from: "theirs".length, insert: "!" }, userEvent: "input.type" });

@@ -1,3 +1,4 @@
+// A draft is an unsaved edit of a znode's data, which the editor keeps in session storage.
 import { describe, expect, test } from "vitest";
 import { deleteDraft, type EditorDraft, readDraft, writeDraft } from "../../../src/features/editor/drafts";
 import { hasDraft } from "../../../src/ui/editor_launcher";
@@ -21,6 +22,7 @@ describe("a draft", () => {
   });
   test("is ignored if it is malformed", () => {
     for (const stored of ["{", "[]", '{"text":1}', "null"]) {
+      // The key is "zooscope-draft:CLUSTER:PATH". The cluster's part is empty in tests.
       sessionStorage.setItem("zooscope-draft::/a", stored);
       expect(readDraft("/a")).toBeNull();
     }

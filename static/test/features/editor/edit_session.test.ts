@@ -1,3 +1,7 @@
+// An `EditSession` edits one znode's data. Its `base` is the version that the edit started from. `remoteChange` is a
+// change by another client that it has noticed, and `conflict` is that client's data, loaded for the user to review.
+//
+// Each test starts with /a at version 3 and mzxid 0x10, with the data "old".
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { FakeApi, type FakeRequest } from "../../../gallery/fake_api";
 import { ApiClient } from "../../../src/api/client";
@@ -53,6 +57,7 @@ beforeEach(() => {
 });
 
 const writes = () => server.requests.filter(({ method }) => method !== "GET");
+/** Returns the value that the browser's live subscription to /a (its topic) would deliver. */
 const topicUpdate = (version: number, mzxid: string): Znode =>
   ({ path: "/a", exists: true, stat: stat(version, mzxid) }) as Znode;
 
@@ -83,6 +88,7 @@ describe("saving", () => {
     await session.save(utf8("new"));
     respondToWrite = () => versionConflict("others", 6, "0x30");
     await session.save(utf8("new"));
+    // The first save is based on the opened version, and the second on the version of the first conflict.
     expect(writes().map(({ body }) => (body as { version: number }).version)).toEqual([3, 5]);
     expect(session.conflict?.version).toBe(6);
     respondToWrite = () => ({ result: "ok", stat: stat(7, "0x40") });
@@ -98,7 +104,7 @@ describe("saving", () => {
     expect([session.conflict, session.base?.version]).toEqual([null, 5]);
   });
 
-  test("loads a known concurrent change instead of writing", async () => {
+  test("shows a conflict instead of writing if it already knows of a concurrent change", async () => {
     await session.open();
     session.handleUpdate(topicUpdate(4, "0x11"), 1000);
     expect(session.remoteChange).toEqual({ version: 4, noticedAtMs: 1000, isRecreated: false });
@@ -109,7 +115,7 @@ describe("saving", () => {
     expect(session.remoteChange).toBeNull();
   });
 
-  test("detects a re-created znode with the same version", async () => {
+  test("detects a change by its mzxid even if the version is the same", async () => {
     await session.open();
     session.handleUpdate(topicUpdate(3, "0x99"), 1000);
     expect(session.remoteChange?.version).toBe(3);
@@ -119,7 +125,8 @@ describe("saving", () => {
     await session.open();
     session.handleUpdate({ path: "/a", exists: true, stat: { ...stat(0, "0x99"), czxid: "0x99" } } as Znode, 1000);
     expect(session.remoteChange).toEqual({ version: 0, noticedAtMs: 1000, isRecreated: true });
-    // A draft stores only the mzxid, so a later czxid is what identifies a re-creation.
+    // `resume` continues a saved draft, which does not store the czxid. The znode has been re-created if its czxid is
+    // greater than the draft's mzxid.
     session.resume({ version: 3, mzxid: "0x10", data: utf8("old") });
     server.handlers.unshift(({ method }) =>
       method === "GET"
@@ -130,6 +137,7 @@ describe("saving", () => {
     expect(session.remoteChange).toMatchObject({ version: 0, isRecreated: true });
   });
 
+  // The draft is based on mzxid 0x10. The current mzxid can be lower if the ensemble was restored from a backup.
   test.each(["0x5", "0x20"])("detects that a draft is stale if the current mzxid is %s", async (mzxid) => {
     storedZnode = { text: "other", version: 3, mzxid };
     session.resume({ version: 3, mzxid: "0x10", data: utf8("old") });
@@ -168,6 +176,7 @@ describe("saving", () => {
     "never retries after an unknown outcome that turns out to be %s",
     async (verdict) => {
       await session.open();
+      // The write times out. The session then asks for the verdict under the write's audit ID, first after 1 s.
       respondToWrite = () => [504, { problem: { code: "unknown", message: "No response.", hint: "" }, audit_id: 12 }];
       server.handlers.unshift(({ pathname }) =>
         pathname === "/api/actions/12"
@@ -184,7 +193,7 @@ describe("saving", () => {
     },
   );
 
-  test("leaves the outcome undetermined after a network error", async () => {
+  test("leaves the outcome undetermined after a network error, and can load the stored data", async () => {
     await session.open();
     server.handlers.unshift(({ method }) => {
       if (method === "PUT") throw new TypeError("network");
@@ -245,6 +254,7 @@ describe("a deleted znode", () => {
     await session.open();
     session.handleUpdate({ path: "/a", exists: false } as Znode, 1);
     await session.recreate(utf8("new"));
+    // The "•••" replaces a digest that the user may not see, so that ACL cannot be reproduced.
     expect((writes().at(-1)!.body as { acl?: object }).acl).toEqual(scheme === "ip" ? acl : undefined);
   });
 

@@ -1,3 +1,7 @@
+// Tests how the editor turns a znode's bytes into editable text, and back into bytes.
+//
+// A value's `layout` records what is needed to restore the bytes: the byte order mark (`bom`), the line ending (`eol`)
+// and, for JSON that is indented only for editing, the original line (`singleLine`).
 import { describe, expect, test } from "vitest";
 import type { DecodedData } from "../../../src/api/decoded_data";
 import { type VersionedData } from "../../../src/features/editor/edit_session";
@@ -9,6 +13,7 @@ const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 describe("a value", () => {
   const open = (bytes: Uint8Array, decoded: DecodedData | null) =>
     openValue(bytes, decoded, async (text) => utf8(text));
+  /** Builds the server's decoding result. `names` are the formats that it found, outermost first. */
   const decodedAs = (names: string[], language: DecodedData["language"], text: string | null = ""): DecodedData => ({
     decoder: names.at(-1) ?? "",
     layers: names.map((name) => ({ name, label: name })),
@@ -21,7 +26,7 @@ describe("a value", () => {
     guess: null,
   });
 
-  test("opens in the syntax and encodings that the decoder detected", async () => {
+  test("opens indented if it is single-line JSON", async () => {
     expect(await open(utf8('{"a":1}'), decodedAs(["json"], "json"))).toMatchObject({
       text: '{\n  "a": 1\n}',
       syntax: "json",
@@ -29,25 +34,41 @@ describe("a value", () => {
       encodings: [],
       notice: "",
     });
+  });
+
+  test("opens as hex if it is binary", async () => {
     expect(await open(Uint8Array.of(0xff, 0), decodedAs(["raw"], "", null))).toMatchObject({
       text: "ff 00",
       syntax: "hex",
       layout: null,
       notice: "",
     });
+  });
+
+  test("opens as hex, with a notice, if the editor cannot write its format", async () => {
     expect(await open(Uint8Array.of(0x81, 0xa1, 0x61, 1), decodedAs(["msgpack"], "json"))).toMatchObject({
       syntax: "hex",
       notice: expect.stringContaining("is read-only in decoded form"),
     });
+  });
+
+  test("opens decoded if it is JSON in base64", async () => {
+    // This is '{"a":1}' in base64.
     expect(await open(utf8("eyJhIjoxfQ=="), decodedAs(["base64", "json"], "json"))).toMatchObject({
       text: '{\n  "a": 1\n}',
       syntax: "json",
       encodings: [{ name: "base64" }],
     });
+  });
+
+  test("opens as hex, with a notice, if the editor does not support its compression", async () => {
     expect(await open(Uint8Array.of(1, 2, 3, 0xff), decodedAs(["snappy", "json"], "json"))).toMatchObject({
       syntax: "hex",
       notice: expect.stringContaining("snappy"),
     });
+  });
+
+  test("opens as text without a decoding result, unless it has control characters", async () => {
     expect(await open(utf8("a"), null)).toMatchObject({ text: "a", syntax: "text" });
     expect(await open(utf8("a\u0000b"), null)).toMatchObject({ text: "61 00 62", syntax: "hex" });
   });
@@ -55,17 +76,22 @@ describe("a value", () => {
   test("converts to hex and back", () => {
     const layout = { text: "a", bom: true, eol: "\r\n" as const, singleLine: null };
     const hex = convertSyntax({ text: "a\r\n", syntax: "text", layout: layout }, "hex");
+    // The byte order mark, "a" and CRLF.
     expect(hex?.text).toBe("ef bb bf 61 0d 0a");
     expect(convertSyntax({ text: hex?.text ?? "", syntax: "hex", layout: null }, "text")).toMatchObject({
       text: "a\r\n",
       layout: { bom: true, eol: "\r\n" },
     });
+    // "ff" is not valid UTF-8, and "f" is not a whole byte.
     expect(convertSyntax({ text: "ff", syntax: "hex", layout: null }, "text")).toBeNull();
     expect(convertSyntax({ text: "f", syntax: "hex", layout: null }, "text")).toBeNull();
+    // The layout also survives a conversion to JSON, and saving restores the byte order mark.
     expect(convertSyntax({ text: "a", syntax: "text", layout: layout }, "json")).toEqual({ text: "a", layout });
     expect(toContentBytes({ text: "a", syntax: "text", layout })).toEqual(utf8("\ufeffa"));
   });
 
+  // A review is the diff that the user sees before saving. `left` is the znode's current value, `right` is the edited
+  // value, and `data` holds the bytes to save. "Theirs" is another client's concurrent change. Lines count from 1.
   describe("in a review", () => {
     const decodedAsJson = decodedAs(["json"], "json");
     const decodedAsText = decodedAs(["text"], "text");
@@ -103,19 +129,21 @@ describe("a value", () => {
       });
       expect(toText(result.data)).toBe('{"a":1, "b":3}\n');
     });
-    test("merges their changes to other lines, and their spacing", async () => {
+    test("merges another client's change to a different line, and adopts that client's spacing", async () => {
       const result = await review('{"a":1,"b":2,"c":3}', '{"a": 10, "b": 2, "c": 3}', (text) =>
         text.replace("3", "30"),
       );
       expect(result).toMatchObject({
         isMerged: true,
         conflictLines: [],
+        // The other client changed "a", which is line 2 of the indented JSON.
         incomingLines: [2],
         left: '{\n  "a": 10,\n  "b": 2,\n  "c": 3\n}',
       });
       expect(toText(result.data)).toBe('{"a": 10, "b": 2, "c": 30}');
     });
-    test("reports conflicting lines", async () => {
+    test("keeps the user's lines in a conflict, and reports where the conflict starts", async () => {
+      // The other client changed lines 1 and 2, and the user changed line 2. Both lines form one conflict.
       const result = await review("a\r\nb\r\nc", "A\r\nB\r\nc", (text) => text.replace("b", "mine"), decodedAsText);
       expect([result.conflictLines, toText(result.data)]).toEqual([[1], "a\r\nmine\r\nc"]);
     });
@@ -128,6 +156,7 @@ describe("a value", () => {
         decodedAsText,
       );
       expect([result.conflictLines, toText(result.data)]).toEqual([[], "a\r\ntheirs\nc\nmine\r\n"]);
+      // This time, the other client changes only the first line's ending, from CRLF to LF.
       const changedEnding = await review(
         original,
         original.replace("a\r", "a"),
@@ -135,9 +164,13 @@ describe("a value", () => {
         decodedAsText,
       );
       expect(toText(changedEnding.data)).toBe("a\nb\nmine\nd\r\n");
-      expect(changedEnding.left, "the diff keeps the differing line ending").toBe(original.replace("a\r", "a"));
+      expect(changedEnding.left, "the diff must show the line endings as they are stored").toBe(
+        original.replace("a\r", "a"),
+      );
     });
     test("does not merge if the result would be invalid JSON", async () => {
+      // The other client appends ",2" and the user deletes "1", which would merge to "[,2]". The blank lines keep the
+      // two changes apart, so that they do not conflict.
       const result = await review("[\n \n1\n  \n]", "[\n \n1\n  \n,2]", (text) => text.replace("1", ""));
       expect([result.isMerged, toText(result.data)]).toEqual([false, "[\n \n\n  \n]"]);
     });

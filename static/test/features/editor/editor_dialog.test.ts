@@ -1,3 +1,5 @@
+// Saving takes two steps. The first Ctrl+S opens the "review", a diff that labels the stored value "Current: version
+// N". The second Ctrl+S writes the value. `page.writes` lists the requests other than GET.
 import { EditorView } from "@codemirror/view";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { EditorDialog } from "../../../src/features/editor/editor_dialog";
@@ -22,6 +24,7 @@ Object.defineProperty(ShadowRoot.prototype, "activeElement", {
 const stat = (version: number, mzxid: string, czxid = "0x1") => ({ version, mzxid, czxid });
 let page: OperatorPage;
 let dialog: EditorDialog;
+/** What the fake API returns for /a. */
 let storedZnode: { text: string; stat: ReturnType<typeof stat> };
 
 beforeEach(async () => {
@@ -33,12 +36,14 @@ beforeEach(async () => {
       ? { exists: true, kind: "persistent", data: btoa(storedZnode.text), stat: storedZnode.stat }
       : { result: "ok", stat: stat(9, "0x600000099") };
   });
+  // The znode must also exist in the fake tree, which serves subscriptions.
   page.forest.add("/a");
   await openEditor();
   page.server.requests.length = 0;
 });
 afterEach(() => dialog.remove());
 
+/** Opens the editor for /a. `earlierData` is a value from the history that the user wants to revert to. */
 async function openEditor(earlierData?: Uint8Array): Promise<void> {
   dialog = new EditorDialog(page.services, "/a", earlierData);
   document.body.append(dialog);
@@ -58,7 +63,7 @@ async function press(key: string, init: KeyboardEventInit = {}): Promise<void> {
 const dialogText = (): string => (dialog.textContent ?? "").replace(/\s+/g, " ");
 const pressSave = (): Promise<void> => press("s", { ctrlKey: true });
 
-/** Notifies the editor of a change, as the znode's topic would. */
+/** Notifies the editor of a change, as its subscription to the znode would. */
 function publishUpdate(fields: { exists: boolean; stat?: ReturnType<typeof stat> }): void {
   dialog.editor.session.handleUpdate({ path: "/a", ...fields } as Znode, Date.now());
 }
@@ -93,7 +98,7 @@ it("does not confirm the review while the save shortcut is held down", async () 
   expect(page.writes).toEqual([]);
 });
 
-it("saves the text of the latest review", async () => {
+it("saves the edits that were made after leaving an earlier review", async () => {
   typeAtEnd("x");
   await pressSave();
   await waitFor(() => expect(dialogText()).toContain("Current: version 0"));
@@ -154,14 +159,17 @@ it("keeps the close prompt open when a conflict arrives", async () => {
   await writeConcurrently("theirs", stat(1, "0x600000020"));
   expect(dialogText()).toContain("Close without saving?");
   await press("Escape");
+  // Dismissing the prompt reveals the review of the conflict.
   expect(dialogText()).toContain("Use version 1");
 });
 
 it("reports that the znode was deleted and re-created", async () => {
+  // A different czxid shows that this is a new znode, although its version is 0 again.
   storedZnode = { text: "re-created", stat: stat(0, "0x600000030", "0x600000030") };
   publishUpdate({ exists: true, stat: storedZnode.stat });
   await dialog.updateComplete;
   expect(dialogText()).toContain("Deleted and re-created, now at version 0");
+  // The review of a conflict must report the re-creation too.
   typeAtEnd("!");
   await writeConcurrently("re-created", storedZnode.stat);
   expect(dialogText()).toContain("The znode was deleted and re-created. It is now at version 0");

@@ -4,6 +4,8 @@ import { bytesEqual, fromBase64, toBase64 } from "../../../src/format/bytes";
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 
+// The editor removes layers of encoding from a znode's data, outermost first, and reapplies them on saving.
+// `removeEncodings` returns null if it cannot remove them, and the data is then edited in its encoded form.
 describe("encodings", () => {
   const encodeLatin1 = async (text: string): Promise<Uint8Array> => {
     if (/[\u0100-\uffff]/.test(text)) throw new EncodeError("Latin-1 has no such character.");
@@ -32,6 +34,7 @@ describe("encodings", () => {
   });
   test("compresses a value even if the result is too large to save", async () => {
     const result = await remove(await encodeAs("gzip", content), [layer("gzip")]);
+    // ZooKeeper's default size limit is about 1 MB.
     const incompressible = Uint8Array.from({ length: 1_200_000 }, () => Math.random() * 256);
     const encoded = await applyEncodings(incompressible, result?.encodings ?? []);
     expect([...encoded.subarray(0, 2)], "the gzip magic number").toEqual([0x1f, 0x8b]);
@@ -49,7 +52,7 @@ describe("encodings", () => {
       ).toBe(text);
     }
   });
-  test("keeps an encoding that cannot be reproduced exactly", async () => {
+  test("removes an encoding only if reapplying it reproduces the original bytes", async () => {
     for (const [name, text] of [
       ["base64", "QUJD\nREVG"],
       ["base64", "QQ"],
@@ -65,15 +68,17 @@ describe("encodings", () => {
     expect(await remove(utf8("QUJD\nREVG"), [layer("base64")])).toBeNull();
   });
   test("removes a character set if it round-trips", async () => {
+    // These bytes are "Größe" in Latin-1, and 0x72 is "r".
     const bytes = Uint8Array.of(0x47, 0x72, 0xf6, 0xdf, 0x65);
     const result = await remove(bytes, [layer("text-latin1")]);
     expect(new TextDecoder().decode(result?.bytes)).toBe("Größe");
     expect(await applyEncodings(utf8("Größer"), result?.encodings ?? [])).toEqual(Uint8Array.of(...bytes, 0x72));
     await expect(applyEncodings(utf8("中"), result?.encodings ?? [])).rejects.toThrow("no such character");
     await expect(applyEncodings(Uint8Array.of(0xff), result?.encodings ?? [])).rejects.toThrow("not valid text");
+    // 0x80 decodes to a Cyrillic letter, which this test's Latin-1 encoder cannot convert back.
     expect(await remove(Uint8Array.of(0x80), [layer("text-windows-1251")])).toBeNull();
   });
-  test("limits the decompressed size", async () => {
+  test("does not decompress data to more than 1 MiB", async () => {
     expect(await remove(await encodeAs("gzip", new Uint8Array(3_000_000)), [layer("gzip")])).toBeNull();
   });
 });

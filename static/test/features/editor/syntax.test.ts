@@ -12,7 +12,8 @@ describe("hex", () => {
     const random = createRandom(3);
     for (let round = 0; round < 50; round += 1) {
       const bytes = Uint8Array.from({ length: random.below(80) }, () => random.below(256));
-      expect(parseHexLines(formatHexLines(bytes, 1 + random.below(20))).bytes).toEqual(bytes);
+      const bytesPerLine = 1 + random.below(20);
+      expect(parseHexLines(formatHexLines(bytes, bytesPerLine)).bytes).toEqual(bytes);
     }
   });
   test("accepts any whitespace between bytes", () =>
@@ -24,12 +25,12 @@ describe("hex", () => {
     ["zz", 0],
     ["00 0x", 4],
     ["0\n0", 0],
-  ])("%j has an error at %d", (text, index) => expect(parseHexLines(text).issue?.from).toBe(index));
+  ])("%j has an error at index %d", (text, index) => expect(parseHexLines(text).issue?.from).toBe(index));
   test("counts the bytes of a line, including an incomplete one", () => {
     expect(countHexBytes("48 65 6")).toBe(3);
     expect(countHexBytes("")).toBe(0);
   });
-  test("shows a valid line as ASCII", () => {
+  test("shows a valid line as ASCII, and an invalid line as nothing", () => {
     expect(hexLineToAscii("48 65 00")).toBe("He·");
     expect(hexLineToAscii("4")).toBe("");
   });
@@ -52,7 +53,7 @@ describe("JSON", () => {
     ["", 0],
     ["[+1]", 1],
     ['{\n  "a": 1\n  "b": 2\n}', 10],
-  ])("%j has an error at %d", (text, index) => expect(findJsonIssue(text)?.from).toBe(index));
+  ])("%j has an error at index %d", (text, index) => expect(findJsonIssue(text)?.from).toBe(index));
   test("agrees with JSON.parse on mutated input", () => {
     const random = createRandom(7);
     const validJson =
@@ -73,20 +74,22 @@ describe("JSON", () => {
       } catch {
         parses = false;
       }
+      // The text is included so that a failure shows the input.
       expect([text, findJsonIssue(text) === null]).toEqual([text, parses]);
     }
   });
-  test("compacts without changing tokens", () => {
+  test("compacting removes only the whitespace between tokens", () => {
     const text = '{ "a b" : [ 1.10 , 1e3 ],\n "c\\" d": 12345678901234567890 }';
     expect(compactJson(text).text).toBe('{"a b":[1.10,1e3],"c\\" d":12345678901234567890}');
     expect(compactJson(formatJson(text) ?? "").text).toBe(compactJson(text).text);
-    expect(compactJson("[1,").error).toBeTruthy();
-    // Unchanged tokens keep their spacing.
-    const line = '{"a":1, "b" : [2,3],"c": {} }';
-    expect(compactJson(formatJson(line) ?? "", line).text).toBe(line);
-    expect(compactJson('{"a":1,"b":[2,30],"d":"x,  y","c":{}}\n', line).text).toBe(
-      '{"a":1, "b" : [2,30],"d":"x,  y","c": {} }\n',
-    );
+  });
+  test("compacting rejects invalid JSON", () => expect(compactJson("[1,").error).toBeTruthy());
+  test("compacting restores the original spacing of the tokens that were not edited", () => {
+    const original = '{"a":1, "b" : [2,3],"c": {} }';
+    expect(compactJson(formatJson(original) ?? "", original).text).toBe(original);
+    // The edit changes 3 to 30, and adds the key "d" and a final newline.
+    const edited = '{"a":1,"b":[2,30],"d":"x,  y","c":{}}\n';
+    expect(compactJson(edited, original).text).toBe('{"a":1, "b" : [2,30],"d":"x,  y","c": {} }\n');
   });
 });
 
@@ -107,14 +110,20 @@ describe("YAML", () => {
     expect(formatted).toContain("c:\n  - 12345678901234567890\n  - 'x'");
   });
   test("formats several documents", () => expect(formatYaml("a:  1\n---\nb:  2\n").text).toBe("a: 1\n---\nb: 2\n"));
-  test("reports the position of an error", () => {
+  test("reports the position of an error as an index, and omits it from the message", () => {
+    // The indented second line makes the value of "a", which starts at index 3, invalid.
     const [issue] = findYamlIssues("a: 1\n b: 2\n");
     expect(issue?.from).toBe(3);
     expect(issue?.message).not.toMatch(/line \d/);
+  });
+  test("accepts anchors and aliases", () => {
     expect(findYamlIssues("a: &x [1]\nb: *x\n")).toEqual([]);
+  });
+  test("does not format invalid text", () => {
     expect(formatYaml("a: [").error).toBeTruthy();
   });
   test("refuses to expand an alias bomb", () => {
+    // Each line refers to the previous one ten times, so the last line would expand to 10^13 items.
     const lines = [
       "a0: &a0 [x, x, x, x, x, x, x, x, x, x]",
       ...Array.from({ length: 12 }, (_, n) => `a${n + 1}: &a${n + 1} [${Array(10).fill(`*a${n}`).join(", ")}]`),

@@ -8,6 +8,7 @@ import {
 } from "../../../src/features/ensemble/chart_data";
 import type { Charts } from "../../../src/live/protocol";
 
+/** Ten seconds (`length`) of chart data, in buckets of one second (`step`). */
 const CHARTS: Charts = {
   span: "10m",
   step: 1_000,
@@ -16,6 +17,8 @@ const CHARTS: Charts = {
   // Each row has one cell for each line: a value, "min/mean/max", or "-" for none. The keys are times in seconds.
   rows: { "100": "1 0.5 0.7", "101": "2 - 1/2.5/9", "104": "0" },
 };
+// The current time is 106.3 s, so the complete buckets are those of the seconds 96 to 105. `data.metrics[0]` is the
+// rate. `data.metrics[1]` is the latency, with a series for each server in numeric order.
 const data = parseChartData(CHARTS, 106_300);
 
 describe("parseChartData", () => {
@@ -29,6 +32,7 @@ describe("parseChartData", () => {
     expect(data.metrics[0]!.series[0]!.mean).toEqual([null, null, null, null, 1, 2, null, null, 0, null]);
     const [first, second] = data.metrics[1]!.series;
     expect([first!.serverId, second!.serverId]).toEqual(["2", "10"]);
+    // Bucket 5 is second 101.
     expect([first!.min[5], first!.mean[5], first!.max[5]]).toEqual([1, 2.5, 9]);
     expect(second!.mean[5]).toBeNull();
   });
@@ -36,23 +40,33 @@ describe("parseChartData", () => {
   it("advances with the clock while no data arrives", () => {
     const later = parseChartData(CHARTS, 112_000);
     expect(later.times.at(-1)).toBe(111);
+    // Only second 104 is still in the range. It is not among the last three buckets, so there is no current value.
     expect(later.hasData.filter(Boolean)).toHaveLength(1);
     expect(summarizeSeries(later.metrics[0]!.series[0]!)!.current).toBeNull();
   });
 
-  it("ignores malformed and out-of-range rows", () => {
+  it("ignores extra cells, and rows whose time is invalid or out of range", () => {
+    // Only the row "105" counts.
     const malformed = parseChartData({ ...CHARTS, rows: { "5": "1", "105": "1 2 3 4 5 6 7", x: "9" } }, 106_000);
     expect(malformed.hasData.filter(Boolean)).toHaveLength(1);
+  });
+
+  it("has no metrics if the data has no lines", () => {
     expect(parseChartData({ span: "10m", step: 1_000, length: 10_000 }, 5_000).metrics).toEqual([]);
   });
 });
 
-it("includes spikes in a summary", () => {
+it("takes a summary's maximum from the buckets' maximums, so that it includes spikes", () => {
+  // Server 2 has two buckets: 0.7, and 1/2.5/9. The mean is that of 0.7 and 2.5. Neither bucket is recent.
   expect(summarizeSeries(data.metrics[1]!.series[0]!)).toEqual({ min: 0.7, mean: 1.6, max: 9, current: null });
+});
+
+it("has no summary for a series without values", () => {
   expect(summarizeSeries({ serverId: "", min: [null], mean: [null], max: [null] })).toBeNull();
 });
 
 it("merges adjacent empty buckets into one gap", () => {
+  // The input says whether each bucket has data. A gap's end is exclusive.
   expect(findGaps([false, true, false, false, true, false])).toEqual([
     { start: 0, end: 1 },
     { start: 2, end: 4 },
@@ -66,6 +80,7 @@ it("formats values with few digits", () => {
   expect(values.map(formatMetricValue)).toEqual(["0", "0.42", "3", "12.3", "100", "1,235"]);
 });
 
-it("ends the axis at a round number above the data", () => {
+it("ends the axis at a round number at least 5% above the data", () => {
+  // A round number is 1, 2, 4, 6 or 8 times a power of ten. Without data, the axis ends at 1.
   expect([null, 0, 0.3, 1, 3, 5, 7, 41, 97].map(getAxisMax)).toEqual([1, 1, 0.4, 2, 4, 6, 8, 60, 200]);
 });

@@ -13,11 +13,14 @@ const CHARTS: Charts = {
     { kind: "latency", server: "2" },
     { kind: "outstanding", server: "1" },
   ],
+  // Each key is a time in steps, which are seconds here. Each row has one cell per entry of `lines`, separated by
+  // spaces. A cell is a single value, "min/mean/max", or "-" for no data.
   rows: { "104": "1/2.5/9 - 0", "105": "0.5 0.7 0" },
 };
 
 const mountCharts = () =>
   mount(html`<zs-metric-charts></zs-metric-charts>`, {
+    // The latest complete step is second 105.
     view: { now: 106_300 },
     topics: { "charts?span=2h": CHARTS },
     url: "/servers?range=2h",
@@ -31,6 +34,7 @@ it("shows the current values, and a note instead of an empty request queue", asy
 
 it("shows the values at the keyboard cursor", async () => {
   const page = await mountCharts();
+  // Move the cursor to second 105, and then back to second 104, which is 1 min 44 s after the Unix epoch.
   for (const key of ["End", "ArrowLeft"])
     page.find(".charts-stack").dispatchEvent(new KeyboardEvent("keydown", { key }));
   await page.settle();
@@ -43,5 +47,6 @@ it("stores the time range in the URL", async () => {
   page.find("input[value='24h']").click();
   await page.settle();
   expect(page.services.query.getParam("range")).toBe("24h");
+  // The test provides no data for the new range.
   expect(page.text()).toContain("Collecting data.");
 });

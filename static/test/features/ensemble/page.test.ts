@@ -1,3 +1,15 @@
+// Tests the Servers page. The samples are:
+//
+// - "ens-1": a standalone server.
+// - "ens-3": three healthy servers that run ZooKeeper 3.8.0.
+// - "ens-5": five servers. Servers 2 and 4 are down, and server 5 leads.
+// - "ens-7": four followers, the leader, a server that is down and an observer, in that order.
+// - "ens-noquorum": three servers, of which two are down.
+// - "ens-foreign": three servers that answer only `srvr`, because `mntr` is not whitelisted and no AdminServer port is
+//   configured. The first is zk-1.internal.example:2181, and runs 3.8.4 while the others run 3.9.2.
+// - "ens-odd": like "ens-3", but server 1 returns a web page for `mntr`, and compressed data on its AdminServer port.
+//
+// A topic is a value to which the page subscribes. The "servers" topic holds the details of each server.
 import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { ENSEMBLE_SAMPLES } from "../../../gallery/ensembles";
@@ -37,7 +49,7 @@ describe("ServersPage", () => {
     expect(page.find(".meter").getAttribute("aria-label")).toContain("server 2 down");
   });
 
-  it("does not reveal the answer to an open classroom question", async () => {
+  it("hides the fault tolerance while students are answering a question about it", async () => {
     const question = { id: "q", text: "What happens to a write?", options: { a: "refused" }, open: true };
     const page = await mountPage(getSample("ens-5"), {
       classroom: { admission: "open", question },
@@ -91,6 +103,7 @@ describe("ServersPage", () => {
       "3": { at: NOW, values: { serverId: "3", tickTime: "2000" }, missing },
     };
     const page = await mountPage({ ...sample, topics: { servers: { ...getServersTopic(sample), configurations } } });
+    // Differing settings come first. serverId is expected to differ, and a missing syncLimit is not a difference.
     expect(page.texts(".configuration tbody th")).toEqual(["tickTime differs", "syncLimit", "serverId"]);
     expect(page.text(".configuration")).toContain("(server 3): conf is rejected. Requires conf in the whitelist.");
   });
@@ -100,6 +113,7 @@ describe("ServersPage", () => {
     expect(page.text()).toContain("it returned a web page larger than 512 KiB");
     expect(page.text()).toContain("is not AdminServer: it returned compressed data");
     const emptyCells = [...page.root.querySelectorAll<HTMLElement>('tr[data-server="1"] .is-empty')];
+    // These metrics are not available from `srvr`, the only command that server 1 answers properly.
     const labels = emptyCells.map((cell) => cell.dataset["label"]);
     expect(labels).toEqual(["Watches", "Data size", "Open files", "Uptime", "Snapshot"]);
   });
@@ -129,7 +143,9 @@ describe("ServersPage", () => {
     };
     const page = await mountPage(sample, { permissions: new Set(["ensemble.restart"]) });
     expect(page.text(".restart-servers li")).toMatch(/^1 restarted in 4(\.0)? s/);
+    // The button that starts a restart is hidden while one is in progress.
     expect(page.text()).not.toContain("Rolling restart…");
+
     await page.click("Cancel rolling restart");
     const body = { action: "cancel" };
     expect(page.commands).toEqual([{ type: "run-action", method: "ensemble.restart", id: "", body }]);
@@ -153,6 +169,7 @@ describe("ServersPage", () => {
     const store = new TopicStore((operation, topic) => requests.push(`${operation} ${topic}`));
     store.opened();
     const page = await mount(null, { store });
+    // Renders `template` in place of the previous content, and returns the requests that this caused.
     const requestsDuring = async (template: unknown) => {
       requests.length = 0;
       await page.render(template);
@@ -167,7 +184,11 @@ describe("ServersPage", () => {
 });
 
 describe("the quorum meter", () => {
+  // The meter draws a box for each vote, and a threshold bar at the weight that is passed to `layoutVotes`.
+  const VOTE_SIZE_PX = 32;
+  const VOTE_GAP_PX = 6;
   const { servers } = createView(getSample("ens-5")).ensemble!;
+  // `weights` maps server IDs to weights. Only servers 1, 3 and 5 are serving.
   const getVotes = (weights: Record<string, number>) =>
     getSortedVotes({ name: "", weight: 0, required: 0, up_weight: 0, weights }, servers);
 
@@ -175,24 +196,28 @@ describe("the quorum meter", () => {
     const votes = getVotes({ 1: 1, 2: 1, 3: 1, 4: 1, 5: 1 });
     expect(votes.map(({ serverId }) => serverId)).toEqual(["1", "3", "5", "2", "4"]);
     const { boxes, thresholdLeft } = layoutVotes(votes, 3);
-    expect(thresholdLeft).toBe(boxes[2]!.left + boxes[2]!.width + 3);
+    expect(thresholdLeft).toBe(boxes[2]!.left + boxes[2]!.width + VOTE_GAP_PX / 2);
   });
 
   it("sizes votes by weight, and can put the threshold inside one", () => {
     const { boxes, thresholdLeft, width } = layoutVotes(getVotes({ 1: 3, 3: 1, 5: 0 }), 2);
-    expect(boxes[0]!.width).toBe(3 * 32 + 2 * 6);
+    expect(boxes[0]!.width).toBe(3 * VOTE_SIZE_PX + 2 * VOTE_GAP_PX);
+    // The required weight of 2 is two thirds of the first box, which is 108 px wide.
     expect(thresholdLeft).toBe(72);
     expect(width).toBe(boxes.at(-1)!.left + boxes.at(-1)!.width);
   });
 
   it("scales down huge weights", () => {
     const { width, thresholdLeft } = layoutVotes(getVotes({ 1: 10 ** 15, 3: 1 }), 5 * 10 ** 14);
+    // A box is at most as wide as five votes, so the two boxes are no wider than six votes with their gaps (222 px).
     expect(width).toBeLessThan(260);
     expect(thresholdLeft).toBeLessThan(width);
   });
 });
 
 describe("election times", () => {
+  // `gap_low` and `gap_high` are the bounds of the time without a leader, in ms, as observed by polling. `outage` is
+  // the exact time that the new leader reports.
   const term = (fields: Partial<LeaderTerm>): LeaderTerm => ({ epoch: 1, leader: "1", since: NOW, ...fields });
 
   it.each([
@@ -224,10 +249,13 @@ describe("the server table", () => {
 
   it("omits columns that are empty for all servers", () => {
     const getKeys = (details: Servers["details"]) => getVisibleColumns(servers, details, NOW).map(({ key }) => key);
+    // These columns need no details, because `srvr` supplies them.
     expect(getKeys({})).toEqual(["lag", "latency", "outstanding", "connections", "znodes"]);
     expect(getKeys({ 1: { watches: 0, open_files: 3 } })).toEqual(expect.arrayContaining(["watches", "open-files"]));
   });
 
+  // Each case is [server fields, value, second line]. The second line has the average and the range since the server
+  // started. U+2060 is a word joiner, which keeps the range on one line.
   it.each<[Partial<Server>, string, string]>([
     [{ recent_latency: 507, requests: 20 }, "507 ms", "avg 0.5, 0–\u2060508"],
     [{ requests: 0 }, "idle", "avg 0.5, 0–\u2060508"],

@@ -1,3 +1,10 @@
+// Tests the dialog that reconfigures the ensemble.
+//
+// `MEMBERS` are the servers 1 to 3, with the ports 2181, 2888 and 3888, and `VERSION` is their configuration's version.
+// `reconfigPreviewHandler` fakes the preview endpoint, and supplies the messages that the tests expect. It reports
+// server 2 as the leader, a host that ends in ".9" as unreachable, and any other server as a follower in sync.
+//
+// The submit button is labeled with the pending change, or with "Reconfigure" if there is none.
 import { html } from "lit";
 import { describe, expect, it, vi } from "vitest";
 import { reconfigPreviewHandler, MEMBERS, VERSION } from "../../../gallery/reconfig_preview";
@@ -13,6 +20,7 @@ const RECONFIG_URL = "/api/ensemble/reconfig";
 const acceptReconfig: RequestHandler = ({ pathname }) =>
   pathname === RECONFIG_URL ? { result: "ok", version: "0x6", members: [], message: "Done" } : undefined;
 
+/** Answers a preview request with the usual response and `overrides`. Returns undefined for other requests. */
 const previewWith = (request: FakeRequest, overrides: object) =>
   request.pathname === PREVIEW_URL ? Object.assign(reconfigPreviewHandler()(request)!, overrides) : undefined;
 
@@ -88,9 +96,11 @@ describe("ReconfigDialog", () => {
     await advance(dialog);
     expect(dialog.text(".note")).toContain("does not respond: connection refused");
     expect(dialog.button("Add server 4").disabled).toBe(true);
+    // Check "Add anyway".
     dialog.find("input[type=checkbox]").click();
     await advance(dialog);
     expect(dialog.button("Add server 4").disabled).toBe(false);
+    // Switch to a reachable host before submitting.
     await dialog.fill("Host", "zk4.example.internal");
     await advance(dialog);
     expect(dialog.text(".reconfig-status")).toBe("It is a follower, in sync.");
@@ -110,6 +120,7 @@ describe("ReconfigDialog", () => {
     await advance(dialog);
     expect(dialog.text()).toContain("Enter the server’s myid, from 1 to 255.");
     expect(dialog.text()).toContain("Enter a port from 1 to 65535.");
+    // The host is empty too, but a field that has not been edited shows no error.
     expect(dialog.text()).not.toContain("Enter a host name");
     expect(dialog.server.requests).toHaveLength(requestCount);
   });
@@ -134,6 +145,7 @@ describe("ReconfigDialog", () => {
     expect(dialog.text(".note")).toBe("Server 1 is down.");
     expect(submitButton(dialog).disabled).toBe(true);
     refused = undefined;
+    // The preview is refreshed every 3 s.
     await advance(dialog, 3_100);
     expect(submitButton(dialog).disabled).toBe(false);
     dialog.services.dialogs.close();
@@ -148,7 +160,7 @@ describe("ReconfigDialog", () => {
     expect(dialog.text(".note")).toContain("does not let Zooscope write it");
   });
 
-  it("escapes the configuration", async () => {
+  it("escapes HTML in a host name", async () => {
     const host = "<img src=x onerror=alert(1)>";
     const dialog = await openDialog((request) => previewWith(request, { before: [{ ...MEMBERS[0], host }] }));
     expect(dialog.root.querySelector("img")).toBeNull();

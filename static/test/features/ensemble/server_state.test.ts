@@ -19,8 +19,10 @@ it("labels a server that has never responded as unreachable, without a duration"
 });
 
 it("does not present the first observation as the start of a role", () => {
+  // `since_or_earlier` means that the server already had its role when Zooscope first saw it.
   const firstObserved = server({ since_or_earlier: true });
   expect(formatRoleStart(firstObserved, {}, NOW)).toMatch(/ or earlier$/);
+  // If the server reports when it began serving, that time is used as if Zooscope had seen the change.
   expect(formatRoleStart(firstObserved, { serving: NOW - 60_000 }, NOW)).toBe(
     formatRoleStart(server({ since: NOW - 60_000 }), {}, NOW),
   );

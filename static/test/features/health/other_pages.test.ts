@@ -1,3 +1,10 @@
+// Tests how findings (the problems that health checks report) appear outside the health page.
+//
+// `HEALTH_SAMPLES.failing` has these entries of `FINDINGS`, plus a warning about the ACLs of /kafka:
+// - session: critical, "Session close size". It can take the ensemble down.
+// - silenced: critical, "Child list size". An operator has silenced it.
+// - data: a warning that /config has 881 KiB of data.
+// - certificate: a warning about server 2.
 import { html } from "lit";
 import { expect, it } from "vitest";
 import { FINDINGS, HEALTH_SAMPLES, indexFindings } from "../../../gallery/health";
@@ -42,7 +49,8 @@ it("shows no banner for a lost quorum, which the connection banner reports", asy
   expect(getHealthBadge(page.view)?.description).toBe("1 critical finding");
 });
 
-it("shows only a subject's own findings", async () => {
+it("lists only the findings about the given znode or session", async () => {
+  // The second list must stay empty: the certificate finding is about server 2, not session 2.
   const lists = html`<zs-subject-findings kind="znode" subject="/config"></zs-subject-findings>
     <zs-subject-findings kind="session" subject="2"></zs-subject-findings>`;
   const page = await mountWithHealth(lists, HEALTH_SAMPLES.failing);

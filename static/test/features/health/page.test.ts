@@ -7,10 +7,24 @@ import { type Fixture, mount, type MountOptions } from "../../support/mount";
 import { mountWithHealth } from "./support";
 
 const PAGE = html`<zs-health-page></zs-health-page>`;
+
+// A finding is a problem that a check has found. Each sample has a `health` report and a `security` report.
+//
+// In `healthy`, 3 health checks and 1 security check have passed. Two checks were skipped, one of them because it needs
+// the "replicas" scan, which runs only on request. In `scanning`, that scan has read 4,200 of 12,000 znodes.
+//
+// `failing` has the same 3 passed and 2 skipped health checks, an incident in which 14 sessions expired after a slow
+// fsync, and all of `FINDINGS`:
+// - session: critical, "Session close size", at 2.36 MiB of an assumed 2 MiB. It has grown tenfold in an hour.
+// - data: a warning, "Znode data size", for /config. It is at 86% of its limit, and will reach it in 9.5 days.
+// - certificate: a warning that the certificate of server 2 expires in 12 days.
+// - acl: a security warning, "World-writable ACLs", for /kafka.
+// - silenced: critical, "Child list size", at 214% of its limit. The user ann has silenced it until a cleanup.
 const { failing, healthy, scanning } = HEALTH_SAMPLES;
 
 async function mountPage(sample: HealthSample, options: MountOptions = {}): Promise<Fixture> {
   const page = await mountWithHealth(PAGE, sample, { url: "/health", ...options });
+  // Accept every request.
   page.server.handlers.push(() => ({}));
   return page;
 }
@@ -18,10 +32,11 @@ async function mountPage(sample: HealthSample, options: MountOptions = {}): Prom
 const getSelectedId = () => new URLSearchParams(location.search).get("finding");
 
 describe("HealthPage", () => {
-  it("lists the findings of both topics by urgency, with the silenced ones last", async () => {
+  it("lists the health and security findings by urgency, with the silenced ones last", async () => {
     const page = await mountPage(failing);
     expect(page.text("h1")).toBe("2 critical findings and 3 warnings");
     expect(page.text("header p")).toBe("10 checks: 5 with findings, 3 passed and 2 skipped. 1 finding is silenced.");
+    // The columns are the severity, the check, its subject, the share of the limit, and the time until the limit.
     expect(page.texts(".finding-row")).toEqual([
       "Critical Session close size 0x1000a3f2c40017 rpc-gateway-4 118% exceeded",
       "Warning Znode data size /config 86% about 9 days",
@@ -33,19 +48,24 @@ describe("HealthPage", () => {
   });
 
   it("counts a skipped check with findings once, and gives checks with the same reason one row", async () => {
+    // Two checks were skipped. The session check also has a finding, so it counts as incomplete rather than skipped.
     const skipped = [FINDINGS.session, FINDINGS.data].map(({ check, title }) => ({ check, title, reason: "Stale." }));
     const page = await mountPage({ health: { findings: indexFindings(FINDINGS.session), skipped } });
     expect(page.text("header p")).toContain("2 checks: 1 with findings (1 incomplete), 0 passed and 1 skipped.");
     expect(page.texts("[aria-label='Skipped or incomplete'] dd")).toEqual(["Stale."]);
   });
 
-  it("explains the most urgent finding until another is selected", async () => {
+  it("explains the most urgent finding by default", async () => {
     const page = await mountPage(failing);
     expect(page.text(".finding-value")).toBe("2.4 MiB limit 2 MiB (the default, assumed)");
     expect(page.text(".finding-snippet code")).toBe(FINDINGS.session.snippet);
     expect(page.find("footer .health-link").getAttribute("href")).toBe("/health/reference#session-close-size");
     expect(page.text("figcaption")).toBe("Trend over the last 1 h (MiB)");
     expect(page.find(".trend-canvas").getAttribute("aria-label")).toBe("Trend: from 242 KiB to 2.4 MiB in 1 h.");
+  });
+
+  it("explains the selected finding, and links to its znode", async () => {
+    const page = await mountPage(failing);
     await page.click("Znode data size");
     expect(getSelectedId()).toBe(FINDINGS.data.id);
     expect(page.text(".finding-details")).toContain("Estimate: reaches the limit in about 9 days");
@@ -65,13 +85,14 @@ describe("HealthPage", () => {
     expect(getSelectedId()).toBeNull();
   });
 
-  it("does not substitute another finding for a linked one that has ended", async () => {
+  it("does not substitute another finding for a linked one that is no longer reported", async () => {
     const page = await mountPage(failing, { url: "/health?finding=quota%3A%2Fa" });
     expect(page.text()).toContain("The selected finding is not currently reported.");
     expect(page.texts(".finding-details")).toEqual([]);
   });
 
   it("never presents missing or stale results as healthy", async () => {
+    // There are no results, then only skipped checks, and then results that are out of date.
     expect((await mount(PAGE)).text("h1")).toBe("Health unknown");
     expect((await mountPage({ health: { skipped: healthy.health.skipped! } })).text("h1")).toBe("Health unknown");
     expect((await mountPage({ health: { ...healthy.health, current: false } })).text("h1")).toBe("Health unknown");
@@ -89,6 +110,7 @@ describe("HealthPage", () => {
     await page.fill("Reason", " Known leak ");
     page.find("[type=submit]").click();
     await page.settle();
+    // The most urgent finding is selected by default, and the default duration is one day.
     const body = { finding: FINDINGS.session.id, reason: "Known leak", duration_seconds: 86_400 };
     expect(page.server.requests).toMatchObject([{ pathname: "/api/health/silence", body }]);
     expect(page.services.dialogs.current).toBeNull();
@@ -109,9 +131,10 @@ describe("HealthPage", () => {
     const button = page.button("Run now");
     await page.click("Run now");
     await page.setTopic("health", scanning.health);
+    // In the app, a new health report causes a render. Here, the test has to trigger it.
     await page.setView({});
     expect(page.text("zs-scan-control")).toBe("Read 4,200 of 12,000 znodes. Cancel");
-    expect(page.button("Cancel")).toBe(button);
+    expect(page.button("Cancel"), "the button must be reused, so that it keeps the focus").toBe(button);
     await page.click("Cancel");
     expect(page.server.requests).toMatchObject([
       { pathname: "/api/health/scan", body: { scan: "replicas" } },

@@ -4,7 +4,7 @@ import { type Fixture, mount, type MountOptions } from "../../support/mount";
 
 const PERMISSIONS = new Set(["health.scan", "health.security", "health.silence"]);
 
-/** Renders a template for an operator with a wide window. */
+/** Renders a template with the health check results in `sample`, in a wide window and with all health permissions. */
 export async function mountWithHealth(
   template: unknown,
   sample: HealthSample,

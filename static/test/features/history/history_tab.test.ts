@@ -9,6 +9,7 @@ import { waitFor } from "../../support/clock";
 
 const PATH = "/app/config";
 
+/** Returns a recorded write to PATH. A higher `sequence` makes it more recent. */
 function change(sequence: number, overrides: Partial<RecordedChange> = {}): RecordedChange {
   return {
     id: `${sequence}-0`,
@@ -30,13 +31,14 @@ function change(sequence: number, overrides: Partial<RecordedChange> = {}): Reco
   };
 }
 
-/** `changes` are ordered oldest first, as in the API. */
+/** Mounts the history of PATH. `changes` are oldest first, as in the API, but the tab lists the newest first. */
 async function mountHistory(changes: RecordedChange[], znode: Znode | null = null): Promise<OperatorPage> {
   const page = await OperatorPage.create(({ pathname, query }) => {
     if (pathname !== "/api/history") return undefined;
     const matches = changes.filter(({ path }) => path === PATH || query.has("recursive"));
     return [200, matches.slice(-Number(query.get("limit")))];
   });
+  // The Revert buttons appear only if an editor is available.
   page.services.editor.open = () => {};
   await page.render(html`<zs-history-tab .path=${PATH} .znode=${znode}></zs-history-tab>`);
   return page;
@@ -51,11 +53,13 @@ it("lists each change with its author and a button to revert to it", async () =>
   const page = await mountHistory(changes, { path: PATH, exists: true });
   expect(page.texts(".history li")).toEqual([
     expect.stringMatching(/^Version 2.*session 0x7 from an unknown address This value was removed by .* limits\.$/),
+    // "onetwo" is the text of a diff: the removed line "one", followed by the added line "two".
     expect.stringMatching(/^Version 1.*anna onetwo Revert…$/),
     expect.stringMatching(/^Created.*The author is unknown\. one Revert…$/),
   ]);
   const edits: string[] = [];
   page.services.editor.open = (path, value) => void edits.push(`${path} ${new TextDecoder().decode(value)}`);
+  // This is the Revert button of the oldest change.
   page.find(".history li:last-child .btn-quiet").click();
   expect(edits).toEqual([`${PATH} one`]);
 });
@@ -65,8 +69,10 @@ it("shows the last value of a deleted znode and the time range of the deletion",
   const page = await mountHistory([
     change(1, { kind: "created", data: btoa("one\ntwo") }),
     change(2, { data: btoa("one\nthree") }),
+    // The exact time is unknown: the deletion happened between `from` and `at`.
     change(3, { kind: "deleted", from: atMs, at: atMs + 60_000 }),
   ]);
+  // Each line of the value is a separate element, so "one" and "three" run together.
   expect(page.text(".history li")).toMatch(/^Deleted between .*03:12.* and .*03:1.*Last value:\s*onethree/);
 });
 
@@ -89,6 +95,7 @@ it("applies a requested time range only to its own znode", async () => {
   expect(lastQuery()).not.toHaveProperty("from");
 });
 
+/** Returns the deletions of the children "0", "1" and so on by session 0x7. Their sequence starts at 2. */
 const childDeletions = (count: number) =>
   Array.from({ length: count }, (_, index) =>
     change(index + 2, { kind: "deleted", path: `${PATH}/${index}`, session: "0x7" }),
@@ -112,6 +119,7 @@ it("groups consecutive deletions by one session", async () => {
 });
 
 it("says that a group of deletions may continue on the next page", async () => {
+  // A page holds 50 changes.
   const page = await mountHistory(childDeletions(60));
   await page.click("Include descendants");
   expect(page.text(".history li")).toMatch(/^At least 50 znodes deleted/);
@@ -123,6 +131,7 @@ it("restores a deleted znode once its parent exists, without ACLs if they were n
   page.server.handlers.unshift(({ pathname, body }) => {
     if (pathname !== "/api/jobs/restore") return undefined;
     requests.push(body as (typeof requests)[number]);
+    // The server reports that three znodes have no recorded ACL if ACLs are requested, and otherwise creates them.
     const counts = requests.at(-1)!.acl ? { "no-acl": 3 } : { create: 3 };
     return { job: createJob({ id: `job-${requests.length}`, report: { counts, differences: [], truncated: false } }) };
   });
@@ -133,6 +142,7 @@ it("restores a deleted znode once its parent exists, without ACLs if they were n
   page.forest.create("/app");
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
   expect(page.text(".dialog")).toContain("Any client can modify these znodes until you set their ACLs");
+  // The dialog previews the result with dry runs, but must not expose that to the user.
   expect(page.text(".dialog")).not.toMatch(/import|dry run/i);
   await page.click("Restore 3 znodes");
   expect(requests.pop()).toEqual({
@@ -143,6 +153,7 @@ it("restores a deleted znode once its parent exists, without ACLs if they were n
     acl: false,
     dry_run: false,
   });
+  // All earlier requests were previews.
   expect(requests.every((request) => request.dry_run)).toBe(true);
 });
 
@@ -156,12 +167,14 @@ it("links to the history of the session that made a change", async () => {
 
 it("names the author in the deletion notice", async () => {
   const page = await OperatorPage.create(respond("/api/history", [change(9, { kind: "deleted", author: "anna" })]));
+  // Any `recording` object indicates that the history is enabled.
   await page.setView({ recording: {} as NonNullable<typeof page.view.recording> });
   await page.render(html`<zs-deletion-notice .path=${PATH} .deletedAtMs=${1}></zs-deletion-notice>`);
   expect(page.text(".znode-deleted")).toMatch(/^Deleted .* by anna\. Showing its last value\. Restore…$/);
 });
 
 it("treats a short page as possibly truncated if its values reach the byte limit", () => {
+  // The server ends a page once its values total 4 MB. Each of these pages has five values.
   const page = (valueBytes: number) => [1, 2, 3, 4, 5].map((id) => change(id, { data: btoa("x".repeat(valueBytes)) }));
   expect(mayBeTruncated(page(900_000))).toBe(true);
   expect(mayBeTruncated(page(42_000))).toBe(false);

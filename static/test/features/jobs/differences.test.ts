@@ -1,3 +1,4 @@
+// A difference is one line of a job's report: a status, and a path that is relative to the root of the subtree.
 import { describe, expect, it } from "vitest";
 import type { Job } from "../../../src/api/endpoints";
 import {
@@ -9,6 +10,7 @@ import { wasApplied } from "../../../src/features/jobs/job_summary";
 import { createJob } from "./support";
 
 describe("resolveDifferencePath", () => {
+  /** Resolves the path of a difference in a job whose source is /a, unless `job` has another `path`. */
   const resolve = (job: Partial<Job>, path: string, status: string) =>
     resolveDifferencePath(createJob({ path: "/a", ...job }), { path, status });
 
@@ -18,15 +20,18 @@ describe("resolveDifferencePath", () => {
     expect(resolve(diff, "x", "only-right")).toBe("/b/c/x");
     expect(resolve(diff, "", "only-left")).toBe("/a");
     expect(resolve({ path: "/" }, "x", "only-left")).toBe("/x");
+    // The right side is an uploaded file, so the znode has no path in the tree.
     expect(resolve({ parameters: { name: "export.ndjson" } }, "x", "only-right")).toBeNull();
+    // A copy creates the znode at its destination, `to`.
     expect(resolve({ parameters: { to: "/b" } }, "x", "create")).toBe("/b/x");
   });
 
-  it("resolves a znode that a move skipped against the source", () => {
+  it("resolves a skipped znode against the source of a move, but against the destination of a copy", () => {
     const job = (counts: Record<string, number>) => ({
       parameters: { to: "/b" },
       report: { counts, differences: [], truncated: false },
     });
+    // Only the report of a move has a "moved" count.
     expect(resolve(job({ moved: 3, skip: 1 }), "x", "skip")).toBe("/a/x");
     expect(resolve(job({ skip: 1 }), "x", "skip")).toBe("/b/x");
   });
@@ -41,12 +46,14 @@ it("labels changes as planned after a dry run or an aborted job", () => {
 });
 
 describe("buildDifferenceTree", () => {
+  /** Formats each row, indented by its depth. "~" marks a difference; a row without it only groups its children. */
   const outline = (...paths: string[]) =>
     buildDifferenceTree(paths.map((path) => ({ path, status: "changed" }))).map(
       ({ difference, depth, name }) => `${"  ".repeat(depth)}${difference ? "~ " : ""}${name}`,
     );
 
   it("nests descendants and groups siblings under their parent", () => {
+    // The first row is the root of the subtree, whose relative path is "".
     const expected = ["~ ", "  ~ a", "    ~ x", "  b/c", "    ~ 1", "    ~ 2", "  ~ b/d"];
     expect(outline("", "a", "a/x", "b/c/1", "b/c/2", "b/d")).toEqual(expected);
   });

@@ -2,27 +2,32 @@ import { expect, it } from "vitest";
 import { parseFileName } from "../../../src/ui/download";
 import { parseExportOrigin, readExportOrigin, suggestDestination } from "../../../src/features/jobs/export_file";
 
-const HEADER = '{"zooscope":"export","format":2,"path":"/app/jobs","cluster":"prod","at":"2026-11-26T10:00:00Z"}\n';
-const ZKUI = "#App Config Dashboard (ACD) dump created on :Thu\n/app/jobs=first=a=b\n";
-const NAVIGATOR = '[{"h":{"path":"/app/jobs","data":"","acl":[]},"t":[]}]';
+// These are the beginnings of export files from Zooscope, zkui and ZooNavigator. All contain data from /app/jobs.
+// The paths in a zkui export are relative to /, and those in this ZooNavigator export are relative to /app.
+const ZOOSCOPE_EXPORT =
+  '{"zooscope":"export","format":2,"path":"/app/jobs","cluster":"prod","at":"2026-11-26T10:00:00Z"}\n';
+const ZKUI_EXPORT = "#App Config Dashboard (ACD) dump created on :Thu\n/app/jobs=first=a=b\n";
+const ZOONAVIGATOR_EXPORT = '[{"h":{"path":"/app/jobs","data":"","acl":[]},"t":[]}]';
 
+// If the selected subtree contains the original location, the suggested destination reproduces the original paths.
+// Otherwise the znodes go under the selected path.
 it.each([
-  [HEADER, "/", "/app/jobs"],
-  [HEADER, "/app", "/app/jobs"],
-  [HEADER, "/app/jobs", "/app/jobs"],
-  [HEADER, "/restored", "/restored/jobs"],
-  [HEADER.replace("/app/jobs", "/"), "/restored", "/restored"],
-  [ZKUI, "/app", "/"],
-  [ZKUI, "/restored", "/restored"],
-  [NAVIGATOR, "/app", "/app"],
-  [NAVIGATOR, "/restored", "/restored"],
-])("%s, imported at %s, goes to %s", (text, selectedPath, to) => {
+  [ZOOSCOPE_EXPORT, "/", "/app/jobs"],
+  [ZOOSCOPE_EXPORT, "/app", "/app/jobs"],
+  [ZOOSCOPE_EXPORT, "/app/jobs", "/app/jobs"],
+  [ZOOSCOPE_EXPORT, "/restored", "/restored/jobs"],
+  [ZOOSCOPE_EXPORT.replace("/app/jobs", "/"), "/restored", "/restored"],
+  [ZKUI_EXPORT, "/app", "/"],
+  [ZKUI_EXPORT, "/restored", "/restored"],
+  [ZOONAVIGATOR_EXPORT, "/app", "/app"],
+  [ZOONAVIGATOR_EXPORT, "/restored", "/restored"],
+])("suggests a destination for the file %s: with %s selected, it is %s", (text, selectedPath, to) => {
   expect(suggestDestination(parseExportOrigin(text)!, selectedPath)).toBe(to);
 });
 
-it("reads the origin of a gzipped export", async () => {
+it("reads where and when a large gzipped export was made", async () => {
   const lines = Array.from({ length: 20_000 }, () => `{"path":"${crypto.randomUUID()}"}\n`).join("");
-  const gzipped = new Blob([HEADER, lines]).stream().pipeThrough(new CompressionStream("gzip"));
+  const gzipped = new Blob([ZOOSCOPE_EXPORT, lines]).stream().pipeThrough(new CompressionStream("gzip"));
   expect(await readExportOrigin(await new Response(gzipped).blob())).toEqual({
     root: "/app/jobs",
     firstPath: "/app/jobs",

@@ -4,6 +4,7 @@ import { ImportDialog } from "../../../src/features/jobs";
 import { createJob, OperatorPage, respond } from "./support";
 import { waitFor } from "../../support/clock";
 
+/** Opens the dialog for an import under /app. Every request for an import returns a finished dry run with `report`. */
 async function openImport(report: Partial<Report> = {}): Promise<OperatorPage> {
   const job = createJob({
     kind: "subtree.import",
@@ -47,6 +48,7 @@ it("starts with a dry run and keeps the options until they are applied", async (
 it("lists the parents whose sequence counter is reset", async () => {
   const page = await openImport({
     counts: { create: 4 },
+    // Three parents are affected, but the report lists only one. Its highest sequence number is 49.
     counter_resets: [{ path: "/app/q", next: 3, highest: 49, breaks_order: true }],
     counter_reset_count: 3,
   });
@@ -54,7 +56,7 @@ it("lists the parents whose sequence counter is reset", async () => {
   await page.click("Dry run");
   expect(page.text()).toContain("/app/q: continues at 3 instead of 50, which breaks ordering.");
   expect(page.text()).toContain("And 2 more.");
-  // The job's message already contains the headline.
+  // The warning omits its usual headline, because the status message of a real job already says the same.
   expect(page.text()).not.toContain("Sequence counters are reset.");
 });
 
@@ -64,6 +66,7 @@ it("suggests a destination from the file and offers the original path", async ()
   await selectFile(page, '{"zooscope":"export","path":"/app/jobs","cluster":"prod","at":"2026-11-26T10:00:00Z"}\n');
   expect(destination()).toBe("/app/jobs");
   expect(page.text()).toContain("Exported from /app/jobs on prod, ");
+  // The suggestion is the dialog's path, /app, plus the name of the exported znode, wherever that znode came from.
   await selectFile(page, '{"zooscope":"export","path":"/other/jobs"}\n');
   expect(destination()).toBe("/app/jobs");
   await page.click("Use the original path");

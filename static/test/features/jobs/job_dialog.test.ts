@@ -1,3 +1,7 @@
+// Tests the dialog that shows a job, which is a background operation on a subtree.
+//
+// By default, `createJob` builds a finished job on /app with a `total` of 500 znodes. `done` is the number that it has
+// processed. `page.selectedPaths` lists the znodes that the page was told to select.
 import { html, nothing } from "lit";
 import { expect, it } from "vitest";
 import type { Job } from "../../../src/api/endpoints";
@@ -12,7 +16,7 @@ it.each([
   ["/app/new", "Rename /app/old"],
   ["/new", "Move /app/old"],
   ["/app/x/new", "Move /app/old"],
-])("titles a move to %s as %s", (to, title) => {
+])("titles a move of /app/old to %s as %s, depending on whether the parent changes", (to, title) => {
   expect(jobTitle({ ...RENAME, parameters: { to } })).toBe(title);
 });
 
@@ -25,6 +29,7 @@ it("shows no progress bar for an ended job that changed nothing", () => {
   expect(hasBar({ state: "done", done: 500, parameters: { dry_run: true } })).toBe(false);
 });
 
+/** Opens the dialog as if the user had just started the rename, which is now in `state`. */
 async function openRename(state: Job["state"]): Promise<OperatorPage> {
   const page = await OperatorPage.create();
   page.services.jobs.all = [{ ...RENAME, state }];
@@ -43,6 +48,7 @@ it("keeps the selection if the rename has failed", async () => {
 it("selects the renamed znode when a running job finishes", async () => {
   const page = await openRename("running");
   expect(page.selectedPaths).toEqual([]);
+  // The next poll reports the job as done.
   page.server.handlers.unshift(respond("/api/jobs", { jobs: [RENAME] }));
   await page.services.jobs.refresh();
   await page.settle();
@@ -65,7 +71,7 @@ it.each<[Partial<Job>, string | null]>([
   expect(page.services.dialogs.current).toBeNull();
 });
 
-it("opens from the tray, which then closes", async () => {
+it("opens a finished job from the tray of jobs, closes the tray, and keeps the selection", async () => {
   const page = await OperatorPage.create(respond("/api/jobs", { jobs: [RENAME] }));
   await page.render(html`<zs-job-tray-button></zs-job-tray-button><zs-job-tray></zs-job-tray>`);
   await page.click("Jobs: none running");

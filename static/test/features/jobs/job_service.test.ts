@@ -8,6 +8,12 @@ import { PermissionStore } from "../../../src/ui/permission_store";
 import { ToastQueue } from "../../../src/ui/toasts";
 import { createJob } from "./support";
 
+/** The service polls this often while a job is running. */
+const POLL_INTERVAL_MS = 600;
+/** The service waits this long after a failed poll. */
+const RETRY_DELAY_MS = 4_000;
+
+// `createJob` returns a job that deletes /app.
 const RUNNING = createJob({ state: "running" });
 const DELETE_REQUEST = { body: { path: "/a", confirm: "/a", znodes: 1 } };
 
@@ -29,7 +35,7 @@ beforeEach(() => {
   jobs = new JobService(client, toasts, new PermissionStore(client), new DialogManager());
 });
 
-it("polls at most twice per second, and only while a job is running", async () => {
+it("polls at most twice per second while a job is running, then stops and shows a toast", async () => {
   await jobs.refresh();
   await vi.advanceTimersByTimeAsync(6_000);
   expect(pollCount()).toBeGreaterThan(5);
@@ -51,10 +57,11 @@ it("shows no toast for a job that ended before the page was opened", async () =>
 
 it("polls more slowly while requests fail", async () => {
   await jobs.refresh();
+  // Without handlers, every request fails.
   server.handlers.length = 0;
-  await vi.advanceTimersByTimeAsync(600);
+  await vi.advanceTimersByTimeAsync(POLL_INTERVAL_MS);
   const initialCount = pollCount();
-  await vi.advanceTimersByTimeAsync(12_000);
+  await vi.advanceTimersByTimeAsync(3 * RETRY_DELAY_MS);
   expect(pollCount() - initialCount).toBe(3);
   expect(jobs.running).toHaveLength(1);
 });
@@ -63,7 +70,7 @@ it("shows no toast for a job that a caller is waiting for", async () => {
   await jobs.start("/api/jobs/delete", DELETE_REQUEST);
   const result = jobs.waitFor(RUNNING.id);
   listedJobs = [createJob({ state: "canceled", done: 412 })];
-  await vi.advanceTimersByTimeAsync(600);
+  await vi.advanceTimersByTimeAsync(POLL_INTERVAL_MS);
   expect(await result).toMatchObject({ state: "canceled", done: 412 });
   expect(toastTitles()).toEqual([]);
 });

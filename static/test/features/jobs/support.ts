@@ -5,6 +5,7 @@ import { JobDialog } from "../../../src/features/jobs";
 import type { Dialog } from "../../../src/ui/dialog";
 import { Fixture } from "../../support/mount";
 
+/** Returns a finished job that deleted /app, unless `overrides` says otherwise. */
 export function createJob(overrides: Partial<Job> = {}): Job {
   return {
     id: "job-1",
@@ -27,6 +28,7 @@ export function respond(url: string, response: object): RequestHandler {
   return ({ pathname }) => (pathname === url ? [200, response] : undefined);
 }
 
+/** Reports that any subtree has 431 znodes, three of which are ephemeral. */
 export const subtreeCount = respond("/api/subtree", {
   exists: true,
   znodes: 431,
@@ -35,7 +37,7 @@ export const subtreeCount = respond("/api/subtree", {
   sessions: { "0xbeef": 3 },
 });
 
-/** A page with a live tree, for a user who has all permissions on znodes. */
+/** A page for a user who has all permissions on znodes. `forest` is the fake znode tree that the page displays. */
 export class OperatorPage extends Fixture {
   private constructor(
     readonly forest: FakeTree,
@@ -44,12 +46,14 @@ export class OperatorPage extends Fixture {
     super({ store: forest.store, server });
   }
 
+  /** Mounts the page. `handlers` take precedence over the default responses. */
   static async create(...handlers: RequestHandler[]): Promise<OperatorPage> {
     const server = new FakeApi();
     server.handlers.push(...handlers, operatorHandler, respond("/api/jobs", { jobs: [] }));
     const page = new OperatorPage(new FakeTree(Date.now, 0), server);
     await page.services.permissions.load(ZNODE_PERMISSIONS);
     await page.render(null);
+    // Forget the requests of the setup, so that tests see only their own.
     server.requests.length = 0;
     return page;
   }
@@ -65,6 +69,7 @@ export class OperatorPage extends Fixture {
     return this.server.requests.findLast(({ method }) => method !== "GET");
   }
 
+  /** The paths of the znodes that components have selected, in order. */
   get selectedPaths(): string[] {
     return this.commands.flatMap((command) =>
       command.type === "select" && command.selection?.kind === "znode" ? [command.selection.path] : [],
@@ -76,6 +81,7 @@ export class OperatorPage extends Fixture {
     await this.settle();
   }
 
+  /** Makes `job` the only known job, and opens its dialog. */
   async openJob(job: Job): Promise<void> {
     this.services.jobs.all = [job];
     await this.open(new JobDialog(job.id, { isNew: false }));
@@ -85,6 +91,7 @@ export class OperatorPage extends Fixture {
     return this.find(`input[type="radio"][value="${value}"]`);
   }
 
+  /** Selects the radio button with this value. */
   async choose(value: string): Promise<void> {
     this.radio(value).click();
     await this.settle();

@@ -7,6 +7,10 @@ import { waitFor } from "../../support/clock";
 const CONFIRM_LABEL = "To confirm, type the source path";
 const FIELD_ERROR = '.field-message[data-invalid="true"]';
 
+/**
+ * Opens the dialog on a tree that contains /app and /there. The handler `subtreeCount` reports that the source has
+ * three ephemeral znodes.
+ */
 async function openTransfer(operation: "copy" | "move" | "rename", path = "/app"): Promise<OperatorPage> {
   const page = await OperatorPage.create(subtreeCount);
   page.forest.add("/app");
@@ -15,7 +19,7 @@ async function openTransfer(operation: "copy" | "move" | "rename", path = "/app"
   return page;
 }
 
-it("validates the destination and requires confirmation for a move", async () => {
+it("rejects an invalid destination", async () => {
   const page = await openTransfer("move");
   for (const [destination, error] of [
     ["/app", "same as the source"],
@@ -26,8 +30,13 @@ it("validates the destination and requires confirmation for a move", async () =>
     await page.fill("To", destination);
     expect(page.text(FIELD_ERROR)).toContain(error);
   }
+});
+
+it("describes the destination, and requires confirmation for a move", async () => {
+  const page = await openTransfer("move");
   await page.fill("To", "/none/x");
   await waitFor(() => expect(page.text()).toContain("/none does not exist and will be created."));
+  // The "Existing znodes" option appears only if the destination exists.
   await page.fill("To", "/there");
   await waitFor(() => expect(page.text()).toContain("Existing znodes"));
   await page.fill("To", "/new");
@@ -46,7 +55,7 @@ it("validates the destination and requires confirmation for a move", async () =>
   });
 });
 
-it("copies to the same path on another cluster", async () => {
+it("offers only permitted clusters as targets, and allows a copy to the same path on another cluster", async () => {
   const grantCopyTarget: RequestHandler = (request) =>
     request.pathname === "/api/me" ? { ...OPERATOR, copy_targets: ["test"] } : undefined;
   const page = await OperatorPage.create(grantCopyTarget, subtreeCount);
@@ -60,6 +69,7 @@ it("copies to the same path on another cluster", async () => {
   await page.setView({ clusters });
   await page.open(new TransferDialog("copy", "/app"));
   expect(page.texts("option")).toEqual(["PROD (this cluster)", "TEST"]);
+  // The destination is initially the source path, which is invalid within the same cluster.
   expect(page.button("Copy").disabled).toBe(true);
   const select = page.find<HTMLSelectElement>("select");
   select.value = "test";
@@ -86,6 +96,7 @@ it.each(["move", "rename"] as const)("warns that a %s leaves skipped ephemeral z
   const page = await openTransfer(operation);
   const warning = "The 3 ephemeral znodes are not moved. Their ancestors, up to /app";
   expect(page.text('[data-tone="unknown"]')).toContain(warning);
+  // This option transfers the ephemeral znodes as persistent ones instead of skipping them.
   await page.choose("persistent");
   expect(page.text()).not.toContain(warning);
 });
@@ -98,6 +109,7 @@ it.each([
   ["export", () => new ExportDialog(["/app"])],
   ["copy", () => new TransferDialog("copy", "/app")],
 ])("the %s dialog warns about hidden ACL digests", async (_, createDialog) => {
+  // `truncated` means that the server checked only the first 2,000 znodes.
   const page = await OperatorPage.create(subtreeCount, respond("/api/subtree/acls", { hidden: 3, truncated: true }));
   await page.open(createDialog());
   expect(page.text()).toContain("Among the first 2,000 znodes, the ACLs of 3 znodes cannot be restored");
@@ -129,8 +141,9 @@ it("renders a hostile path as text in every job form", async () => {
   }
 });
 
-it("offers JSON lines and a zip during an outage", async () => {
+it("offers an export in the default format and as a zip file while the tree is stale", async () => {
   const page = await OperatorPage.create(subtreeCount);
+  // `stale_since` is the time since which Zooscope's copy of the tree has not been updated.
   await page.setView({ status: { state: "live", since: 1, cluster: "test", epoch: 1, stale_since: 1 } });
   await page.open(new ExportDialog(["/app"]));
   expect(page.texts("a[download]")).toEqual(["Download"]);

@@ -1,3 +1,4 @@
+// Tests the report of a diff job. Clicking a path in the report shows both values, with buttons to copy either one.
 import { beforeEach, expect, it } from "vitest";
 import type { Job } from "../../../src/api/endpoints";
 import { DiffDialog } from "../../../src/features/jobs";
@@ -8,7 +9,7 @@ const OPEN_ACL = [{ scheme: "world", id: "anyone", perms: "cdrwa" }];
 let page: OperatorPage;
 let znodes: Record<string, { data: string; version: number; acl?: object[] }>;
 
-/** Compares /a with /b, as the server would. */
+/** Returns a finished job that compares /a (left) with /b (right). Like the server, it reports relative paths. */
 function diffJob(id: string): Job {
   const pairs = ["x", "new"].map((path) => ({ path, left: znodes[`/a/${path}`]!, right: znodes[`/b/${path}`] }));
   const differences = pairs.flatMap(({ path, left, right }) => {
@@ -36,11 +37,13 @@ function diffJob(id: string): Job {
 }
 
 beforeEach(async () => {
+  // The data of x differs, and "new" exists only on the left.
   znodes = {
     "/a/x": { data: "left", version: 3 },
     "/b/x": { data: "right", version: 7 },
     "/a/new": { data: "", version: 0 },
   };
+  // A fake REST API that reads and writes `znodes`.
   page = await OperatorPage.create(({ method, pathname, path, body }) => {
     const znode = znodes[path];
     if (pathname === "/api/jobs/copy") {
@@ -80,13 +83,14 @@ it("names both sides and counts the differences", () => {
   expect(page.texts(".report-counts > *")).toEqual(["1 differ", "1 only on the left", "0 identical"]);
 });
 
-it("labels last known values, and does not offer to write them", async () => {
+it("labels a last known value, and does not offer to write it", async () => {
+  // During an outage, the server returns its last known value, marked with `stale_since` and without a stat or ACL.
   page.server.handlers.unshift(({ path }) =>
     path === "/a/x" ? { exists: true, data: btoa("old"), stale_since: 1_000 } : undefined,
   );
   await page.click("/a/x");
   expect(page.text(".value-diff-sides")).toBe("/a/x version 0 (last known state) /b/x version 7");
-  expect(page.root.querySelector(".value-diff-acls"), "an unknown ACL is not an empty one").toBeNull();
+  expect(page.root.querySelector(".value-diff-acls"), "an unknown ACL must not be shown as a difference").toBeNull();
 });
 
 it("writes with a version check, reruns the diff and offers to undo", async () => {
@@ -98,30 +102,34 @@ it("writes with a version check, reruns the diff and offers to undo", async () =
   znodes["/b/x"] = { data: "newer", version: 8 };
   await page.click("Write to /b/x");
   expect(page.text(".value-diff")).toContain("The data was modified after");
-  expect(page.text(".value-diff"), "the current version").toContain("version 8");
+  expect(page.text(".value-diff"), "the current version must be loaded after the conflict").toContain("version 8");
   await page.click("Write to /b/x");
   expect(znodes["/b/x"]).toMatchObject({ data: "left", version: 9 });
   expect(page.texts(".report-counts > *")).toEqual(["0 differ", "1 only on the left", "1 identical"]);
   expect(page.text(".report")).not.toContain("/a/x");
   expect(page.root.querySelector(".value-diff")).toBeNull();
   expect(page.text(".report")).toContain("Saved /b/x. Undo…");
+  // Undo opens the editor with the value that was overwritten.
   await page.click("Undo…");
   expect(edits).toEqual(["/b/x newer"]);
 });
 
 it("copies an ACL unless it has masked digests", async () => {
+  // The server replaces password digests with "•••", so the browser cannot copy them.
   znodes["/a/x"]!.acl = [{ scheme: "digest", id: "bob:•••", perms: "r" }];
   await page.click("/a/x");
   await page.click("Write to /b/x");
   expect(page.text(".value-diff")).toContain("Its ACL contains password digests");
-  expect(page.writes).toEqual(["PUT /api/znodes"]);
+  expect(page.writes, "only the data must be written").toEqual(["PUT /api/znodes"]);
+  // The open ACL of /b/x can be copied in the other direction.
   await page.click("Write to /a/x");
   expect(znodes["/a/x"]!.acl).toEqual(OPEN_ACL);
   expect(page.text(".report")).toContain("0 differ");
 });
 
-it("treats ACLs as different if only their masked digests differ", async () => {
+it("trusts the report that two ACLs differ, although they look equal with their digests masked", async () => {
   znodes["/a/x"]!.acl = znodes["/b/x"]!.acl = [{ scheme: "digest", id: "bob:•••", perms: "r" }];
+  // Make the report say that x differs in its ACL too.
   page.services.jobs.all[0]!.report!.differences[0]!.differs = ["data", "acl"];
   await page.click("/a/x");
   await page.click("Write to /b/x");
@@ -156,6 +164,7 @@ it("copies all differences after a dry run", async () => {
       },
     };
   });
+  // The dialog looks up the other path in the fake znode tree.
   page.forest.add("/b");
   await page.open(new DiffDialog("/a"));
   await page.fill("Other path", "/b");
@@ -176,23 +185,28 @@ it("copies all differences after a dry run", async () => {
   expect(copies.slice(1)).toEqual([{ ...body, dry_run: false }]);
 });
 
-it("compares with an export while the page still has the file", async () => {
+it("shows the values from an export file only while the page still has the file", async () => {
   const line = (path: string, text: string) => `${JSON.stringify({ path, text })}\n`;
   const file = new File(
     [
       '{"zooscope":"export","format":2,"path":"/old"}\n',
+      // The data of the root resembles the entry for x, and must not be mistaken for it.
       line("", '{"path":"x"}'),
       line("x", "exported"),
       '{"end":true,"znodes":2}\n',
     ],
     "a.ndjson",
   );
+  // A diff against a file has no `right` parameter.
   const job = (id: string) => ({ ...diffJob(id), parameters: { left: "/a" } });
   page.server.handlers.unshift(({ pathname }) =>
     pathname === "/api/jobs/diff-file" ? { job: job("rerun") } : undefined,
   );
   await page.openJob(job("f"));
-  expect(page.root.querySelector("[data-status=differs] [aria-expanded]"), "the file is lost on reload").toBeNull();
+  expect(
+    page.root.querySelector("[data-status=differs] [aria-expanded]"),
+    "without the file, as after a reload, the row must not be expandable",
+  ).toBeNull();
   page.services.jobs.uploads.set("f", file);
   await page.openJob(job("f"));
   await page.click("/a/x");
@@ -203,6 +217,8 @@ it("compares with an export while the page still has the file", async () => {
 });
 
 it("offers to revert an existing znode and to restore a deleted one", async () => {
+  // The job compares /a at two times in the history, 1 and 2 ms after the Unix epoch. It reports that x and "old" were
+  // deleted in between. Since then, /a/x has been re-created, but /a/old has not.
   const recordedZnode = (path: string, stat: object) => ({
     value: { path, exists: true, data: btoa("was"), preview: 3, stat: { version: 1, data_length: 3, ...stat } },
   });
@@ -218,6 +234,7 @@ it("offers to revert an existing znode and to restore a deleted one", async () =
     status: "deleted",
     differs: [],
   }));
+  // Reverting is offered only if an editor is available.
   page.services.editor.open = () => {};
   await page.openJob(job);
   expect(page.text(".dialog")).toMatch(/^Diff \/a ?From .* 19\d\d [\d:]+ to .* 19\d\d [\d:]+/);

@@ -1,3 +1,5 @@
+// The demo lab injects faults into processes and into the network links between them. "node-1" is a client, and the
+// endpoint "ensemble" stands for all servers. "a>b" is the link that carries packets from a to b.
 import { describe, expect, it } from "vitest";
 import { formatPeer } from "../../../src/features/lab/endpoints";
 import {
@@ -13,6 +15,7 @@ import type { Fault, Lab, Link } from "../../../src/live/protocol";
 
 const SERVERS = ["server-1", "server-2", "server-3"];
 
+/** Returns a lab in which the given links are faulty and all others are healthy ("open"). */
 function lab(...keys: [key: string, state: Link["state"]][]): Lab {
   const links = Object.fromEntries(
     keys.map(([key, state]) => [key, { origin: key.split(">")[0]!, to: key.split(">")[1]!, state }]),
@@ -33,7 +36,9 @@ describe("getLinkState", () => {
     ["partial", lab(["node-1>server-2", "cut"])],
     ["partial", lab(...outbound, ["server-1>node-1", "cut"])],
     ["slow", lab(["server-3>node-1", "slow"])],
-  ] as const)("is %s", (state, value) => expect(getLinkState(value, "node-1", SERVERS)).toBe(state));
+  ] as const)("reports the links between node-1 and the servers as %s", (state, value) =>
+    expect(getLinkState(value, "node-1", SERVERS)).toBe(state),
+  );
 
   it("is open without lab data or peers", () => {
     expect(getLinkState(null, "node-1", SERVERS)).toBe("open");
@@ -55,6 +60,7 @@ describe("a selected link", () => {
   });
 });
 
+/** Returns a partition between node-1 and all servers. With `both: false`, it affects only one direction. */
 const fault = (overrides: Partial<Fault>): Fault => ({
   id: "f1",
   kind: "link.cut",
@@ -90,7 +96,7 @@ describe("a fault", () => {
     expect(describeFaultBriefly(activeFault)).toBe(briefDescription);
   });
 
-  it("counts down in whole seconds and stops at zero", () => {
+  it("counts down in whole seconds, rounding up, and has no countdown without an end time", () => {
     expect(formatFaultCountdown(fault({ until: 43_200 }), 1_000)).toBe("heals in 43 s");
     expect(formatFaultCountdown(fault({ until: 43_200, undo: "node.resume" }), 43_100)).toBe("resumes in 1 s");
     expect(formatFaultCountdown(fault({ until: 43_200 }), 43_200)).toBe("ends now");

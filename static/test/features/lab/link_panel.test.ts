@@ -1,9 +1,12 @@
+// Tests the lab's panel for injecting faults into simulated network links. A link's ID is "FROM>TO". Each end is a
+// server, a node (a client process) or "ensemble", which stands for all servers.
 import { html } from "lit";
 import { expect, it } from "vitest";
 import { describeAction } from "../../../src/app/action_runner";
 import { loadLab } from "../../../src/app/lab_loader";
 import { type Fixture, mount } from "../../support/mount";
 
+// The lab's components are loaded on demand.
 await loadLab();
 
 function mountPanel(url = "/lab?link=server-1>server-2"): Promise<Fixture> {
@@ -40,8 +43,10 @@ it("keeps the input when the view changes, and sends the values that are not zer
   const panel = await mountPanel();
   await panel.fill("Packet loss", "1");
   await panel.setView({ now: panel.view.now + 1_000 });
+  // Only the packet loss field has this maximum.
   expect(panel.find<HTMLInputElement>('input[max="90"]').value).toBe("1");
   await panel.click("Slow");
+  // By default, a fault lasts 60 s, affects both directions, and adds 200 ms of latency. Jitter and bandwidth are 0.
   const body = { from: "server-1", to: "server-2", both: true, seconds: 60, latency: 200, loss: 1 };
   expect(panel.commands).toEqual([{ type: "run-action", method: "link.slow", id: "server-1>server-2", body }]);
 });

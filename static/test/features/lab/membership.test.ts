@@ -1,3 +1,4 @@
+// Tests adding and removing servers in the lab. `server(n)` builds a running follower with the ID n.
 import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
 import { ensemble, sample, server } from "../../../gallery/samples";
@@ -32,6 +33,7 @@ describe("changing the number of voters", () => {
     expect(describeServerAction(action("server.remove"), threeServers.servers["3"]!, threeServers)).toBe(
       "Leaves 2 voters, quorum of 2, fault tolerance drops from 1 to 0.",
     );
+    // `explainServerAction` returns the paragraphs of the confirmation dialog. Server 2 is the leader.
     expect(explainServerAction("server.remove", threeServers.servers["2"]!, threeServers).at(-1)).toContain(
       "a new leader is elected immediately",
     );
@@ -45,6 +47,7 @@ describe("changing the number of voters", () => {
     expect(getRemovalBlocker(oneServerDown.servers["1"]!, oneServerDown)).toBe(
       "Only 1 of the 2 remaining voters would be serving, and 2 are needed.",
     );
+    // Nothing blocks the removal of the server that is down.
     expect(getRemovalBlocker(oneServerDown.servers["3"]!, oneServerDown)).toBe("");
     const single = ensemble([server(1, { role: "leading" })]);
     expect(getRemovalBlocker(single.servers["1"]!, single)).toContain("last voting server");
@@ -71,17 +74,19 @@ describe("the lab's server list", () => {
     );
 
   it("allows at most seven servers", () => {
-    const disabled = (count: number) =>
+    // The toolbar's first button adds a server.
+    const isAddDisabled = (count: number) =>
       (
         renderSection({ ensemble: ensembleOfSize(count) }).root.querySelector(
           ".lab-toolbar button",
         ) as HTMLButtonElement
       ).disabled;
-    expect([disabled(6), disabled(7)]).toEqual([false, true]);
+    expect([isAddDisabled(6), isAddDisabled(7)]).toEqual([false, true]);
   });
 
-  it("includes processes that are not members", () => {
+  it("lists a server process that is not a member, as starting only while a server is being added", () => {
     const withNonMember = { ...ensembleOfSize(3), processes: { "4": "running" as const } };
+    // A running action is written as "METHOD ID". Adding a server has no ID, hence the trailing space.
     expect(renderSection({ ensemble: withNonMember }, ["server.add "]).text).toContain(
       "server 4 starting, not a member yet",
     );

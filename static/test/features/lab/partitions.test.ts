@@ -3,6 +3,10 @@ import { getQuorumWarning, getPartitionConfirmation } from "../../../src/feature
 import { formatShortList } from "../../../src/features/lab/faults";
 import type { Lab } from "../../../src/live/protocol";
 
+/**
+ * `quorum_warnings` has a text for each network link whose partition would lose the quorum, keyed by "FROM>TO". For a
+ * server, "ensemble" means all other servers. The texts "all" and "one" are only placeholders.
+ */
 const lab: Lab = {
   faults: {},
   links: {},
@@ -13,8 +17,12 @@ const lab: Lab = {
 describe("a partition", () => {
   it("has the same quorum warning in either direction", () => {
     expect(getQuorumWarning(lab, { from: "server-1", to: "ensemble" })).toBe("all");
+    // `both: false` is a one-way partition.
     expect(getQuorumWarning(lab, { from: "ensemble", to: "server-1", both: false })).toBe("all");
     expect(getQuorumWarning(lab, { from: "server-2", to: "server-1" })).toBe("one");
+  });
+
+  it("has no quorum warning unless the lab lists one for its link", () => {
     expect(getQuorumWarning(lab, { from: "server-3", to: "ensemble" })).toBe("");
     expect(getQuorumWarning(lab, { from: "node-1", to: "ensemble" })).toBe("");
     expect(getQuorumWarning(null, { from: "server-1", to: "ensemble" })).toBe("");

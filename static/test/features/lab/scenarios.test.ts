@@ -1,3 +1,17 @@
+// A scenario is a scripted demonstration in the lab, and a "run" is one execution of it. A run has steps and checks.
+//
+// Every sample in `SCENARIOS` lists the same five scenarios. "Single point of failure" is blocked, because it needs a
+// lab with one server. The samples differ in their current run, which is of "Kill the leader" unless noted:
+// - none: there is no run.
+// - running: three steps are done. The fourth, "Wait for its session to expire", started 9.3 s ago.
+// - holding: all 7 checks have passed. The lab is kept in its end state, and will be reset in 9 min 42 s.
+// - resetting: the lab is being restored to its initial state.
+// - passed: the run took 5.2 s, and all 7 checks passed.
+// - failed: the run took 5.2 s. Its last check found that 2 clients were notified instead of 1.
+// - canceled: the run was canceled during the fourth step.
+// - table: a run of "The herd effect" has produced the table "Cost of one failover".
+//
+// Adjacent elements have no space between their texts, which explains expected values such as "failed5.2 s".
 import { nothing, render } from "lit";
 import { describe, expect, it } from "vitest";
 import { NOW, sample } from "../../../gallery/samples";
@@ -19,6 +33,7 @@ await loadLab();
 
 const OPERATOR = new Set(["scenario.run", "lab.heal"]);
 
+/** Returns an operator's view of a lab with these scenarios. The view collects dispatched commands in `commands`. */
 function createView(value: Scenarios | null, overrides: Partial<ViewState> = {}): ViewState & { commands: Command[] } {
   const store = new TopicStore(() => {});
   const commands: Command[] = [];
@@ -49,6 +64,7 @@ function renderView(view: ViewState, renderPanel: (view: ViewState) => unknown =
 }
 
 const text = (element: Element | null): string => element?.textContent?.replace(/\s+/g, " ").trim() ?? "";
+/** Returns the button with exactly this name. Despite the cast, the result is undefined if there is none. */
 const button = (root: HTMLElement, name: string) =>
   [...root.querySelectorAll("button")].find(
     (candidate) => (candidate.getAttribute("aria-label") ?? text(candidate)) === name,
@@ -68,13 +84,18 @@ describe("the scenario list", () => {
     expect(root.querySelector(".run-details")).toBeNull();
   });
 
-  it("runs a scenario, or explains why it is blocked", () => {
+  it("runs a scenario", () => {
     const view = createView(SCENARIOS["none"]!());
     const root = renderView(view);
+    // In the request, `hold` keeps the end state, and `slow` adds pauses so that viewers can follow the steps.
     button(root, "Run: Kill the leader").click();
     expect(view.commands).toEqual([
       { type: "run-action", method: "scenario.run", id: "kill-leader", body: { hold: true, slow: true } },
     ]);
+  });
+
+  it("explains why a scenario is blocked", () => {
+    const root = renderView(createView(SCENARIOS["none"]!()));
     expect(button(root, "Run: Single point of failure").disabled).toBe(true);
     expect(text(root.querySelector(".scenario-blocked"))).toContain("this lab has 3 servers");
   });
@@ -85,7 +106,7 @@ describe("the scenario list", () => {
     ).toBeNull();
   });
 
-  it("is empty outside the lab and before the topic has a value", () => {
+  it("is empty outside the lab and before the scenarios have loaded", () => {
     const view = createView(SCENARIOS["none"]!());
     expect(renderView({ ...view, status: { ...view.status!, lab: false } }).textContent).toBe("");
     expect(renderView(createView(null)).textContent).toBe("");
@@ -101,7 +122,7 @@ describe("the scenario list", () => {
     expect(text(steps[1]?.querySelector(".run-checks") ?? null)).toContain(
       "Passed: Failover time after the graceful stop: 10 ms (expected under 500 ms)",
     );
-    expect(button(root, "Run: The herd effect").disabled, "one at a time").toBe(true);
+    expect(button(root, "Run: The herd effect").disabled, "only one scenario may run at a time").toBe(true);
     expect(button(root, "Run: Kill the leader").getAttribute("aria-busy")).toBe("true");
     button(root, "Cancel").click();
     expect(view.commands).toEqual([{ type: "run-action", method: "scenario.cancel", id: "kill-leader" }]);
@@ -114,7 +135,7 @@ describe("the scenario list", () => {
     expect(button(disconnected, "Cancel").disabled).toBe(true);
   });
 
-  it("shows the result of a run", () => {
+  it("shows which check of a failed run has failed", () => {
     const failed = renderView(createView(SCENARIOS["failed"]!()));
     expect(text(failed.querySelector(".run-state"))).toBe("failed5.2 s");
     expect(text(failed.querySelector(".run-message"))).toBe(
@@ -124,7 +145,13 @@ describe("the scenario list", () => {
       "Failed: Clients notified after the kill: 2 (expected 1)",
     );
     expect(text(failed.querySelector(".scenario-list li:nth-child(3) .scenario-last"))).toBe("failed");
+  });
+
+  it("shows the duration of a run that has passed", () => {
     expect(text(renderView(createView(SCENARIOS["passed"]!())).querySelector(".run-state"))).toBe("passed5.2 s");
+  });
+
+  it("marks the interrupted step of a canceled run as failed, and offers no action", () => {
     const canceled = renderView(createView(SCENARIOS["canceled"]!()));
     expect(text(canceled.querySelector('.run-steps > [data-state="failed"]'))).toContain(
       "failed: Wait for its session to expire",
@@ -146,7 +173,7 @@ describe("the scenario list", () => {
     expect(table.closest("[tabindex]")?.getAttribute("aria-label")).toBe("Cost of one failover");
   });
 
-  it("replaces the diagram with featured tables", () => {
+  it("features a table in place of the diagram only if the run marks it as shown", () => {
     const running = SCENARIOS["running"]!();
     const table = {
       title: "Events by watch type and operation",
@@ -163,13 +190,16 @@ describe("the scenario list", () => {
       "changed",
     ]);
     const projectorPage = renderView({ ...view(true), classroom: { admission: "open" } }, renderClassroom);
-    expect(text(projectorPage.querySelector(".projector-summary")), "describes the step instead of the class").toBe(
-      running.current!.steps!.at(-1)!.description,
-    );
+    expect(
+      text(projectorPage.querySelector(".projector-summary")),
+      "the projector must describe the current step",
+    ).toBe(running.current!.steps!.at(-1)!.description);
   });
 
   it("draws accepted and rejected storage writes in the diagram", () => {
     const running = SCENARIOS["running"]!();
+    // In the fencing scenario, a storage service refuses writes with an outdated token. It replaces the servers in the
+    // diagram.
     const writes: Write[] = [
       { node: "node-2", token: "0x10000000f", verdict: "refused" },
       { node: "node-3", token: "0x100000010", verdict: "accepted" },
@@ -221,6 +251,7 @@ describe("keeping the end state", () => {
     const bar = await mountWith(view, renderScenarioBar);
     expect(bar.text("p")).toBe("Kill the leader end state kept, 9:42 7 checks passed. Reset All steps");
     await bar.click("Reset");
+    // The "b" key must dispatch the same command as the button, but only while the end state is kept.
     expect(bar.commands).toEqual([getCommandForKey("b", view)]);
     expect(getCommandForKey("b", createView(SCENARIOS["running"]!()))).toBeNull();
     expect(getShortcutSections(view)[0]?.shortcuts.some(({ keys }) => keys[0] === "b")).toBe(true);
@@ -243,6 +274,7 @@ describe("the scenario bar", () => {
 
   it("replays a brief event in slow motion", async () => {
     const scenarios = SCENARIOS["holding"]!();
+    // `highlight_at` is the time of an event that was too brief to see. The replay starts 100 ms before it.
     const current = { ...scenarios.current!, highlight_at: NOW - 5_000 };
     const bar = await mountWith(
       createView({ ...scenarios, current }, { recording: sampleRecording(NOW) }),
@@ -268,6 +300,7 @@ describe("the scenario bar", () => {
           },
         },
       });
+    // The run waits while students vote (`open`), and while the revealed answer (`correct`) is discussed.
     for (const view of [withQuestion({ open: true }), withQuestion({ correct: "b" })]) {
       expect(renderScenarioBar(view)).toBe(nothing);
       expect(text(renderView(view).querySelector(".run-state b"))).toBe("waiting for the lecturer");

@@ -1,3 +1,5 @@
+// A workload is a series of demo tasks that the lab's leader assigns to its workers. The sample "five" has a leader and
+// four workers.
 import { html } from "lit";
 import { expect, it } from "vitest";
 import { sample, workload } from "../../../gallery/samples";
@@ -6,6 +8,10 @@ import type { Workload } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 import { type Fixture, mount } from "../../support/mount";
 
+/**
+ * A workload of 5,000 tasks that take 20 ms each and finish at 142 per second. So far, 2,310 tasks have been created
+ * and checked. Of those, 1,861 are done and 449 are unfinished.
+ */
 const RUNNING = workload(sample("five").diagram);
 
 function mountPanel(value: Workload | null, overrides: Partial<ViewState> = {}): Promise<Fixture> {
@@ -18,6 +24,7 @@ function mountPanel(value: Workload | null, overrides: Partial<ViewState> = {}):
 const submit = (panel: Fixture) => panel.find("form").dispatchEvent(new Event("submit", { cancelable: true }));
 
 it("is empty if there is no workload and the user cannot start one", async () => {
+  // There is no workload if the value has not arrived (null), or if its state is "".
   expect((await mountPanel(null, { permissions: new Set() })).text()).toBe("");
   expect((await mountPanel({ state: "" }, { permissions: new Set() })).text()).toBe("");
   expect((await mountPanel(null, { readOnly: true })).text()).toBe("");
@@ -41,8 +48,9 @@ it("starts a fixed number of tasks once the input is valid", async () => {
   expect(panel.commands).toEqual([{ type: "workload", act: "start", body: { tasks: 400, work: 5 } }]);
 });
 
-it("starts a fixed rate if the total is within the limit", async () => {
+it("starts creating tasks at a fixed rate if their total is within the limit", async () => {
   const panel = await mountPanel(null);
+  // Switch from a fixed number of tasks to a fixed rate.
   panel.find("label:last-of-type input[type=radio]").dispatchEvent(new Event("change"));
   await panel.settle();
   await panel.fill("Tasks per second", "500");
@@ -51,6 +59,7 @@ it("starts a fixed rate if the total is within the limit", async () => {
   await panel.fill("Tasks per second", "50");
   await panel.fill("Duration", "60");
   submit(panel);
+  // `work` is the time per task, which defaults to 20 ms.
   expect(panel.commands).toEqual([{ type: "workload", act: "start", body: { rate: 50, seconds: 60, work: 20 } }]);
 });
 

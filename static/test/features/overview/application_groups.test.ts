@@ -1,3 +1,5 @@
+// A group is a set of znodes that an application uses together, such as an election. Its `layout` is the name of the
+// application that Zooscope has recognized, or "". `node(0)` is a client named "node-1".
 import { render } from "lit";
 import { expect, it } from "vitest";
 import { node, sample, buildDiagram } from "../../../gallery/samples";
@@ -18,7 +20,7 @@ it("uses the application's own term for its leader", () => {
   expect(describeGroup(buildDiagram(brokers, { leader: "" }), KAFKA)).toBe("Kafka: it has no controller.");
 });
 
-it("describes an unknown layout with the bridge's reason", () => {
+it("describes an unrecognized group with the reason that the backend gives", () => {
   const reason = "2 sessions own ephemeral znodes here. No known application uses this layout.";
   expect(
     describeGroup(buildDiagram(brokers, { leader: "" }), {
@@ -37,10 +39,12 @@ it("does not mistake a timestamp for a sequence number", () => {
     zeros: "",
     digits: "",
   });
+  // In contrast, this is the prefix "node-1" followed by the ten-digit sequence number 3.
   expect(splitZnodeName("/q/node-10000000003").digits).toBe("3");
 });
 
-it("distinguishes groups with similar names in the closed selector", () => {
+it("labels similar groups so that they differ even if the closed menu cuts off the end", () => {
+  const visibleLength = 17;
   const groups: Group[] = ["/election", "/election_herd", "/election-ann", "/services/production/election"].map(
     (path) => ({ path, kind: "election", layout: "", members: [] }),
   );
@@ -53,7 +57,7 @@ it("distinguishes groups with similar names in the closed selector", () => {
     root,
   );
   const labels = [...root.querySelectorAll(".diagram-group-select option")].map((option) =>
-    option.textContent!.slice(0, 17),
+    option.textContent!.slice(0, visibleLength),
   );
   expect(labels.slice(0, 3)).toEqual(["/election (electi", "/election_herd (e", "/election-ann (el"]);
   expect(new Set(labels).size).toBe(4);

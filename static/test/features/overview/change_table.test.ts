@@ -7,8 +7,11 @@ import type { Change, Changes } from "../../../src/live/protocol";
 import type { PastChange } from "../../../src/playback/recording";
 
 it("renders only the rows near the viewport", () => {
+  // The arguments are the row count, the scroll position and the viewport's height. A row is 24 px high, so 10 rows
+  // are visible, and 12,000 px is row 500. Six extra rows are rendered on each side.
   expect(getRenderedRange(1_000, 0, 240)).toEqual({ start: 0, end: 16 });
   expect(getRenderedRange(1_000, 12_000, 240)).toEqual({ start: 494, end: 516 });
+  // The range starts at an existing row even if the scroll position is beyond the end.
   expect(getRenderedRange(3, 9_999, 240).start).toBeLessThan(3);
 });
 
@@ -17,6 +20,7 @@ describe("describeChange", () => {
     describeChange({ id: 1, at: NOW, kind: "data", path: "/config", ...fields });
 
   it("includes the version and the number of coalesced writes", () => {
+    // An `inferred` change was not observed directly, but found by comparing the tree before and after a reload.
     expect(describeWith({ version: 8, writes: 3, inferred: true })).toEqual({
       symbol: "~",
       action: "data set, version 8",
@@ -36,6 +40,7 @@ describe("describeChange", () => {
   });
 
   it("distinguishes a disconnection from an overload", () => {
+    // A gap is a period in which Zooscope did not observe changes.
     expect(describeWith({ kind: "gap", gap_ms: 3_200 }).action).toBe("Zooscope was disconnected 3.2 s");
     expect(describeWith({ kind: "gap", gap_ms: 3_200, overloaded: true }).action).toBe("The tree was reloaded");
   });
@@ -45,6 +50,7 @@ describe("describeChange", () => {
   });
 });
 
+// The buffer joins recent changes, which arrive on a live subscription (the topic), with older recorded ones.
 describe("ChangeBuffer", () => {
   const pastChange = (zxid: string): PastChange => ({
     id: `${zxid}-0`,
@@ -64,7 +70,7 @@ describe("ChangeBuffer", () => {
     last: ids.at(-1) ?? 0,
   });
 
-  it("continues the topic with older changes from the history, newest first", async () => {
+  it("lists recent changes and then older ones from the history, newest first", async () => {
     const cursors: string[] = [];
     const recording = {
       changes(before: string) {
@@ -77,17 +83,19 @@ describe("ChangeBuffer", () => {
       buffer.setRecent(topicValue(ids));
       return buffer.changes.map(({ zxid }) => zxid);
     };
-    // The topic is empty after a restart of the bridge.
+    // The topic is empty after a restart of the backend.
     expect(zxidsAfterUpdate()).toEqual([]);
     await buffer.loadOlder(recording);
     expect(zxidsAfterUpdate()).toEqual(["0x2", "0x1"]);
     expect(zxidsAfterUpdate(3, 4)).toEqual(["0x4", "0x3", "0x2", "0x1"]);
-    // The topic evicts change 3.
+    // The topic drops change 3, but the buffer keeps it.
     expect(zxidsAfterUpdate(4, 5)).toEqual(["0x5", "0x4", "0x3", "0x2", "0x1"]);
+    // This sends no request, because the first page was not full and the history is therefore exhausted.
     await buffer.loadOlder(recording);
-    // The user travels to another point in time.
+    // The user jumps to another point in time. The new value does not overlap the old one, so the buffer starts over.
     expect(zxidsAfterUpdate(9)).toEqual(["0x9"]);
     await buffer.loadOlder(recording);
+    // Each request asks for the changes before the oldest known zxid, or before "" if none is known.
     expect(cursors).toEqual(["", "0x9"]);
   });
 

@@ -1,3 +1,7 @@
+// Tests the sentences that describe a server or a node (a ZooKeeper client) and predict the effect of an action on it.
+//
+// `server(1)` is a running follower. `node(0)` is a running client named "node-1". The `actions` of either are those
+// that are currently available. `forecastQuorum` predicts the effect of killing a server; its `up` is the number left.
 import { describe, expect, it } from "vitest";
 import { ensemble, node, server, buildDiagram } from "../../../gallery/samples";
 import { type Action, findAction } from "../../../src/features/overview/actions";
@@ -66,11 +70,11 @@ describe("servers", () => {
     );
   });
 
-  it("does not count an observer", () => {
+  it("does not lose the quorum if an observer is killed", () => {
     expect(forecastQuorum(server(3, { voter: false, role: "observing" }), threeServers).lost).toBe(false);
   });
 
-  it("does not count a server that is looking", () => {
+  it("does not lose a vote if the killed server was still looking for a leader", () => {
     const looking = server(1, { role: "looking" });
     const degraded = ensemble([looking, server(2, { role: "leading" }), server(3)]);
     degraded.quorum.up = 2;
@@ -103,7 +107,7 @@ describe("servers with weighted votes", () => {
   );
   const serverById = (id: string) => weighted.servers[id]!;
 
-  it("uses the bridge's quorum_critical flag instead of counting servers", () => {
+  it("uses the backend's quorum_critical flag instead of counting servers", () => {
     expect(forecastQuorum(serverById("1"), weighted)).toMatchObject({ lost: true });
     expect(forecastQuorum(serverById("1"), weighted).message).toContain("would lose the quorum");
     expect(forecastQuorum(serverById("3"), weighted)).toMatchObject({ lost: false });
@@ -130,6 +134,7 @@ describe("nodes", () => {
     node(1, { position: 2, watches: ["node-1"] }),
     node(2, { position: 3, watches: ["node-2"] }),
   ];
+  // A session expires between `expiry_low` and `expiry_high` ms after its process is killed. 0 means unknown.
   const diagram = buildDiagram(nodes, { leader: "node-1", next: "node-2", expiry_low: 2700, expiry_high: 6000 });
   const [first, second, third] = nodes as [Node, Node, Node];
 
@@ -161,6 +166,7 @@ describe("nodes", () => {
   });
 
   it("explains when an exited node can be restarted", () => {
+    // A node is "dead" once its session has ended. Until then, an exited node is "unresponsive".
     const dead: Node = { ...second, state: "dead", ended_at: NOW, actions: ["start", "dismiss"] };
     delete dead.pid;
     expect(describeNodeAction(action("node.start"), dead, diagram)).toBe(
@@ -187,6 +193,7 @@ describe("nodes", () => {
   });
 
   it("describes the watched nodes, a skipped predecessor and unknown watches", () => {
+    // With `lab: false`, the node is an external client, whose watches are not always known.
     const describeWatching = (watches: string[]) =>
       toText(describeNode({ ...third, lab: false, watches }, diagram, NOW));
     expect(describeWatching(["node-1"])).toMatch(
@@ -201,12 +208,12 @@ describe("nodes", () => {
   it("omits positions if the group has no order", () => {
     const { position: _first, ...unorderedLeader } = first;
     const { position: _third, watches: _watches, ...unorderedMember } = third;
-    const shared = buildDiagram([unorderedLeader, unorderedMember], { leader: "node-1" });
-    expect(toText(describeNode(unorderedLeader, shared, NOW))).toBe("It leads.");
-    expect(describeNodeKill(unorderedLeader, shared)).toContain("It is the leader.");
-    const reader = shared.nodes["node-3"]!;
-    expect(formatNodeRole(reader)).toBe("member");
-    expect(toText(describeNode(reader, shared, NOW))).toBe("It watches no other node.");
+    const unordered = buildDiagram([unorderedLeader, unorderedMember], { leader: "node-1" });
+    expect(toText(describeNode(unorderedLeader, unordered, NOW))).toBe("It leads.");
+    expect(describeNodeKill(unorderedLeader, unordered)).toContain("It is the leader.");
+    const member = unordered.nodes["node-3"]!;
+    expect(formatNodeRole(member)).toBe("member");
+    expect(toText(describeNode(member, unordered, NOW))).toBe("It watches no other node.");
   });
 
   it("describes a paused leader", () => {
@@ -237,6 +244,7 @@ describe("nodes", () => {
   });
 
   it("distinguishes a paused process without a session from an exited one", () => {
+    // The node is "dead" because its session has ended, but it has no `ended_at` because its process still exists.
     const pausedNode: Node = { ...second, state: "dead", cause: "paused too long", actions: ["resume", "kill"] };
     expect(formatNodeRole(pausedNode)).toBe("no session");
     expect(toText(describeNode(pausedNode, diagram, NOW))).toContain("is paused. Its session has expired");
@@ -254,6 +262,7 @@ describe("nodes", () => {
   });
 
   it("reports conflicts between a node's report and the tree", () => {
+    // A node with `elected_at` reports that it leads. Otherwise it reports the leader in `acknowledges`.
     expect(getSelfReport({ ...first, elected_at: NOW }, diagram)).toMatchObject({ conflict: "" });
     expect(getSelfReport({ ...second, elected_at: NOW }, diagram)?.conflict).toBe("The tree shows that node-1 leads.");
     expect(getSelfReport({ ...third, acknowledges: "node-2" }, diagram)).toEqual({
@@ -264,9 +273,10 @@ describe("nodes", () => {
   });
 
   it("explains why the negotiated timeout differs from the requested one", () => {
-    expect(explainTimeout({ ...first, timeout: 4000, requested_timeout: 3000 }, 2000)).toBe(
+    const tickTime = 2000;
+    expect(explainTimeout({ ...first, timeout: 4000, requested_timeout: 3000 }, tickTime)).toBe(
       "the server’s minimum is 2 × tickTime",
     );
-    expect(explainTimeout({ ...first, timeout: 4000, requested_timeout: 4000 }, 2000)).toBe("");
+    expect(explainTimeout({ ...first, timeout: 4000, requested_timeout: 4000 }, tickTime)).toBe("");
   });
 });

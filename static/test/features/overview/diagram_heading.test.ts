@@ -1,3 +1,8 @@
+// Tests the heading and the captions of the overview's diagram.
+//
+// A group is a znode whose children represent nodes (client processes). `node(i)` builds "node-<i + 1>", and `chain`
+// makes the first node the leader and has each other node watch its predecessor. In the "failover" sample, node-5 has
+// replaced node-2 as the leader of /election.
 import { render } from "lit";
 import { expect, it } from "vitest";
 import { chain, node, NOW, sample, buildDiagram } from "../../../gallery/samples";
@@ -11,6 +16,7 @@ import type { SummaryEntry, Failover, Group, Mark } from "../../../src/live/prot
 import type { ViewState } from "../../../src/live/view";
 
 const SIZE = { width: 912, height: 0 };
+/** `layout` names the recognized recipe, and `line` means that the members are ranked by sequence number. */
 const ELECTION: Group = { path: "/election", kind: "election", layout: "course", members: [], leader: "", line: true };
 const REGISTRY: Group = { ...ELECTION, path: "/service_registry", kind: "registry" };
 
@@ -29,15 +35,18 @@ it("distinguishes a chain of watches from a herd", () => {
   expect(describeGroup(buildDiagram(herd), ELECTION)).toBe(
     "Lowest number leads; all nodes watch the leader (herd effect).",
   );
+  // Only node-4 watches the leader instead of its predecessor, so the watches are neither a chain nor a herd.
   const mixed = chain([node(0), node(1), node(2), node(3)]).map((member) =>
     member.id === "node-4" ? { ...member, watches: ["node-1"] } : member,
   );
   expect(describeWatches(buildDiagram(mixed))).toBe("each arrow is a watch");
 });
 
-it("does not draw watches that were not reported", () => {
+it("says when watches are unknown or old, and does not draw unknown ones", () => {
+  // The lab's nodes always report their watches. For an external client, an empty list means that they are unknown.
   const external = chain([node(0), node(1), node(2)]).map((member) => ({ ...member, lab: false }));
   const unreported = external.map((member) => ({ ...member, watches: [] }));
+  // `certain: false` means that the znodes could belong to either recipe.
   expect(describeGroup(buildDiagram(unreported), { ...ELECTION, certain: false })).toBe(
     "A lock or an election. The lowest number wins; watches unknown.",
   );
@@ -51,6 +60,7 @@ it("does not draw watches that were not reported", () => {
 });
 
 it("reports no leader if a persistent znode has the lowest number", () => {
+  // `blocked_by` is the persistent znode.
   const waiting = buildDiagram([node(1, { position: 2 })], { leader: "", blocked_by: "/election/c_0000000003" });
   expect(describeGroup(waiting, ELECTION)).toBe("No leader: no session owns c_…3, the lowest number.");
 });
@@ -64,7 +74,7 @@ const viewWithFailover = (failover: Failover, groups: Group[] = [ELECTION, REGIS
   };
 };
 
-it("keeps the caption if a failover was not measured", () => {
+it("keeps the caption if a failover has no detection time", () => {
   expect(
     headingText(viewWithFailover({ at: NOW - 5_000, before: "node-2", after: "node-5", election_ms: 3 })),
   ).toContain("Lowest number leads");
@@ -84,6 +94,9 @@ it("shows the cause and duration of a failover", () => {
   expect(text).toContain("Lowest number leads.");
   expect(text).toContain("leader paused 4.5 s to detect");
   expect(text).toContain("3 ms to elect");
+});
+
+it("calls the delay a release instead of a detection if the leader's session was ended", () => {
   const ended = headingText(
     viewWithFailover({
       at: NOW - 5_000,
@@ -97,11 +110,12 @@ it("shows the cause and duration of a failover", () => {
   expect(ended).toContain("session expired 20 ms to release");
 });
 
-it("notes that the diagram is current while an earlier entry is selected", () => {
+it("notes that the diagram is current while an earlier event is selected in the summary", () => {
   const view = sample("failover");
   const earlier: SummaryEntry = { id: "c0", at: NOW - 60_000, parts: [], marks: [] };
   const viewingEarlier = {
     ...view,
+    // The ID of the selected entry. Null selects the latest one.
     eventChainId: "c0",
     summary: { entries: { ...view.summary!.entries, c0: earlier }, order: ["c0", ...view.summary!.order] },
   };
@@ -109,7 +123,7 @@ it("notes that the diagram is current while an earlier entry is selected", () =>
   expect(headingText({ ...viewingEarlier, eventChainId: null })).not.toContain("The diagram shows the current state");
 });
 
-it("describes the member that last left a registry", () => {
+it("describes the member that last left a registry, but only for a while", () => {
   const exited = node(3, {
     state: "dead",
     since: NOW - 3_000,
@@ -122,19 +136,25 @@ it("describes the member that last left a registry", () => {
     followed: "/election",
     leader: "",
   });
-  expect(describeGroup(registry, REGISTRY, false, NOW)).toBe("node-4 left: its address n_…2 was deleted 4.3 s later.");
-  expect(describeGroup(registry, REGISTRY, false, NOW + 120_000)).toBe(
+  const isBrief = false;
+  expect(describeGroup(registry, REGISTRY, isBrief, NOW)).toBe(
+    "node-4 left: its address n_…2 was deleted 4.3 s later.",
+  );
+  // A departure is mentioned for one minute.
+  expect(describeGroup(registry, REGISTRY, isBrief, NOW + 120_000)).toBe(
     "Members of /service_registry. This group has no leader.",
   );
 });
 
 it("does not show an election's step markers in a registry", () => {
   const view = sample("failover");
+  // A mark is a numbered step of the summary. This one says that node-5's watch fired.
   const marks: Mark[] = [{ n: 4, at: NOW, on: "node", ref: "node-5", event: "w" }];
   const timeline = {
     ...view.timeline!,
     events: { w: { id: "w", lane: "node-5", at: NOW, kind: "watch" as const, label: "watch fired" } },
   };
+  // Returns where the step's marker is drawn while `group` is displayed. The summary is about the `followed` group.
   const anchorIn = (group: string) =>
     anchorSteps(
       { id: "c", at: NOW, parts: [], marks },
@@ -146,6 +166,7 @@ it("does not show an election's step markers in a registry", () => {
 });
 
 it("keeps a removed group in the selector", () => {
+  // The view knows only /election and /service_registry. Its failover is irrelevant here.
   const view = viewWithFailover({ at: 0, before: "", after: "" });
   const root = document.createElement("div");
   render(renderDiagramHeading({ ...view, diagram: { ...view.diagram!, group: "/election_herd" } }, SIZE), root);
@@ -157,6 +178,7 @@ it("names the election's leader in the cluster summary of a registry", () => {
   const registry = buildDiagram([node(0), node(1)], {
     group: "/service_registry",
     followed: "/election",
+    // The diagram displays the registry, while Zooscope keeps tracking the election and its leader.
     followed_leader: "node-5",
     leader: "",
   });

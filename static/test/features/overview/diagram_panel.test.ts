@@ -1,3 +1,7 @@
+// Tests the overview's diagram of nodes (client processes) and servers.
+//
+// The "failover" sample has node-1 to node-7 and three servers, of which server 2 is the leader. node-2 led the
+// election until it was killed. node-5, which is connected to server 3, took over just under 7 s ago.
 import { html, render } from "lit";
 import { afterEach, describe, expect, it } from "vitest";
 import { renderDiagram } from "../../../src/features/overview/diagram_panel";
@@ -12,7 +16,9 @@ let root: HTMLElement | null = null;
 
 function renderView(view: ViewState): HTMLElement {
   root ??= document.body.appendChild(document.createElement("div"));
-  render(html`${renderDiagram(view, { width: view.width - (view.width < 700 ? 32 : 330), height: 0 })}`, root);
+  // The rest of the page takes some of the window's width. A height of 0 means that the height is not limited.
+  const reservedWidth = view.width < 700 ? 32 : 330;
+  render(html`${renderDiagram(view, { width: view.width - reservedWidth, height: 0 })}`, root);
   return root;
 }
 
@@ -25,6 +31,7 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
   it.each([390, 1280, 1600])("renders at %i px without invalid numbers or injected markup", (width) => {
     const rendered = renderView(sample(name, { width, height: 900 }));
     expect(rendered.innerHTML).not.toMatch(/NaN|undefined|Infinity|\[object/);
+    // One sample has HTML in its names. These elements would appear only if that HTML were not escaped.
     expect(rendered.querySelector("img, script, b b, iframe")).toBeNull();
     expect(rendered.querySelectorAll("[style]")).toHaveLength(0);
   });
@@ -34,25 +41,34 @@ it("gives each node and server a button whose label describes its state", () => 
   const labels = [...renderView(sample("failover")).querySelectorAll(".diagram-button")].map((button) =>
     button.getAttribute("aria-label"),
   );
+  // The seven nodes come first, followed by the three servers.
   expect(labels).toHaveLength(10);
   expect(labels[4]).toMatch(/^node-5, LEADER, for 6 s, znode .*session on server 3$/);
   expect(labels[8]).toMatch(/^server 2, quorum leader, /);
+});
+
+it("has one tab stop for the nodes and one for the servers", () => {
   expect(renderView(sample("failover")).querySelectorAll(".diagram-button[tabindex='0']")).toHaveLength(2);
 });
 
-it("shows the ring's legend only if it fits", () => {
+it("shows the legend that explains a node's session ring only if the legend fits", () => {
+  // Try window widths from 720 to 1,270 px.
   const isLegendShown = Array.from({ length: 12 }, (_, step) => {
     // A rendered diagram keeps its initial size, so start with a new one.
     root = null;
+    // Five nodes in seven slots leave space for the legend on the right.
     const nodes = { ...buildDiagram(chain([0, 1, 2, 3, 4].map((i) => node(i)))), slots: 7 };
-    const rendered = renderView({ ...sample("healthy", { width: 720 + 50 * step, height: 900 }), diagram: nodes });
+    const rendered = renderView({ ...sample("failover", { width: 720 + 50 * step, height: 900 }), diagram: nodes });
     const width = Number(rendered.querySelector(".diagram-svg")!.getAttribute("viewBox")!.split(" ")[2]);
     const notes = [...rendered.querySelectorAll(".ring-note text")];
+    const fontSize = 16;
     for (const note of notes)
-      expect(Number(note.getAttribute("x")) + textWidth(note.textContent!, 16)).toBeLessThanOrEqual(width);
+      expect(Number(note.getAttribute("x")) + textWidth(note.textContent!, fontSize)).toBeLessThanOrEqual(width);
     return notes.length > 0;
   });
-  expect(new Set(isLegendShown)).toEqual(new Set([true, false]));
+  expect(new Set(isLegendShown), "the legend must fit at some widths but not at others").toEqual(
+    new Set([true, false]),
+  );
 });
 
 it("selects a node with Enter and dismisses an exited node", () => {
@@ -66,10 +82,15 @@ it("selects a node with Enter and dismisses an exited node", () => {
     { type: "select", selection: { kind: "node", id: "node-3" } },
     { type: "run-action", method: "node.dismiss", id: "node-2" },
   ]);
+});
+
+it("has no button to dismiss a node without the permission", () => {
   expect(renderView({ ...sample("failover"), permissions: new Set() }).querySelector(".dismiss")).toBeNull();
 });
 
-it("anchors step markers at the disc, session, znode, watch and status", () => {
+it("anchors each numbered step of the summary at the part of the diagram that it concerns", () => {
+  // The sample's steps are: (1) node-2 is killed, (2) server 2 expires its session, (3) its znode is deleted,
+  // (4) node-5's watch fires and (5) node-5 leads. A node's "disc" is the circle that represents it.
   const view = sample("failover");
   const anchored = anchorSteps(getSelectedEntry(view.summary, null), view.diagram, view.timeline, ["1", "2", "3"]).map(
     ({ step, anchor, targetId }) => [step.n, anchor, targetId],
@@ -83,8 +104,9 @@ it("anchors step markers at the disc, session, znode, watch and status", () => {
   ]);
 });
 
-it("shrinks the diagram to the available height, down to a legible minimum", () => {
+it("adapts the diagram to the available space, but not below a legible height", () => {
   const { diagram, ensemble } = sample("failover");
+  // The diagram is designed for a width of 912 px, and is scaled up in a wider container.
   const natural = layoutDiagram(diagram, ensemble, { width: 912, height: 0 });
   expect(layoutDiagram(diagram, ensemble, { width: 912, height: natural.height - 30 }).height).toBeCloseTo(
     natural.height - 30,

@@ -1,3 +1,6 @@
+// A node is a ZooKeeper client. `node(0)` is named "node-1". Its state is "dead" once its session has ended, even if
+// its process is still running. `elected_at` is set while the node believes that it leads.
+// Each status line has several `variants` for different widths, longest first.
 import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
 import { chain, ensemble, NOW, node, sample, server, buildDiagram } from "../../../gallery/samples";
@@ -44,6 +47,7 @@ describe("a partitioned leader whose session has expired", () => {
     elected_at: NOW - 60_000,
     actions: ["stop", "kill", "pause"],
   });
+  // `chain` lines up the other two nodes in the election.
   const diagram = buildDiagram([partitioned, ...chain([node(1), node(2)])], { leader: "node-2" });
   it("is described as running without a session", () => {
     expect(getNodeStatusLines(partitioned, diagram, NOW).map((line) => line.variants[0])).toEqual([
@@ -77,36 +81,43 @@ describe("without a quorum", () => {
     position: 2,
     watches: ["node-1"],
   });
-  const leaderless = buildDiagram([node(0, { position: 1, leads: true }), unresponsive], { leaderless: true });
+  // `leaderless` means that the ZooKeeper ensemble has no leader. It does not refer to the nodes' election.
+  const diagramWithoutQuorum = buildDiagram([node(0, { position: 1, leads: true }), unresponsive], {
+    leaderless: true,
+  });
   it("shows no session countdown", () => {
-    expect(getNodeStatusLines(unresponsive, leaderless, NOW).map((line) => line.variants[0])).toEqual([
+    expect(getNodeStatusLines(unresponsive, diagramWithoutQuorum, NOW).map((line) => line.variants[0])).toEqual([
       "kill -9",
       "no quorum: cannot expire",
     ]);
-    expect(toText(describeNode(unresponsive, leaderless, NOW))).toContain(
+    expect(toText(describeNode(unresponsive, diagramWithoutQuorum, NOW))).toContain(
       "Its session cannot expire while there is no quorum.",
     );
     expect(
-      describeNodeAction(action("node.resume"), { ...unresponsive, state: "paused", actions: ["resume"] }, leaderless),
+      describeNodeAction(
+        action("node.resume"),
+        { ...unresponsive, state: "paused", actions: ["resume"] },
+        diagramWithoutQuorum,
+      ),
     ).toBe("Resumes the process. Its session is still alive.");
   });
   it("disables the Expire button", () => {
     const root = document.createElement("div");
-    const view = { ...sample("failover"), permissions: new Set(["session.expire"]), diagram: leaderless };
-    render(html`${renderExpireAction(view, leaderless.nodes["node-1"]!)}`, root);
+    const view = { ...sample("failover"), permissions: new Set(["session.expire"]), diagram: diagramWithoutQuorum };
+    render(html`${renderExpireAction(view, diagramWithoutQuorum.nodes["node-1"]!)}`, root);
     expect(root.textContent).toContain("Sessions cannot expire while there is no quorum.");
     expect(root.querySelector("button")!.disabled).toBe(true);
   });
   it("explains that Stop and Kill cannot end the session", () => {
     const healthy = node(1, { position: 2 });
-    expect(describeNodeAction(action("node.stop"), healthy, leaderless)).toBe(
+    expect(describeNodeAction(action("node.stop"), healthy, diagramWithoutQuorum)).toBe(
       "Stops the process. Its session and its znodes stay until there is a quorum.",
     );
-    expect(describeNodeAction(action("node.kill"), healthy, leaderless)).toBe(
+    expect(describeNodeAction(action("node.kill"), healthy, diagramWithoutQuorum)).toBe(
       "Its session and its znodes stay until there is a quorum.",
     );
-    expect(describeNodeStop(healthy, leaderless)).toContain("Its znodes stay until there is a quorum again");
-    expect(describeNodeKill(healthy, leaderless)).toContain("Its znodes stay until there is a quorum again");
+    expect(describeNodeStop(healthy, diagramWithoutQuorum)).toContain("Its znodes stay until there is a quorum again");
+    expect(describeNodeKill(healthy, diagramWithoutQuorum)).toContain("Its znodes stay until there is a quorum again");
   });
 });
 
@@ -118,6 +129,7 @@ describe("while a server is looking for a leader", () => {
     looking,
   ]);
   it("counts serving voters, not responding ones", () => {
+    // All three servers respond, but only servers 1 and 2 serve clients. `up` in a forecast is the number left.
     expect(threeServers.quorum.up).toBe(3);
     expect(describeServerAction(action("server.kill"), looking, threeServers)).toBe(
       "Leaves 2 of 3. There is still a quorum, and it can lose no more.",
@@ -132,22 +144,26 @@ describe("while a server is looking for a leader", () => {
   });
 });
 
-it("shows the duration of a partition instead of the role's", () => {
+it("shows how long a server has been partitioned, not how long it has had its role", () => {
   const partitioned = server(1, { link: "partial partition", since: NOW - 480_000, link_since: NOW - 9_000 });
   expect(getServerStatusLines(partitioned, NOW)[1]).toEqual(["for 9 s"]);
 });
 
+// A step marker is a numbered circle in the diagram that corresponds to a step in the summary sentence. Its anchor is
+// the node's "disc", the line to its server ("session"), or its first or second status line ("status", "detail").
 describe("step markers", () => {
   const step: Mark = { n: 2, at: NOW - 10_000, on: "session", ref: "node-1", label: "session expired" };
   const anchorFor = (overrides: Parameters<typeof node>[1]) =>
     anchorSteps({ id: "c", at: NOW, parts: [], marks: [step] }, buildDiagram([node(0, overrides)]), null, [])[0]!
       .anchor;
   it("are not placed on a newer session's line if they concern an ended session", () => {
+    // The step happened 10 s ago, so a node that joined 5 s ago has a newer session.
     expect(anchorFor({ joined_at: NOW - 5_000 })).toBe("disc");
     expect(anchorFor({ joined_at: NOW - 60_000 })).toBe("session");
     expect(anchorFor({ state: "dead", joined_at: NOW - 60_000 })).toBe("detail");
   });
 
+  // Every second node is dead, so that it has two status lines.
   const eightNodes = Array.from({ length: 8 }, (_, slot) =>
     node(
       slot,
@@ -194,6 +210,7 @@ describe("step markers", () => {
       );
       expect(touched).toEqual([]);
     }
+    // If the only candidate touches another node's ring, the marker is placed there anyway.
     const request = { step, radius: 8, candidates: [{ x: 0, y: 0 }], lineId: "", nodeId: "a" };
     expect(
       placeMarkers([request], {
@@ -206,7 +223,7 @@ describe("step markers", () => {
     ).toHaveLength(1);
   });
 
-  it("stay in their node's slot if possible", () => {
+  it("stay within their node's grid cell unless there is no other position", () => {
     const obstacles = { boxes: [], circles: [], lines: [], bounds: { left: -100, right: 400, top: -50, bottom: 50 } };
     const request = {
       step,
@@ -227,9 +244,10 @@ describe("step markers", () => {
 
   it("cover no arrowhead", () => {
     const diagramScene = scene([node(0), node(1)]);
-    const head = /^M([\d.]+) ([\d.]+)/.exec(diagramScene.watchArcs[0]!.head)!;
+    // The arrowhead is an SVG path that starts at its tip: "Mx y…".
+    const tip = /^M([\d.]+) ([\d.]+)/.exec(diagramScene.watchArcs[0]!.head)!;
     const [placed] = layoutStepMarkers([{ step, anchor: "disc", targetId: "node-1" }], diagramScene);
-    expect(Math.hypot(Number(head[1]) - placed!.center.x, Number(head[2]) - placed!.center.y)).toBeGreaterThan(
+    expect(Math.hypot(Number(tip[1]) - placed!.center.x, Number(tip[2]) - placed!.center.y)).toBeGreaterThan(
       placed!.radius + 4,
     );
     expect(getSlotCenter(diagramScene.slots, 0).x).toBeGreaterThan(0);

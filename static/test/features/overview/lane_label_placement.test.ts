@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { placeLabels, type LabelRequest } from "../../../src/features/overview/lane_label_placement";
 
+/** Requests a label for the symbol at `x` in the timeline row `y`. The label has a long and a short variant. */
 const createRequest = (id: string, x: number, overrides: Partial<LabelRequest> = {}): LabelRequest => ({
   id,
   y: 0,
@@ -16,16 +17,18 @@ const createRequest = (id: string, x: number, overrides: Partial<LabelRequest> =
 });
 
 it("never covers a symbol or another label, for random requests", () => {
+  // This is the Park-Miller generator. The fixed seed makes the test repeatable.
   let seed = 3;
   const random = () => (seed = (seed * 16_807) % 2_147_483_647) / 2_147_483_647;
   for (let run = 0; run < 60; run++) {
     const requests = Array.from({ length: 25 }, (_, i) =>
       createRequest(`${i}`, 100 + random() * 700, { y: i % 3, priority: random() * 9 }),
     );
-    const placed = placeLabels(requests, 90, 900);
+    const [minX, maxX] = [90, 900];
+    const placed = placeLabels(requests, minX, maxX);
     for (const label of placed) {
-      expect(label.left).toBeGreaterThanOrEqual(90);
-      expect(label.left + label.width).toBeLessThanOrEqual(900);
+      expect(label.left).toBeGreaterThanOrEqual(minX);
+      expect(label.left + label.width).toBeLessThanOrEqual(maxX);
       for (const other of placed)
         if (other !== label && other.y === label.y)
           expect(label.left + label.width <= other.left || other.left + other.width <= label.left).toBe(true);
@@ -38,9 +41,13 @@ it("never covers a symbol or another label, for random requests", () => {
   }
 });
 
-it("places the highest priority first, and shortens a label rather than dropping it", () => {
+it("places the label with the highest priority first", () => {
   const placed = placeLabels([createRequest("low", 200), createRequest("high", 240, { priority: 9 })], 90, 900);
   expect(placed.map((label) => label.text)).toEqual(["a long label high", "a long label low"]);
+});
+
+it("shortens a label rather than dropping it", () => {
+  // Between x = 110 and x = 230, the long variant, which is 90 wide, fits on neither side of x = 170.
   const tight = placeLabels([createRequest("low", 130), createRequest("high", 170, { priority: 9 })], 110, 230);
   expect(tight.find((label) => label.id === "high")!.text).toBe("high");
 });

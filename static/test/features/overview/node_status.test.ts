@@ -1,3 +1,6 @@
+// A node is a ZooKeeper client. `node(0)` is named "node-1", joined almost 4 min ago, and has a session timeout of 4 s.
+// `chain` makes the first node the leader, as of 190 s ago, and has each other node watch its predecessor.
+// Each status line has several `variants` for different widths, longest first.
 import { describe, expect, it } from "vitest";
 import { truncateToWidth, truncateNameToWidth, textWidth } from "../../../src/ui/text_width";
 import { getSessionFraction } from "../../../src/features/overview/node_state";
@@ -8,6 +11,7 @@ import { wrapQuorumText } from "../../../src/features/overview/quorum_meter";
 import type { Ensemble } from "../../../src/live/protocol";
 import { chain, ensemble, node, NOW, server, buildDiagram } from "../../../gallery/samples";
 
+/** Returns the longest variant of each status line of node-2, in an election that node-1 leads. */
 const statusLines = (overrides: Parameters<typeof node>[1]) =>
   getNodeStatusLines(
     node(1, overrides),
@@ -27,14 +31,16 @@ describe("getNodeStatusLines", () => {
     expect(statusLines({ state: "paused", expires_at: NOW - 5 })).toEqual(["paused", "expires now"]);
     expect(statusLines({ state: "paused" })).toEqual(["paused"]);
   });
-  it("distinguishes the tree's state from the node's belief", () => {
+  it("distinguishes the actual leader from what a node believes", () => {
     const [leader] = chain([node(0)]);
     expect(getNodeStatusLines(leader!, buildDiagram([leader!]), NOW).map((line) => line.variants[0])).toEqual([
       "LEADER",
       "for 3 min",
     ]);
+    // Without `elected_at`, the node has the lowest sequence number but does not know that it leads.
     const { elected_at: _, ...unaware } = leader!;
     expect(getNodeStatusLines(unaware, buildDiagram([unaware]), NOW)[1]!.variants[0]).toBe("not notified yet");
+    // `acknowledges` is the node that node-2 believes to be the leader: itself.
     expect(statusLines({ position: 2, acknowledges: "node-2" })[0]).toBe("still claims to lead");
   });
   it("shows the cause and detection time of a failure", () => {
@@ -59,6 +65,7 @@ describe("getNodeStatusLines", () => {
 });
 
 it("wraps the quorum description at phone width", () => {
+  const phoneWidth = 358;
   const quorum = (message: string): Ensemble => ({
     ...ensemble([]),
     quorum: { size: 4, required: 3, up: 3, fault_tolerance: 0, has_quorum: false, message },
@@ -67,14 +74,15 @@ it("wraps the quorum description at phone width", () => {
     "needs 3 of 4, but has no leader",
     "needs 3 of 4, has none confirmed and 4 servers unreachable",
   ]) {
-    const lines = wrapQuorumText(quorum(message), 358);
+    const lines = wrapQuorumText(quorum(message), phoneWidth);
     expect(lines.map(({ text }) => text).join(" ")).toBe(message);
-    expect(lines.every(({ end }) => end <= 358)).toBe(true);
+    expect(lines.every(({ end }) => end <= phoneWidth)).toBe(true);
+    // Without a maximum width, the text is not wrapped.
     expect(wrapQuorumText(quorum(message))).toHaveLength(1);
   }
 });
 
-it("shrinks the ring in proportion to the remaining timeout", () => {
+it("computes the remaining fraction of the session timeout only for a node that misses heartbeats", () => {
   expect(getSessionFraction(node(0, { state: "paused", expires_at: NOW + 1_000, timeout: 4_000 }), NOW)).toBe(0.25);
   expect(getSessionFraction(node(0, { state: "unresponsive", expires_at: NOW - 1_000 }), NOW)).toBe(0);
   expect(getSessionFraction(node(0, { state: "alive", expires_at: NOW + 1_000 }), NOW)).toBeNull();
@@ -87,6 +95,7 @@ it("describes a node completely for screen readers", () => {
   );
 });
 
+// `getServerStatusLines(…)[0][0]` is the longest variant of the first line.
 it("shows why a server is down", () => {
   expect(
     getServerStatusLines(server(1, { role: "down", reason: "connection refused", since: NOW - 42_000 }), NOW)[0][0],
@@ -94,21 +103,31 @@ it("shows why a server is down", () => {
   expect(getServerStatusLines(server(1, { role: "down", process: "killed", reason: "" }), NOW)[0][0]).toBe(
     "process killed",
   );
-  expect(getServerStatusLines(server(3, { lag: 2 }), NOW)[1][0]).toBe("zxid 0x500001a2f · 2 behind");
 });
 
-it("splits the last segment of a path into its parts", () => {
+it("shows how far a server lags behind", () => {
+  expect(getServerStatusLines(server(3, { zxid: "0x500001a2f", lag: 2 }), NOW)[1][0]).toBe(
+    "zxid 0x500001a2f · 2 behind",
+  );
+});
+
+it("splits a znode's name into its prefix, leading zeros and sequence number", () => {
   expect(splitZnodeName("/election/c_0000000010")).toEqual({ prefix: "c_", zeros: "00000000", digits: "10" });
   expect(splitZnodeName("/workers/a")).toEqual({ prefix: "a", zeros: "", digits: "" });
 });
 
+const FONT_SIZE = 15;
+
 it("truncates text to a width", () => {
   for (const text of ["n".repeat(5_000), "工作者节点一二三四五六七", "iiiiiiiiiiiiiii"])
-    expect(textWidth(truncateToWidth(text, 80, 15), 15)).toBeLessThanOrEqual(80);
-  expect(truncateToWidth("short", 80, 15)).toBe("short");
+    expect(textWidth(truncateToWidth(text, 80, FONT_SIZE), FONT_SIZE)).toBeLessThanOrEqual(80);
+  expect(truncateToWidth("short", 80, FONT_SIZE)).toBe("short");
+});
+
+it("truncates similar names to a width and keeps them distinct", () => {
   const sessions = ["0x1000192114d0003", "0x1000192114d0004", "0x300019211c50003"];
-  const short = sessions.map((id) => truncateNameToWidth(id, sessions, 66, 15, { bold: true }));
+  const short = sessions.map((id) => truncateNameToWidth(id, sessions, 66, FONT_SIZE, { bold: true }));
   expect(new Set(short).size).toBe(3);
-  for (const text of [...short, truncateNameToWidth("n".repeat(5_000), [], 66, 15, { bold: true })])
-    expect(textWidth(text, 15, { bold: true })).toBeLessThanOrEqual(66);
+  for (const text of [...short, truncateNameToWidth("n".repeat(5_000), [], 66, FONT_SIZE, { bold: true })])
+    expect(textWidth(text, FONT_SIZE, { bold: true })).toBeLessThanOrEqual(66);
 });

@@ -1,3 +1,8 @@
+// Tests the diagram in presentation mode, which enlarges it for a projector.
+//
+// A node is a client process. `node(i)` builds "node-<i + 1>", whose znode has the sequence number i. Each node is
+// drawn in a slot whose width is `slots.pitch`. The node bar holds the buttons for the selected node. The "failover"
+// sample is a lab with seven nodes and three servers.
 import { html, render } from "lit";
 import { afterEach, expect, it } from "vitest";
 import { node, sample, buildDiagram } from "../../../gallery/samples";
@@ -11,14 +16,15 @@ const root = document.body.appendChild(document.createElement("div"));
 const renderContent = (content: unknown): HTMLElement => (render(html`${content}`, root), root);
 afterEach(() => render(html``, root));
 
+/** The size of the diagram in a window that is 1600 px wide. */
 const PROJECTOR_SIZE = { width: 1504, height: 500 };
 const layoutFor = (count: number, size = PROJECTOR_SIZE) =>
   layoutDiagram(
     buildDiagram(Array.from({ length: count }, (_, i) => node(i))),
-    sample("healthy").ensemble,
+    sample("failover").ensemble,
     size,
-    false,
-    true,
+    /* hasWorkload */ false,
+    /* presentationMode */ true,
   );
 
 it("renders names and sequence numbers at 22 px or more for five nodes at 1600 px", () => {
@@ -37,8 +43,10 @@ it.each([1, 5, 7, 9, 12, 20, 30])(
         const text = layoutNodeText(member, buildDiagram(nodes), variant.slots, Date.now());
         const number = text.znode ?? text.inlineZnode;
         expect(number?.digits).toBe(String(member.number));
-        // Adjacent labels must not overlap.
-        expect(2 * text.halfWidth).toBeLessThanOrEqual(variant.slots.pitch - (text.inlineZnode ? 10 : -1));
+        // Adjacent labels must not overlap. A znode on the same line as the name needs a gap of 10 units to the next
+        // label. Any other label may fill its slot, with a tolerance of 1 unit.
+        const maxWidth = variant.slots.pitch + (text.inlineZnode ? -10 : 1);
+        expect(2 * text.halfWidth).toBeLessThanOrEqual(maxWidth);
       }
     }
     expect(layout.slots.rows).toBeGreaterThan(0);
@@ -53,11 +61,11 @@ it("keeps text lines apart in presentation mode", () => {
 });
 
 const renderBar = (overrides: Partial<ViewState>): HTMLElement =>
-  renderContent(renderNodeBar({ ...sample("healthy"), presentationMode: true, ...overrides }));
+  renderContent(renderNodeBar({ ...sample("failover"), presentationMode: true, ...overrides }));
 
 it("dispatches the commands of the node bar's buttons in presentation mode", () => {
   const commands: Command[] = [];
-  const view = sample("healthy");
+  const view = sample("failover");
   const member = Object.values(view.diagram!.nodes)[0]!;
   const diagram = { ...view.diagram!, nodes: { [member.id]: { ...member, actions: ["kill", "stop", "pause"] } } };
   const nodeBar = renderBar({
@@ -71,13 +79,15 @@ it("dispatches the commands of the node bar's buttons in presentation mode", () 
     "Stop…",
     "Kill…",
   ]);
-  nodeBar.querySelectorAll<HTMLElement>(".btn-line")[2]!.click();
-  nodeBar.querySelector<HTMLElement>(".icon-btn")!.click();
+  const killButton = nodeBar.querySelectorAll<HTMLElement>(".btn-line")[2]!;
+  const closeButton = nodeBar.querySelector<HTMLElement>(".icon-btn")!;
+  killButton.click();
+  closeButton.click();
   expect(commands).toEqual([{ type: "run-action", method: "node.kill", id: member.id }, { type: "close-inspector" }]);
 });
 
 it("hides the node bar's actions without permissions, a selection or presentation mode", () => {
-  const view = sample("healthy");
+  const view = sample("failover");
   const selection = { kind: "node" as const, id: Object.keys(view.diagram!.nodes)[0]! };
   expect(renderBar({ selection, permissions: new Set() }).querySelectorAll(".btn-line")).toHaveLength(0);
   expect(renderBar({ selection: null }).querySelector(".node-bar")).toBeNull();
@@ -86,11 +96,12 @@ it("hides the node bar's actions without permissions, a selection or presentatio
 
 it("dismisses all exited nodes at once, except those that can be resumed", () => {
   const commands: Command[] = [];
+  // A "dead" node has lost its session. node-1 and node-2 have exited, node-3 is only paused, and node-4 is alive.
   const dead = (i: number, actions: string[]) => ({ ...node(i), state: "dead" as const, actions });
   const nodes = [dead(0, ["dismiss"]), dead(1, ["dismiss", "start"]), dead(2, ["dismiss", "resume"]), node(3)];
   expect(getDismissibleNodeIds(buildDiagram(nodes).nodes)).toEqual(["node-1", "node-2"]);
   const view: ViewState = {
-    ...sample("healthy"),
+    ...sample("failover"),
     diagram: buildDiagram(nodes),
     permissions: new Set(["node.dismiss"]),
     dispatch: (command) => commands.push(command),
@@ -99,6 +110,8 @@ it("dismisses all exited nodes at once, except those that can be resumed", () =>
   expect(button.textContent.trim()).toBe("Dismiss 2 exited nodes");
   button.click();
   expect(commands).toEqual([{ type: "dismiss-nodes", ids: ["node-1", "node-2"] }]);
+
+  // There is no button without the permission, or if only one node can be dismissed.
   expect(renderContent(renderDismissButton({ ...view, permissions: new Set() })).querySelector("button")).toBeNull();
   expect(
     renderContent(renderDismissButton({ ...view, diagram: buildDiagram(nodes.slice(1)) })).querySelector("button"),

@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import { findNeighbor } from "../../../src/features/overview/diagram_keyboard";
 import { getSlotCenter, layoutSlots } from "../../../src/features/overview/slot_grid";
 
+// A slot is the grid cell in which the diagram draws one node, as a ring. `pitch` is the width of a slot.
 describe("layoutSlots", () => {
   it("keeps every slot inside the width, without overlap, for any count and width", () => {
     for (const width of [280, 358, 640, 912, 1200, 1550])
@@ -18,22 +19,26 @@ describe("layoutSlots", () => {
       }
   });
 
-  it("keeps slot positions stable until the next column step", () => {
-    const positions = (count: number) =>
+  it("does not move existing slots while the number of columns stays the same", () => {
+    // The number of columns grows in steps: 7, 9, 12 and so on.
+    const firstThreeCenters = (count: number) =>
       JSON.stringify(Array.from({ length: count }, (_, i) => getSlotCenter(layoutSlots(912, count), i)).slice(0, 3));
-    expect(positions(5)).toBe(positions(7));
-    expect(positions(10)).toBe(positions(12));
+    expect(firstThreeCenters(5)).toBe(firstThreeCenters(7));
+    expect(firstThreeCenters(10)).toBe(firstThreeCenters(12));
   });
 
   it("uses one row for up to twelve nodes if they fit, and several rows otherwise", () => {
     expect(layoutSlots(912, 12).rows).toBe(1);
     expect(layoutSlots(912, 13).rows).toBe(2);
+    // A slot is at least 60 wide, so at most 15 fit into a row.
     expect(layoutSlots(912, 40).rows).toBe(3);
+    // On a phone, a slot is at least 50 wide.
     expect(layoutSlots(358, 7).rows).toBe(1);
   });
 });
 
 describe("arrow key navigation", () => {
+  // Indexes 0 to 2 form the top row, and 3 and 4 the bottom row. `findNeighbor` returns an index, or -1 for none.
   const points = [
     { x: 0, y: 0 },
     { x: 100, y: 0 },
@@ -46,6 +51,7 @@ describe("arrow key navigation", () => {
     expect(findNeighbor(points, 2, "ArrowRight")).toBe(-1);
     expect(findNeighbor(points, 2, "ArrowDown")).toBe(4);
     expect(findNeighbor(points, 3, "ArrowUp")).toBe(0);
+    // There is no point with index 9.
     expect(findNeighbor(points, 9, "ArrowUp")).toBe(-1);
   });
 });

@@ -1,3 +1,5 @@
+// A step marker is a numbered circle in the diagram that corresponds to a step in the summary sentence. Its anchor is
+// the part of the diagram that it is attached to, such as the "disc" that represents a node (a ZooKeeper client).
 import { describe, expect, it } from "vitest";
 import { NOW, sample, SAMPLES } from "../../../gallery/samples";
 import { anchorSteps, type AnchoredStep } from "../../../src/features/overview/step_anchors";
@@ -12,6 +14,7 @@ import { layoutDiagram } from "../../../src/features/overview/diagram_layout";
 import type { Mark } from "../../../src/live/protocol";
 
 const step = (n: number): Mark => ({ n, at: NOW, on: "node", ref: "" });
+/** Formats a step as "NUMBER ANCHOR TARGET", such as "1 disc node-2". */
 const describeAnchor = (marker: AnchoredStep) => `${marker.step.n} ${marker.anchor} ${marker.targetId}`.trim();
 
 function findOverlaps(placed: readonly PlacedMarker[], obstacles: Obstacles): string[] {
@@ -32,9 +35,12 @@ function findOverlaps(placed: readonly PlacedMarker[], obstacles: Obstacles): st
   return overlaps;
 }
 
+/** The steps of the samples have lower numbers than this, and the steps that the test adds have higher ones. */
+const SAMPLE_STEP_LIMIT = 10;
+
 describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
   it.each([
-    [358, 0],
+    [358, 0], // A height of 0 means unconstrained.
     [640, 460],
     [912, 480],
     [1500, 560],
@@ -44,7 +50,7 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
     if (!diagram) return;
     const layout = layoutDiagram(diagram, ensemble, { width, height });
     const nodes = Object.values(diagram.nodes);
-    // Add six steps that compete for the same node, and two steps at each server.
+    // Crowd the diagram with six extra steps at each of the first three nodes, and two at each server.
     const competingSteps = nodes.slice(0, 3).flatMap((node): AnchoredStep[] =>
       (["disc", "status", "znode", "watch", "session", "disc"] as const).map((anchor, i) => ({
         step: step(11 + i),
@@ -52,7 +58,7 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
         targetId: node.id,
       })),
     );
-    const servers = Object.keys(ensemble?.servers ?? {}).flatMap((id): AnchoredStep[] => [
+    const serverSteps = Object.keys(ensemble?.servers ?? {}).flatMap((id): AnchoredStep[] => [
       { step: step(30), anchor: "server", targetId: id },
       { step: step(31), anchor: "server", targetId: id },
     ]);
@@ -64,11 +70,12 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
         Object.keys(ensemble?.servers ?? {}),
       ),
       ...competingSteps,
-      ...servers,
+      ...serverSteps,
     ];
     const texts = new Map(
       nodes.map((member) => [member.id, layoutNodeText(member, diagram, layout.slots, NOW, anchoredSteps)]),
     );
+    // A session line connects a node to its server. It starts below the node's text, which is about 60 units high.
     const sessionLineStarts = new Map(
       nodes.map((member) => [
         member.id,
@@ -92,15 +99,15 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
     };
     const placed = layoutStepMarkers(anchoredSteps, scene);
     expect(findOverlaps(placed, findObstacles(scene))).toEqual([]);
-    // The sample's own steps come first, so all of them are placed.
+    // The sample's own steps come first, so all of those that belong to a node or a server are placed.
     const sampleSteps = anchoredSteps.filter(
-      (marker) => marker.step.n < 10 && marker.anchor !== "none" && marker.anchor !== "ensemble",
+      (marker) => marker.step.n < SAMPLE_STEP_LIMIT && marker.anchor !== "none" && marker.anchor !== "ensemble",
     );
-    expect(placed.filter((marker) => marker.step.n < 10)).toHaveLength(sampleSteps.length);
+    expect(placed.filter((marker) => marker.step.n < SAMPLE_STEP_LIMIT)).toHaveLength(sampleSteps.length);
   });
 });
 
-it("omits a marker rather than covering text", () => {
+it("omits a marker rather than covering text or another marker", () => {
   const obstacles: Obstacles = {
     boxes: [{ left: 0, right: 40, top: 0, bottom: 20 }],
     circles: [],
@@ -116,11 +123,14 @@ it("omits a marker rather than covering text", () => {
   expect(
     placeMarkers(
       [
+        // The only candidate is inside the text box.
         request(1, [{ x: 20, y: 10 }]),
+        // At x = 44, a marker with radius 8 would overlap the box, which ends at x = 40.
         request(2, [
           { x: 44, y: 10 },
           { x: 60, y: 10 },
         ]),
+        // The only candidate overlaps marker 2.
         request(3, [{ x: 62, y: 10 }]),
       ],
       obstacles,
@@ -128,7 +138,7 @@ it("omits a marker rather than covering text", () => {
   ).toEqual([[2, 60]]);
 });
 
-it("prefers a position away from unrelated lines", () => {
+it("places a marker on an unrelated line only if there is no other position", () => {
   const obstacles: Obstacles = {
     boxes: [],
     circles: [],
@@ -150,12 +160,14 @@ it("prefers a position away from unrelated lines", () => {
   ).toBe(40);
 });
 
-it("anchors ensemble events at the title and omits unrelated events", () => {
+it("anchors each step at its node, its server or the ensemble, and gives unrelated steps no anchor", () => {
+  // The latest summary entry has five steps. node-16 starts (1), creates its znode (2) and sets a watch (3).
+  // Zooscope reconnects to the ensemble (4), and a znode that belongs to no node changes (5).
   const view = sample("sixteen");
   expect(
     anchorSteps(getSelectedEntry(view.summary, null), view.diagram, view.timeline, ["1", "2", "3"]).map(describeAnchor),
   ).toEqual(["1 disc node-16", "2 znode node-16", "3 disc node-16", "4 ensemble", "5 none"]);
-  const lost = {
+  const quorumLoss = {
     id: "c",
     at: NOW,
     parts: [],
@@ -164,7 +176,7 @@ it("anchors ensemble events at the title and omits unrelated events", () => {
       { n: 2, at: NOW, on: "server" as const, ref: "", label: "quorum lost" },
     ],
   };
-  expect(anchorSteps(lost, view.diagram, view.timeline, ["1", "2", "3"]).map(describeAnchor)).toEqual([
+  expect(anchorSteps(quorumLoss, view.diagram, view.timeline, ["1", "2", "3"]).map(describeAnchor)).toEqual([
     "1 server 3",
     "2 ensemble",
   ]);
@@ -172,6 +184,7 @@ it("anchors ensemble events at the title and omits unrelated events", () => {
 
 it("anchors a step at each affected node, except for mass reconnections", () => {
   const view = sample("five");
+  // This step concerns node-2, node-3 and node-4. Its kind is that of the timeline event "m".
   const notified = { n: 1, at: NOW, on: "node" as const, ref: "node-2", event: "m", also: ["node-3", "node-4"] };
   const timeline = (kind: "watch" | "reconnected") => ({
     ...view.timeline!,
@@ -180,6 +193,7 @@ it("anchors a step at each affected node, except for mass reconnections", () => 
   const anchorsFor = (marks: Mark[], kind: "watch" | "reconnected") =>
     anchorSteps({ id: "c", at: NOW, parts: [], marks }, view.diagram, timeline(kind), ["1"]).map(describeAnchor);
   expect(anchorsFor([notified], "watch")).toEqual(["1 disc node-2", "1 disc node-3", "1 disc node-4"]);
+  // If several nodes reconnect after a server failure, the step appears only once, at the ensemble.
   const serverFailure: Mark = { n: 2, at: NOW, on: "server", ref: "1" };
   expect(anchorsFor([notified, serverFailure], "reconnected")).toEqual(["1 ensemble", "2 server 1"]);
   expect(anchorsFor([{ ...notified, also: [] }, serverFailure], "reconnected")).toEqual([

@@ -1,3 +1,6 @@
+// The summary is a list of entries, each of which is a sentence about a chain of events. A sentence consists of
+// `parts`. A "numeral" part is the number of a step, and `marks` says where each step appears in the diagram.
+// `eventChainId` is the ID of the entry that the user has selected. A node is a ZooKeeper client.
 import { render } from "lit";
 import { describe, expect, it, vi } from "vitest";
 import "../../../src/features/classroom/overview_extension";
@@ -13,6 +16,7 @@ import { renderSummary } from "../../../src/features/overview/summary_panel";
 import type { SummaryEntry, Classroom, Mark, Node, ScenarioRun, Diagram, Summary } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 
+/** Three entries, "a", "b" and "c", with the same sentence. */
 const SUMMARY: Summary = {
   entries: Object.fromEntries(
     ["a", "b", "c"].map((id, i) => [
@@ -34,6 +38,7 @@ const SUMMARY: Summary = {
   order: ["a", "b", "c"],
 };
 
+/** Returns the view of a demo lab with five nodes, for a user who may add nodes. */
 const view = (overrides: Partial<ViewState> = {}): ViewState => ({
   ...sample("five"),
   summary: SUMMARY,
@@ -68,7 +73,8 @@ describe("the summary", () => {
     );
   });
 
-  it("shows a scenario's highlight during playback before it was published", () => {
+  it("shows the entry about a scenario's highlight during playback, although it was published later", () => {
+    // A highlight is a scenario's key moment. Here it is at 1,490 ms, and its two steps follow shortly afterward.
     const marks = [1_500, 1_560].map((at, i) => ({ n: i + 1, at, on: "node" as const, ref: "node-2" }));
     const run: ScenarioRun = {
       run: "run",
@@ -79,21 +85,26 @@ describe("the summary", () => {
       started_at: 0,
       highlight_at: 1_490,
     };
+    // `recorded` is the summary as it was during the highlight. `newest` also has the entries published afterward.
     const recorded: Summary = { entries: { "run-1": { id: "run-1", at: 500, end: 900, parts: [] } }, order: ["run-1"] };
     const later = ["run-2", "run-3"].map((id) => ({ id, at: 1_480, end: 1_560, parts: [], marks }));
     const newest: Summary = {
       entries: { ...recorded.entries, "run-2": later[0]!, "run-3": later[1]! },
       order: ["run-1", "run-2", "run-3"],
     };
+    // Well before the highlight, nothing is added.
     expect(getSummaryAt(1_200, recorded, newest, run)).toBe(recorded);
+    // Between the two steps, the first entry about the highlight is added, with only the step that has happened.
     const summary = getSummaryAt(1_520, recorded, newest, run)!;
     expect(summary.order).toEqual(["run-1", "run-2"]);
     expect(summary.entries["run-2"]!.marks).toEqual([marks[0]]);
+    // Once the recording contains the entry, nothing is added.
     expect(getSummaryAt(1_600, newest, newest, run)).toBe(newest);
   });
 
   it("follows the latest entry again after stepping forward to it", () => {
     expect(getNextEntryId(view({ eventChainId: "a" }))).toBe("b");
+    // The next entry, "c", is the latest. Null clears the selection, so that new entries are shown as they arrive.
     expect(getNextEntryId(view({ eventChainId: "b" }))).toBeNull();
   });
 
@@ -110,7 +121,7 @@ describe("the summary", () => {
     ).toContain("hbase\u00a01 and");
   });
 
-  it("does not escape the space after a name", () => {
+  it("keeps an ordinary space after a name", () => {
     const parts = [{ text: "node-1", kind: "node" }, { text: " leads after 4 s." }] as const;
     expect(
       renderToElement(view({ summary: { entries: { a: { id: "a", at: 0, parts: [...parts] } }, order: ["a"] } }))
@@ -144,7 +155,7 @@ describe("the summary", () => {
     expect(state.dispatch).toHaveBeenCalledWith({ type: "select", selection: { kind: "node", id: "node-2" } });
   });
 
-  it("shows the end of a finished entry and the start of an open one", () => {
+  it("shows the end time of a finished entry and the start time of an ongoing one", () => {
     const timeLabel = (entry: object): string => {
       const entries = { a: { id: "a", at: 1_000, parts: [], ...entry } };
       return renderToElement(view({ summary: { entries, order: ["a"] }, now: 27_000 }))
@@ -160,6 +171,7 @@ describe("the summary", () => {
     expect(toPlainText(SUMMARY.entries["a"]?.parts ?? [])).toBe("node-2's watch fired, and <b>it</b> now leads.");
   });
 
+  // A group is a set of znodes, such as an election. The diagram displays `group`, and `followed` is the main group.
   describe("for a group other than the main one", () => {
     const node = (id: string, group: string, number: number): Node => ({
       id,
@@ -197,11 +209,13 @@ describe("the summary", () => {
         diagram: diagramFor("/election-ann"),
       });
       expect(entryIds(all)).toEqual(["displayed", "ensemble"]);
+      // Nothing is filtered out while the main group is displayed.
       expect(entryIds({ ...all, diagram: { ...diagramFor("/election"), followed: "/election" } })).toEqual([
         "displayed",
         "ensemble",
         "main",
       ]);
+      // If no entry remains, a placeholder is shown.
       const quiet = withGroupSummary({
         ...all,
         diagram: diagramFor("/elsewhere"),
@@ -227,6 +241,7 @@ describe("the summary", () => {
         "ember crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone " +
           "can take over.",
       );
+      // The phone "ember" and the node "0xa" both have sequence number 0, so they are the same participant.
       expect(result.summary!.entries["class"]!.marks).toMatchObject([{ n: 1, ref: "0xa", path: "/class/c_0" }]);
     });
   });

@@ -1,3 +1,5 @@
+// The timeline has one row (lane) for each client. An event is a point in a lane, a span is a bar that shows a state,
+// and a link connects a cause to its effect. A burst is a series of events so close together that it is magnified.
 import { expect, it } from "vitest";
 import { NOW, sample, SAMPLES } from "../../../gallery/samples";
 import { getSelectedEntry } from "../../../src/features/overview/summary_entries";
@@ -5,6 +7,15 @@ import { layoutTimeline } from "../../../src/features/overview/timeline_layout";
 import type { TimelineEvent } from "../../../src/live/protocol";
 
 const VIEWPORT = { width: 912, gutter: 92, laneHeight: 20, isNarrow: false, visibleLaneCount: 10 };
+
+// These IDs are from the "failover" sample. The session expires 4.2 s after the kill, and starts a burst.
+const LEADER_KILLED = "m1";
+const SESSION_EXPIRED = "m2";
+const WATCH_FIRED = "m4"; // 6 ms after the expiry.
+const SUCCESSOR_ELECTED = "m5"; // 14 ms after the expiry.
+const SUCCESSOR_ACKNOWLEDGED = "m7"; // 19 ms after the expiry.
+const UNRESPONSIVE_SPAN = "a2s"; // From the kill to the expiry.
+const SUCCESSOR_LEADING_SPAN = "a5l";
 
 function layoutSample(name: string, durationMs = 14_000) {
   const { timeline, summary } = sample(name);
@@ -14,18 +25,19 @@ function layoutSample(name: string, durationMs = 14_000) {
 it("spreads out the events of a failover so that each cause precedes its effect", () => {
   const layout = layoutSample("failover");
   const xById = Object.fromEntries(layout.events.map(({ event, x }) => [event.id, x]));
-  expect(xById["m2"]! + 8).toBeLessThan(xById["m4"]!);
-  expect(xById["m4"]! + 20).toBeLessThan(xById["m5"]!);
+  // Without magnification, these events would be less than one pixel apart.
+  expect(xById[SESSION_EXPIRED]! + 8).toBeLessThan(xById[WATCH_FIRED]!);
+  expect(xById[WATCH_FIRED]! + 20).toBeLessThan(xById[SUCCESSOR_ELECTED]!);
   expect(layout.labels.map(({ text }) => text)).toContain("leads +14 ms");
 });
 
 it("labels the events of a burst with their offset from its start, and other events without one", () => {
   const textById = Object.fromEntries(layoutSample("failover").labels.map(({ id, text }) => [id, text]));
   expect(textById).toMatchObject({
-    m1: "killed",
-    m2: "session expired",
-    m4: "watch fired +6 ms",
-    m7: "acknowledged +19 ms",
+    [LEADER_KILLED]: "killed",
+    [SESSION_EXPIRED]: "session expired",
+    [WATCH_FIRED]: "watch fired +6 ms",
+    [SUCCESSOR_ACKNOWLEDGED]: "acknowledged +19 ms",
   });
 });
 
@@ -38,14 +50,16 @@ it.each(Object.keys(SAMPLES))("keeps events in order and aligns spans with their
     expect(positions).toEqual([...positions].sort((a, b) => a - b));
 
     const getEventX = (id: string) => layout.events.find(({ event }) => event.id === id)!.x;
-    const unresponsiveSpan = layout.spans.find(({ id }) => id === "a2s");
-    const leadingSpan = layout.spans.find(({ id }) => id === "a5l");
-    if (unresponsiveSpan) expect(unresponsiveSpan.right).toBeLessThanOrEqual(getEventX("m2"));
-    if (leadingSpan) expect(leadingSpan.left).toBe(getEventX("m5"));
+    // Only the samples that are based on "failover" have these spans.
+    const unresponsiveSpan = layout.spans.find(({ id }) => id === UNRESPONSIVE_SPAN);
+    const leadingSpan = layout.spans.find(({ id }) => id === SUCCESSOR_LEADING_SPAN);
+    if (unresponsiveSpan) expect(unresponsiveSpan.right).toBeLessThanOrEqual(getEventX(SESSION_EXPIRED));
+    if (leadingSpan) expect(leadingSpan.left).toBe(getEventX(SUCCESSOR_ELECTED));
   }
 });
 
 it("labels only the most important of several overlapping events", () => {
+  // The events are 60 ms apart in a range of 10 min, so they overlap. "suspended" is more important than "other".
   const events: Record<string, TimelineEvent> = {};
   for (const index of [0, 1, 2, 3]) {
     const id = `h${index}`;
@@ -58,7 +72,8 @@ it("labels only the most important of several overlapping events", () => {
 });
 
 it("labels a leader's span only if its election is not shown", () => {
-  const getSpanLabel = ({ labels }: ReturnType<typeof layoutTimeline>) => labels.find(({ id }) => id === "span a5l");
+  const getSpanLabel = ({ labels }: ReturnType<typeof layoutTimeline>) =>
+    labels.find(({ id }) => id === `span ${SUCCESSOR_LEADING_SPAN}`);
   expect(getSpanLabel(layoutSample("failover"))).toBeUndefined();
 
   const timeline = { ...sample("failover").timeline!, events: {} };

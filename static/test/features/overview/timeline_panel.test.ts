@@ -1,3 +1,8 @@
+// Tests the overview's timeline, which has a lane of events for each client process, the ensemble and the znodes.
+//
+// Unless a test passes another view, it gets the "failover" sample. In that sample, the last three events are:
+// "session created" at 10:42:15.400, the creation of /election/c_0000000009 9 ms later (labeled "znode", with the zxid
+// 0x500001a2c), and a pause.
 import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { sample, SAMPLES } from "../../../gallery/samples";
@@ -11,11 +16,12 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
   it.each([358, 950, 1270])("renders at %i px without invalid numbers, injected markup or styles", async (width) => {
     const { root } = await mountTimeline({ view: sample(name, { width, height: 900 }) });
     expect(root.innerHTML).not.toMatch(/NaN|undefined|Infinity|\[object/);
+    // One sample has HTML in its names. These elements would appear only if that HTML were not escaped.
     expect(root.querySelector("img, script, b b, iframe, [style]")).toBeNull();
   });
 });
 
-it("offers time travel to omitted events", async () => {
+it("offers to go back to the oldest listed event if earlier events were omitted", async () => {
   const timeline = { ...sample("failover").timeline!, omitted_count: 63 };
   const page = await mountTimeline({ view: { timeline, recording: {} as Recording } });
   await page.click("Time travel to them");
@@ -26,6 +32,7 @@ it("offers time travel to omitted events", async () => {
 it("steps through the events with the arrow keys and shows their time and zxid", async () => {
   const page = await mountTimeline();
   const press = (key: string) => page.find(".lanes svg").dispatchEvent(new KeyboardEvent("keydown", { key }));
+  // The first press selects the last event, and the second press selects the one before it.
   press("ArrowLeft");
   press("ArrowLeft");
   await page.settle();
@@ -42,6 +49,7 @@ it("switches to the log of changes and stores the choice in the URL", async () =
   const page = await mountTimeline({ store: sample("failover").store });
   await page.click("Log");
   expect(location.search).toBe("?events=log");
+  // The newest change comes first, and its time includes milliseconds.
   expect(page.text(".log tbody tr")).toContain("/election/c_0000000009");
   expect(page.text(".log-time")).toMatch(/\.\d{3}$/);
   expect(page.text(".log-source")).toMatch(/^Watch mode\. /);
@@ -50,12 +58,15 @@ it("switches to the log of changes and stores the choice in the URL", async () =
 it("draws the ensemble's line only after a server has responded", async () => {
   const page = await mountTimeline();
   expect(page.texts(".lane-baseline.ensemble")).toHaveLength(1);
+  // A span is a period in one state. The ensemble gets its first span when a server responds.
   await page.setView({ timeline: { ...page.view.timeline!, spans: {} } });
   expect(page.texts(".lane-baseline.ensemble")).toHaveLength(0);
 });
 
 it("enlarges the tick labels to 16 px in presentation mode", async () => {
   const page = await mountTimeline({ view: { presentationMode: true, width: 1600, height: 900 } });
-  const zoom = Number(page.find(".axis").getAttribute("height")) / 30;
-  expect(13 * zoom).toBeGreaterThanOrEqual(16);
+  const normalAxisHeight = 30;
+  const normalFontSize = 13;
+  const zoom = Number(page.find(".axis").getAttribute("height")) / normalAxisHeight;
+  expect(normalFontSize * zoom).toBeGreaterThanOrEqual(16);
 });

@@ -1,3 +1,5 @@
+// A burst is a series of events so close together that the timeline magnifies it.
+// `createTimelineScale(start, end, left, right, bursts)` maps a time range in ms onto a range of pixels.
 import { render, svg } from "lit";
 import { describe, expect, it } from "vitest";
 import { textWidth } from "../../../src/ui/text_width";
@@ -13,9 +15,12 @@ describe("findBursts", () => {
       { start: START_MS, end: START_MS + 26, eventCount: 5 },
     ]);
     expect(findBursts([START_MS, START_MS + 51])).toEqual([]);
+  });
+  it("does not treat simultaneous events as a burst", () => {
     expect(findBursts([START_MS, START_MS])).toEqual([]);
   });
   it("does not treat a steady stream of writes as a burst", () => {
+    // The writes are close enough together, but they continue for 8 s, and a burst lasts at most 1 s.
     expect(findBursts(Array.from({ length: 400 }, (_, i) => START_MS + i * 20))).toEqual([]);
   });
 });
@@ -36,11 +41,12 @@ describe("createTimelineScale", () => {
     expect([scale.toX(START_MS - 1), scale.toX(START_MS + 99_000)]).toEqual([90, 912]);
   });
   it("magnifies a burst", () => {
+    // Without magnification, the burst's 26 ms would get less than one pixel.
     const [magnified] = scale.bursts;
     expect(magnified!.right - magnified!.left).toBeGreaterThan(200);
     expect(scale.toX(START_MS + 10_006) - scale.toX(START_MS + 10_002)).toBeGreaterThan(8);
   });
-  it("magnifies the burst with the highest priority if not all fit", () => {
+  it("magnifies the burst with the highest priority if not all fit into 60% of the width", () => {
     const many = Array.from({ length: 9 }, (_, i) => ({
       start: START_MS + 1_000 + i * 2_000,
       end: START_MS + 1_020 + i * 2_000,
@@ -52,7 +58,7 @@ describe("createTimelineScale", () => {
     expect(narrowScale.bursts.some(({ start }) => start === many[2]!.start)).toBe(true);
     expect(narrowScale.bursts.reduce((sum, { left, right }) => sum + right - left, 0)).toBeLessThan(300 * 0.6);
   });
-  it("handles bursts at both edges", () => {
+  it("magnifies bursts at both edges without exceeding the width", () => {
     const edge = createTimelineScale(START_MS, START_MS + 10_000, 0, 800, [
       { start: START_MS, end: START_MS + 20, eventCount: 4 },
       { start: START_MS + 9_980, end: START_MS + 10_000, eventCount: 4 },
@@ -62,19 +68,24 @@ describe("createTimelineScale", () => {
     expect(edge.toX(START_MS + 10_000)).toBe(800);
   });
   it("puts no tick inside a burst", () => {
-    for (const { x } of getAxisTicks(scale, 70))
+    const tickSpacingPx = 70;
+    for (const { x } of getAxisTicks(scale, tickSpacingPx))
       expect(x > scale.bursts[0]!.left && x < scale.bursts[0]!.right).toBe(false);
-    expect(getAxisTicks(scale, 70).length).toBeGreaterThan(2);
+    expect(getAxisTicks(scale, tickSpacingPx).length).toBeGreaterThan(2);
   });
 });
+
+const CAPTION_FONT_SIZE_PX = 14.6;
 
 it("keeps the captions of adjacent bursts apart near the right edge", () => {
   for (const width of [560, 760, 912])
     for (const ageMs of [0, 100, 1_000]) {
-      const [end, second] = [START_MS + 6_000, START_MS + 6_000 - ageMs - 35];
+      // Two bursts of 35 ms are 60 ms apart. The second one ends `ageMs` before the right edge.
+      const end = START_MS + 6_000;
+      const secondStart = end - ageMs - 35;
       const scale = createTimelineScale(START_MS, end, 90, width, [
-        { start: second - 95, end: second - 60, eventCount: 8 },
-        { start: second, end: second + 35, eventCount: 8 },
+        { start: secondStart - 95, end: secondStart - 60, eventCount: 8 },
+        { start: secondStart, end: secondStart + 35, eventCount: 8 },
       ]);
       const root = document.createElement("div");
       render(svg`<svg>${renderTimelineAxis(scale, true)}</svg>`, root);
@@ -83,7 +94,7 @@ it("keeps the captions of adjacent bursts apart near the right edge", () => {
       expect(texts).toEqual(["35 ms", "35 ms"]);
       const [first, next] = captions.map((caption, index) => ({
         x: Number(caption.getAttribute("x")),
-        halfWidth: textWidth(texts[index]!, 14.6) / 2,
+        halfWidth: textWidth(texts[index]!, CAPTION_FONT_SIZE_PX) / 2,
       }));
       expect(first!.x + first!.halfWidth, `${width} px, ${ageMs} ms ago`).toBeLessThanOrEqual(
         next!.x - next!.halfWidth,
@@ -91,28 +102,34 @@ it("keeps the captions of adjacent bursts apart near the right edge", () => {
     }
 });
 
-it("keeps tick labels clear of the view switch on a phone", () => {
+it("keeps tick labels clear of the buttons at the left end of the axis on a phone", () => {
+  // The buttons are 88 px wide. A label is centered on its x coordinate, so half of its width must fit as well.
+  const minLabelX = 115;
   const root = document.createElement("div");
   for (let offsetMs = 0; offsetMs < 10_000; offsetMs += 500) {
     const scale = createTimelineScale(START_MS + offsetMs, START_MS + offsetMs + 30_000, 66, 358, []);
     render(svg`<svg>${renderTimelineAxis(scale, true)}</svg>`, root);
-    expect(Number(root.querySelector(".tick-label")!.getAttribute("x"))).toBeGreaterThan(115);
+    expect(Number(root.querySelector(".tick-label")!.getAttribute("x"))).toBeGreaterThan(minLabelX);
   }
 });
 
+// The arguments are a summary entry, whether the user has selected it, and the current time.
 describe("getTimelineRange", () => {
   it("ends now and includes the latest entry while that is recent", () => {
+    // The range starts 2.5 s before the entry.
     expect(getTimelineRange({ at: START_MS - 20_000 }, false, START_MS)).toEqual({
       start: START_MS - 22_500,
       end: START_MS,
     });
     expect(getTimelineRange({ at: START_MS - 300_000 }, false, START_MS).end).toBe(START_MS);
+    // Without an entry, the range has the default length of 24 s.
     expect(getTimelineRange(null, false, START_MS)).toEqual({ start: START_MS - 24_000, end: START_MS });
   });
   it("covers the whole of a selected entry", () => {
     const range = getTimelineRange({ at: START_MS - 100_000, end: START_MS - 80_000 }, true, START_MS);
     expect(range.start).toBeLessThan(START_MS - 100_000);
     expect(range.end).toBeGreaterThan(START_MS - 80_000);
+    // An open entry is still in progress, so its range ends now.
     expect(getTimelineRange({ at: START_MS - 1_000, open: true }, true, START_MS).end).toBe(START_MS);
   });
 });

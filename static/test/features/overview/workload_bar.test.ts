@@ -1,3 +1,7 @@
+// Tests the bars that show the queued tasks of each node (client process) while the lab's workload runs.
+//
+// The samples "five" and "forty" have that many nodes, and node-1 is their leader. `workload(diagram)` builds a running
+// workload in which every other node is a worker. Each node is drawn in a slot whose width is `pitch`.
 import { render, svg } from "lit";
 import { describe, expect, it } from "vitest";
 import { sample, workload } from "../../../gallery/samples";
@@ -38,6 +42,7 @@ describe("workload bars", () => {
       state: "creating",
       waiting: 250,
       workers: {
+        // The keys are the workers' znodes. A worker is `gone` once its session has ended, which orphans its queue.
         n_1: { node: "node-2", queue: 12, rate: 20.4 },
         n_2: { node: "node-3", queue: 3, gone: true },
         n_3: { node: "node-3", queue: 5, rate: 1 },
@@ -47,16 +52,19 @@ describe("workload bars", () => {
     };
     const bars = getWorkloadBars(value, fiveNodes);
     expect([...bars.keys()]).toEqual(["node-1", "node-2", "node-3"]);
+    // The leader's bar is full at 500 unassigned tasks. `variants` are alternative labels, longest first.
     expect(bars.get("node-1")).toEqual({
       fraction: 0.5,
       tone: "lead",
       variants: ["250 unassigned", "250 waiting", "250"],
     });
+    // A worker's bar is full at 24 queued tasks.
     expect(bars.get("node-2")).toMatchObject({
       fraction: 0.5,
       tone: "worker",
       variants: ["12 queued · 20/s", "12 · 20/s", "12"],
     });
+    // node-3 has a live worker too, but the orphaned tasks take precedence.
     expect(bars.get("node-3")).toMatchObject({ tone: "fail", variants: ["3 orphaned", "3 left", "3"] });
   });
 
@@ -76,7 +84,7 @@ describe("workload bars", () => {
         expect(2 * getWorkloadBarHalfWidth(load, withBars)).toBeLessThanOrEqual(withBars.pitch);
         const element = document.createElementNS("http://www.w3.org/2000/svg", "svg");
         render(svg`${renderWorkloadBar(load, withBars)}`, element as unknown as HTMLElement);
-        // With many nodes, the bar has no label.
+        // Bars have labels only if all nodes fit in one row.
         expect(element.querySelectorAll("text").length).toBe(plain.rows > 1 ? 0 : 1);
         const bar = element.querySelector(".load-full");
         if (bar)
@@ -84,9 +92,11 @@ describe("workload bars", () => {
             Number(element.querySelector(".load-track")!.getAttribute("width")),
           );
       }
-      expect(getWorkloadBarTop(withBars) + (withBars.workloadHeight ?? 0)).toBeLessThanOrEqual(
-        withBars.rowHeight - withBars.arcHeight - withBars.ringRadius + 8,
-      );
+      // Both distances are measured from the center of a node. Above the center are its ring and the arcs of watches.
+      const barBottom = getWorkloadBarTop(withBars) + (withBars.workloadHeight ?? 0);
+      const rowBottom = withBars.rowHeight - withBars.arcHeight - withBars.ringRadius;
+      const tolerance = 8;
+      expect(barBottom).toBeLessThanOrEqual(rowBottom + tolerance);
     }
   });
 
@@ -94,11 +104,14 @@ describe("workload bars", () => {
     const { diagram, ensemble } = sample("five");
     const size = { width: 912, height: 0 };
     expect(layoutDiagram(diagram, ensemble, size).slots.workloadHeight).toBeUndefined();
-    expect(layoutDiagram(diagram, ensemble, size, true).slots.workloadHeight).toBeGreaterThan(0);
+    expect(layoutDiagram(diagram, ensemble, size, /* hasWorkload */ true).slots.workloadHeight).toBeGreaterThan(0);
   });
 
-  it("format rates and the workload caption", () => {
+  it("show a rate with one decimal only if it is below 10", () => {
     expect([0, 0.2, 3.44, 9.96, 142.4].map(formatTaskRate)).toEqual(["0/s", "0.2/s", "3.4/s", "10/s", "142/s"]);
+  });
+
+  it("have a caption with the progress, the rate and any lost or repeated tasks", () => {
     expect(describeWorkload({ state: "creating", tasks: 5_000, done: 1_200, rate: 50 })).toBe(
       "1,200 of 5,000 tasks are done, 50/s.",
     );

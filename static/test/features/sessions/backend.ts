@@ -5,17 +5,24 @@ import { NOW } from "../../../gallery/samples";
 import type { Session } from "../../../src/live/protocol";
 import type { MountOptions } from "../../support/mount";
 
-/** Serves the session topics and the watches endpoint. A "bare" ensemble reports neither connections nor expiry. */
+/** A fake backend for the sessions page. It serves the session list, expiry previews and the watches endpoint. */
 export class SessionsBackend {
+  /** Serves the topics, which are the values that the page subscribes to. Its znode tree is not used. */
   readonly topics = new FakeTree(() => NOW, 0);
   readonly server = new FakeApi();
-  /** The parameters of each subscription to the list. */
+  /** The parameters of each subscription to the session list. */
   readonly queries: URLSearchParams[] = [];
   sessions: Session[];
 
+  /**
+   * Creates `sessionCount` client sessions. Unless the count is 0, Zooscope's own session is added.
+   *
+   * A "bare" ensemble has no AdminServer, so it reports neither connections nor expiry times.
+   */
   constructor(sessionCount: number, ensembleKind: "" | "bare" = "") {
     this.sessions = sampleSessions(sessionCount, ensembleKind);
     this.topics.getOtherTopic = (name, query) => {
+      // The "session" topic describes one session, and what would happen if it expired.
       if (name === "session") return previewExpiry(this.sessions, query.get("id") ?? "");
       if (name !== "sessions") return null;
       this.queries.push(query);

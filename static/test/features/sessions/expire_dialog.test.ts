@@ -1,3 +1,5 @@
+// `new SessionsBackend(n)` serves n client sessions, followed by Zooscope's own. The first session belongs to node-1,
+// which leads an election and owns two ephemeral znodes. The client node-2 is next in line.
 import { expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
 import { renderExpireAction } from "../../../src/features/sessions";
@@ -24,6 +26,11 @@ async function submit(page: Fixture): Promise<void> {
 }
 
 const getBodies = (page: Fixture): unknown[] => page.server.requests.map(({ body }) => body);
+
+/**
+ * The request body repeats these values from the fake backend's preview. The server uses them to reject the request if
+ * the session has created ephemeral znodes since the preview.
+ */
 const PREVIEW_CHECK = { ephemeral_count: 2, fingerprint: "2a-0123456789ab" };
 
 it("previews the deleted znodes and the next leader, then expires the session once", async () => {
@@ -38,7 +45,7 @@ it("previews the deleted znodes and the next leader, then expires the session on
   expect(page.services.toasts.items[0]!.text).toBe("2 znodes were deleted (17 ms).");
 });
 
-it("requires the end of the ID for a session with many znodes", async () => {
+it("requires the last five characters of the ID if the session has more than 20 ephemeral znodes", async () => {
   const backend = new SessionsBackend(3);
   const session = { ...backend.sessions[0]!, ephemeral_count: 40 };
   backend.sessions[0] = session;
@@ -73,6 +80,7 @@ it("offers to skip the preview check only after it has failed", async () => {
   expect(page.text()).not.toContain("Expire anyway");
   await submit(page);
   expect(page.text(".note")).toContain("created ephemeral znodes since the preview");
+  // Check "Expire anyway", so that the second request has an empty body.
   page.find("input[type=checkbox]").click();
   await submit(page);
   expect(getBodies(page)).toEqual([PREVIEW_CHECK, {}]);
@@ -84,7 +92,8 @@ it("reports a session that no longer exists", async () => {
   expect(page.text()).toContain("no longer exists");
 });
 
-it("is offered for a node only with the permission", async () => {
+it("offers to expire a client's session only with the session.expire permission", async () => {
+  // The default view has that permission.
   const page = await mount(null);
   const node = page.view.diagram!.nodes["node-1"]!;
   await page.render(renderExpireAction(page.view, node));

@@ -1,3 +1,9 @@
+// `new SessionsBackend(n)` serves n client sessions, followed by Zooscope's own. The first seven are named node-1 to
+// node-7, and own two ephemeral znodes each. If n > 2, node-2 is disconnected. A "bare" backend is an ensemble without
+// AdminServer, which reports neither connections nor expiry times.
+//
+// `session(i)` builds the session at index i of that list, so `session(0)` is node-1. "Churn" is the number of sessions
+// that ended in the last minute. The "bridge" is the backend process that talks to ZooKeeper.
 import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { sampleSessions, session, querySessions } from "../../../gallery/sessions";
@@ -14,6 +20,7 @@ const PAGE = html`<zs-sessions-page></zs-sessions-page>`;
 
 async function mountPage(backend: SessionsBackend, options: MountOptions = {}): Promise<Fixture> {
   const page = await mount(PAGE, { ...backend.mountOptions, url: "/sessions", ...options });
+  // The header has a second paragraph once the sessions have loaded.
   await waitFor(() => page.find(".sessions-header .explanation + .explanation"));
   return page;
 }
@@ -27,6 +34,7 @@ describe("sessions table", () => {
     const rows = page.texts(".sessions-row");
     expect(rows).toHaveLength(9);
     expect(rows[0]).toContain("node-1");
+    // The expiry time was reported by the ensemble's leader, rather than estimated.
     expect(page.text(".sessions-countdown")).toContain("from leader");
     expect(rows[1]).toContain("disconnected");
     expect(page.text(".explanation")).toContain("9 sessions and 14 ephemeral znodes; 1 session has no connection");
@@ -52,6 +60,7 @@ describe("sessions table", () => {
 
   it("counts the ephemerals of a session in each group", async () => {
     const backend = new SessionsBackend(1);
+    // A group is a parent of ephemeral znodes. Its kind is "" if it matches no known recipe.
     const roles = [
       { group: "/team/locks", kind: "" as const, path: "/team/locks/a", znodes: 3 },
       { group: "/locks", kind: "lock" as const, path: "/locks/b", znodes: 2 },
@@ -93,6 +102,7 @@ describe("sessions table", () => {
   it("paginates, sorts and filters on the bridge, and keeps the query in the URL", async () => {
     const backend = new SessionsBackend(120);
     const page = await mountPage(backend);
+    // A page has 50 rows.
     expect(page.text(".sessions-pagination")).toContain("1–50 of 121");
     await page.click("Next");
     await waitForText(page, ".sessions-pagination", "51–100 of 121");
@@ -102,18 +112,19 @@ describe("sessions table", () => {
     await page.fill("Search sessions", "node-3");
     await waitFor(() => expect(page.texts(".sessions-row")).toHaveLength(1));
     const query = Object.fromEntries(backend.queries.at(-1)!);
+    // The offset is back at 0, because changing the query returns to the first page.
     expect(query).toMatchObject({ offset: "0", show: "owning", order: "expires", reverse: "yes", filter: "node-3" });
     expect(location.search).toBe("?show=owning&sort=expires&reverse=yes&filter=node-3");
   });
 
-  it("restores the filter and the expanded row from the URL, and corrects a page that does not exist", async () => {
+  it("restores the filter and the expanded row from the URL, even if the page number is out of range", async () => {
     const backend = new SessionsBackend(8);
     const page = await mountPage(backend, { url: `/sessions?filter=node-3&page=9&session=${backend.sessions[2]!.id}` });
     await waitForText(page, ".sessions-detail-grid", "Show node-3");
     expect(page.find<HTMLInputElement>("input").value).toBe("node-3");
   });
 
-  it("opens the session that another page links to", async () => {
+  it("shows only the session that another page links to, and passes its ID on to the list of writes", async () => {
     const backend = new SessionsBackend(8);
     const page = await mount(null, backend.mountOptions);
     page.services.navigation.showSession({ id: backend.sessions[2]!.id, history: false });
@@ -134,6 +145,7 @@ describe("sessions table", () => {
 
   it("keeps an ended session in its position for as long as the bridge reports it", () => {
     const sessions = sampleSessions(8);
+    // The session at index 5 leaves the list, and is reported as ended by the user ann.
     const { id } = sessions[5]!;
     const query = new URLSearchParams();
     const before = buildSessionRows({ ...querySessions(sessions, query), ended: {} }, []);
@@ -144,6 +156,7 @@ describe("sessions table", () => {
     const after = buildSessionRows(update, before);
     expect(formatEndCause(after[5]!.ended!)).toBe("expired by ann");
     expect(after).toHaveLength(before.length);
+    // The row survives further updates, until the bridge stops reporting the session as ended.
     expect(buildSessionRows(update, after)[5]!.ended).not.toBeNull();
     expect(buildSessionRows({ ...update, ended: {} }, after)).toHaveLength(before.length - 1);
   });
@@ -159,6 +172,8 @@ describe("sessions table", () => {
 
 describe("watches tab", () => {
   it("queries the servers only on request, and names those that did not respond", async () => {
+    // In the fake response, server 3 has timed out. The watches belong to node-2 through node-7 and to Zooscope, and a
+    // note explains Zooscope's persistent recursive watch.
     const page = await mountPage(new SessionsBackend(8));
     await page.click("Watches");
     expect(page.server.requests).toEqual([]);
@@ -167,6 +182,14 @@ describe("watches tab", () => {
     await waitForText(page, ".watch-failures", "server 3 did not respond");
     expect(page.text(".watch-list")).toContain("Zooscope");
     expect(page.text(".watch-notes")).toContain("persistent recursive");
+  });
+
+  it("keeps the grouping and the filter in the URL", async () => {
+    const page = await mountPage(new SessionsBackend(8));
+    await page.click("Watches");
+    await page.click("List watches");
+    await waitFor(() => page.find(".watch-list"));
+    // The first session with a watch is node-2.
     await page.click("By session");
     expect(page.text(".watch-list li")).toContain("node-2");
     await page.fill("Filter watches", "node");
@@ -194,7 +217,7 @@ describe("labels", () => {
     expect(getRemainingTime(expiring, NOW + 5000)).toEqual({ ms: 0, fraction: 0 });
   });
 
-  it("does not count zero sessions", () => {
+  it("does not say '0 sessions' if there are none", () => {
     expect(formatSessionTotals(querySessions([], new URLSearchParams()))).not.toContain("0 sessions");
   });
 

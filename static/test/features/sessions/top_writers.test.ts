@@ -7,7 +7,7 @@ import { formatActivityState } from "../../../src/features/sessions/labels";
 import "../../../src/features/sessions/top_writers";
 import { type Fixture, mount } from "../../support/mount";
 
-const ENDED: SessionActivity = {
+const EXPIRED_SESSION: SessionActivity = {
   id: "0x7",
   name: "worker-3",
   client: "10.0.0.7:1",
@@ -19,15 +19,16 @@ const ENDED: SessionActivity = {
   cause: "expired",
   exists: false,
 };
+/** The writers during the last hour. `unknown` counts the writes whose session is not known. */
 const WRITERS: SessionActivityList = {
   since: NOW - 3_600_000,
   writes: 9_000,
   unknown: 0,
-  sessions: [ENDED, { id: "0x8", writes: 1_800, exists: true }],
+  sessions: [EXPIRED_SESSION, { id: "0x8", writes: 1_800, exists: true }],
 };
-const DETAIL = {
+const EXPIRED_SESSION_DETAIL = {
   since: 0,
-  session: ENDED,
+  session: EXPIRED_SESSION,
   subtrees: [{ path: "/jobs", writes: 7_100 }],
   deleted_ephemerals: ["/members/worker-3"],
 };
@@ -37,9 +38,11 @@ function mountWriters(writers: SessionActivityList): Promise<Fixture> {
   const server = new FakeApi();
   server.handlers.push(
     ({ pathname }) =>
-      ({ "/api/history/sessions": writers, "/api/history/sessions/0x7": DETAIL, "/api/history": [200, CHANGES] })[
-        pathname
-      ],
+      ({
+        "/api/history/sessions": writers,
+        "/api/history/sessions/0x7": EXPIRED_SESSION_DETAIL,
+        "/api/history": [200, CHANGES],
+      })[pathname],
   );
   return mount(html`<zs-top-writers></zs-top-writers>`, { server, view: { serverNow: NOW } });
 }
@@ -48,7 +51,8 @@ describe("top writers", () => {
   it("lists sessions with their write rate and state", async () => {
     const text = (await mountWriters(WRITERS)).text();
     expect(text).toContain("worker-3");
-    expect(text).toContain("7,2002/s"); // 7,200 writes, followed by the rate of 2/s.
+    // Two texts run together: "7,200" writes, and their rate over the hour, "2/s".
+    expect(text).toContain("7,2002/s");
     expect(text).toMatch(/expired, \d/);
     expect(text).toContain("Session 0x8");
     expect(text).not.toContain("session is unknown");
@@ -58,6 +62,7 @@ describe("top writers", () => {
     const page = await mountWriters(WRITERS);
     await page.click("worker-3");
     const text = page.text();
+    // The session started an hour ago and ended 50 s ago.
     expect(text).toContain("Duration: 59 min");
     expect(text).toContain("Client address: 10.0.0.7:1.");
     expect(text).toContain("/jobs 7,100 writes");
@@ -70,15 +75,17 @@ describe("top writers", () => {
     const text = (await mountWriters({ ...WRITERS, unknown: 8_000 })).text();
     expect(text).toContain("The session is unknown for 8,000 of 9,000 writes");
     expect(text).toContain("detected the changes later");
-    // In watch mode, no session has a start time.
+    // If no session has a start time, Zooscope must be relying on watches, which do not identify the writer. The
+    // notice then recommends the --learner option. Only the first session has a start time, so omit it.
     expect((await mountWriters({ ...WRITERS, unknown: 8_000, sessions: WRITERS.sessions.slice(1) })).text()).toContain(
       "--learner",
     );
   });
 
-  it("reports a cause only if the end was recorded", () => {
+  it("says why a session ended only if its end was recorded", () => {
     expect(formatActivityState({ id: "0x1" }, NOW)).toBe("unknown");
     expect(formatActivityState({ id: "0x1", exists: false }, NOW)).toBe("ended");
+    // The cause "ended" means that a Zooscope user expired the session.
     expect(formatActivityState({ id: "0x1", ended_at: NOW, cause: "ended" }, NOW)).toMatch(/^expired from Zooscope, /);
     expect(formatActivityState({ id: "0x1", ended_at: NOW, cause: "ended", user: "ann" }, NOW)).toMatch(
       /^expired by ann, /,

@@ -1,3 +1,5 @@
+// Clients can connect through a tracing proxy, which records their requests. Each client then gets a verdict on whether
+// it implements leader election correctly.
 import { html } from "lit";
 import { expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
@@ -5,6 +7,7 @@ import "../../../src/features/tracing";
 import type { Tracing } from "../../../src/live/protocol";
 import { mount } from "../../support/mount";
 
+/** Returns the text of the panel. Null means that the tracing data has not arrived yet. */
 async function renderText(tracing: Tracing | null): Promise<string> {
   const page = await mount(html`<zs-traced-clients></zs-traced-clients>`, { topics: tracing ? { tracing } : {} });
   return page.text();
@@ -35,6 +38,10 @@ it("shows the proxy address and the verdict and requests of each client", async 
 });
 
 it("explains how to start the proxy if it is not running", async () => {
+  // The address is empty while the proxy is not running.
   expect(await renderText({ address: "", clients: [] })).toContain("zooscope trace");
+});
+
+it("shows a loading message until the data arrives", async () => {
   expect(await renderText(null)).toContain("Loading…");
 });

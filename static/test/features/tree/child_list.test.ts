@@ -1,11 +1,16 @@
+// A znode's children are loaded in pages of `CHILD_ROWS` (200), which start at every multiple of 100 and so overlap.
+// The primary page is the one that is centered on the visible rows; initially it is the first page. A tombstone is the
+// row of a recently deleted child. The argument of `refresh` is the child count to assume until a page has loaded.
 import { expect, test } from "vitest";
 import type { Children, DeletedChild } from "../../../src/live/protocol";
 import { ChildList, getPageOffset, getPageOffsets } from "../../../src/features/tree/child_list";
 import { CHILD_ROWS } from "../../../src/live/topics";
 
+/** Returns "n000000", "n000001" and so on, with `extraNames` sorted in. */
 const createNames = (count: number, extraNames: string[] = []): string[] =>
   [...Array.from({ length: count }, (_, at) => `n${String(at).padStart(6, "0")}`), ...extraNames].sort();
 
+/** Loads the page that starts at `offset`. `names` lists all children at the time when the page was sent. */
 function addPage(list: ChildList, offset: number, names: string[], tombstones: DeletedChild[] = []): void {
   const order = names.slice(offset, offset + CHILD_ROWS);
   const value: Children = {
@@ -32,6 +37,9 @@ test("any 100 children fit in the page that is centered on them", () => {
       expect(offset! + CHILD_ROWS).toBeGreaterThanOrEqual(from + count);
     }
   }
+});
+
+test("a short range gets the page that is centered on it, and a long range gets consecutive pages", () => {
   expect(getPageOffset(0, 25)).toBe(0);
   expect(getPageOffset(190, 215)).toBe(100);
   expect(getPageOffsets(50, 650)).toEqual([0, 200, 400, 600]);
@@ -43,11 +51,13 @@ test("visible rows never mix pages that disagree", () => {
   const [oldNames, newNames] = [createNames(1000), createNames(1000, ["n000003-new"])];
   addPage(list, 0, newNames);
   addPage(list, 100, oldNames);
+  // `setVisibleRange` returns whether the primary page changed. It is now the page at 100.
   expect(list.setVisibleRange(150, 175)).toBe(true);
   list.refresh(1000);
   expect(getNames(list, 150, 250)).toEqual(oldNames.slice(150, 250));
   expect(list.total).toBe(1000);
   expect(list.setVisibleRange(160, 185)).toBe(false);
+  // This range makes the page at 0 primary.
   expect(list.setVisibleRange(90, 115)).toBe(true);
   list.refresh(1000);
   expect(getNames(list, 90, 200)).toEqual(newNames.slice(90, 200));
@@ -60,6 +70,7 @@ test("other pages fill in while the primary page is not loaded", () => {
   const names = createNames(1000);
   addPage(list, 0, names);
   addPage(list, 200, names);
+  // The primary page for this range is the one at 100.
   list.setVisibleRange(150, 250);
   list.refresh(1000);
   expect(getNames(list, 150, 250)).toEqual(names.slice(150, 250));
@@ -73,10 +84,12 @@ test("only pages that are consistent with the primary page are used", () => {
   addPage(list, 100, oldNames);
   addPage(list, 200, newNames);
   list.refresh(1000);
+  // The page at 100 contradicts the primary page at 0, so it is ignored.
   expect(getNames(list, 0, 400)).toEqual(newNames.slice(0, 400));
   addPage(list, 100, newNames);
   addPage(list, 200, oldNames);
   list.refresh(1000);
+  // Now the page at 200 contradicts the page at 100. No other page covers the children from 300 on.
   expect(getNames(list, 100, 300)).toEqual(newNames.slice(100, 300));
   expect(list.at(310)).toBeUndefined();
 });
@@ -88,14 +101,14 @@ test("a deleted child keeps its position within the loaded page", () => {
   const tombstones = [
     deleted("n000150-x"),
     deleted("n000150-a"),
-    deleted("n000000"),
-    deleted("n000950-x"),
-    deleted("n000120"),
+    deleted("n000000"), // Before the loaded page.
+    deleted("n000950-x"), // After the loaded page.
+    deleted("n000120"), // Re-created since.
   ];
   addPage(list, 100, names, tombstones);
   list.setVisibleRange(150, 175);
   list.refresh(1000);
-  // Children outside the page have no known neighbors, and a re-created child is not deleted.
+  // Only the first two get a row. `before` is the index of the child that follows the tombstone.
   expect(list.tombstones.map(({ before, tombstone }) => [before, tombstone.name])).toEqual([
     [151, "n000150-a"],
     [151, "n000150-x"],
@@ -110,12 +123,14 @@ test("deleted sequential children are placed by number", () => {
     { name: "a-0000000009", at: 1, kind: "ephemeral" },
   ]);
   list.refresh(4);
+  // Number 2 goes before number 3, at index 1. Number 9 goes before "plain", at index 3, which has no number.
   expect(list.tombstones.map(({ before }) => before)).toEqual([1, 3]);
 });
 
 test("a note reports children that cannot be listed", () => {
   const list = new ChildList("/mid", "name", "");
   addPage(list, 0, ["open"]);
+  // Two more children exist, but Zooscope has no permission to list them.
   list.pages.get(0)!.value!.unlisted = 2;
   list.refresh(3);
   expect(getNames(list, 0, 2)).toEqual(["open", undefined]);

@@ -10,7 +10,7 @@ import type { Services } from "../../../src/ui/services";
 
 const STEP_MS = 50;
 
-/** Runs the tree panel against a fake ensemble. */
+/** Runs the tree panel against a fake znode tree (`forest`) and a fake REST API (`server`). */
 export class TreeHarness {
   readonly root = document.createElement("div");
   readonly forest: FakeTree;
@@ -20,7 +20,8 @@ export class TreeHarness {
   private readonly publishView: (view: ViewState) => void;
 
   constructor() {
-    this.forest = new FakeTree(Date.now, 1);
+    const responseDelayMs = 1;
+    this.forest = new FakeTree(Date.now, responseDelayMs);
     const { store } = this.forest;
     const dispatch = (command: Command): void => {
       if (command.type === "select") this.view = { ...this.view, selection: command.selection };
@@ -38,7 +39,7 @@ export class TreeHarness {
     document.body.replaceChildren(this.root);
   }
 
-  /** Publishes `view` and renders the panel. */
+  /** Passes the current `view` to the components and renders the panel. */
   async render(): Promise<void> {
     this.view = { ...this.view, now: Date.now() };
     this.publishView(this.view);
@@ -46,6 +47,7 @@ export class TreeHarness {
     await vi.advanceTimersByTimeAsync(0);
   }
 
+  /** Advances the fake clock in small steps, and renders after each one. */
   async advance(durationMs = 300): Promise<void> {
     for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += STEP_MS) {
       await vi.advanceTimersByTimeAsync(STEP_MS);

@@ -1,3 +1,6 @@
+// `TreeLayout` flattens the expanded part of the znode tree into numbered lines. Its input maps the path of each
+// expanded parent to a "source", which describes the children. A "tombstone" is a deleted child that is still
+// displayed.
 import { expect, test, vi } from "vitest";
 import type { Row } from "../../../src/live/protocol";
 import { type ChildSource, type PlacedTombstone, TreeLayout, type TreeLine } from "../../../src/features/tree/layout";
@@ -23,7 +26,7 @@ function createSource(names: string[], overrides: Partial<ChildSource> = {}): Fa
   };
 }
 
-/** The reference implementation. */
+/** The reference implementation. It visits every child, and describes each line in the format of `describeLine`. */
 function flattenNaively(sources: Map<string, FakeSource>): string[] {
   const lines: string[] = [];
   const visit = (parent: string): void => {
@@ -55,6 +58,7 @@ function createRandomTree(rng: Random): Map<string, FakeSource> {
   const grow = (path: string, depth: number): void => {
     const names = Array.from({ length: rng.below(6) }, (_, at) => `n${at}`);
     const tombstones = Array.from({ length: rng.below(3) }, (_, at): PlacedTombstone => ({
+      // The index of the child that follows the tombstone.
       before: rng.below(names.length + 1),
       tombstone: { name: `g${at}`, at: 0, kind: "ephemeral" },
     })).sort((a, b) => a.before - b.before);
@@ -65,7 +69,7 @@ function createRandomTree(rng: Random): Map<string, FakeSource> {
     if (depth < 4) for (const name of names) if (rng.below(3) === 0) grow(joinPath(path, name), depth + 1);
   };
   grow(ROOT, 1);
-  // An expanded parent that has no row must be skipped.
+  // This parent is expanded, but is not among the root's children. The layout must skip it.
   sources.set("/deleted", createSource(["left"]));
   return sources;
 }
@@ -80,16 +84,18 @@ test("the layout matches a naively flattened tree", () => {
     expect(layout.at(-1)).toBeUndefined();
     expect(layout.at(layout.length)).toBeUndefined();
     expected.forEach((path, at) => {
+      // Only the lines of existing znodes are described by a bare path.
       if (path.startsWith("/")) expect(layout.find(path)).toBe(at);
     });
     expect(layout.find("/deleted/left")).toBeUndefined();
   }
 });
 
-test("ranges contain exactly the children on the given lines", () => {
+test("getRanges returns exactly the children that are on the given lines", () => {
   const rng = random(2);
   for (let round = 0; round < 200; round += 1) {
     const layout = new TreeLayout(createRandomTree(rng));
+    // The range may start before the first line.
     const from = rng.below(12) - 3;
     const to = from + rng.below(10);
     const expected: string[] = [];
@@ -115,6 +121,7 @@ test("100,000 children are laid out without reading each one", () => {
   const readRow = vi.spyOn(wide, "at");
   const layout = new TreeLayout(sources);
   expect(readRow.mock.calls.length).toBeLessThan(10);
+  // Line 0 is /wide, so /wide/n500 is on line 501. Its two children shift all later lines by 2.
   expect(layout.length).toBe(100_004);
   expect(describeLine(layout.at(502))).toBe("/wide/n500/a");
   expect(describeLine(layout.at(504))).toBe("/wide/n501");
@@ -128,10 +135,12 @@ test("a row that is not loaded still has a line", () => {
 });
 
 test("a list that is too tall for an element scrolls to its last line", () => {
+  // The canvas is the element that scrolls. The arguments are the line count and the viewport's height in pixels.
   const small = new ScrollScale(100, 600);
   expect(small.canvasHeight).toBe(100 * ROW_HEIGHT_PX);
   expect(small.toListTop(123)).toBe(123);
   const tall = new ScrollScale(1_000_000, 600);
+  // Firefox limits the height of an element to about 17.8 million pixels.
   expect(tall.canvasHeight).toBeLessThan(17_000_000);
   expect(tall.toListTop(tall.canvasHeight - 600)).toBeCloseTo(1_000_000 * ROW_HEIGHT_PX - 600, 3);
   expect(tall.toListTop(tall.toScrollTop(987_654))).toBeCloseTo(987_654, 3);

@@ -1,3 +1,11 @@
+// Tests the panel with the znode tree, which renders only the rows near the viewport.
+//
+// `fakeTree` supplies the data. Its `add` sets up a znode silently, while `create`, `write` and `remove` notify the
+// panel. The panel subscribes to a parent's children in pages of 200, and `fakeTree.open` holds the subscribed topics.
+// `page.advance(ms)` renders the panel while it advances the clock, by 300 ms by default.
+//
+// When /wide is expanded, four lines precede its first child: /config, /election, /wide and the toolbar that sorts and
+// filters the children.
 import { html, render } from "lit";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { formatSequence, type FakeTree } from "../../../gallery/fake_tree";
@@ -5,29 +13,33 @@ import { ZNODE_PERMISSIONS } from "../../../gallery/fake_api";
 import { permissionsFromNames } from "../../../src/live/permissions";
 import { TreeHarness } from "./harness";
 
+const ROW_HEIGHT_PX = 28;
+
 let page: TreeHarness;
-let forest: FakeTree;
+let fakeTree: FakeTree;
 let root: HTMLElement;
 
 beforeEach(() => {
   page = new TreeHarness();
-  ({ forest, root } = page);
-  forest.add("/election");
+  fakeTree = page.forest;
+  root = page.root;
+  fakeTree.add("/election");
   for (let at = 0; at < 3; at += 1)
-    forest.add(`/election/c_${formatSequence(at)}`, {
+    fakeTree.add(`/election/c_${formatSequence(at)}`, {
       kind: "ephemeral",
       owner_name: `node-${at + 1}`,
       is_leader: at === 0,
     });
-  forest.add("/wide");
-  for (let at = 0; at < 1000; at += 1) forest.add(`/wide/n-${formatSequence(at)}`);
-  forest.add("/config", {}, '{"a":1}');
+  fakeTree.add("/wide");
+  for (let at = 0; at < 1000; at += 1) fakeTree.add(`/wide/n-${formatSequence(at)}`);
+  fakeTree.add("/config", {}, '{"a":1}');
 });
 
 afterEach(() => {
   render(html``, root);
 });
 
+/** Returns the names of the rendered rows. */
 const rows = (): string[] =>
   [...root.querySelectorAll(".row")]
     .map((row) => row.querySelector(".row-name")?.textContent?.trim() ?? "")
@@ -50,7 +62,7 @@ const toggle = (name: string): void => {
     ?.dispatchEvent(new MouseEvent("click", { bubbles: true }));
 };
 
-test("shows the root's children, and expands a detected group once", async () => {
+test("expands a newly detected election automatically, but not again after the user collapses it", async () => {
   await page.render();
   await page.advance();
   expect(rows()).toEqual(["/config", "/election", "/wide"]);
@@ -65,26 +77,30 @@ test("shows the root's children, and expands a detected group once", async () =>
   expect(rows()).toEqual(["/config", "/election", "/wide"]);
 });
 
-test("renders and subscribes to only the visible part of a wide parent", async () => {
+test("renders and subscribes to only the visible part of a parent with many children", async () => {
   await page.render();
   await page.advance();
   toggle("/wide");
   await page.advance();
   const renderedCount = root.querySelectorAll(".row").length;
+  // The viewport is 600 px tall, which is about 21 rows. Some more are rendered beyond its edges.
   expect(renderedCount).toBeGreaterThan(20);
   expect(renderedCount).toBeLessThan(60);
   expect(row("n-0000000000").getAttribute("aria-setsize")).toBe("1000");
   expect(row("/wide").querySelector(".row-info")!.textContent).toBe("1,000 children");
-  expect(root.querySelector<HTMLElement>(".tree-canvas")?.style.height).toBe(`${(3 + 1 + 1000) * 28}px`);
+  // The three top-level znodes, the toolbar and the children.
+  expect(root.querySelector<HTMLElement>(".tree-canvas")?.style.height).toBe(`${(3 + 1 + 1000) * ROW_HEIGHT_PX}px`);
   const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
-  scroller.scrollTop = 700 * 28;
+  scroller.scrollTop = 700 * ROW_HEIGHT_PX;
   scroller.dispatchEvent(new Event("scroll"));
+  // A "waiting" row is a placeholder for a znode that has not loaded.
   expect(root.querySelectorAll(".row.waiting").length).toBeGreaterThan(0);
   await page.advance();
   expect(root.querySelectorAll(".row.waiting").length).toBe(0);
   expect(row("n-0000000710").getAttribute("aria-posinset")).toBe("711");
+  // A page is unsubscribed 1.5 s after it leaves the viewport.
   await page.advance(4000);
-  const open = [...forest.open].filter((topic) => topic.includes("wide"));
+  const open = [...fakeTree.open].filter((topic) => topic.includes("wide"));
   expect(open).toEqual(["children?path=%2Fwide&offset=600&limit=200"]);
 });
 
@@ -94,7 +110,7 @@ test("keeps the visible rows in place while children are inserted above", async 
   toggle("/wide");
   await page.advance(1000);
   const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
-  scroller.scrollTop = 30 * 28;
+  scroller.scrollTop = 30 * ROW_HEIGHT_PX;
   scroller.dispatchEvent(new Event("scroll"));
   await page.advance();
   const trackedName = `n-${formatSequence(40)}`;
@@ -102,14 +118,17 @@ test("keeps the visible rows in place while children are inserted above", async 
     Number(/translateY\((-?[\d.]+)px\)/.exec(row(trackedName).style.transform)?.[1]) - scroller.scrollTop;
   const before = getScreenY();
   const moved: number[] = [];
-  // The drift is corrected once per second, possibly while changes are still pending.
+  // The tree first compensates for an insertion by shifting its rows. Once per second, it replaces that shift with a
+  // change of the scroll position. This loop takes 2.1 s, so it covers both mechanisms.
   for (let at = 0; at < 300; at += 1) {
-    forest.create(`/wide/n-${formatSequence(3)}-${at}`);
+    fakeTree.create(`/wide/n-${formatSequence(3)}-${at}`);
     vi.advanceTimersByTime(7);
     if (getScreenY() !== before) moved.push(getScreenY() - before);
   }
   expect(moved).toEqual([]);
-  expect(scroller.scrollTop).toBeGreaterThan(100 * 28);
+  expect(scroller.scrollTop, "the scroll position must have followed the insertions").toBeGreaterThan(
+    100 * ROW_HEIGHT_PX,
+  );
 });
 
 test("rows follow the scroll distance exactly when frames are slow and children are inserted above", async () => {
@@ -119,37 +138,40 @@ test("rows follow the scroll distance exactly when frames are slow and children 
   const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
   // Each step is longer than the viewport, and each frame takes 300 ms.
   for (let step = 1; step <= 6; step += 1) {
-    const scrollTop = step * 25 * 28;
+    const scrollTop = step * 25 * ROW_HEIGHT_PX;
     scroller.scrollTop = scrollTop;
     scroller.dispatchEvent(new Event("scroll"));
-    for (let at = 0; at < 10; at += 1) forest.create(`/wide/a-${step}-${at}`);
+    for (let at = 0; at < 10; at += 1) fakeTree.create(`/wide/a-${step}-${at}`);
     vi.advanceTimersByTime(300);
     expect(scroller.scrollTop).toBe(scrollTop);
-    // Four lines precede the first child.
+    // The row at the top is the one that would be there without insertions. Four lines precede the first child.
     expect(row(`n-${formatSequence(step * 25 - 4)}`).style.transform).toBe(`translateY(${scrollTop}px)`);
   }
+  // Once scrolling has stopped, the scroll position is corrected for the 60 inserted children.
   vi.advanceTimersByTime(2000);
-  expect(scroller.scrollTop).toBe((6 * 25 + 60) * 28);
+  expect(scroller.scrollTop).toBe((6 * 25 + 60) * ROW_HEIGHT_PX);
 });
 
 test("subscribes at once on expansion, and renders only rows that scroll into view", async () => {
   await page.render();
   await page.advance(1000);
   toggle("/wide");
-  expect([...forest.open].some((topic) => topic.startsWith("children?path=%2Fwide&"))).toBe(true);
+  expect([...fakeTree.open].some((topic) => topic.startsWith("children?path=%2Fwide&"))).toBe(true);
   await page.advance();
   const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
   const scroll = (line: number) => {
-    scroller.scrollTop = line * 28;
+    scroller.scrollTop = line * ROW_HEIGHT_PX;
     scroller.dispatchEvent(new Event("scroll"));
     return rows();
   };
   const first = scroll(60);
   // Rendering starts 12 lines above the viewport, and four lines precede the first child.
   expect(first[0]).toBe(`n-${formatSequence(60 - 12 - 4)}`);
+  // Scrolling by four lines stays within the rows that are already rendered.
   expect(scroll(64)).toEqual(first);
   expect(scroll(72)[0]).toBe(`n-${formatSequence(72 - 12 - 4)}`);
-  forest.create("/wide/a");
+  // The new child sorts first, so the child with the number 72 moves from position 73 to 74.
+  fakeTree.create("/wide/a");
   await page.advance();
   expect(rows()).toHaveLength(first.length);
   expect(row(`n-${formatSequence(72)}`).getAttribute("aria-posinset")).toBe("74");
@@ -163,12 +185,13 @@ test("throttles data changes while scrolling, and shows the latest one afterward
   const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
   const seen = new Set<string | null>();
   for (let at = 0; at < 60; at += 1) {
-    scroller.scrollTop = 100 * 28 + (at % 2);
+    scroller.scrollTop = 100 * ROW_HEIGHT_PX + (at % 2);
     scroller.dispatchEvent(new Event("scroll"));
-    forest.write(`/wide/n-${formatSequence(100)}`, "x".repeat(at));
+    fakeTree.write(`/wide/n-${formatSequence(100)}`, "x".repeat(at));
     vi.advanceTimersByTime(17);
     seen.add(row(`n-${formatSequence(100)}`).textContent);
   }
+  // The loop takes about a second, and changes are applied every 250 ms while scrolling.
   expect(seen.size).toBeGreaterThan(3);
   expect(seen.size).toBeLessThan(7);
   vi.advanceTimersByTime(400);
@@ -180,21 +203,23 @@ test("fast scrolling applies changes less often, and unsubscribes from the pages
   toggle("/wide");
   await page.advance();
   const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
-  const countPages = (): number => [...forest.open].filter((topic) => topic.includes("path=%2Fwide&")).length;
+  const countPages = (): number => [...fakeTree.open].filter((topic) => topic.includes("path=%2Fwide&")).length;
   const heights = new Set<string>();
   // Two seconds at 4,000 px/s.
   for (let frame = 1; frame <= 40; frame += 1) {
     scroller.scrollTop = frame * 200;
     scroller.dispatchEvent(new Event("scroll"));
-    forest.create(`/wide/z-${frame}`);
+    fakeTree.create(`/wide/z-${frame}`);
     vi.advanceTimersByTime(50);
     heights.add(root.querySelector<HTMLElement>(".tree-canvas")!.style.height);
     expect(root.querySelector(".row.waiting")).toBeNull();
   }
+  // Each applied update changes the height. The 40 changes must be combined into a few updates.
   expect(heights.size).toBeLessThan(7);
   expect(countPages()).toBeLessThan(4);
-  expect([...forest.open].filter((topic) => /%2Fwide&.*offset=0\b/.test(topic))).toEqual([]);
+  expect([...fakeTree.open].filter((topic) => /%2Fwide&.*offset=0\b/.test(topic))).toEqual([]);
   vi.advanceTimersByTime(400);
+  // This row is visible at the final position. All 40 new children are now counted.
   expect(row(`n-${formatSequence(290)}`).getAttribute("aria-setsize")).toBe("1040");
 });
 
@@ -203,11 +228,13 @@ test("does not fade highlights while scrolling, and catches up afterwards", asyn
   toggle("/wide");
   await page.advance();
   const name = `n-${formatSequence(2)}`;
-  forest.write(`/wide/${name}`, "x");
+  fakeTree.write(`/wide/${name}`, "x");
   await page.advance(100);
+  // `--age` is the number of seconds since the change. The highlight fades as it grows.
   const getAge = (): number => Number(row(name).style.getPropertyValue("--age"));
   const initialAge = getAge();
   const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
+  // Scroll for 3 s.
   for (let step = 1; step <= 30; step += 1) {
     scroller.scrollTop = step;
     scroller.dispatchEvent(new Event("scroll"));
@@ -222,12 +249,13 @@ test("keeps the height of the row container when one child is added", async () =
   await page.advance(1000);
   toggle("/wide");
   await page.advance();
+  // The canvas is as tall as all lines. The row container's height is rounded down to a multiple of eight lines.
   const getHeights = (): string[] =>
     [".tree-canvas", ".tree-block"].map((selector) => root.querySelector<HTMLElement>(selector)!.style.height);
-  expect(getHeights()).toEqual([`${1004 * 28}px`, `${1000 * 28}px`]);
-  forest.create("/wide/new");
+  expect(getHeights()).toEqual([`${1004 * ROW_HEIGHT_PX}px`, `${1000 * ROW_HEIGHT_PX}px`]);
+  fakeTree.create("/wide/new");
   await page.advance();
-  expect(getHeights()).toEqual([`${1005 * 28}px`, `${1000 * 28}px`]);
+  expect(getHeights()).toEqual([`${1005 * ROW_HEIGHT_PX}px`, `${1000 * ROW_HEIGHT_PX}px`]);
 });
 
 test("does not render for unrelated view changes", async () => {
@@ -242,7 +270,7 @@ test("does not render for unrelated view changes", async () => {
   expect(page.services.tree.layout).toBe(layout);
 });
 
-test("sorts and filters the children of a wide parent", async () => {
+test("sorts and filters the children of a parent with many children", async () => {
   await page.render();
   await page.advance();
   toggle("/wide");
@@ -251,6 +279,7 @@ test("sorts and filters the children of a wide parent", async () => {
   select.value = "newest";
   select.dispatchEvent(new Event("change", { bubbles: true }));
   await page.advance();
+  // The first three rows are /config, /election and /wide.
   expect(rows()[3]).toBe("n-0000000999");
   const input = root.querySelector<HTMLInputElement>(".tree-tools input")!;
   input.value = "77";
@@ -288,9 +317,9 @@ test("marks created, changed and deleted znodes with a sign as well as a color",
   await page.advance();
   toggle("/election");
   await page.advance();
-  forest.create(`/election/c_${formatSequence(3)}`, { kind: "ephemeral" });
-  forest.remove(`/election/c_${formatSequence(1)}`);
-  forest.write("/config", "{}");
+  fakeTree.create(`/election/c_${formatSequence(3)}`, { kind: "ephemeral" });
+  fakeTree.remove(`/election/c_${formatSequence(1)}`);
+  fakeTree.write("/config", "{}");
   await page.advance();
   const signs = Object.fromEntries(
     [...root.querySelectorAll(".row")].map((element) => [
@@ -303,11 +332,13 @@ test("marks created, changed and deleted znodes with a sign as well as a color",
   expect(row("c_0000000001").getAttribute("aria-label")).toContain("deleted");
   expect(rows().indexOf("c_0000000001")).toBe(rows().indexOf("c_0000000000") + 1);
   await page.advance(12_000);
+  // Signs and deleted rows disappear after 10 s.
   expect(rows()).not.toContain("c_0000000001");
   expect(row("c_0000000003").querySelector(".row-change")).toBeNull();
 });
 
 test("shows the summary's step numbers, also on deleted znodes", async () => {
+  // The overview's summary describes an event in numbered steps ("marks"), and a step can refer to a znode.
   const mark = (n: number, path: string) => ({ n, at: 1, on: "znode" as const, ref: path, path });
   const entry = {
     id: "c1",
@@ -316,17 +347,18 @@ test("shows the summary's step numbers, also on deleted znodes", async () => {
     marks: [mark(1, "/election/c_0000000000"), mark(2, `/election/c_${formatSequence(1)}`)],
   };
   page.view = { ...page.view, summary: { entries: { c1: entry }, order: ["c1"] } };
-  forest.remove(`/election/c_${formatSequence(1)}`);
+  fakeTree.remove(`/election/c_${formatSequence(1)}`);
   await page.render();
   await page.advance();
   toggle("/election");
+  // A deleted row would normally disappear after 10 s.
   await page.advance(12_000);
   expect(row("c_0000000000").querySelector(".step-number")?.textContent).toBe("1");
   expect(row("c_0000000001").querySelector(".step-number")?.textContent).toBe("2");
   expect(row("c_0000000001").getAttribute("aria-label")).toContain("step 2 of the summary");
   page.view = { ...page.view, page: "znodes" };
   await page.advance(100);
-  expect(root.querySelectorAll(".step-number"), "the summary is not on this page").toHaveLength(0);
+  expect(root.querySelectorAll(".step-number"), "a page without the summary must not show its steps").toHaveLength(0);
 });
 
 test("supports keyboard navigation and type-ahead", async () => {
@@ -348,6 +380,7 @@ test("supports keyboard navigation and type-ahead", async () => {
   expect(active()).toBe("c_0000000000");
   press("End");
   expect(active()).toBe("/wide");
+  // A letter moves to the next name that starts with it, and wraps around at the end.
   press("c");
   expect(active()).toBe("/config");
   press("c");
@@ -361,7 +394,7 @@ test("supports keyboard navigation and type-ahead", async () => {
   expect(rows()).toEqual(["/config", "/election", "/wide"]);
 });
 
-test("highlights the selected znode and the ephemerals of the selected node", async () => {
+test("highlights the selected znode and the ephemeral znodes of the selected client process", async () => {
   await page.render();
   await page.advance();
   toggle("/election");
@@ -379,12 +412,13 @@ test("highlights the selected znode and the ephemerals of the selected node", as
 });
 
 test("labels rows whose data is redacted", async () => {
-  forest.add("/keys", { redacted: true }, "opensesame");
-  forest.add("/vault", { redacted: true });
-  forest.add("/vault/x", { redacted: true });
+  fakeTree.add("/keys", { redacted: true }, "opensesame");
+  fakeTree.add("/vault", { redacted: true });
+  fakeTree.add("/vault/x", { redacted: true });
   await page.advance();
   expect(row("/keys").querySelector(".row-info")!.textContent).toBe("data hidden");
   expect(row("/keys").getAttribute("aria-label")).toContain("data redacted");
+  // "1" is the number of children.
   expect(row("/vault").querySelector(".row-info")!.textContent).toBe("1 data hidden");
   expect(row("/config").querySelector(".row-info")!.textContent).not.toContain("data hidden");
 });
@@ -401,7 +435,7 @@ async function goToPath(path: string): Promise<string> {
   return root.querySelector(".search-field-status")!.textContent ?? "";
 }
 
-test("goes to an entered path under a wide parent", async () => {
+test("goes to an entered path under a parent with many children", async () => {
   await page.render();
   await page.advance();
   expect(await goToPath(`/wide/n-${formatSequence(876)}`)).toBe("");
@@ -409,7 +443,7 @@ test("goes to an entered path under a wide parent", async () => {
   expect(row("n-0000000876").getAttribute("aria-selected")).toBe("true");
 });
 
-test("reveals a znode once its line is known", async () => {
+test("scrolls to a znode once its position among its siblings has loaded", async () => {
   await page.render();
   page.services.tree.reveal(`/wide/n-${formatSequence(90)}`);
   expect(root.querySelector(".row.active")).toBeNull();
@@ -424,18 +458,20 @@ test("reveals the selected znode despite slow responses, unless the user scrolls
       await page.render();
     }
   };
-  forest.responseDelayMs = 7_000;
+  fakeTree.responseDelayMs = 7_000;
   page.view = { ...page.view, selection: { kind: "znode", path: `/wide/n-${formatSequence(500)}` } };
   await page.render();
   await advanceSlowly(60_000);
   expect(root.querySelector(".row.active .row-name")?.textContent?.trim()).toBe(`n-${formatSequence(500)}`);
+
+  // Select another znode, but scroll before the response arrives.
   page.view = { ...page.view, selection: { kind: "znode", path: `/wide/n-${formatSequence(900)}` } };
   await page.render();
   const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
-  scroller.scrollTop = 28 * 28;
+  scroller.scrollTop = 28 * ROW_HEIGHT_PX;
   scroller.dispatchEvent(new Event("scroll"));
   await advanceSlowly(60_000);
-  expect(scroller.scrollTop).toBe(28 * 28);
+  expect(scroller.scrollTop).toBe(28 * ROW_HEIGHT_PX);
 });
 
 test("explains an invalid or missing path", async () => {
@@ -444,19 +480,19 @@ test("explains an invalid or missing path", async () => {
   expect(await goToPath("//wide")).toContain("contains '//'");
   expect(await goToPath("/wide/a/b")).toBe("/wide/a/b does not exist. Its nearest ancestor is /wide.");
   expect(page.view.selection).toBeNull();
-  for (const path of ["/wide/a", "/wide/a/b"]) forest.create(path);
+  for (const path of ["/wide/a", "/wide/a/b"]) fakeTree.create(path);
   for (let step = 0; step < 8; step += 1) {
     await page.advance(100);
     await Promise.resolve();
   }
-  expect(root.querySelector("#goto-status")?.textContent, "the znode exists now").toBe("");
+  expect(root.querySelector("#goto-status")?.textContent, "the message must disappear once the znode exists").toBe("");
 });
 
 test("looks up paths verbatim, including trailing spaces and long names", async () => {
   const long = `/${"x".repeat(5_000)}`;
-  forest.add("/app");
-  forest.add("/app ");
-  forest.add(long);
+  fakeTree.add("/app");
+  fakeTree.add("/app ");
+  fakeTree.add(long);
   await page.render();
   await page.advance();
   for (const path of ["/app ", "/app", long]) {
@@ -465,6 +501,7 @@ test("looks up paths verbatim, including trailing spaces and long names", async 
   }
   expect(await goToPath("/config ")).toBe("/config (with a trailing space) does not exist. Its nearest ancestor is /.");
   expect(await goToPath(" /config")).toBe("A path must start with '/': try /config.");
+  // Percent-encoding turns "/" into three characters, and each "é" into six.
   expect(await goToPath(`/${"é".repeat(3_000)}`)).toBe(
     "The path is too long. It has 18,003 characters when percent-encoded, and 16,000 are allowed.",
   );
@@ -473,7 +510,7 @@ test("looks up paths verbatim, including trailing spaces and long names", async 
 
 test("renders hostile names as text", async () => {
   for (const name of ["<img src=x onerror=alert(1)>", "a\u202egpj", "__proto__", "constructor"])
-    forest.add(`/h-${name}`, {}, "<script>alert(1)</script>");
+    fakeTree.add(`/h-${name}`, {}, "<script>alert(1)</script>");
   await page.render();
   await page.advance();
   expect(rows()).toEqual(
@@ -486,11 +523,13 @@ test("unsubscribes when the panel is removed", async () => {
   page.view = { ...page.view, selection: { kind: "znode", path: "/config" } };
   await page.render();
   await page.advance();
-  expect(forest.open.size).toBeGreaterThan(0);
+  expect(fakeTree.open.size).toBeGreaterThan(0);
   render(html``, root);
-  expect([...forest.open]).toEqual([]);
+  expect([...fakeTree.open]).toEqual([]);
 });
 
+// A plain click selects one znode for inspection. Separately, znodes can be "checked" for a bulk action. The active
+// line is the one with the keyboard focus.
 describe("multiple selection", () => {
   const click = async (name: string, init: MouseEventInit = {}, at = ".row-name"): Promise<void> => {
     row(name)
@@ -514,25 +553,27 @@ describe("multiple selection", () => {
     await page.advance();
   });
 
-  test("Ctrl and Shift check znodes by path, regardless of other changes", async () => {
+  test("Ctrl-click and Shift-click check znodes, which stay checked when other rows come and go", async () => {
     await click("/config");
     // The inspected znode is not checked implicitly.
     await click("c_0000000001", { ctrlKey: true });
     expect(checkedPaths()).toEqual(["/election/c_0000000001"]);
     await click("/config", { ctrlKey: true });
+    // Uncheck and recheck this znode, so that it becomes the start of the range for Shift.
     await click("c_0000000001", { ctrlKey: true });
     await click("c_0000000001", { ctrlKey: true });
     expect(checkedPaths()).toEqual(["/config", "/election/c_0000000001"]);
     await click("/wide", { shiftKey: true });
     expect(checkedPaths()).toEqual(["/config", "/election/c_0000000001", "/election/c_0000000002", "/wide"]);
     expect(root.querySelector(".bulk-actions")?.textContent).toContain("4 selected");
-    forest.create("/aaa");
-    forest.remove("/election/c_0000000002");
+    fakeTree.create("/aaa");
+    fakeTree.remove("/election/c_0000000002");
     await page.advance();
     expect(checkedPaths()).toEqual(["/config", "/election/c_0000000001", "/wide"]);
     expect(row("c_0000000001").getAttribute("aria-checked")).toBe("true");
     expect(row("/aaa").getAttribute("aria-checked")).toBe("false");
     expect(row("c_0000000002").getAttribute("aria-checked")).toBeNull();
+    // A plain click unchecks everything.
     await click("/aaa");
     expect(checkedPaths()).toEqual([]);
   });
@@ -542,10 +583,10 @@ describe("multiple selection", () => {
     await page.advance();
     await click("n-0000000003", { ctrlKey: true });
     const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
-    scroller.scrollTop = 800 * 28;
+    scroller.scrollTop = 800 * ROW_HEIGHT_PX;
     scroller.dispatchEvent(new Event("scroll"));
     await page.advance(4000);
-    expect([...forest.open].some((topic) => topic.includes("wide&offset=0"))).toBe(false);
+    expect([...fakeTree.open].some((topic) => topic.includes("wide&offset=0"))).toBe(false);
     expect(checkedPaths()).toEqual(["/wide/n-0000000003"]);
     scroller.scrollTop = 0;
     scroller.dispatchEvent(new Event("scroll"));
@@ -553,7 +594,7 @@ describe("multiple selection", () => {
     expect(row("n-0000000003").getAttribute("aria-checked")).toBe("true");
   });
 
-  test("a range over rows that are not loaded reports how many were skipped", async () => {
+  test("a range checks only its loaded rows, and reports that others were skipped", async () => {
     toggle("/wide");
     await page.advance();
     await click("n-0000000003");
@@ -593,7 +634,7 @@ describe("multiple selection", () => {
     expect(page.services.dialogs.current).toMatchObject({ path: "/election" });
     page.services.dialogs.close();
     await click("c_0000000000");
-    forest.remove("/election/c_0000000000");
+    fakeTree.remove("/election/c_0000000000");
     await page.advance();
     await pressKey("Delete");
     expect(page.services.dialogs.current).toBeNull();
@@ -619,6 +660,7 @@ describe("multiple selection", () => {
       row("/config").dispatchEvent(event);
     };
     touch("pointerdown", 5);
+    // A long press takes 500 ms, and is canceled by a move of more than 10 px.
     touch("pointermove", 30);
     await page.advance(700);
     expect(page.services.znodeActions.menu).toBeNull();
@@ -626,11 +668,12 @@ describe("multiple selection", () => {
     await page.advance(700);
     expect(page.services.znodeActions.menu?.title).toBe("/config");
     page.services.znodeActions.closeMenu();
+    // The click that the browser sends at the end of a long press must not select the row.
     await click("/config");
     expect(page.view.selection).toBeNull();
   });
 
-  test("is not available to viewers", async () => {
+  test("is not available to a user who can only read", async () => {
     await page.services.permissions.load([]);
     await page.advance();
     await click("/config", { ctrlKey: true });

@@ -1,4 +1,5 @@
-// A seeded random number generator (mulberry32).
+// A seeded random number generator, so that randomized tests are reproducible. The bit operations and constants are
+// those of the mulberry32 algorithm.
 
 export interface Random {
   /** Returns an integer from 0 up to, but not including, `limit`. */

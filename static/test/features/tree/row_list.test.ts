@@ -1,3 +1,4 @@
+// Tests `RowList`, which renders the visible lines of the znode tree and reuses their DOM elements.
 import { beforeEach, expect, test } from "vitest";
 import type { TreeLine } from "../../../src/features/tree/layout";
 import type { RowContext } from "../../../src/features/tree/row_element";
@@ -21,6 +22,7 @@ beforeEach(() => {
   rows = new RowList(container);
 });
 
+/** The properties of each znode. The objects are reused, because `RowList` detects changes by comparing references. */
 const rowsByName = new Map<string, Extract<TreeLine, { kind: "znode" }>["row"]>();
 
 function line(name: string, index: number): TreeLine {
@@ -29,6 +31,7 @@ function line(name: string, index: number): TreeLine {
   return { kind: "znode", parent: "/", index, depth: 2, total: 1000, path: `/${name}`, row };
 }
 
+/** Renders the named znodes as consecutive lines, starting at the line number `from`. */
 function renderRows(names: string[], from = 0): void {
   rows.render(
     names.map((name, at) => [from + at, line(name, from + at)] as [number, TreeLine]),
@@ -39,6 +42,7 @@ function renderRows(names: string[], from = 0): void {
 
 const texts = (): (string | undefined)[] =>
   [...container.children].map((row) => row.querySelector(".row-name")?.textContent?.trim());
+/** Returns the names "n<from>" up to, but not including, "n<to>". */
 const names = (from: number, to: number): string[] => Array.from({ length: to - from }, (_, at) => `n${from + at}`);
 
 test("retained lines keep their element, and new lines recycle the others", () => {
@@ -47,6 +51,7 @@ test("retained lines keep their element, and new lines recycle the others", () =
   const mutations: MutationRecord[] = [];
   const observer = new MutationObserver((records) => mutations.push(...records));
   observer.observe(container, { childList: true, subtree: true, characterData: true });
+  // Scroll down by eight lines: 32 lines stay, and the elements of the other eight are recycled.
   renderRows(names(8, 48), 8);
   mutations.push(...observer.takeRecords());
   expect(texts()).toEqual(names(8, 48));
@@ -60,7 +65,8 @@ test("retained lines keep their element, and new lines recycle the others", () =
       .filter(Boolean),
   );
   expect(touched.size).toBe(8);
-  expect((after[0] as HTMLElement).style.transform).toBe("translateY(224px)");
+  // The first line is now number 8, and a row is 28 px tall.
+  expect((after[0] as HTMLElement).style.transform).toBe(`translateY(${8 * 28}px)`);
 });
 
 test("only changed rows touch the DOM", async () => {
@@ -77,6 +83,7 @@ test("only changed rows touch the DOM", async () => {
   expect(changed.length).toBeGreaterThan(0);
   expect(changed.every(({ target }) => container.children[7]?.contains(target))).toBe(true);
   expect(container.children[7]?.className).toBe("row changed");
+  // `--age` is the difference in whole seconds between the change (second 9) and now (second 10).
   expect((container.children[7] as HTMLElement).style.getPropertyValue("--age")).toBe("1");
   rowsByName.delete("n7");
 });
@@ -86,6 +93,7 @@ test("rows stay in line order through random changes", () => {
   let order = names(0, 30);
   for (let round = 0; round < 300; round += 1) {
     const at = rng.below(order.length + 1);
+    // 0 inserts rows, 1 deletes rows, 2 rotates the list, 3 scrolls down and 4 shuffles. New rows get unused names.
     const step = rng.below(5);
     if (step === 0) order.splice(at, 0, ...names(1000 + round * 10, 1000 + round * 10 + rng.below(5)));
     else if (step === 1) order.splice(at, rng.below(6));
@@ -98,7 +106,8 @@ test("rows stay in line order through random changes", () => {
   }
 });
 
-test("a znode that appears in two pages is rendered twice", () => {
+test("a znode that is listed twice is rendered twice", () => {
+  // Children are loaded in pages, and a znode can briefly be in two of them.
   renderRows(["a", "b", "b", "c"]);
   expect(texts()).toEqual(["a", "b", "b", "c"]);
   renderRows(["a", "b", "c"]);

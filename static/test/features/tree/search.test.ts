@@ -1,27 +1,34 @@
+// A search starts 200 ms after the last keystroke, as one subscription for paths and one for data. The fake tree at
+// once reports the hits in the first 40% of its znodes (162 of 406), and the rest after another 300 ms. It says that it
+// has searched only the first 1,024 bytes of each znode's data.
 import { html, render } from "lit";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { formatSequence, type FakeTree } from "../../../gallery/fake_tree";
+import { ROW_HEIGHT_PX } from "../../../src/features/tree/scroll_scale";
 import { searchTopic } from "../../../src/live/topics";
 import { TreeHarness } from "./harness";
 import { waitFor } from "../../support/clock";
 
+const DEFAULT_HIT_LIMIT = 200;
+
 let page: TreeHarness;
-let forest: FakeTree;
+let tree: FakeTree;
 let root: HTMLElement;
 
 beforeEach(async () => {
   page = new TreeHarness();
-  ({ forest, root } = page);
+  ({ forest: tree, root } = page);
+  // The tree has 406 znodes: 3 at the top level, 3 under /election and 400 under /wide.
   for (const path of ["/election", "/wide", "/config"])
-    forest.add(path, {}, path === "/config" ? "retry = <b>never</b>" : "");
-  for (let at = 0; at < 3; at += 1) forest.add(`/election/c_${formatSequence(at)}`, { kind: "ephemeral" });
-  for (let at = 0; at < 400; at += 1) forest.add(`/wide/item-${at}`);
+    tree.add(path, {}, path === "/config" ? "retry = <b>never</b>" : "");
+  for (let at = 0; at < 3; at += 1) tree.add(`/election/c_${formatSequence(at)}`, { kind: "ephemeral" });
+  for (let at = 0; at < 400; at += 1) tree.add(`/wide/item-${at}`);
   await page.advance(100);
 });
 
 afterEach(() => {
   render(html``, root);
-  expect([...forest.open]).toEqual([]);
+  expect([...tree.open], "removing the panel must end all subscriptions").toEqual([]);
 });
 
 const field = (): HTMLInputElement => root.querySelector<HTMLInputElement>(".search-field input")!;
@@ -46,7 +53,8 @@ const submit = (): boolean =>
 const statusText = (): string => (root.querySelector(".search-status")?.textContent ?? "").replace(/\s+/g, " ").trim();
 const hits = (): string[] =>
   [...root.querySelectorAll(".search-hit")].map((hit) => hit.querySelector(".hit-path")!.textContent!.trim());
-const searches = (): string[] => [...forest.open].filter((topic) => topic.startsWith("search"));
+/** Returns the keys of the active search subscriptions. */
+const searches = (): string[] => [...tree.open].filter((topic) => topic.startsWith("search"));
 
 test("starts after a pause in typing, and shows progress and early hits", async () => {
   type("c");
@@ -56,8 +64,8 @@ test("starts after a pause in typing, and shows progress and early hits", async 
   expect(searches()).toEqual([]);
   await page.advance(200);
   expect(searches()).toEqual([
-    searchTopic("c_0", "path", "substring", 200),
-    searchTopic("c_0", "data", "substring", 200),
+    searchTopic("c_0", "path", "substring", DEFAULT_HIT_LIMIT),
+    searchTopic("c_0", "data", "substring", DEFAULT_HIT_LIMIT),
   ]);
   expect(statusText()).toBe("3 in paths, none in the first 1,024 bytes of data, searched 162 of 406 Cancel");
   await page.advance(600);
@@ -67,11 +75,14 @@ test("starts after a pause in typing, and shows progress and early hits", async 
   expect(field().getAttribute("aria-expanded")).toBe("true");
 });
 
-test("searches for the text verbatim, and rejects text that is too long", async () => {
-  forest.add("/two words");
+test("does not trim the search text", async () => {
+  tree.add("/two words");
   type("two ");
   await page.advance(800);
   expect(hits()).toEqual(["/two words"]);
+});
+
+test("rejects text that is too long", async () => {
   type("x".repeat(1_001));
   await page.advance(400);
   expect(statusText()).toContain("1,001 characters. The limit is 1,000");
@@ -84,8 +95,8 @@ test("a new search replaces the previous one, and Escape ends it", async () => {
   type("item-3");
   await page.advance(600);
   expect(searches()).toEqual([
-    searchTopic("item-3", "path", "substring", 200),
-    searchTopic("item-3", "data", "substring", 200),
+    searchTopic("item-3", "path", "substring", DEFAULT_HIT_LIMIT),
+    searchTopic("item-3", "data", "substring", DEFAULT_HIT_LIMIT),
   ]);
   await press("Escape");
   expect(searches()).toEqual([]);
@@ -103,13 +114,14 @@ test("offers to show 1,000 hits if the results are truncated", async () => {
 });
 
 test("can be canceled and restarted", async () => {
-  forest.searchDurationMs = 60_000;
+  tree.searchDurationMs = 60_000;
   type("item");
   await page.advance(400);
   expect(statusText()).toContain("searched 162 of 406");
   await click("Cancel");
   expect(searches()).toEqual([]);
   expect(statusText()).toContain("canceled: searched 162 of 406");
+  // The hits found before the cancellation remain.
   expect(hits().length).toBeGreaterThan(100);
   await click("Search again");
   expect(searches()).toHaveLength(2);
@@ -121,6 +133,7 @@ test("arrow keys move through the hits, and Enter opens one", async () => {
   await press("ArrowDown");
   await press("ArrowDown");
   expect(root.querySelector(".search-hit.active")?.id).toBe(field().getAttribute("aria-activedescendant"));
+  // Move to the first hit, and back to the second.
   await press("ArrowUp");
   await press("ArrowDown");
   submit();
@@ -130,22 +143,25 @@ test("arrow keys move through the hits, and Enter opens one", async () => {
 });
 
 test("reveals a hit under parents that were never expanded", async () => {
-  for (let at = 0; at < 60; at += 1) forest.create(`/a${at}`);
-  for (const path of ["/z", "/z/y", "/z/y/x"]) forest.create(path);
-  for (let at = 0; at < 240; at += 1) forest.add(`/z/y/x/leaf-${at}`);
+  // These 60 znodes sort before /z, so the tree has to scroll past them.
+  for (let at = 0; at < 60; at += 1) tree.create(`/a${at}`);
+  for (const path of ["/z", "/z/y", "/z/y/x"]) tree.create(path);
+  for (let at = 0; at < 240; at += 1) tree.add(`/z/y/x/leaf-${at}`);
   await page.advance(1000);
   type("leaf-37");
   await page.advance(600);
   submit();
   await page.advance(1000);
   expect(root.querySelector(".row.selected .row-name")?.textContent?.trim()).toBe("leaf-37");
-  expect(root.querySelector(".tree-rows")!.scrollTop).toBeGreaterThan(60 * 28);
+  expect(root.querySelector(".tree-rows")!.scrollTop).toBeGreaterThan(60 * ROW_HEIGHT_PX);
 });
 
 test("goes to a path in text mode, and treats it as a pattern in glob mode", async () => {
   type("/config");
   await page.advance(400);
-  expect(searches(), "a path can occur in data").toEqual([searchTopic("/config", "data", "substring", 200)]);
+  expect(searches(), "data must still be searched for the path").toEqual([
+    searchTopic("/config", "data", "substring", DEFAULT_HIT_LIMIT),
+  ]);
   expect(root.querySelector(".search-hint")?.textContent).toBe("Press Enter to go to this path.");
   submit();
   await page.advance(1000);
@@ -155,11 +171,11 @@ test("goes to a path in text mode, and treats it as a pattern in glob mode", asy
   await page.advance(400);
   await click("glob");
   await page.advance(600);
-  expect(searches()).toContain(searchTopic("/wide/item-?9", "path", "glob", 200));
+  expect(searches()).toContain(searchTopic("/wide/item-?9", "path", "glob", DEFAULT_HIT_LIMIT));
 });
 
 test("searches paths and data together, and groups the hits", async () => {
-  forest.add("/never");
+  tree.add("/never");
   type("never");
   await page.advance(800);
   expect(statusText()).toContain("1 in paths, 1 in the first 1,024 bytes of data.");
@@ -173,12 +189,15 @@ test("searches paths and data together, and groups the hits", async () => {
   await click("all");
   expect(hits()).toHaveLength(2);
   expect(root.querySelector(".tree-heading")?.textContent).toBe("All znodes");
+});
+
+test("says where it has searched if nothing matches", async () => {
   type("nowhere");
   await page.advance(800);
   expect(statusText()).toContain("No matches in paths or the first 1,024 bytes of data.");
 });
 
-test("renders data as text", async () => {
+test("does not interpret HTML in znode data", async () => {
   type("<b>never");
   await page.advance(800);
   expect(root.querySelector(".hit-text")?.textContent?.trim()).toBe("retry = <b>never</b>");
@@ -187,6 +206,7 @@ test("renders data as text", async () => {
 });
 
 test("searches all data on request, and reports what was skipped", async () => {
+  // The full search is a REST request. `partial_count` is the number of znodes that it could not read in time.
   const hit = (path: string, match: string): object => ({
     path,
     matched_in: match,
@@ -204,6 +224,7 @@ test("searches all data on request, and reports what was skipped", async () => {
   expect(statusText()).toContain("in the first 1,024 bytes of data.");
   await click("Search all data");
   await page.advance(200);
+  // Only the response's hits in data are used. Path hits still come from the fake tree, which has no /never.
   expect(hits()).toEqual(["/config", "/long"]);
   expect(statusText()).toContain(
     "None in paths, 2 in data. The search timed out. For 2 znodes, only the first 1,024 bytes were searched",
@@ -211,7 +232,7 @@ test("searches all data on request, and reports what was skipped", async () => {
 });
 
 test("renders hostile names as text, and escapes invisible characters", async () => {
-  forest.add("/h-a\u202e<img src=x>");
+  tree.add("/h-a\u202e<img src=x>");
   type("h-a");
   await page.advance(800);
   expect(hits()).toEqual(["/h-a\\u202E<img src=x>"]);
@@ -224,17 +245,18 @@ test("reports an invalid regular expression", async () => {
   await page.advance(800);
   expect(statusText()).toContain("missing )");
   expect(field().getAttribute("aria-invalid")).toBe("true");
+  // The error does not prevent the next search, which matches the candidates 1 and 2.
   type("c_0+[12]$");
   await page.advance(800);
   expect(hits()).toHaveLength(2);
 });
 
 test("keeps searching while the page is paused", async () => {
-  forest.store.freeze();
+  tree.store.freeze();
   type("c_0");
   await page.advance(800);
   expect(statusText()).toContain("3 in paths");
-  forest.store.unfreeze();
+  tree.store.unfreeze();
 });
 
 test.each([
@@ -277,11 +299,13 @@ test("queries the history again for each search, and shows that it is loading", 
   const listed = (): string[] =>
     [...root.querySelectorAll(".search-deleted bdi")].map((element) => element.textContent ?? "");
   type("order-0042");
+  // Advance the clock synchronously, so that the search starts but the history's response is not processed yet.
   vi.advanceTimersByTime(200);
   await root.querySelector<HTMLElement & { updateComplete: Promise<boolean> }>("zs-tree-search")!.updateComplete;
   expect(root.textContent).toContain("Searching deleted znodes…");
   type("");
   await page.advance(800);
+  // The znode is deleted between two searches for the same text.
   deleted.push({
     id: "1",
     zxid: "0x1",

@@ -1,9 +1,14 @@
+// The viewport tracks two positions: `top` in the list of lines, and `scrollTop` of the element that scrolls. When
+// lines are added or removed above the viewport, only `top` changes, so that the visible rows stay in place. The
+// difference is called "drift". Rows are drawn with the offset `shift` (scrollTop - top) until `syncScrollTop` removes
+// the drift. "Anchors" are the first visible znodes, which the viewport follows when the list changes.
 import { expect, test } from "vitest";
 import { type ChildSource, TreeLayout } from "../../../src/features/tree/layout";
 import { ROW_HEIGHT_PX } from "../../../src/features/tree/scroll_scale";
 import { Viewport } from "../../../src/features/tree/viewport";
 import { ROOT } from "../../../src/format/paths";
 
+/** The children of the root, one per line. Tests edit this list and then call `applyChanges`. */
 let names: string[];
 
 function layout(): TreeLayout {
@@ -18,7 +23,7 @@ function layout(): TreeLayout {
   return new TreeLayout(new Map([[ROOT, source]]));
 }
 
-/** Returns a viewport of 20 lines, scrolled to line `at`. */
+/** Returns a viewport of 20 lines, scrolled to line `at` of a list of `count` lines. */
 function createViewport(count = 1000, at = 500): Viewport {
   names = Array.from({ length: count }, (_, number) => `n${String(number).padStart(6, "0")}`);
   const viewport = new Viewport();
@@ -43,6 +48,7 @@ test("changes above the viewport move neither the visible rows nor the scroll of
   expect(viewport.scrollTop).toBe(500 * ROW_HEIGHT_PX);
   expect(503 * ROW_HEIGHT_PX + viewport.shift).toBe(500 * ROW_HEIGHT_PX);
   expect(viewport.needsSync).toBe(false);
+  // Scrolling preserves the drift of three lines.
   viewport.handleScroll(510 * ROW_HEIGHT_PX);
   expect(viewport.top).toBe(513 * ROW_HEIGHT_PX);
   expect(viewport.shift).toBe(-3 * ROW_HEIGHT_PX);
@@ -55,7 +61,7 @@ test("the viewport stays in place when its first lines are deleted while others 
   const viewport = createViewport();
   names = ["a", "b", ...names].filter((name) => name !== "n000500" && name !== "n000501");
   applyChanges(viewport);
-  // Two lines were inserted and two deleted above the third visible line.
+  // The first surviving anchor is still on line 502, because two lines were inserted and two were deleted above it.
   expect(names[502]).toBe("n000502");
   expect(viewport.top).toBe(500 * ROW_HEIGHT_PX);
 });
@@ -67,6 +73,7 @@ test("the ends of the scroll bar are the ends of the list despite drift", () => 
   expect(viewport.top - viewport.scrollTop).toBe(30 * ROW_HEIGHT_PX);
   viewport.handleScroll(0);
   expect([viewport.top, viewport.shift]).toEqual([0, 0]);
+  // Create drift in the other direction, and scroll to the bottom.
   viewport.handleScroll(500 * ROW_HEIGHT_PX);
   viewport.saveAnchors(layout());
   names.splice(100, 30);
@@ -81,13 +88,14 @@ test("drift near an end of the list must be corrected at once", () => {
   applyChanges(nearStart);
   expect(nearStart.top).toBe(11 * ROW_HEIGHT_PX);
   expect(nearStart.needsSync).toBe(true);
-  const end = createViewport(1000, 970);
+  const nearEnd = createViewport(1000, 970);
   names.splice(5, 2);
-  applyChanges(end);
-  expect(end.needsSync).toBe(true);
+  applyChanges(nearEnd);
+  expect(nearEnd.needsSync).toBe(true);
   const shrunk = createViewport(1000, 500);
   names = names.slice(0, 30);
   applyChanges(shrunk);
+  // The viewport now shows the last 20 of 30 lines.
   expect(shrunk.top).toBe(10 * ROW_HEIGHT_PX);
   expect(shrunk.needsSync).toBe(true);
 });
@@ -105,8 +113,10 @@ test("a list that is too tall for an element scrolls without drift", () => {
   expect(viewport.isCompressed).toBe(true);
   viewport.moveTo(900_000 * ROW_HEIGHT_PX);
   expect(viewport.top).toBe(900_000 * ROW_HEIGHT_PX);
+  // The element is at most 12 million pixels tall, so its scroll offset is scaled down.
   expect(viewport.scrollTop).toBeLessThan(12_000_000);
   viewport.handleScroll(viewport.scrollTop + 1);
+  // Scrolling down by one pixel must not make the list jump back.
   expect(viewport.top).toBeGreaterThan(900_001 * ROW_HEIGHT_PX - 30);
   expect(viewport.hasDrift).toBe(false);
 });

@@ -24,12 +24,13 @@ const SUBTREES: SubtreeUsage[] = [
     znodes: 1,
     writes: 72_000,
     writers: [
-      { session: "", writes: 71_000 },
+      { session: "", writes: 71_000 }, // The writer is unknown.
       { session: "0x8", client: "10.0.0.8:5", writes: 1_000 },
     ],
   },
   { path: "/gone", exists: false, writes: 500, created: 100, deleted: 100 },
 ];
+/** The usage during the last hour. */
 const USAGE: Usage = {
   at: NOW,
   since: NOW - 3_600_000,
@@ -46,15 +47,17 @@ function mountPage(usage: Usage, url = "/usage"): Promise<Fixture> {
 describe("UsagePage", () => {
   it("lists the largest subtrees first and flags those that are never cleaned up", async () => {
     const page = await mountPage(USAGE);
+    // 47.7 MiB is the root's 50 million bytes.
     expect(page.text(".explanation")).toContain("100,000 znodes, 47.7 MiB in a snapshot");
     const rows = page.texts("tbody tr");
+    // /gone no longer exists, so it has no size and is not listed.
     expect(rows).toHaveLength(2);
     expect(rows[0]).toContain("/jobs/done");
-    expect(rows[0]).toContain("80%");
-    expect(rows[0]).toContain("none ever deleted");
+    expect(rows[0]).toContain("80%"); // 40 of 50 million bytes.
+    expect(rows[0]).toContain("none ever deleted"); // All 90,000 children that were ever created still exist.
   });
 
-  it("does not mention writes if there are no subtrees to sort by size", async () => {
+  it("says that there are no subtrees if the list by size is empty", async () => {
     const page = await mountPage({ ...USAGE, subtrees: [] });
     expect(page.text(".usage-empty")).toBe("There are no subtrees to show.");
   });
@@ -64,16 +67,19 @@ describe("UsagePage", () => {
     await page.click("Most writes");
     const [beat, jobs] = page.texts("tbody tr");
     expect(beat).toContain("/beat");
-    expect(beat).toContain("20/s");
+    expect(beat).toContain("20/s"); // 72,000 writes in one hour.
+    // The writer "unknown" is followed by its share, 71,000 of 72,000.
     expect(beat).toContain("unknown99% of writes");
     expect(jobs).toContain("worker-3");
   });
 
   it("keeps the sort order and the time range in the URL", async () => {
     const page = await mountPage(USAGE, "/usage?sort=growth");
+    // Only /jobs/done has grown, by 4 million bytes. The counts are in a separate element that follows the size.
     expect(page.texts("tbody tr")).toEqual([expect.stringContaining("+3.8 MiB9,000 created, 0 deleted")]);
     await page.click("Last hour");
     expect(location.search).toBe("?sort=growth&hours=1");
+    // The first request used the default range of 24 hours.
     expect(page.server.requests.map(({ query }) => query.get("hours"))).toEqual(["24", "1"]);
   });
 

@@ -1,3 +1,5 @@
+// The API masks the password hash in a digest ID, as in "bob:•••". `OPEN_ACL` gives anyone all permissions.
+// `READ_ONLY_ACL` has two entries: anyone can read, and Zooscope's own identity has all permissions.
 import { describe, expect, it } from "vitest";
 import { READ_ONLY_ACL, toDraftEntry, toRequestEntry, getAclEntryError } from "../../../src/features/znodes/acl_draft";
 import { findLockouts } from "../../../src/features/znodes/lockouts";
@@ -26,10 +28,14 @@ describe("ACLs", () => {
       password: "s",
       perms: "rw",
     });
+    // A new entry has no ID yet. It needs a username without a colon, and a password.
     expect(getAclEntryError({ ...entry, id: "", user: "bo:b" })).toContain("':'");
     expect(getAclEntryError({ ...entry, id: "", user: "eve" })).toContain("password");
   });
 
+  // A lockout is the loss of READ or of ADMIN, so an ACL causes up to two. Its scope is "everyone" if no entry grants
+  // the permission, "zooscope" if no such entry matches Zooscope, and "possible" if the match cannot be determined.
+  // In these cases, Zooscope's identities are unknown.
   it.each([
     [OPEN_ACL, []],
     [READ_ONLY_ACL, []],
@@ -47,14 +53,15 @@ describe("ACLs", () => {
     expect(findLockouts(entries).map(({ scope }) => scope)).toEqual(scopes);
   });
 
+  // Here, Zooscope is the digest user bob at 10.0.0.1. Each case is [scheme, ID, scopes of the lockouts].
   it.each([
-    ["digest", "bob:•••", ["possible", "possible"]],
+    ["digest", "bob:•••", ["possible", "possible"]], // The password may differ.
     ["digest", "eve:•••", ["zooscope", "zooscope"]],
     ["ip", "10.0.0.1", []],
     ["ip", "10.0.0.2", ["zooscope", "zooscope"]],
-    ["ip", "10.0.0.0/8", ["possible", "possible"]],
+    ["ip", "10.0.0.0/8", ["possible", "possible"]], // Address ranges are not evaluated.
     ["sasl", "bob", ["zooscope", "zooscope"]],
-    ["own", "bob", ["possible", "possible"]],
+    ["own", "bob", ["possible", "possible"]], // A custom scheme has unknown rules.
   ])("compare %s:%s with Zooscope's identities", (scheme, id, scopes) => {
     const entries = [{ scheme, id, perms: "cdrwa" }];
     expect(
@@ -63,6 +70,7 @@ describe("ACLs", () => {
         ["ip", "10.0.0.1"],
       ]).map(({ scope }) => scope),
     ).toEqual(scopes);
+    // The superuser is never locked out.
     expect(findLockouts(entries, [["super", ""]])).toEqual([]);
   });
 

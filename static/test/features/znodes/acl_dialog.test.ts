@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from "vitest";
 import { mountAsOperator, OK, problem, target } from "./fixture";
 
 describe("AclDialog", () => {
+  // Only bob has the ADMIN permission ("a"). The server masks his password digest as "•••".
   const acl = [
     { scheme: "world", id: "anyone", perms: "r" },
     { scheme: "digest", id: "bob:•••", perms: "cdrwa" },
@@ -9,7 +10,7 @@ describe("AclDialog", () => {
   const serveAcl = ({ method, pathname }: { method: string; pathname: string }) =>
     method === "GET" && pathname === "/api/acl" ? { acl, aversion: 3 } : undefined;
 
-  it("sends the version that it read and keeps a masked digest", async () => {
+  it("saves with the ACL version that it read, keeps a masked digest, and invalidates the cached ACL", async () => {
     const page = await mountAsOperator(serveAcl, ({ method }) => (method === "PUT" ? OK : undefined));
     await page.runAction("acl", "/app");
     const invalidate = vi.spyOn(page.services.znodeActions.inspectedAcl, "invalidate");
@@ -35,6 +36,7 @@ describe("AclDialog", () => {
   });
 
   it("requires confirmation if Zooscope would lose access", async () => {
+    // Zooscope is not authenticated as bob, so it has access only through the entry for anyone.
     const identities = [["ip", "127.0.0.1"]];
     const page = await mountAsOperator(({ method, pathname }) =>
       method === "GET" && pathname === "/api/acl" ? { acl, aversion: 3, identities } : undefined,
@@ -47,7 +49,7 @@ describe("AclDialog", () => {
     expect(page.button("Save ACL").disabled).toBe(false);
   });
 
-  it("requires confirmation if everyone would be locked out", async () => {
+  it("requires confirmation if nobody could change the ACL afterward", async () => {
     const page = await mountAsOperator(serveAcl, ({ method }) => (method === "PUT" ? OK : undefined));
     await page.runAction("acl", "/app");
     await page.click("Remove entry 2: User bob");
@@ -88,6 +90,7 @@ describe("AclDialog", () => {
     const page = await mountAsOperator(serveAcl);
     await page.runAction("acl", target("/app", { children: 4 }));
     await page.toggle("Apply recursively");
+    // Add the entries to each znode's ACL, instead of replacing that ACL.
     await page.toggle("add");
     expect(page.button("Apply recursively").disabled).toBe(true);
     await page.type("To confirm, type the path", "/app");
@@ -98,14 +101,14 @@ describe("AclDialog", () => {
     });
   });
 
-  it("sends force if removing the last ADMIN entry is allowed", async () => {
+  it("sends `force` if the user allows a recursive change to remove the last ADMIN entry", async () => {
     const page = await mountAsOperator(serveAcl);
     await page.runAction("acl", target("/app", { children: 4 }));
     await page.toggle("Apply recursively");
     await page.click("Remove entry 2: User bob");
     expect(page.text()).toContain("No entry grants ADMIN");
     await page.toggle("remove");
-    // Entries that are removed do not form an ACL, so they cannot cause a lockout.
+    // In "remove" mode, the form lists the entries to remove rather than the new ACL, so the warning does not apply.
     expect(page.text()).not.toContain("No entry grants ADMIN");
     await page.type("To confirm, type the path", "/app");
     await page.toggle("Allow removing the last ADMIN entry");
@@ -116,7 +119,7 @@ describe("AclDialog", () => {
     });
   });
 
-  it("does not send force by default", async () => {
+  it("does not send `force` by default", async () => {
     const page = await mountAsOperator(serveAcl);
     await page.runAction("acl", target("/app", { children: 4 }));
     await page.toggle("Apply recursively");

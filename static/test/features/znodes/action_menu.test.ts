@@ -1,3 +1,9 @@
+// Tests the menu of actions for a znode. An operator sees these items, in four groups:
+//
+// - Read-only: Copy path, Diff, View as another identity, Export.
+// - Create: Create child, Copy to, Import here.
+// - Modify: Edit ACL, Rename, Move to, Upload directory. "Edit data" appears only if the page has an editor.
+// - Delete: Delete, Delete by filter, Delete recursively (whose ID is "clear").
 import { beforeEach, expect, test } from "vitest";
 import { mountAsOperator, target, ZnodeFixture } from "./fixture";
 
@@ -10,6 +16,7 @@ beforeEach(async () => {
   page.root.before(opener);
 });
 
+/** Opens the menu. Each argument is one znode, as [path, properties]. */
 async function openMenu(...targets: Parameters<typeof target>[]): Promise<void> {
   page.services.znodeActions.openMenu(
     page.view,
@@ -29,6 +36,7 @@ const focusedLabel = (): string =>
 test("focuses the first item and supports arrows, Home, End and type-ahead", async () => {
   await openMenu(["/app", { children: 2 }]);
   expect(focusedLabel()).toBe("Copy path");
+  // The focus wraps around at both ends.
   press("ArrowUp");
   expect(focusedLabel()).toBe("Delete recursively…");
   press("ArrowDown");
@@ -64,6 +72,7 @@ test("a disabled item shows its reason and does nothing", async () => {
   expect(item.textContent).toContain("It has 2 children.");
   item.click();
   expect(page.services.znodeActions.menu).not.toBeNull();
+  // In contrast, an enabled item opens its dialog.
   page.root.querySelector<HTMLElement>('[data-action="clear"]')!.click();
   expect(page.dialog?.kind).toBe("clear");
 });
@@ -112,6 +121,7 @@ test("shows the shortcuts that work where it was opened", async () => {
         item.querySelector("kbd")?.textContent ?? "",
       ]),
     );
+  // Give the page an editor, so that "Edit data" appears.
   page.services.editor.open = () => {};
   await openMenu(["/app"]);
   expect(keys()).toMatchObject({
@@ -122,6 +132,7 @@ test("shows the shortcuts that work where it was opened", async () => {
     "Delete…": "Del",
   });
   press("Escape");
+  // Open the menu from the tree, which reserves letters for type-ahead.
   opener.setAttribute("role", "tree");
   await openMenu(["/app"]);
   expect(keys()).toMatchObject({

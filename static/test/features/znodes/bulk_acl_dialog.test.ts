@@ -7,6 +7,7 @@ it("replaces each ACL at its current version, after a lockout is confirmed", asy
     return method === "GET" ? { acl: [], aversion: path === "/a" ? 3 : 7 } : OK;
   });
   await page.runAction("acl", "/a", "/b");
+  // The form starts with all permissions for anyone. Without ADMIN, nobody could change the ACLs again.
   await page.toggle("admin");
   expect(page.button("Apply to 2 znodes").disabled).toBe(true);
   await page.toggle("Apply anyway");

@@ -2,13 +2,18 @@ import { describe, expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
 import { mountAsOperator, OK, problem, ZnodeFixture } from "./fixture";
 
+/** Returns a znode as it was when the user selected it. */
 const selected = (path: string, children = 0) => ({ path, version: 2, czxid: "0x2a", children });
+
+/** Reports that the subtree at `path` has `znodes` znodes of 100 bytes each. */
 const countFor =
   (path: string, znodes: number, overrides: object = {}): RequestHandler =>
   ({ pathname, path: requestedPath }) =>
     pathname === "/api/subtree" && requestedPath === path
       ? { exists: true, znodes, bytes: 100 * znodes, ephemerals: 0, unreadable: 0, sessions: {}, ...overrides }
       : undefined;
+
+/** Reports that every subtree is a single znode of 3 bytes. */
 const countAsLeaf: RequestHandler = ({ pathname }) =>
   pathname === "/api/subtree"
     ? { exists: true, znodes: 1, bytes: 3, ephemerals: 0, unreadable: 0, sessions: {} }
@@ -81,6 +86,7 @@ describe("without children", () => {
     const page = await openBulkDelete([selected("/a"), selected("/b"), selected("/c")], countAsLeaf, ({ method }) =>
       method === "DELETE" ? OK : undefined,
     );
+    // Hold back the first deletion until `releaseRequest` is called.
     const request = page.services.api.request.bind(page.services.api);
     page.services.api.request = async (...parameters) => {
       if (parameters[0] === "DELETE") await new Promise<void>((resolve) => (releaseRequest = resolve));
@@ -119,7 +125,7 @@ describe("with children", () => {
     ended_at: 1,
   });
 
-  it("requires the total to be typed and limits each job to its count", async () => {
+  it("requires the total to be typed, and limits each recursive deletion to the count that was shown", async () => {
     let znodeCountOfA = 4;
     const counts: RequestHandler[] = [
       (request) => countFor("/a", znodeCountOfA, { ephemerals: 2, sessions: { "0xbeef": 2 } })(request),
@@ -134,12 +140,14 @@ describe("with children", () => {
         return method === "DELETE" ? OK : undefined;
       },
     );
+    // The total is 4 + 451 + 1. /a/x is not counted separately, because it is under /a.
     expect(page.text()).toContain("Delete 456 znodes?");
     expect(page.text(".subtree-size")).toBe(
       "456 znodes with 44.5 KiB of data. 3 are ephemeral, owned by these sessions: session 0xbeef 3 znodes",
     );
     expect(page.text()).toContain("2 selected znodes have children, which will also be deleted.");
     expect(page.text()).toContain("A znode with children is deleted recursively");
+    // The row of /b has the path and the size in adjacent elements, with no space between them.
     expect(page.text(".batch")).toContain("/b451 znodes, 44 KiB");
     expect(page.button("Delete 456 znodes").disabled).toBe(true);
     await page.type("Confirmation", "delete 3");
@@ -150,6 +158,7 @@ describe("with children", () => {
     await page.click("Delete 456 znodes");
     await page.settle();
     expect(writeRequests(page).map(({ method, path, body }) => [method, path, body])).toEqual([
+      // Each subtree is deleted by a job, whose path is in the body rather than in the query.
       ["POST", "", { path: "/a", confirm: "/a", znodes: 4, max_znodes: 4 }],
       ["POST", "", { path: "/b", confirm: "/b", znodes: 451, max_znodes: 451 }],
       ["DELETE", "/c", undefined],

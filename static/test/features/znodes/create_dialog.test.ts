@@ -3,8 +3,9 @@ import { OPERATOR, type RequestHandler } from "../../../gallery/fake_api";
 import { mountAsOperator, OK, problem, target } from "./fixture";
 import { waitFor } from "../../support/clock";
 
+// `page.forest` is the fake znode tree. `page.writes` lists the requests other than GET.
 describe("CreateDialog", () => {
-  it("keeps the input after an error and scrolls to the message", async () => {
+  it("sends the input once, and after an error keeps it and scrolls to the message", async () => {
     const page = await mountAsOperator(({ method, pathname }) =>
       method === "POST" && pathname === "/api/znodes" ? [403, problem("acl-denied", "The ACL forbids it.")] : undefined,
     );
@@ -40,11 +41,13 @@ describe("CreateDialog", () => {
     await page.runAction("create", "/app");
     await page.type("Name", "c_");
     await page.toggle("sequential");
+    // The dialog predicts number 0 because /app has never had a child, but the server assigns number 3.
     expect(page.text()).toContain("Expected name: c_0000000000.");
     await page.click("Create");
     expect(page.dialog).toBeNull();
     expect(page.selectedPaths).toEqual(["/app/c_0000000003"]);
-    expect([...page.forest.open]).toEqual([]);
+    const subscribedTopics = [...page.forest.open];
+    expect(subscribedTopics, "the closed dialog must not keep any subscription").toEqual([]);
   });
 
   it("validates the name while it is typed", async () => {
@@ -55,6 +58,7 @@ describe("CreateDialog", () => {
     expect(page.fieldErrors).toEqual([]);
     await page.type("Name", "there");
     expect(page.fieldErrors).toEqual(["A znode with this name already exists."]);
+    // A sequential znode gets a suffix, so its name no longer collides.
     await page.toggle("sequential");
     expect(page.fieldErrors).toEqual([]);
     await page.type("Name", "a/b");
@@ -72,6 +76,7 @@ describe("CreateDialog", () => {
     page.forest.add("/zookeeper");
     await page.runAction("create", target("/e", { ephemeral: true }));
     expect(page.dialog).toBeNull();
+    // /zookeeper is protected, which means that no user may change it.
     await page.runAction("create", "/zookeeper");
     expect(page.dialog).toBeNull();
   });
@@ -88,11 +93,16 @@ describe("CreateDialog", () => {
     expect(page.fieldErrors[0]).toContain("a duration such as");
     await page.type("Time to live", "2 h");
     await page.toggle("sequential");
+    // Choosing "container" hides and clears the checkbox, so it is still clear after switching back to "TTL".
     await page.toggle("container");
     expect(page.text()).not.toContain("sequential");
     await page.toggle("TTL");
     await page.click("Create");
-    expect(page.server.requests.at(-1)?.body).toMatchObject({ kind: "ttl", ttl: 7_200_000, sequential: false });
+    expect(page.server.requests.at(-1)?.body).toMatchObject({
+      kind: "ttl",
+      ttl: 2 * 60 * 60 * 1_000,
+      sequential: false,
+    });
   });
 
   it("stays open and shows a toast if the outcome is unknown", async () => {
@@ -110,11 +120,11 @@ describe("CreateDialog", () => {
   });
 });
 
-describe("ACL presets", () => {
+describe("the ACL field", () => {
   const withoutZooKeeperAuth: RequestHandler = (request) =>
     request.pathname === "/api/me" ? { ...OPERATOR, has_zookeeper_auth: false } : undefined;
 
-  it("disable read-only if Zooscope does not authenticate", async () => {
+  it("disables the read-only preset if Zooscope does not authenticate to ZooKeeper", async () => {
     const page = await mountAsOperator(withoutZooKeeperAuth);
     await page.runAction("create", "/app");
     expect(page.control("read-only").disabled).toBe(true);
@@ -123,7 +133,7 @@ describe("ACL presets", () => {
     expect(page.text(".acl-entries")).not.toContain("Zooscope’s identity has");
   });
 
-  it("offer read-only if Zooscope authenticates", async () => {
+  it("offers the read-only preset if Zooscope authenticates to ZooKeeper", async () => {
     const page = await mountAsOperator();
     await page.runAction("create", "/app");
     expect(page.control("read-only").disabled).toBe(false);

@@ -9,6 +9,9 @@ test("predictSequentialName counts creations, as ZooKeeper does", () => {
   // Five creations and two deletions give cversion 7 and three children.
   expect(predictSequentialName("c_", { cversion: 7, children: 3 } as Stat)).toBe("c_0000000005");
   expect(predictSequentialName("", { cversion: 0, children: 0 } as Stat)).toBe("0000000000");
+});
+
+test("predictSequentialName returns null if the counter has overflowed or the parent's stat is unknown", () => {
   expect(predictSequentialName("c_", { cversion: 2 ** 32, children: 0 } as Stat)).toBeNull();
   expect(predictSequentialName("c_", null)).toBeNull();
 });
@@ -23,16 +26,21 @@ test.each([
   ["", null],
   ["0", null],
   ["soon", null],
+  // This exceeds ZooKeeper's maximum TTL of 2^40 - 1 ms.
   ["99999 d", null],
-])("parseDuration parses %j", (text, ms) => expect(parseDuration(text)).toBe(ms));
+])("parseDuration converts %j to milliseconds, or to null if it is not a valid TTL", (text, ms) =>
+  expect(parseDuration(text)).toBe(ms),
+);
 
 describe("DataInput", () => {
   it("counts bytes, not characters", () => {
+    // In UTF-8, each umlaut has two bytes and the emoji has four.
     expect(new DataInput("text", "äöü😀").size).toBe(10);
     expect(new DataInput("hex", "de ad\nBE ef").size).toBe(4);
-    expect(new DataInput("base64", "aGVsbG8=").size).toBe(5);
+    expect(new DataInput("base64", btoa("hello")).size).toBe(5);
   });
 
+  // The last column is part of the expected error message, or "" if the input is valid.
   it.each<[InputFormat, string, string]>([
     ["json", '{"id": 9007199254740993}', ""],
     ["json", "{", "not valid JSON"],
@@ -55,19 +63,25 @@ describe("DataInput", () => {
     expect(new DataInput("text", "x".repeat(MAX_DATA_BYTES + 1)).error).toContain("The limit here");
   });
 
-  it("sends JSON unchanged", () => {
+  it("sends JSON unchanged, so that large integers are not rounded", () => {
     expect(new DataInput("json", '{"id": 9007199254740993}').requestData).toEqual({
       encoding: "text",
       value: '{"id": 9007199254740993}',
     });
   });
 
-  it("sends a file unchanged, and does not read one that is too large", async () => {
+  it("requires a file if the format is a file", () => {
     expect(new DataInput("file").error).toBe("Choose a file.");
+  });
+
+  it("sends a file's bytes unchanged, in base64", async () => {
     const bytes = Uint8Array.from({ length: 20_000 }, (_, index) => index & 255);
     const input = new DataInput("file", "", await readInputFile(new File([bytes], "blob")));
     expect(input.error).toBe("");
     expect(Uint8Array.from(atob(input.requestData.value), (character) => character.charCodeAt(0))).toEqual(bytes);
+  });
+
+  it("does not read a file that exceeds the size limit", async () => {
     const largeFile = await readInputFile(new File([new Uint8Array(MAX_DATA_BYTES + 1)], "blob"));
     expect(largeFile.base64).toBe("");
     expect(new DataInput("file", "", largeFile).error).toContain("The limit here");

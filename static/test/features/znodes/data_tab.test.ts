@@ -1,3 +1,6 @@
+// Tests the Data tab of the znode pane, which asks the server to decode data that the browser cannot.
+//
+// In the fake tree, `add` sets up a znode silently, while `create` also notifies the page.
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { html, render } from "lit";
 import { FakeTree } from "../../../gallery/fake_tree";
@@ -7,16 +10,18 @@ import { ZnodeFixture } from "./fixture";
 const fakeGzip = (rest: string): Uint8Array => Uint8Array.from(`\x1f\x8b\x08${rest}`, (c) => c.charCodeAt(0));
 
 describe("DataTab", () => {
-  let forest: FakeTree;
+  let tree: FakeTree;
   let page: ZnodeFixture;
   let path: string;
+  /** The requests to decode data. `as` is the name of the decoder. */
   let requests: { pathname: string; body: { as: string; data?: { value: string } } | null }[];
+  /** Builds the response to those requests. `layers` are the formats found, and `choices` are suggested decoders. */
   let respond: () => object;
 
   beforeEach(() => {
     localStorage.clear();
-    forest = new FakeTree(Date.now, 1);
-    forest.add("/config");
+    tree = new FakeTree(Date.now, 1);
+    tree.add("/config");
     requests = [];
     respond = () => ({
       decoder: "json",
@@ -34,9 +39,10 @@ describe("DataTab", () => {
         { name: "raw", label: "bytes" },
       ],
     });
-    page = new ZnodeFixture(forest);
+    page = new ZnodeFixture(tree);
     path = "/config/a";
     page.server.handlers.push(({ pathname, body }) => {
+      // The other decoders that the server has. One with a `problem` cannot be used.
       if (pathname === "/api/decoders")
         return {
           decoders: [
@@ -56,11 +62,13 @@ describe("DataTab", () => {
     }
   }
   const panelText = (): string => (page.root.querySelector(".znode-panel")?.textContent ?? "").replace(/\s+/g, " ");
+  /** Returns the displayed data without line breaks, because each line is a separate element. */
   const codeText = (): string => page.root.querySelector(".code")?.textContent ?? "";
 
   test("shows the server's decoding with its layers and warning", async () => {
-    forest.add("/config/a", {}, fakeGzip("gz"));
+    tree.add("/config/a", {}, fakeGzip("gz"));
     await advance();
+    // The data is the three bytes of the gzip header, and "gz".
     expect(panelText()).toContain("gzip, then JSON, 5 bytes");
     expect(panelText()).toContain("The gzip holds more.");
     expect(codeText()).toBe('{  "a": 1}');
@@ -69,7 +77,7 @@ describe("DataTab", () => {
   });
 
   test("decodes JSON in the browser", async () => {
-    forest.add("/config/a", {}, '{"a":1}');
+    tree.add("/config/a", {}, '{"a":1}');
     await advance();
     expect(panelText()).toContain("JSON, UTF-8, 7 bytes");
     expect(requests).toEqual([]);
@@ -77,17 +85,18 @@ describe("DataTab", () => {
 
   test("falls back to hex if the response is malformed", async () => {
     respond = () => ({ problem: 1 });
-    forest.add("/config/a", {}, fakeGzip("gz"));
+    tree.add("/config/a", {}, fakeGzip("gz"));
     await advance();
     expect(codeText()).toContain("1f 8b 08 67 7a");
     expect(requests).toHaveLength(1);
   });
 
-  test("applies the chosen decoder to siblings and rate-limits requests", async () => {
-    forest.add("/config/a", {}, fakeGzip("gz"));
-    forest.add("/config/b", {}, fakeGzip("xx"));
+  test("applies the chosen decoder to siblings and later values, with rate-limited requests", async () => {
+    tree.add("/config/a", {}, fakeGzip("gz"));
+    tree.add("/config/b", {}, fakeGzip("xx"));
     await advance();
     const select = page.root.querySelector<HTMLSelectElement>(".znode-select") as HTMLSelectElement;
+    // The menu lists "auto", the suggested decoders and then the others. "-" stands for the disabled Acme decoder.
     expect([...select.options].map(({ value, disabled }) => (disabled ? "-" : value))).toEqual([
       "auto",
       "gzip",
@@ -100,17 +109,23 @@ describe("DataTab", () => {
     await advance();
     expect(requests.at(-1)?.body?.as).toBe("cbor");
     expect(panelText()).toContain("Saved for all children of /config");
+
     path = "/config/b";
     await advance();
     expect(requests.at(-1)?.body?.as).toBe("cbor");
+
+    // The data changes 20 times. Requests are at least 400 ms apart, so there are at most five in these 1.6 s.
     const earlierRequestCount = requests.length;
     for (let index = 0; index < 20; index += 1) {
-      forest.create("/config/b", {}, fakeGzip(String(index)));
+      tree.create("/config/b", {}, fakeGzip(String(index)));
       await advance(50);
     }
     await advance(600);
     expect(requests.length - earlierRequestCount).toBeLessThanOrEqual(5);
+    // The last request has the last value, "19".
     expect(requests.at(-1)?.body?.data?.value).toBe(btoa("\x1f\x8b\x0819"));
+
+    // The "raw" decoder shows that value as hex.
     const newSelect = page.find<HTMLSelectElement>(".znode-select");
     newSelect.value = "raw";
     newSelect.dispatchEvent(new Event("change"));

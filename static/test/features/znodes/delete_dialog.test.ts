@@ -1,3 +1,5 @@
+// `page.forest` is the fake znode tree. `add` sets up a znode silently, whereas `create`, `write` and `remove` are live
+// changes that the dialog is told about. `page.writes` lists the requests other than GET.
 import { describe, expect, it, vi } from "vitest";
 import { mountAsOperator, OK } from "./fixture";
 import { advanceClock } from "../../support/clock";
@@ -27,6 +29,7 @@ describe("DeleteDialog", () => {
     await page.settle();
     expect(page.text('[data-tone="unknown"]')).toContain("This znode was deleted and re-created");
     expect(page.button("Delete").disabled).toBe(true);
+    // Submitting with Enter, which bypasses the disabled button, must not delete it either.
     page.submitNow();
     await page.settle();
     expect(page.writes).toEqual([]);
@@ -67,6 +70,7 @@ describe("DeleteDialog", () => {
     expect(page.find<HTMLButtonElement>("[type=submit]").disabled).toBe(true);
     await page.click("Delete recursively");
     await page.settle();
+    // "clear" is the dialog for recursive deletion.
     expect(page.dialog?.kind).toBe("clear");
     expect(page.writes).toEqual([]);
   });

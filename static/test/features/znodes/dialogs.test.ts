@@ -1,4 +1,7 @@
-// Tests the behavior that all znode dialogs share. The action "clear" is the recursive delete.
+// Tests the behavior that all znode dialogs share.
+//
+// The action "clear" is the recursive delete. It requires a znode with children, and "delete" requires one without.
+// `subtreeCount` answers the dialogs' requests for the size of a subtree, and `page.forest` is the fake znode tree.
 import { describe, expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
 import { mountAsOperator, subtreeCount, target, ZnodeFixture } from "./fixture";
@@ -6,6 +9,7 @@ import { waitFor } from "../../support/clock";
 
 it.each(["delete", "clear"] as const)("the %s dialog warns about ACLs that cannot be restored", async (id) => {
   const page = await mountAsOperator(
+    // Three ACLs cannot be read in full. `truncated` means that the check stopped at its limit of 2,000 znodes.
     ({ pathname }) => (pathname === "/api/subtree/acls" ? { hidden: 3, truncated: true } : undefined),
     subtreeCount,
   );
@@ -71,6 +75,7 @@ describe("closing", () => {
 });
 
 describe("hostile paths", () => {
+  // The path contains HTML, a right-to-left override (U+202E), quotes and a template expression.
   const path = "/h/<img src=x onerror=alert(1)>\u202e'\"><script>alert(1)</script>{{7*7}}";
 
   it.each(["create", "delete", "clear", "acl"] as const)("are escaped in the %s dialog", async (action) => {

@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { FilteredDeleteDialog } from "../../../src/features/znodes/filtered_delete_dialog";
 import { createJob, OperatorPage, respond } from "../jobs/support";
 
+/** Opens the dialog. Its dry run finds 5 znodes. The history could restore the data of 4 of them, but no ACLs. */
 async function openDialog(): Promise<OperatorPage> {
   const job = createJob({
     parameters: { pattern: "", dry_run: true },
@@ -19,14 +20,18 @@ async function enterAge(page: OperatorPage, text: string): Promise<void> {
   await page.settle();
 }
 
-it("requires a criterion, and a unit for the age", async () => {
+it("allows a dry run only once an age with a unit has been entered", async () => {
   const page = await openDialog();
   expect(page.button("Dry run").disabled).toBe(true);
   await enterAge(page, "7");
   expect(page.button("Dry run").disabled).toBe(true);
   await enterAge(page, "7d");
   await page.click("Dry run");
-  expect(page.lastWrite?.body).toMatchObject({ older_than_seconds: 604_800, include_ephemerals: false, dry_run: true });
+  expect(page.lastWrite?.body).toMatchObject({
+    older_than_seconds: 7 * 86_400,
+    include_ephemerals: false,
+    dry_run: true,
+  });
 });
 
 it("warns about what the history cannot restore before asking for the path", async () => {
@@ -35,5 +40,6 @@ it("warns about what the history cannot restore before asking for the path", asy
   await page.click("Dry run");
   await page.click("Delete 5 znodes");
   expect(page.text()).toContain("The history cannot restore the data of 1 znode or the ACLs of 5 znodes.");
+  // The button stays disabled until the user confirms by typing the path.
   expect(page.button("Delete 5 znodes").disabled).toBe(true);
 });

@@ -1,3 +1,4 @@
+// Helpers for testing the znode pane and the znode dialogs.
 import { html } from "lit";
 import { FakeTree } from "../../../gallery/fake_tree";
 import { type RequestHandler, ZNODE_PERMISSIONS, operatorHandler } from "../../../gallery/fake_api";
@@ -5,17 +6,19 @@ import type { ActionTarget } from "../../../src/features/znodes";
 import type { ZnodeActionId } from "../../../src/live/view";
 import { Fixture } from "../../support/mount";
 
-/** Longer than the debounce delay of `ZnodeSubscription`. */
+/** After a name is typed, the form waits briefly and then checks whether the znode exists. This delay covers that. */
 const TYPING_DELAY_MS = 290;
 
+/** The response to a successful write. */
 export const OK: object = { result: "ok", zxid: "0x1" };
 
+/** A request handler that reports every subtree as having 431 znodes. Session 0xbeef owns its three ephemerals. */
 export const subtreeCount = ({ pathname }: { pathname: string }) =>
   pathname === "/api/subtree"
     ? { exists: true, znodes: 431, bytes: 68_412, ephemerals: 3, unreadable: 0, sessions: { "0xbeef": 3 } }
     : undefined;
 
-/** A page with a fake znode tree, the action menu and the dialog host. */
+/** A page that can open dialogs. `forest` is the fake znode tree that supplies its data. */
 export class ZnodeFixture extends Fixture {
   constructor(readonly forest = new FakeTree(Date.now, 0)) {
     super({ store: forest.store, view: { selection: null, recording: null } });
@@ -36,6 +39,7 @@ export class ZnodeFixture extends Fixture {
       .map(({ method, pathname }) => `${method} ${pathname}`);
   }
 
+  /** The znodes that components have asked the page to select, in order. */
   get selectedPaths(): string[] {
     return this.commands.flatMap((command) =>
       command.type === "select" && command.selection?.kind === "znode" ? command.selection.path : [],
@@ -89,14 +93,17 @@ export async function mountAsOperator(...handlers: RequestHandler[]): Promise<Zn
   page.server.handlers.push(...handlers, operatorHandler, noJobs);
   await page.services.permissions.load(ZNODE_PERMISSIONS);
   await page.render(html`<zs-action-menu></zs-action-menu>`);
+  // Forget the requests of the setup, so that a test sees only its own.
   page.server.requests.length = 0;
   return page;
 }
 
+/** Describes the znode to which an action applies. By default, it is persistent, readable and has no children. */
 export function target(path: string, overrides: Partial<ActionTarget> = {}): ActionTarget {
   return { path, children: 0, ephemeral: false, unreadable: false, ...overrides };
 }
 
+/** Builds the body of an error response. */
 export function problem(code: string, message = "No.", fields: object = {}): object {
   return { problem: { code, message, hint: "" }, ...fields };
 }

@@ -1,7 +1,12 @@
+// Tests the "View as another identity" dialog, which reads znodes with another ZooKeeper user's credentials.
 import { describe, expect, it } from "vitest";
 import { describeAccess } from "../../../src/features/znodes/identity_report";
 import { mountAsOperator, problem } from "./fixture";
 
+/**
+ * Builds a response of /api/identity. `password` is the verdict on the password: "right", "wrong", or "" if the ACL
+ * cannot tell. `ticket` is a token that exempts later requests from the rate limit on password guesses.
+ */
 const report = (overrides: object) => ({
   password: "",
   znode: { exists: true, data: btoa("hello"), length: 5 },
@@ -16,11 +21,12 @@ const report = (overrides: object) => ({
 });
 
 describe("IdentityDialog", () => {
-  it("shows the user's access and asks for the password once per page", async () => {
+  it("shows the user's access to each znode, and reuses the credentials until the identity is switched", async () => {
     const children = [
       { name: "open", unreadable: false },
       { name: "denied", unreadable: true },
     ];
+    // The responses for /app, /app/denied and /other, in that order.
     const responses = [
       report({ children }),
       { ...report({ permissions: "", password: "wrong", children: null }), znode: { exists: true, unreadable: true } },
@@ -38,24 +44,29 @@ describe("IdentityDialog", () => {
       "eve can read its data and list its children. The password cannot be verified against this ACL.",
     );
     expect(page.text(".code")).toBe("hello");
+
+    // Browse to a child.
     await page.click("denied");
     expect(page.text()).toContain("eve cannot list the children.");
     expect(page.text()).toContain("The ACL has an entry for eve with a different password.");
+
+    // Reopen the dialog for another znode. It does not ask for the credentials again.
     page.services.dialogs.close();
     await page.runAction("identity", "/other");
     expect(page.text("[aria-current]")).toBe("other");
-    expect(page.text(), "the password is right").not.toContain("password");
+    expect(page.text(), "a correct password must not cause a warning").not.toContain("password");
     const bodies = page.server.requests.filter(({ method }) => method === "POST").map(({ body }) => body);
     expect(bodies).toEqual([
       { path: "/app", user: "eve", password: "secret", ticket: "" },
       { path: "/app/denied", user: "eve", password: "secret", ticket: "t1" },
       { path: "/other", user: "eve", password: "secret", ticket: "t1" },
     ]);
+
     await page.click("Switch identity");
     expect([page.control("Username").value, page.control("Password").value]).toEqual(["", ""]);
   });
 
-  it("shows an error and keeps the input", async () => {
+  it("shows the error of a rejected request, and keeps the username", async () => {
     const page = await mountAsOperator(({ pathname }) =>
       pathname === "/api/identity" ? [429, problem("rate-limited", "Too many.")] : undefined,
     );

@@ -1,6 +1,13 @@
-import { expect, it, vi } from "vitest";
+// `page.forest` is the fake znode tree. `add` sets up a znode silently, whereas `create` and `remove` are live changes
+// that the pane is told about.
+import { afterEach, expect, it, vi } from "vitest";
 import type { Row } from "../../../src/live/protocol";
 import { mountAsOperator } from "./fixture";
+
+// The pane remembers the chosen data format in localStorage.
+afterEach(() => localStorage.clear());
+
+// ZooKeeper also uses the ephemeralOwner field to mark container and TTL znodes, but those values are not sessions.
 
 it.each<[Partial<Row>, string[]]>([
   [{ kind: "persistent", owner: "0x0" }, []],
@@ -11,23 +18,26 @@ it.each<[Partial<Row>, string[]]>([
   const page = await mountAsOperator();
   page.forest.add("/app", row);
   await page.showPane("/app");
-  expect(page.text(".znode-message")).toContain("A znode with");
+  expect(page.text(".znode-message")).toContain("A znode with"); // The pane has loaded.
   expect(page.texts(".znode-owner")).toEqual(expected);
 });
 
 it.each([
   ["digest", "alice:•••", true],
   ["world", "anyone", false],
-])("warns about exposed data unless the ACL is world-readable: %s:%s", async (scheme, id, hasWarning) => {
-  const page = await mountAsOperator(({ pathname }) =>
-    pathname === "/api/acl" ? { acl: [{ scheme, id, perms: "r" }], aversion: 0 } : undefined,
-  );
-  page.forest.add("/app");
-  await page.showPane("/app");
-  await page.click("ACL");
-  expect(page.text(".znode-panel")).toContain("can read its data");
-  expect(page.text(".znode-panel").includes("every Zooscope user with access to this cluster")).toBe(hasWarning);
-});
+])(
+  "warns that Zooscope shows the data to its users, unless anyone can read it anyway: %s:%s",
+  async (scheme, id, hasWarning) => {
+    const page = await mountAsOperator(({ pathname }) =>
+      pathname === "/api/acl" ? { acl: [{ scheme, id, perms: "r" }], aversion: 0 } : undefined,
+    );
+    page.forest.add("/app");
+    await page.showPane("/app");
+    await page.click("ACL");
+    expect(page.text(".znode-panel")).toContain("can read its data");
+    expect(page.text(".znode-panel").includes("every Zooscope user with access to this cluster")).toBe(hasWarning);
+  },
+);
 
 it("replaces the edit button with the reason if Zooscope cannot write the data", async () => {
   let denial: object | null = { code: "acl-denied", message: "The ACL does not let Zooscope write.", hint: "" };
@@ -43,6 +53,7 @@ it("replaces the edit button with the reason if Zooscope cannot write the data",
   await page.runAction("edit", "/app");
   expect(openEditor).not.toHaveBeenCalled();
 
+  // The button returns once the ACL allows writing and has been read again.
   denial = null;
   page.services.znodeActions.inspectedAcl.invalidate();
   await page.settle();
@@ -63,18 +74,30 @@ it("keeps the tab in the URL and across znodes, without showing the previous zno
   expect(page.text(".code")).toBe("second");
 });
 
-it("shows JSON, keeps the last value after deletion, and recovers when the znode is re-created", async () => {
+it("detects and indents JSON", async () => {
   const page = await mountAsOperator();
   page.forest.add("/app", {}, '{"a":1}');
   await page.showPane("/app");
   expect(page.text()).toContain("JSON, UTF-8, 7 bytes");
+  // Each line is a separate element, so the text has the indentation but no newlines.
   expect(page.find(".code").textContent).toBe('{  "a": 1}');
+});
+
+it("shows JSON unformatted if the text format is chosen", async () => {
+  const page = await mountAsOperator();
+  page.forest.add("/app", {}, '{"a":1}');
+  await page.showPane("/app");
   const select = page.find<HTMLSelectElement>(".znode-select");
   select.value = "text";
   select.dispatchEvent(new Event("change"));
   await page.settle();
-  localStorage.clear();
   expect(page.text(".code")).toBe('{"a":1}');
+});
+
+it("keeps the last value of a deleted znode until the znode is re-created", async () => {
+  const page = await mountAsOperator();
+  page.forest.add("/app", {}, "hello");
+  await page.showPane("/app");
   expect(page.text()).toContain("with 0 children");
 
   page.forest.remove("/app");
@@ -83,7 +106,7 @@ it("shows JSON, keeps the last value after deletion, and recovers when the znode
   expect(page.text()).toContain("Deleted 3 s ago");
   expect(page.text()).not.toContain("children");
   expect(page.find(".znode-pane").className).toContain("past");
-  expect(page.text(".code")).toBe('{"a":1}');
+  expect(page.text(".code")).toBe("hello");
 
   page.forest.create("/app", {}, "[]");
   await page.settle();
@@ -100,15 +123,22 @@ it("hides redacted data", async () => {
   expect(page.texts(".code, .znode-edit")).toEqual([]);
 });
 
-it("escapes hostile names and data, and unsubscribes when it is removed", async () => {
+it("escapes hostile names and data", async () => {
   const path = "/<img src=x onerror=alert(1)>";
   const page = await mountAsOperator();
   page.forest.add(path, {}, "<script>alert(1)</script>");
   await page.showPane(path);
   expect(page.text(".code")).toBe("<script>alert(1)</script>");
   expect(page.texts("img, script")).toEqual([]);
+});
+
+it("unsubscribes when it is removed", async () => {
+  const page = await mountAsOperator();
+  page.forest.add("/app");
+  await page.showPane("/app");
   await page.render(null);
-  expect([...page.forest.open]).toEqual([]);
+  const subscriptions = [...page.forest.open];
+  expect(subscriptions).toEqual([]);
 });
 
 it("highlights a search match", async () => {

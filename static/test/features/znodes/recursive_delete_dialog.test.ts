@@ -3,8 +3,14 @@ import type { RequestHandler } from "../../../gallery/fake_api";
 import { mountAsOperator, problem, subtreeCount, target } from "./fixture";
 import { waitFor } from "../../support/clock";
 
+// The action "clear" opens the dialog for a recursive deletion.
+// The handler `subtreeCount` reports a subtree of 431 znodes, 3 of them ephemeral, with 66.8 KiB of data.
+
+/** Slightly longer than the 2 s after which the dialog counts the znodes again. */
+const RECOUNT_WAIT_MS = 2_200;
+
 describe("RecursiveDeleteDialog", () => {
-  const job = {
+  const runningJob = {
     id: "j1",
     kind: "subtree.delete",
     path: "/app",
@@ -19,10 +25,12 @@ describe("RecursiveDeleteDialog", () => {
     canceling: false,
   };
 
-  it("shows the count and owners, requires the path and enforces the limit", async () => {
-    const page = await mountAsOperator(subtreeCount, ({ pathname }) =>
-      pathname === "/api/jobs/delete" ? [202, { job }] : undefined,
-    );
+  const acceptDeletion: RequestHandler = ({ pathname }) =>
+    pathname === "/api/jobs/delete" ? [202, { job: runningJob }] : undefined;
+
+  it("shows the size of the subtree and the owners of its ephemeral znodes", async () => {
+    const page = await mountAsOperator(subtreeCount);
+    // This session belongs to a client in the sample view, so the dialog can show the client's name, "node-N".
     const session = Object.values(page.view.diagram?.nodes ?? {}).find((node) => node.session)?.session ?? "";
     page.server.handlers.unshift(({ pathname }) =>
       pathname === "/api/subtree"
@@ -32,11 +40,21 @@ describe("RecursiveDeleteDialog", () => {
     await page.runAction("clear", target("/app", { children: 9 }));
     expect(page.text()).toMatch(/431 znodes with 66.8 KiB of data\. 3 are ephemeral, owned by these sessions:/);
     expect(page.text()).toMatch(/these sessions: node-\d 2 znodes ?session 0xbeef 1 znode/);
+  });
+
+  it("requires the path as confirmation, and reports a mismatch only if the input is not a prefix of it", async () => {
+    const page = await mountAsOperator(subtreeCount);
+    await page.runAction("clear", target("/app", { children: 9 }));
     expect(page.button("Delete 431 znodes").disabled).toBe(true);
     await page.type("To confirm, type the path", "/ap");
     expect(page.fieldErrors).toEqual([]);
     await page.type("To confirm, type the path", "/apple");
     expect(page.fieldErrors).toEqual(["The path does not match."]);
+  });
+
+  it("starts the deletion only if the subtree is within the limit", async () => {
+    const page = await mountAsOperator(subtreeCount, acceptDeletion);
+    await page.runAction("clear", target("/app", { children: 9 }));
     await page.type("To confirm, type the path", "/app");
     await page.type("Maximum znodes to delete", "400");
     expect(page.text()).toContain("The subtree exceeds this limit: it has 431 znodes.");
@@ -48,15 +66,13 @@ describe("RecursiveDeleteDialog", () => {
       path: "/app",
       confirm: "/app",
       znodes: 431,
-      max_znodes: 475, // The count plus 10%, rounded up.
+      max_znodes: 475, // An empty field means the count plus 10%, rounded up.
     });
     expect(page.dialog?.kind).toBe("job");
   });
 
-  it("accepts Enter before the next render", async () => {
-    const page = await mountAsOperator(subtreeCount, ({ pathname }) =>
-      pathname === "/api/jobs/delete" ? [202, { job }] : undefined,
-    );
+  it("accepts Enter right after the path is typed, before a render has enabled the button", async () => {
+    const page = await mountAsOperator(subtreeCount, acceptDeletion);
     await page.runAction("clear", target("/app", { children: 9 }));
     const field = page.control("To confirm, type the path");
     field.value = "/app";
@@ -67,22 +83,22 @@ describe("RecursiveDeleteDialog", () => {
     expect(page.dialog?.kind).toBe("job");
   });
 
-  it("refreshes the count until the user starts to confirm", async () => {
+  it("refreshes the count until the user starts to confirm, and sends no requests after closing", async () => {
     let znodes = 431;
     const page = await mountAsOperator(({ pathname }) =>
       pathname === "/api/subtree" ? { ...subtreeCount({ pathname }), znodes } : undefined,
     );
     await page.runAction("clear", target("/app", { children: 9 }));
     znodes = 900;
-    await page.settle(2_200);
+    await page.settle(RECOUNT_WAIT_MS);
     expect(page.text()).toContain("900 znodes");
     await page.type("To confirm, type the path", "/app");
     znodes = 1_000;
-    await page.settle(2_200);
+    await page.settle(RECOUNT_WAIT_MS);
     expect(page.button("Delete 900 znodes").disabled).toBe(false);
     page.services.dialogs.close();
     page.server.requests.length = 0;
-    await page.settle(2_200);
+    await page.settle(RECOUNT_WAIT_MS);
     expect(page.server.requests).toEqual([]);
   });
 
@@ -99,6 +115,7 @@ describe("RecursiveDeleteDialog", () => {
 });
 
 describe("backup before deletion", () => {
+  // A complete export ends with a summary line that has `end: true`. This export consists of that line only.
   const serveExport: RequestHandler = ({ pathname }) =>
     pathname === "/api/export" ? { end: true, znodes: 9, omitted_count: 1 } : undefined;
 
@@ -115,7 +132,7 @@ describe("backup before deletion", () => {
     expect(page.writes).toEqual([]);
   });
 
-  it("rejects a truncated export", async () => {
+  it("rejects an export that ends without a summary line", async () => {
     const page = await mountAsOperator(subtreeCount, ({ pathname }) =>
       pathname === "/api/export" ? { path: "a" } : undefined,
     );

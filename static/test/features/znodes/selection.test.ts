@@ -6,6 +6,7 @@ describe("ZnodeSelection", () => {
 
   it("toggles znodes without selecting the anchor", () => {
     const selection = new ZnodeSelection();
+    // The anchor is the path at which a range selection starts.
     selection.setAnchor("/shown");
     selection.toggle(znode("/b"));
     expect(selection.paths).toEqual(["/b"]);
@@ -15,14 +16,21 @@ describe("ZnodeSelection", () => {
     expect(selection.paths).toEqual(["/a"]);
   });
 
-  it("enforces its limit and removes znodes", () => {
+  it("rejects new znodes once it is full", () => {
     const selection = new ZnodeSelection();
     expect(selection.extend(Array.from({ length: MAX_SELECTED_ZNODES }, (_, index) => znode(`/${index}`)))).toBe(true);
+    // `extend` returns whether all znodes fit. /3 is already selected, so it needs no room.
     expect(selection.extend([znode("/3")])).toBe(true);
     expect(selection.extend([znode("/more")])).toBe(false);
     selection.remove("/3");
     expect(selection.size).toBe(MAX_SELECTED_ZNODES - 1);
+  });
+
+  it("has no anchor after it is cleared", () => {
+    const selection = new ZnodeSelection();
+    selection.toggle(znode("/a"));
     selection.clear();
+    // `rangeStart` returns its argument only if there is no anchor.
     expect(selection.rangeStart("/x")).toBe("/x");
   });
 });

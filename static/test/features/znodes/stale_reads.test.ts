@@ -1,6 +1,8 @@
 import { expect, it } from "vitest";
 import { mountAsOperator, target } from "./fixture";
 
+// With `allow_stale`, the server returns its last known state during an outage. That is good enough for an export, but
+// not for a dialog that prepares a write. The "clear" dialog deletes a subtree.
 it.each([
   ["acl", "/api/acl", "false"],
   ["clear", "/api/subtree", "false"],

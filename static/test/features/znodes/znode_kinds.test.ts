@@ -23,7 +23,7 @@ it("does not call a znode persistent if its kind is unknown", () => {
   });
 });
 
-it("uses the kind that the bridge reports", () => {
+it("uses the kind that the backend reports", () => {
   expect(kinds.describe(znode("/e", "0x1", { kind: "ephemeral", sequential: true }))).toMatchObject({
     label: "ephemeral sequential",
     explanation: "",
@@ -31,10 +31,12 @@ it("uses the kind that the bridge reports", () => {
   expect(kinds.describe(znode("/a", "0x1", { kind: "persistent" })).kind).toBe("persistent");
 });
 
-it("remembers the kind of a znode created here until it is re-created", () => {
+it("remembers the kind of a znode that this page created, until the znode is re-created", () => {
   kinds.recordCreation("/ttl1", "ttl");
+  // The first call ties the recorded kind to the czxid 0x5, and the second call finds the same czxid.
   expect(kinds.describe(znode("/ttl1", "0x5")).label).toBe("TTL");
   expect(kinds.describe(znode("/ttl1", "0x5")).label).toBe("TTL");
+  // A different czxid means that another client has re-created the znode.
   expect(kinds.describe(znode("/ttl1", "0x9")).explanation).toContain("does not expose the type");
   kinds.recordCreation("/ttl1", "persistent");
   expect(kinds.describe(znode("/ttl1", "0xa"))).toMatchObject({ label: "persistent", explanation: "" });
