@@ -55,6 +55,9 @@ def choose_action(page: Page, name: str) -> None:
 
 
 def choose_files(page: Page, label: str, path: Path) -> None:
+    # Playwright starts to intercept file choosers asynchronously, when the first listener is added. Add one early, so
+    # that the key press cannot arrive first.
+    page.tab.on("filechooser", lambda chooser: None)
     move_focus(page, dialog(page).get_by_label(label))
     with page.tab.expect_file_chooser() as chooser:
         page.tab.keyboard.press("Space")

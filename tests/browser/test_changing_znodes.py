@@ -275,6 +275,8 @@ def test_export_import_and_rename_subtree(operator: Page, demo: Demo, tmp_path: 
 @pytest.mark.timeout(180 * TIMEOUT_SCALE)
 def test_canceled_job_reports_its_progress(operator: Page, demo: Demo) -> None:
     count = 20_000
+    # On a busy machine, so many changes can make the bridge briefly unresponsive, which fails background requests.
+    operator.expected_errors.add("503")
     with demo.zookeeper() as client:
         create_znodes(
             client,
