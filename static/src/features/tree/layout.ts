@@ -9,7 +9,7 @@ export interface Tombstone {
   at: number;
   kind: Row["kind"] | null;
   /** The name of the client that owned the znode. */
-  holder?: string;
+  owner_name?: string;
   /**
    * True if the deletion is no longer recent, and the line remains only because the overview page mentions the znode.
    */

@@ -73,9 +73,11 @@ export function znodeContent(row: Row, { path, depth, isExpanded, changeSign, st
 }
 
 /** Returns the markup and accessible name of the row for a deleted znode. */
-export function tombstoneContent({ name, kind, holder }: Tombstone, { path, depth, steps }: RowDetails): RowContent {
+export function tombstoneContent(tombstone: Tombstone, { path, depth, steps }: RowDetails): RowContent {
+  const { name, kind, owner_name: ownerName } = tombstone;
   const isSequential = parseSequentialName(name) !== null;
-  const labelParts = [escapeInvisible(name), "deleted", holder && `was owned by ${holder}`, formatSteps(steps)];
+  const owner = ownerName && `was owned by ${escapeInvisible(ownerName)}`;
+  const labelParts = [escapeInvisible(name), "deleted", owner, formatSteps(steps)];
   const template = html`<span class="row-change">−</span
     >${kind ? glyph(kind, { sequential: isSequential }) : html`<span class="glyph"></span>`}
     <span class="row-name">${renderName(name, depth, isSequential, escapeInvisible(path))}</span>
