@@ -12,8 +12,7 @@ const MAX_LISTED_SESSIONS = 6;
 export function subtreeSummary(size: SubtreeSize, view: ViewState): TemplateResult {
   const unreadable = size.unreadable > 0 ? `; ${size.unreadable} unreadable` : "";
   // `unlisted` counts the children that are missing from the totals, because their parent is unreadable.
-  const parents = pluralize(size.unlisted, "znode");
-  const unlisted = `Zooscope cannot list the children of ${parents}, so they are not counted.`;
+  const unlisted = `The totals omit ${pluralize(size.unlisted, "znode")} that Zooscope is not allowed to list.`;
   return html`<div class="subtree-size">
     <p><b>${pluralize(size.znodes, "znode")}</b> with ${formatBytes(size.bytes)} of data${unreadable}.</p>
     ${size.unlisted > 0 ? html`<p>${unlisted}</p>` : nothing} ${renderOwners(size, view)}
