@@ -1071,5 +1071,7 @@ export const SAMPLES: Record<string, () => SampleParts> = {
 
 /** Returns the named sample, or the failover sample if the name is unknown. */
 export function sample(name: string, size?: { width: number; height: number }): ViewState {
-  return view((SAMPLES[name] ?? failover)(), size);
+  const build = SAMPLES[name];
+  if (!build) throw new Error(`There is no sample named "${name}".`);
+  return view(build(), size);
 }

@@ -125,7 +125,7 @@ describe("TopicStore", () => {
 
   it("keeps a topic's error until a snapshot arrives", () => {
     store.subscribe("diagram", listener);
-    store.handleFrame({ type: "error", topic: "diagram", problem: { code: "unexpectedDelta-topic", message: "No." } });
+    store.handleFrame({ type: "error", topic: "diagram", problem: { code: "bad-topic", message: "No." } });
     expect(store.problem("diagram")?.message).toBe("No.");
     store.handleFrame(snapshot({}));
     expect(store.problem("diagram")).toBeNull();

@@ -242,7 +242,7 @@ describe("the projector view", () => {
 
   it("hides everything that could reveal the answer to an open question", () => {
     // This view has an election among several clients, and an ensemble of three servers that has a quorum.
-    const healthy = sample("healthy");
+    const healthy = sample("failover");
     const getPageText = (question: "open" | "closed"): string => {
       const view = hideAnswers({ ...healthy, classroom: classroom(NOW, 7, question) });
       const diagram = view.diagram!;

@@ -224,7 +224,7 @@ test("searches all data on request, and reports what was skipped", async () => {
   expect(statusText()).toContain("in the first 1,024 bytes of data.");
   await click("Search all data");
   await page.advance(200);
-  // Only the response's hits in data are used. Path hits still come from the fake tree, which has no /never.
+  // Only the response's hits in data is used. Path hits still come from the fake tree, which has no /never.
   expect(hits()).toEqual(["/config", "/long"]);
   expect(statusText()).toContain(
     "None in paths, 2 in data. The search timed out. For 2 znodes, only the first 1,024 bytes were searched",
