@@ -29,16 +29,8 @@ from http import HTTPStatus
 from io import BytesIO
 from typing import Any
 
-import uvloop
-
-# Importing daphne.server creates the event loop and installs Twisted's asyncio reactor, so it must precede the import
-# of twisted.internet.reactor. With uvloop, sending a WebSocket frame takes 25% less CPU time.
-# ruff: noqa: E402
-asyncio.set_event_loop_policy(uvloop.EventLoopPolicy())
+# daphne.server installs Twisted's asyncio reactor, so it must be imported before twisted.internet.reactor.
 import daphne.server
-
-asyncio.set_event_loop_policy(None)
-
 from daphne.endpoints import build_endpoint_description_strings
 from daphne.http_protocol import WebRequest
 from daphne.ws_protocol import WebSocketProtocol

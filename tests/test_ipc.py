@@ -9,7 +9,6 @@ from pathlib import Path
 
 import msgspec
 import pytest
-import uvloop
 
 from zkbridge import ipc
 
@@ -70,16 +69,3 @@ def test_child_environment_has_only_the_listed_variables(monkeypatch: pytest.Mon
     monkeypatch.setenv("TZ", "UTC")
     monkeypatch.setenv("PASSWORD", "secret")
     assert ipc.build_child_environment(["TZ", "UNSET"]).keys() == {"TZ", "PYTHONPATH"}
-
-
-def test_send_to_closed_stream_raises_connection_error_on_uvloop() -> None:
-    async def send_after_close() -> None:
-        local_socket, peer_socket = socket.socketpair()
-        with peer_socket:
-            _, writer = await asyncio.open_unix_connection(sock=local_socket)
-            writer.close()
-            await writer.wait_closed()
-            with pytest.raises(ConnectionError):
-                await ipc.send(writer, "hello")
-
-    uvloop.run(send_after_close())

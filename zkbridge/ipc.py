@@ -37,13 +37,7 @@ def encode(message: object) -> bytes:
 
 
 async def send(writer: asyncio.StreamWriter, message: object) -> None:
-    """Write a message. If the write buffer is full, wait for it to drain.
-
-    Raises:
-        ConnectionError: The stream is closed.
-    """
-    if writer.is_closing():  # With uvloop, writing to a closed stream would raise RuntimeError.
-        raise ConnectionResetError("The stream is closed.")
+    """Write a message. If the write buffer is full, wait for it to drain."""
     writer.write(encode(message))
     await writer.drain()
 
