@@ -232,3 +232,15 @@ async def test_watch_mode_exports_subtree_only_if_acl_is_unchanged_since_baselin
     tree = await exporter.export(since_ms, 400)
     assert tree.scope.readable_paths == ({"/", "/app", "/app/config"} if is_exported else {"/"})
     assert [change.path for change in tree.log if change.data] == (["/app/config"] if is_exported else [])
+
+
+async def test_backward_clock_step_does_not_replace_the_baseline_acl_versions(tmp_path: Path) -> None:
+    exporter = Exporter(tmp_path)
+    # The ACL changes between two snapshots, and the clock moves back from 200 to 100.
+    for zxid, time_ms, aversion in ((1, 200, 1), (2, 100, 2)):
+        znodes = {"/": Znode(), "/app": Znode(aversion=aversion), "/app/config": Znode(data=b"secret", data_length=6)}
+        exporter.store.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}))
+        exporter.store.reconcile(Reconcile(zxid=zxid, time_ms=time_ms))
+    exporter.acl_versions = {"/app": 2}
+    tree = await exporter.export(300, 400)
+    assert tree.scope.readable_paths == {"/"}

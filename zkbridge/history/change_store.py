@@ -686,7 +686,7 @@ class ChangeStore:
             self._database.execute(_INSERT_ROWS, [msgspec.json.encode([gap]).decode()])
             for select_rows in _SELECT_RECONCILED_ROWS:
                 self._database.execute(f"INSERT INTO recent BY NAME SELECT {_HASHES}, * FROM ({select_rows})")
-            self._database.execute(_INSERT_COUNTERS, {"time_ms": request.time_ms})
+            self._database.execute(_INSERT_COUNTERS, {"time_ms": self._order_after_counters(request.time_ms)})
             # The watermark also covers changes that were observed while the snapshot was being sent.
             last_zxid = _query_int(self._database, "SELECT max(zxid) FROM changes")
             self._advance_watermark(max(request.zxid, last_zxid), request.time_ms)
@@ -695,14 +695,24 @@ class ChangeStore:
 
     def add_counters(self, request: AddCounters) -> None:
         columns = {name: kind for name, kind in _COUNTER_COLUMNS.items() if not name.endswith("_hash")}
+        with _translate_errors():
+            time_ms = self._order_after_counters(request.time_ms)
         records = [
-            dict(zip(columns, (parent_of(path), name_of(path), request.time_ms, *counters), strict=True))
+            dict(zip(columns, (parent_of(path), name_of(path), time_ms, *counters), strict=True))
             for path, counters in request.counters.items()
         ]
         source = f"({_select_from_json(columns)}) AS rows({', '.join(columns)})"
         query = f"INSERT INTO counters SELECT {_HASHES}, * FROM {source}"
         with _translate_errors(), self._write_transaction():
             self._database.execute(query, [msgspec.json.encode(records).decode()])
+
+    def _order_after_counters(self, time_ms: int) -> int:
+        """Return ``time_ms``, or a time after all stored counters if the clock has moved backward.
+
+        The earliest counters define the ACL versions at the start of the history, which decide what can be exported.
+        """
+        latest_ms = _query_int(self._database, "SELECT max(time_ms) FROM counters")
+        return time_ms if time_ms >= latest_ms else latest_ms + 1
 
     def read_rows_to_backfill(self) -> ChangePage:
         """Read a page of the rows whose values are missing but may still be in ZooKeeper, smallest value first."""
