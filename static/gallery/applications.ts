@@ -67,7 +67,7 @@ const UNRECOGNIZED_APPLICATION: Group = {
 };
 
 function nineApplications(): Groups {
-  const lagProblem = "pg1 is 3.2 GB behind.";
+  const lagProblem = "pg1 is 3,200,000,000 bytes behind, too far to be promoted.";
   const orders = application("/service/orders-db", "Patroni", ["pg1", "pg2", "pg3"], 2, {
     role: "primary",
     state: "attention",
@@ -78,7 +78,7 @@ function nineApplications(): Groups {
   orders.missing = [{ name: "pg4", since: NOW - 6.71 * HOUR_MS }];
   orders.members = orders.members.map((member, i) => ({
     ...member,
-    note: ["replica, 3.2 GB behind", "replica, 0 bytes behind", "primary, 10.0.3.13:5432"][i]!,
+    note: ["replica, 3,200,000,000 bytes behind", "replica, 0 bytes behind", "primary, 10.0.3.13:5432"][i]!,
   }));
   const partitionProblem = "14 partitions are under-replicated.";
   return groups(
@@ -100,7 +100,7 @@ function nineApplications(): Groups {
       application("/hbase", "HBase", ["hmaster-1", "hmaster-2", ...numbered("rs-", 6)], 0, {
         role: "active master",
         subject: "hmaster-1",
-        description: "is the active master. hmaster-2 is on standby. 6 region servers.",
+        description: "is the active master, hmaster-2 is on standby. 6 region servers.",
       }),
       application("/hadoop-ha/nameservice1", "HDFS", ["nn1", "nn2"], 1, {
         role: "active NameNode",
@@ -108,13 +108,13 @@ function nineApplications(): Groups {
         description: "is the active NameNode.",
       }),
       application("/clickhouse/clicks", "ClickHouse", numbered("ch-", 3), null, {
-        description: "42 tables, all 126 replicas are active.",
+        description: "42 tables, all 126 replicas active.",
       }),
       application("/apps/payments", "Curator LeaderLatch", ["worker-7", "worker-2", "worker-9", "worker-4"], 0, {
         // The members form a queue, ordered by sequence number.
         line: true,
         subject: "worker-7",
-        description: "leads. worker-2 is next in line.",
+        description: "leads, worker-2 is next in line.",
         next: "/apps/payments/members/worker-2",
       }),
       application("/dubbo/org.example.shop.OrderService", "Dubbo", numbered("10.0.0.", 14), null, {
@@ -229,7 +229,9 @@ export const APPLICATION_SAMPLES: Record<string, () => SampleParts> = {
       connection: {
         state: "NO QUORUM",
         since: NOW - 190_000,
-        reason: "1 of 3 servers is up; 2 are needed. Nothing can be written.",
+        reason:
+          "The ensemble has no quorum: it needs 2 of 3, has 1. It recovers once enough servers are running and " +
+          "have elected a leader.",
         stale: false,
       },
     }),

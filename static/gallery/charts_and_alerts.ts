@@ -41,8 +41,8 @@ const PERSISTENCE_FIELDS: Partial<Record<ChartSample, Partial<Charts>>> = {
     persistent: true,
     problem: {
       code: "not-persisted",
-      message: "Cannot save chart data: no space left on device. Keeping it in memory.",
-      hint: "Check the permissions and free space of history_dir.",
+      message: "Cannot save events, charts and alert state: no space left on device. Keeping them in memory.",
+      hint: "Check the history directory and its free disk space.",
     },
   },
 };

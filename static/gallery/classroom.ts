@@ -10,13 +10,13 @@ const participantName = (i: number): string => NAMES[i] ?? `${NAMES[i % NAMES.le
 
 const QUESTION: Question = {
   id: "q1",
-  introduction: "The leader is about to crash.",
+  introduction: "otter is the leader and is about to close its session.",
   text: "Who is the next leader?",
   options: {
-    a: "The newest one",
-    b: "The one with the next lowest number",
-    c: "The fastest one",
-    d: "All vote again",
+    a: "The newest node",
+    b: "The node with the next lowest number",
+    c: "The fastest node",
+    d: "The winner of a new vote",
   },
   answers: { a: 21, b: 112, c: 39, d: 24 },
   participant_count: 200,
@@ -42,7 +42,10 @@ export function classroom(now: number, participantCount: number, questionState: 
             ...QUESTION,
             open: questionState === "open",
             ...(questionState === "answered"
-              ? { correct: "b", explanation: "The znode with the lowest number leads, and nobody votes." }
+              ? {
+                  correct: "b",
+                  explanation: "The lowest sequence number wins, and the next in line had the second lowest.",
+                }
               : {}),
           },
         };

@@ -201,7 +201,7 @@ function sevenServers(): SampleParts {
     "A quorum is 4 of 6: more than half of the voters.",
     "The quorum survives the failure of any one server.",
     "6 voters tolerate no more failures than 5.",
-    "Server 7 observes and has no vote.",
+    "Server 7 is an observer and has no vote.",
   ]);
 }
 
@@ -241,7 +241,9 @@ function noQuorum(): SampleParts {
     connection: {
       state: "NO QUORUM",
       since: NOW - 12_000,
-      reason: "1 of 3 servers is up; 2 are needed. Nothing can be written.",
+      reason:
+        "The ensemble has no quorum: it needs 2 of 3, has 1. It recovers once enough servers are running and " +
+        "have elected a leader.",
       stale: false,
     },
   };
@@ -277,7 +279,7 @@ function weightedGroups(): SampleParts {
       "A quorum is 2 of 3 groups. A group counts if it has more than half of its weight.",
       "The quorum depends on servers 1 and 6 and is lost if any one of them fails.",
       "In the best case, the quorum survives 4 failures.",
-      "Server 7 weighs nothing in the vote.",
+      "Server 7 has weight 0.",
     ],
     {
       quorumSummary: {
@@ -350,7 +352,7 @@ function invalidResponses(): SampleParts {
       {
         source: "AdminServer",
         reason: "the service on port 8081 is not AdminServer: it returned compressed data",
-        setting: "admin.enableServer=true and admin.serverPort=8081 in its zoo.cfg, within reach",
+        setting: "admin.enableServer=true and a reachable admin.serverPort=8081 in zoo.cfg",
       },
     ],
   };
@@ -362,7 +364,7 @@ function invalidResponses(): SampleParts {
       {
         source: "AdminServer",
         reason: "AdminServer on port 8083 timed out",
-        setting: "admin.enableServer=true and admin.serverPort=8083 in its zoo.cfg, within reach",
+        setting: "admin.enableServer=true and a reachable admin.serverPort=8083 in zoo.cfg",
       },
     ],
   });

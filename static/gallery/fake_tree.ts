@@ -274,8 +274,8 @@ export class FakeTree {
       owner_name: row.owner_name ?? "",
       is_leader: row.is_leader ?? false,
       summary: row.owner_name
-        ? `It is ${row.owner_name}'s candidacy. It will go when that session ends.`
-        : `A znode with ${children} children.`,
+        ? `An ephemeral znode owned by ${row.owner_name}.`
+        : `${row.kind === "ephemeral" ? "An" : "A"} ${row.kind ?? "persistent"} znode with ${children} children.`,
       stat: {
         czxid: zxid(creationIndex),
         mzxid: zxid(creationIndex + 14 + (row.version ?? 0)),
@@ -293,22 +293,24 @@ export class FakeTree {
         {
           field: "czxid",
           value: "0x500001a21",
-          description: "The transaction that created it: the 6,689th of epoch 5.",
+          description: "Transaction 6,689 of epoch 5 created this znode.",
         },
         {
           field: "version",
           value: String(row.version ?? 0),
-          description: "Its data was set 7 times since it was created.",
+          description: "The data has been written 7 times since creation.",
         },
         {
           field: "ephemeralOwner",
           value: "0x200003a7c5e0004",
-          description: "The session that owns it. It goes when this session ends.",
+          description:
+            "Ephemeral: owned by session 0x200003a7c5e0004 (node-4), and deleted when that session closes or " +
+            "expires.",
         },
         {
           field: "numChildren",
           value: String(children),
-          description: children ? "" : "Ephemeral znodes cannot have children.",
+          description: children ? "" : "An ephemeral znode cannot have children.",
         },
       ],
     };

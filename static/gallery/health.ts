@@ -14,8 +14,12 @@ type FindingFields = Pick<Finding, "check" | "title" | "severity" | "subject_kin
 function buildFinding(fields: FindingFields & Partial<Finding>): Finding {
   return {
     id: `${fields.check}:${fields.subject}`,
-    impact: "Requests fail once the limit is reached.",
-    remedy: "Reduce the value, or raise `jute.maxbuffer` on all servers and clients.",
+    impact:
+      "Past `jute.maxbuffer`, servers drop the connection of a client that writes the znode, and Java " +
+      "clients cannot read it. The client sees only ConnectionLoss.",
+    remedy:
+      "Compress the data or split it over several znodes. Otherwise raise `jute.maxbuffer` on all servers " +
+      "and Java clients, and set `jute_maxbuffer` in Zooscope to match.",
     docs: `/health/reference#${fields.check}`,
     since: NOW - 20 * MINUTE_MS,
     ...fields,
@@ -30,9 +34,17 @@ export const FINDINGS = {
     subject_kind: "session",
     subject: "0x1000a3f2c40017",
     subject_name: "rpc-gateway-4",
-    message: "rpc-gateway-4 owns 12,000 ephemeral znodes. Closing its session writes all paths in one transaction.",
-    impact: "Followers reject the transaction and the ensemble loses its quorum.",
-    remedy: "Do not restart this client. Have it delete its ephemeral znodes in batches, or set this on all servers:",
+    message:
+      "rpc-gateway-4 owns 12,000 ephemeral znodes, for example under `/dubbo`. When the session ends, " +
+      "ZooKeeper writes all their paths into one transaction of 2,474,639 bytes.",
+    impact:
+      "If the session ends past the limit, followers reject the transaction and the ensemble loses its " +
+      "quorum. Servers that have logged it fail to start. A standalone server fails only at its next " +
+      "restart.",
+    remedy:
+      "Do not restart this client or expire its session. Delete its ephemeral znodes in batches first. " +
+      "Otherwise set this on all servers with a rolling restart, and then `close_session_txn = false` in " +
+      "Zooscope:",
     snippet: "-Dzookeeper.closeSessionTxn.enabled=false",
     measurement: { value: 2.36 * MIB, unit: "bytes", limit: 2 * MIB, limit_source: "assumed" },
   }),
@@ -42,7 +54,7 @@ export const FINDINGS = {
     severity: "warning",
     subject_kind: "znode",
     subject: "/config",
-    message: "`/config` has 881 KiB of data.",
+    message: "`/config` holds 901,775 bytes of data.",
     measurement: { value: 0.86 * MIB, unit: "bytes", limit: MIB, limit_source: "configured" },
     limit_reached_at: NOW + 9.5 * DAY_MS,
   }),
@@ -52,9 +64,9 @@ export const FINDINGS = {
     severity: "warning",
     subject_kind: "server",
     subject: "2",
-    message: "The certificate of server 2 expires in 12 days.",
-    impact: "Clients cannot connect once it has expired.",
-    remedy: "Renew the certificate.",
+    message: "The certificate of server 2 expires on 2026-03-15 at 22:42 UTC.",
+    impact: "Once the certificate has expired, clients cannot connect to this server with TLS.",
+    remedy: "Renew the certificate in `ssl.keyStore.location`, and restart the server.",
     limit_reached_at: NOW + 12.5 * DAY_MS,
   }),
   silenced: buildFinding({
@@ -63,19 +75,28 @@ export const FINDINGS = {
     severity: "critical",
     subject_kind: "znode",
     subject: "/dubbo/com.shop.Cart/providers",
-    message: "The list of its 9,800 children takes 2.1 MiB.",
+    message: "`/dubbo/com.shop.Cart/providers` has 9,800 children. Listing them takes a reply of 2,243,953 bytes.",
+    impact:
+      "Past their `jute.maxbuffer`, Java clients cannot list the children. They lose their connection on " +
+      "each attempt, and log “Packet len … is out of range”.",
+    remedy:
+      "Delete the children that are no longer needed, or spread them over several parents. Otherwise raise " +
+      "`jute.maxbuffer` on the Java clients that list them.",
     measurement: { value: 2.14 * MIB, unit: "bytes", limit: MIB, limit_source: "assumed" },
     silence: { reason: "The cleanup is scheduled for Monday.", author: "ann", expires_at: NOW + 2 * DAY_MS },
   }),
   acl: buildFinding({
     check: "world-writable",
-    title: "World-writable ACLs",
+    title: "World-writable znodes",
     severity: "warning",
     subject_kind: "znode",
     subject: "/kafka",
-    message: "Anyone can change 3,118 znodes under `/kafka`.",
-    impact: "Any client that can connect can change or delete them.",
-    remedy: "Restrict their ACLs.",
+    message: "Anyone has write, create, delete and admin permission on 3,118 znodes in this subtree.",
+    impact: "Any client that can connect to ZooKeeper can change or delete this data, without credentials.",
+    remedy:
+      "Configure the application to authenticate and to create its znodes with an ACL. Then restrict the " +
+      "existing znodes in `zkCli.sh`, with an `addauth` for each user that needs access, including " +
+      "Zooscope's.",
   }),
 };
 
@@ -90,8 +111,17 @@ const HEALTHY: Health = {
     { check: "voter-count", title: "Number of voters" },
   ],
   skipped: [
-    { check: "purge", title: "Snapshot purging", reason: "Add `dirs` to `4lw.commands.whitelist`." },
-    { check: "replicas", title: "Replica consistency", reason: "It runs only on request.", scan: "replicas" },
+    {
+      check: "purge",
+      title: "Snapshot purging",
+      reason: "Add `conf` to `4lw.commands.whitelist`, or set `admin_port`.",
+    },
+    {
+      check: "replicas",
+      title: "Replica consistency",
+      reason: "The comparison runs only on request.",
+      scan: "replicas",
+    },
   ],
 };
 
@@ -112,9 +142,13 @@ export const HEALTH_SAMPLES = {
         {
           kind: "sessions-expired",
           at: NOW - 8 * MINUTE_MS,
-          message: "14 sessions expired within 10 s.",
+          message: "14 sessions expired within a minute.",
           possible_causes: [
-            { at: NOW - 9 * MINUTE_MS, check: "slow-fsync", message: "An fsync on server 2 took 7 s." },
+            {
+              at: NOW - 9 * MINUTE_MS,
+              check: "slow-fsync",
+              message: "Slow fsync: Server 2 took 7 s to sync its transaction log.",
+            },
           ],
         },
       ],

@@ -15,7 +15,7 @@ export const MEMBERS: ServerSpec[] = [1, 2, 3].map((n) => ({
   client: 2181,
 }));
 
-const UNREACHABLE_STATUS = "does not respond: connection refused at its client port 2181";
+const UNREACHABLE_STATUS = "does not respond: connection refused";
 
 const quorum = (size: number, up: number) => {
   const required = Math.floor(size / 2) + 1;
@@ -34,13 +34,23 @@ function getRefusal(refusalCode: string, unreachableId: string | undefined): obj
   if (refusalCode) {
     return {
       code: refusalCode,
-      message: "The ACL of /zookeeper/config does not let Zooscope write it, so it may not reconfigure.",
-      hint: "docs/guide/reconfiguration.md has the steps.",
+      message:
+        "The ACL of /zookeeper/config does not let Zooscope write it, so Zooscope cannot reconfigure the " +
+        "ensemble. Zooscope is authenticated as anonymous.",
+      hint:
+        "As the ZooKeeper superuser, run: setAcl /zookeeper/config world:anyone:r,digest:USER:HASH:rw. See " +
+        "docs/guide/reconfiguration.md.",
     };
   }
   if (unreachableId === undefined) return null;
   const message = `Server ${unreachableId} ${UNREACHABLE_STATUS}, so nothing was changed.`;
-  return { code: "invalid-state", message, hint: "Start it first." };
+  return {
+    code: "invalid-state",
+    message,
+    hint:
+      "Start the server with a configuration that lists the current members and the server itself, and wait" +
+      " until it is in sync. If you force the change, the ensemble counts it as a server that is down.",
+  };
 }
 
 /** Computes the preview of `request`. If `refusalCode` is set, the request is refused with that code. */
@@ -74,8 +84,8 @@ function buildPreview(request: ReconfigRequest, refusalCode = ""): object {
     ),
     notes: remove.length
       ? [
-          "Removing a server does not stop its process. Clients stay connected to a server that is no longer " +
-            "a member. Stop it afterwards.",
+          "Removing a server does not stop its process. Clients stay connected to a removed server until you " +
+            "stop it.",
         ]
       : [],
     ...(refused ? { refused } : {}),

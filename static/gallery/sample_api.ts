@@ -42,11 +42,13 @@ export const JOBS = [
     state: "unknown",
     done: 500,
     total: 1200,
-    message: "Copied 500 of 1,200 znodes; what became of 500 more is not known.",
+    message:
+      "Copied 500 of 1,200 znodes to /registry; deleted 0 at /service_registry. The outcome for 500 more is" +
+      " unknown.",
     problem: {
       code: "unknown",
       message: "The response to a batch was lost.",
-      hint: "Check the current state. If you start again, the job continues from there.",
+      hint: "Check the current state before you retry.",
     },
   }),
   // This path contains HTML, to show that names are escaped.
@@ -54,11 +56,13 @@ export const JOBS = [
     state: "failed",
     done: 3,
     total: 11,
-    message: "Changed 3 of 11 ACLs.",
+    message: "Changed the ACL of 3 of 11 znodes.",
     problem: {
       code: "acl-denied",
-      message: "The ACL of /hostile/x does not let Zooscope change it.",
-      hint: "Give the bridge's user admin rights there.",
+      message: "The ACL of /hostile/x does not grant Zooscope the 'admin' permission.",
+      hint:
+        "Use a client that has this permission, or configure credentials for Zooscope (see " +
+        "docs/operations/clusters.md).",
     },
   }),
   // A dry run, whose report lists what would change.
@@ -139,8 +143,10 @@ export function createSampleApi(refusalCode: string | null): FakeApi {
   const api = new FakeApi();
   const problem = {
     code: refusalCode,
-    message: "The ACL of /config does not let Zooscope create children there.",
-    hint: "Sign the bridge in as a user who may.",
+    message: "The ACL of /config does not grant Zooscope the 'create' permission.",
+    hint:
+      "Use a client that has this permission, or configure credentials for Zooscope (see " +
+      "docs/operations/clusters.md).",
   };
   if (refusalCode)
     // The code "unknown" means that the outcome of the write is unknown, which the backend reports as a timeout (504).

@@ -150,8 +150,8 @@ export function ensemble(servers: Server[], overrides: Partial<Ensemble> = {}): 
     fault_tolerance: Math.max(0, running - required),
     has_quorum: hasQuorum,
     message: hasQuorum
-      ? `needs ${required} of ${servers.length}, can lose ${running - required}`
-      : `needs ${required} of ${servers.length}, only ${running} up`,
+      ? `needs ${required} of ${servers.length}, can lose ${running - required || "none"}`
+      : `needs ${required} of ${servers.length}, has ${running || "none"}`,
   };
   return {
     servers: Object.fromEntries(servers.map((server) => [server.id, server])),
@@ -419,9 +419,9 @@ function failoverSummary(): Summary {
       nodePart("node-2"),
       textPart(" was killed "),
       numeralPart(1),
-      textPart(". Its session lived on for 4.2 s "),
+      textPart(", its session expired 4.2 s later "),
       numeralPart(2),
-      textPart("; then ZooKeeper deleted "),
+      textPart(", ZooKeeper deleted "),
       znodePart(`${ELECTION}/c_${pad(3)}`),
       textPart(" "),
       numeralPart(3),
@@ -429,7 +429,7 @@ function failoverSummary(): Summary {
       nodePart("node-5"),
       textPart("’s watch fired "),
       numeralPart(4),
-      textPart(", and it now leads "),
+      textPart(", and it leads /election "),
       numeralPart(5),
       textPart("."),
     ],
@@ -438,7 +438,7 @@ function failoverSummary(): Summary {
     id: "c6",
     at: NOW - 236_000,
     end: NOW - 235_980,
-    parts: [nodePart("node-7"), textPart(" joined and stands last in line "), numeralPart(1), textPart(".")],
+    parts: [nodePart("node-7"), textPart(" joined /election "), numeralPart(1), textPart(".")],
     marks: [{ n: 1, at: NOW - 236_000, on: "node", ref: "node-7", label: "joined" }],
   };
   return { entries: { c6: joined, c7: failover }, order: ["c6", "c7"] };
@@ -453,7 +453,7 @@ function pausedSummary(id: string): Summary {
       nodePart(id),
       textPart(" was paused "),
       numeralPart(1),
-      textPart(". Its session lives on until it expires."),
+      textPart(". Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes its znodes."),
     ],
     marks: [{ n: 1, at: NOW - 2_100, on: "node", ref: id, label: "paused" }],
   };
@@ -589,11 +589,11 @@ function links(): SampleParts {
   ]);
   const timeline = quietTimeline(nodes);
   const list: TimelineEvent[] = [
-    { id: "k1", lane: "node-2", at: NOW - 3_000, kind: "cut", label: "link cut" },
+    { id: "k1", lane: "node-2", at: NOW - 3_000, kind: "cut", label: "partitioned" },
     { id: "k2", lane: "node-2", at: NOW - 1_300, kind: "suspended", label: "connection lost" },
-    { id: "k3", lane: "node-4", at: NOW - 6_000, kind: "cut", label: "link slow" },
+    { id: "k3", lane: "node-4", at: NOW - 6_000, kind: "cut", label: "link slowed" },
     { id: "k4", lane: "node-5", at: NOW - 2_000, kind: "healed", label: "link healed" },
-    { id: "k5", lane: "ensemble", at: NOW - 4_000, kind: "cut", label: "server 1 – server 2 cut" },
+    { id: "k5", lane: "ensemble", at: NOW - 4_000, kind: "cut", label: "server 1 partitioned from server 2" },
   ];
   const servers = threeServers();
   const withLink = (
@@ -648,7 +648,7 @@ function crowdedDiagram(count: number): SampleParts {
       path: `${ELECTION}/c_${pad(count + 2)}`,
     },
     { id: "j3", lane: last, at: at + 25, kind: "other", label: "watches", delta: 3, cause: "j2" },
-    { id: "j4", lane: "ensemble", at: at + 30, kind: "reconnected", label: "connection back" },
+    { id: "j4", lane: "ensemble", at: at + 30, kind: "reconnected", label: "reconnected" },
   ];
   for (const event of list) timeline.events[event.id] = event;
   const marks: Mark[] = [
@@ -663,7 +663,7 @@ function crowdedDiagram(count: number): SampleParts {
       label: "joined",
     },
     { n: 3, at: at + 25, on: "node", ref: last, event: "j3", label: "watches" },
-    { n: 4, at: at + 30, on: "server", ref: "1", event: "j4", label: "connection back" },
+    { n: 4, at: at + 30, on: "server", ref: "1", event: "j4", label: "reconnected" },
     { n: 5, at: at + 30, on: "znode", ref: "/lab", path: "/lab", label: "changes" },
   ];
   const entry: SummaryEntry = {
@@ -675,13 +675,13 @@ function crowdedDiagram(count: number): SampleParts {
       nodePart(last),
       textPart(" was started "),
       numeralPart(1),
-      textPart(" and joined the election as "),
+      textPart(" and joined /election as "),
       znodePart(`${ELECTION}/c_${pad(count + 2)}`),
       textPart(" "),
       numeralPart(2),
-      textPart(": last in line, it watches the one ahead "),
+      textPart(". It now watches its predecessor "),
       numeralPart(3),
-      textPart(". Zooscope saw nothing for 5 ms "),
+      textPart(". Zooscope reconnected 5 ms later "),
       numeralPart(4),
       textPart("."),
     ],
@@ -771,7 +771,7 @@ function noQuorum(): SampleParts {
     role: "down",
     since,
     process: "killed",
-    reason: "killed at 10:41:36",
+    reason: "its process was killed",
     actions: ["start"],
     latency: undefined,
     connections: undefined,
@@ -782,14 +782,16 @@ function noQuorum(): SampleParts {
     ensemble: ensemble([
       server(1, { ...down }),
       server(2, { ...down }),
-      server(3, { role: "looking", since, reason: "no leader is known to it", lag: undefined }),
+      server(3, { role: "looking", since, lag: undefined }),
     ]),
     timeline: quietTimeline(nodes),
     status: status({ state: "no-quorum", since }),
     connection: {
       state: "NO QUORUM",
       since,
-      reason: "1 of 3 servers is up; 2 are needed. Nothing can be written.",
+      reason:
+        "The ensemble has no quorum: it needs 2 of 3, has 1. It recovers once enough servers are running and " +
+        "have elected a leader.",
       stale: false,
     },
   };
@@ -797,11 +799,13 @@ function noQuorum(): SampleParts {
 
 /** An ensemble that has lost its data. */
 function wiped(): SampleParts {
-  const text = "127.0.0.1:2181: the ensemble has lost changes: it is at zxid 0x0, and was at 0x500001a2f.";
+  const text =
+    "127.0.0.1:2181: the ensemble has lost transactions: the server is at zxid 0x0, but was at " + "0x500001a2f.";
   const since = NOW - 9_000;
   const hint =
-    "It was restored or set up again, or lost its disks. Zooscope shows the state from before. If that was " +
-    "meant, accept its present state.";
+    "The ensemble was restored from a backup, was reinstalled, or lost its disks. Zooscope still shows the last " +
+    "known state. If this was intended, accept " +
+    "the current state in the dashboard or with 'zooscope accept'.";
   const problem = { code: "moved-backwards", message: text, hint };
   return {
     ...failover(),
@@ -869,12 +873,17 @@ function externalCluster(): SampleParts {
         server(2, { role: "leading", actions: [], process: "" }),
         server(3, {
           role: "unknown",
-          reason: "it does not answer 'srvr' (4lw.commands.whitelist)",
+          reason: "srvr is not allowed: add it to 4lw.commands.whitelist",
           actions: [],
           process: "",
         }),
       ],
-      { missing: "AdminServer is off: set admin.enableServer=true to see sessions." },
+      {
+        missing:
+          "Sessions without ephemeral znodes are missing, and expiry times are unknown: connection refused. Set" +
+          " admin.enableServer=true and make admin.serverPort reachable from Zooscope. To list only the missing" +
+          " sessions, add cons to 4lw.commands.whitelist.",
+      },
     ),
   };
 }
@@ -932,7 +941,7 @@ function gap(): SampleParts {
     lane: "znodes",
     at: reconnectedAt,
     kind: "gap",
-    label: "connection lost 3.2 s; 2 changes found after reconnecting",
+    label: "reconnected 3.2 s later; 2 changes were found",
   };
   return parts;
 }
@@ -1018,7 +1027,7 @@ export const SAMPLES: Record<string, () => SampleParts> = {
     connection: {
       state: "STALE",
       since: NOW - 3_200,
-      reason: "The bridge lost its connection to 127.0.0.1:2181.",
+      reason: "Zooscope has lost its connection to the ensemble.",
       stale: false,
     },
   }),
@@ -1028,7 +1037,7 @@ export const SAMPLES: Record<string, () => SampleParts> = {
     connection: {
       state: "CATCHING UP",
       since: NOW - 2_400,
-      reason: "So much changed at once that the whole tree is read again: 92,007 znodes so far.",
+      reason: "Reloading the tree after a burst of changes: 92,007 znodes so far.",
       stale: false,
     },
   }),
@@ -1037,7 +1046,7 @@ export const SAMPLES: Record<string, () => SampleParts> = {
     connection: {
       state: "READ-ONLY",
       since: NOW - 9_000,
-      reason: "Server 3 has lost its quorum and serves reads only.",
+      reason: "Connected to a server without a quorum. It rejects writes, and reads may be stale.",
       stale: false,
     },
   }),
@@ -1046,7 +1055,7 @@ export const SAMPLES: Record<string, () => SampleParts> = {
     connection: {
       state: "BRIDGE DOWN",
       since: NOW - 8_000,
-      reason: "The bridge process has ended; it is started again.",
+      reason: "The bridge process, which monitors ZooKeeper, is unreachable.",
       stale: true,
     },
   }),
@@ -1069,7 +1078,7 @@ export const SAMPLES: Record<string, () => SampleParts> = {
   ...APPLICATION_SAMPLES,
 };
 
-/** Returns the named sample, or the failover sample if the name is unknown. */
+/** Returns the named sample, or throws if the name is unknown. */
 export function sample(name: string, size?: { width: number; height: number }): ViewState {
   const build = SAMPLES[name];
   if (!build) throw new Error(`There is no sample named "${name}".`);

@@ -8,8 +8,8 @@ const DEFINITIONS: readonly [name: string, title: string, description: string, b
     "single-point",
     "Single point of failure",
     "The only server is killed and restarted. What happens to the clients, their sessions and the data?",
-    "It needs one server, 2 nodes or more, and this lab has 3 servers. Start it from a terminal: there it " +
-      "gets a lab of its own.",
+    "Requires one server and at least 2 nodes, but this lab has 3 servers. Run it from a terminal to get " +
+      "a separate lab.",
   ],
   [
     "quorum",
@@ -81,13 +81,18 @@ const check = (stepIndex: number, description: string, actual: string, expected 
 
 // A complete run of "Kill the leader" consists of STEPS (indexes 0 to 2), WAIT_STEP (index 3) and RESET_STEP.
 const STEPS: Step[] = [
-  step("Identify the leader and who is next in line", 0, 1, "node-1 leads; node-2 is next."),
-  step("Stop node-1 with SIGTERM, so that it closes its session", 4, 41, "node-2 leads 10 ms later; 1 client woke."),
+  step("Identify the leader", 0, 1, "node-1 is the leader. 4 other nodes are waiting in line."),
+  step(
+    "Stop node-1 with SIGTERM, so that it closes its session",
+    4,
+    41,
+    "node-1 closed its session. 10 ms later, node-2 took over. 1 client got a notification.",
+  ),
   step(
     "Kill node-2 with SIGKILL, so that its session stays open",
     52,
     46,
-    "Its znodes stay. Its session ends in 3.3 s (according to the ensemble's leader).",
+    "node-2 was killed. Its session expires only after 4 s without a heartbeat, so node-3 has to wait.",
   ),
 ];
 const FIRST_CHECKS: Check[] = [
@@ -105,7 +110,7 @@ const WAIT_STEP = step(
   "Wait for its session to expire",
   98,
   4_330,
-  "The watch fired 4.3 s after the kill. node-3 leads 2 ms later.",
+  "4.3 s after the kill, node-3 took over. After a graceful stop, the failover took only 10 ms.",
 );
 const RESET_STEP = step("Reset the lab", 4_430, 810, "Servers, nodes and znodes are back in their initial state.");
 
@@ -209,10 +214,10 @@ export const SCENARIOS: Record<string, () => Scenarios> = {
         message: "4 checks passed.",
         steps: [
           step(
-            "Wait until both groups have a new leader",
+            "Wait for the herd to elect a new leader",
             0,
             4_090,
-            "The chain: 1 client woke up. The herd: 4 woke up.",
+            "In the herd, killing node-8 woke up 4 clients. This is the herd effect: the chain needed only 1.",
           ),
           RESET_STEP,
         ],
@@ -221,17 +226,9 @@ export const SCENARIOS: Record<string, () => Scenarios> = {
           {
             title: "Cost of one failover",
             step: 0,
-            columns: ["", "waiting", "woken", "woken for nothing", "woken within", "new leader after"],
+            columns: ["Election", "Waiting", "Notified", "Notified needlessly", "Notified within", "New leader"],
             rows: [
-              [
-                "chain",
-                "4",
-                "Three nodes join the election, one at a time. Which znode does each one watch? The servers' " +
-                  "own watch lists confirm the answer.",
-                "0",
-                "0 ms",
-                "node-4",
-              ],
+              ["chain", "4", "1", "0", "0 ms", "node-4"],
               ["herd", "4", "4", "3", "6 ms", "node-9"],
             ],
           },

@@ -12,8 +12,13 @@ const sessionId = (n: number): string =>
  * for a lock.
  */
 const CANDIDATE_COUNT = 7;
-/** The index of Zooscope's own session. */
-const OWN_SESSION = 90_000;
+const OWN_SESSION_INDEX = 90_000;
+
+const NO_ADMIN_SERVER_MESSAGE =
+  "Sessions without ephemeral znodes are missing, and expiry times are unknown: the AdminServer port is" +
+  " not configured (admin_port in Zooscope's cluster settings). Set admin.enableServer=true and make " +
+  "admin.serverPort reachable from Zooscope. To list only the missing sessions, add cons to " +
+  "4lw.commands.whitelist.";
 
 function getIdentity(n: number): { name: string; roles: GroupRole[] } {
   if (n < CANDIDATE_COUNT) {
@@ -45,6 +50,7 @@ export function session(n: number, overrides: Partial<Session> = {}): Session {
     requested_timeout: isCandidate ? 3000 : 0,
     last_seen_at: lastSeenAt,
     expires_at: lastSeenAt + (isCandidate ? 4000 : 10_000) + 640,
+    // The source of `expires_at`, or "" if that time is unknown.
     expiry: "server",
     ephemeral_count: roles.length,
     ephemerals: roles.map(({ path }) => path),
@@ -54,25 +60,22 @@ export function session(n: number, overrides: Partial<Session> = {}): Session {
   };
 }
 
-/**
- * Returns `count` sessions and Zooscope's own. `kind` selects the kind of cluster: "bare" omits the fields that only
- * AdminServer provides.
- */
-export function sampleSessions(count: number, kind = ""): Session[] {
+function withoutAdminServerFields(entry: Session): Session {
+  const { last_seen_at: _lastSeenAt, expires_at: _expiresAt, connected: _connected, client: _client, ...rest } = entry;
+  return { ...rest, expiry: "" };
+}
+
+/** Returns `count` sessions and Zooscope's own. */
+export function sampleSessions(count: number, { hasAdminServer = true } = {}): Session[] {
   const sessions = Array.from({ length: count }, (_, n) => session(n));
   if (count > 2) {
     // Session 2 is unresponsive, and session 1 is disconnected.
-    sessions[2] = session(2, { last_seen_at: NOW - 3_100, expires_at: NOW + 1_340, name: "node-3" });
-    sessions[1] = session(1, {
-      connected: false,
-      last_seen_at: NOW - 2_200,
-      expires_at: NOW + 2_440,
-      client: "10.0.1.1:40001",
-    });
+    sessions[2] = session(2, { last_seen_at: NOW - 3_100, expires_at: NOW + 1_340 });
+    sessions[1] = session(1, { connected: false, last_seen_at: NOW - 2_200, expires_at: NOW + 2_440 });
   }
   if (count)
     sessions.push(
-      session(OWN_SESSION, {
+      session(OWN_SESSION_INDEX, {
         name: "Zooscope",
         own: true,
         ephemeral_count: 0,
@@ -86,11 +89,7 @@ export function sampleSessions(count: number, kind = ""): Session[] {
     );
   // Session 8 has just started.
   if (count > 8) sessions[8] = session(8, { since: NOW - 1_200 });
-  if (kind !== "bare") return sessions;
-  return sessions.map(({ last_seen_at: _h, expires_at: _e, connected: _c, client: _a, ...entry }) => ({
-    ...entry,
-    expiry: "" as const,
-  }));
+  return hasAdminServer ? sessions : sessions.map(withoutAdminServerFields);
 }
 
 /** Besides "all" and "unconnected", the subsets are "owning" (has ephemeral znodes) and "members" (is in a group). */
@@ -100,8 +99,12 @@ function isInSubset(entry: Session, subset: string): boolean {
   return Boolean(subset === "owning" ? entry.ephemeral_count : entry.role_count);
 }
 
-/** Returns one page of the session list. The kind "bare" simulates a cluster without AdminServer. */
-export function querySessions(sessions: readonly Session[], query: URLSearchParams, kind = ""): Sessions {
+/** Returns one page of the session list. */
+export function querySessions(
+  sessions: readonly Session[],
+  query: URLSearchParams,
+  { hasAdminServer = true } = {},
+): Sessions {
   const filter = (query.get("filter") ?? "").toLowerCase();
   const show = query.get("show") ?? "all";
   const matching = sessions.filter(
@@ -122,36 +125,29 @@ export function querySessions(sessions: readonly Session[], query: URLSearchPara
       sessions.length > 5
         ? { [sessionId(500)]: { id: sessionId(500), at: NOW - 2000, cause: "ended", user: "ann" } }
         : {},
-    ...(kind === "bare"
-      ? {
-          connections: false,
-          countdowns: false,
-          missing:
-            "AdminServer is not asked, because its port is not known: sessions and countdowns are missing. It" +
-            " needs admin.enableServer=true and a reachable admin.serverPort; for sessions alone, " +
-            "4lw.commands.whitelist with cons.",
-        }
-      : {}),
+    ...(hasAdminServer ? {} : { connections: false, countdowns: false, missing: NO_ADMIN_SERVER_MESSAGE }),
   };
 }
 
-function describeImpact(group: string, kind: string, isLeader = false): string {
+function describeImpact(group: string, kind: string, isLeader: boolean): string {
   if (isLeader) return `It leads in ${group}: node-2 (c_0000000001) is next in line.`;
-  if (kind === "election") return `1 of 7 candidates in ${group} goes. The leader does not change.`;
-  return `1 of 7 members in ${group} goes.`;
+  if (kind === "election")
+    return `1 of ${CANDIDATE_COUNT} candidates in ${group} will be removed. The leader does not change.`;
+  return `1 of ${CANDIDATE_COUNT} members in ${group} will be removed.`;
 }
 
 /** Returns a preview of what expiring the session `id` would do. */
 export function previewExpiry(sessions: readonly Session[], id: string): ExpiryPreview {
-  const target = sessions.find((session) => session.id === id);
+  const target = sessions.find((entry) => entry.id === id);
   if (!target) return { id, exists: false };
-  const impacts: GroupImpact[] = (target.roles ?? []).map(({ group, kind, path, leads }) => ({
+  const remainingCount = CANDIDATE_COUNT - 1;
+  const impacts: GroupImpact[] = (target.roles ?? []).map(({ group, kind, path, leads: isLeader = false }) => ({
     group,
     kind,
     members: [path],
-    left: 6,
-    led: leads ?? false,
-    message: describeImpact(group, kind, leads),
+    left: remainingCount,
+    led: isLeader,
+    message: describeImpact(group, kind, isLeader),
   }));
   return {
     id,
@@ -162,18 +158,16 @@ export function previewExpiry(sessions: readonly Session[], id: string): ExpiryP
     group_count: impacts.length,
     fingerprint: "2a-0123456789ab",
     warnings: [
-      "2 ephemeral znodes go at once, in one transaction.",
-      "Its client learns that the session has expired, and mostly comes back with a new one.",
-      "Its watches end too. Zooscope does not know which ones until the servers are asked.",
+      "2 ephemeral znodes will be deleted in one transaction.",
+      "Its client receives a session-expired event and usually opens a new session.",
+      "Its watches are removed too.",
     ],
     ...(target.own
       ? {
           refusal: {
             code: "invalid-state",
-            message:
-              "This is Zooscope's own session. If it ends, all pages show nothing new until Zooscope has " +
-              "another session.",
-            hint: "To end it, stop Zooscope.",
+            message: "This is Zooscope's own session. Expiring it would interrupt live updates for all users.",
+            hint: "To close it, stop Zooscope.",
           },
         }
       : {}),
@@ -199,36 +193,36 @@ export const watchesHandler: RequestHandler = ({ pathname, query }) => {
     Array.from({ length: 6 }, (_, n) => [`/election/c_${pad(n)}`, { count: 1, sessions: [sessionId(n + 1)] }]),
   );
   const path = query.get("path");
+  // Each watch has its own session and its own znode.
+  const watchCount = 7;
   return {
     at: NOW - 4_000,
     duration_ms: 21,
-    // The numbers of watched znodes, of watching sessions and of watches.
-    znodes: 7,
-    watchers: 7,
-    watches: 7,
+    znodes: watchCount,
+    watchers: watchCount,
+    watches: watchCount,
     servers: [
       { server: "1", source: "AdminServer", watches: 3 },
       { server: "2", source: "AdminServer", watches: 4 },
       {
         server: "3",
         problem:
-          "AdminServer on port 8080 timed out; wchs is not in 4lw.commands.whitelist. It needs " +
-          "admin.enableServer=true and an admin.serverPort that Zooscope knows and reaches, or " +
-          "4lw.commands.whitelist with wchs and wchp.",
+          "AdminServer on port 8080 timed out; wchs is not in 4lw.commands.whitelist. Listing watches requires " +
+          "AdminServer (admin.enableServer=true and a reachable admin_port), or wchs and wchp in " +
+          "4lw.commands.whitelist.",
       },
     ],
     paths: path
       ? Object.fromEntries(Object.entries(paths).filter(([watchedPath]) => watchedPath === path))
-      : { "/": { count: 1, sessions: [sessionId(OWN_SESSION)] }, ...paths },
+      : { "/": { count: 1, sessions: [sessionId(OWN_SESSION_INDEX)] }, ...paths },
     sessions: {
       ...sessions,
-      [sessionId(OWN_SESSION)]: { count: 1, paths: ["/"], name: "Zooscope", own: true, server: "1" },
+      [sessionId(OWN_SESSION_INDEX)]: { count: 1, paths: ["/"], name: "Zooscope", own: true, server: "1" },
     },
     notes: [
-      "These lists have the watches that clients set with exists and getData. ZooKeeper does not list a watch" +
-        " that was set with getChildren alone.",
-      "A persistent recursive watch is listed at the znode where it was set, and it also sees all changes " +
-        "below. Zooscope has one such watch, on /.",
+      "Only data watches (exists and getData) are listed. ZooKeeper does not list child watches " + "(getChildren).",
+      "A persistent recursive watch is listed at the znode where it was set, but also covers all " +
+        "descendants. Zooscope has one such watch, on /.",
     ],
   };
 };

@@ -49,10 +49,11 @@ const sampleView = sample(query.get("sample") ?? Object.keys(SAMPLES)[0] ?? "", 
 });
 const page = PAGES.find(({ name }) => name === query.get("page"))?.name ?? "overview";
 const tree = FakeTree.sample(() => NOW);
-// &sessions=40 sets the number of sessions, and &kind=bare simulates a cluster without AdminServer.
-const sessions = sampleSessions(Number(query.get("sessions") ?? 3), query.get("kind") ?? "");
+// &sessions=40 sets the number of sessions, and &no-admin-server simulates a cluster without AdminServer.
+const hasAdminServer = !query.has("no-admin-server");
+const sessions = sampleSessions(Number(query.get("sessions") ?? 3), { hasAdminServer });
 tree.getOtherTopic = (name, params) => {
-  if (name === "sessions") return querySessions(sessions, params, query.get("kind") ?? "");
+  if (name === "sessions") return querySessions(sessions, params, { hasAdminServer });
   if (name === "session") return previewExpiry(sessions, params.get("id") ?? "");
   return null;
 };
@@ -160,8 +161,8 @@ const shell = new Shell(timeBar);
 function showUnknownOutcome(method: string, id: string): void {
   toasts.add(
     "unknown",
-    `${method} ${id}: unknown.`,
-    "No response from the server. It may or may not have been done: look at the figure before you try again.",
+    `${method} ${id}: outcome unknown.`,
+    "No response from the server. The action may or may not have been applied. Check before you retry.",
   );
 }
 
@@ -240,8 +241,9 @@ if (actionParts) dispatch({ type: "run-action", method: actionParts[0] as Action
 if (query.has("toast"))
   toasts.add(
     "problem",
-    "Kill server 1: not done.",
-    "1 of 3 servers would be left; 2 are needed. Start server 3 first.",
+    "Kill server 1: failed.",
+    "Without server 1, only 1 of 3 servers would be up, and a quorum needs 2. Writes would fail until a " +
+      "server is restarted. Start another server first, or confirm to proceed anyway.",
   );
 draw();
 

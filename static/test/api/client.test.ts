@@ -81,7 +81,11 @@ describe("ApiClient", () => {
   });
 
   it("returns the server's problem", async () => {
-    const problem = { code: "would-lose-quorum", message: "1 of 3 would be left.", hint: "Start server 3 first." };
+    const problem = {
+      code: "would-lose-quorum",
+      message: "Without server 1, only 1 of 3 servers would be up.",
+      hint: "Start another server first.",
+    };
     const { client } = createClient(() => json(409, { problem }));
     expect(await client.run("server.kill", "1")).toMatchObject({ ok: false, problem });
   });
@@ -131,12 +135,12 @@ describe("ApiClient", () => {
 
 // The server later determines whether the write was applied. The client polls for this verdict by the write's audit ID.
 describe("an unknown outcome", () => {
-  const problem = { code: "unknown", message: "The connection was lost.", hint: "Look." };
+  const problem = { code: "unknown", message: "The connection was lost.", hint: "Check the current state." };
 
   it("is polled until it has a verdict, which updates the toast", async () => {
     const verdicts = [
       { verdict: "" },
-      { verdict: "applied", verdict_message: "It is there, made in the same transaction." },
+      { verdict: "applied", verdict_message: "The znode was created in the same transaction." },
     ];
     const { client, sentRequests } = createClient((url) =>
       url === "/api/znodes" ? json(504, { problem, audit_id: 7 }) : json(200, verdicts.shift()),
@@ -154,7 +158,7 @@ describe("an unknown outcome", () => {
       "GET /api/actions/7",
     ]);
     expect(toasts.items).toMatchObject([
-      { tone: "done", title: "Create /a: succeeded.", text: "It is there, made in the same transaction." },
+      { tone: "done", title: "Create /a: succeeded.", text: "The znode was created in the same transaction." },
     ]);
   });
 

@@ -56,7 +56,11 @@ it("announces a lost quorum at once, and not again when only the reason changes"
   const viewWithoutQuorum = (reason: string) =>
     viewWithEvent("x", NOW, { connection: { state: "NO QUORUM", since: NOW, reason, stale: false } });
   expect((await announce(viewWithEvent("x", NOW))).assertive).toBe("Live");
-  expect((await announce(viewWithoutQuorum("1 of 3 serves."))).assertive).toBe("NO QUORUM. 1 of 3 serves.");
-  expect((await announce(viewWithoutQuorum("None serves."))).assertive).toBe("NO QUORUM. 1 of 3 serves.");
+  expect((await announce(viewWithoutQuorum("It needs 2 of 3, has 1."))).assertive).toBe(
+    "NO QUORUM. It needs 2 of 3, has 1.",
+  );
+  expect((await announce(viewWithoutQuorum("It needs 2 of 3, has none."))).assertive).toBe(
+    "NO QUORUM. It needs 2 of 3, has 1.",
+  );
   expect((await announce(viewWithEvent("x", NOW))).assertive).toBe("Live");
 });

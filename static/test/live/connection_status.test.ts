@@ -178,10 +178,12 @@ describe("getConnectionStatus", () => {
   it("uses the problem's message as the reason", () => {
     const result = getConnectionStatus(
       inputs({
-        status: status("stale", { problem: { code: "x", message: "Nothing listens on zk1:2181.", hint: "Start it." } }),
+        status: status("stale", {
+          problem: { code: "x", message: "Nothing is listening on zk1:2181.", hint: "Start it." },
+        }),
       }),
     );
-    expect(result.reason).toBe("Nothing listens on zk1:2181. Start it.");
+    expect(result.reason).toBe("Nothing is listening on zk1:2181. Start it.");
   });
 });
 

@@ -143,10 +143,17 @@ describe("LiveSocket", () => {
     latestSocket().open();
     latestSocket().receive({
       type: "error",
-      problem: { code: "not-authenticated", message: "Your session has ended.", hint: "Open a join link again." },
+      problem: {
+        code: "not-authenticated",
+        message: "Your session has ended.",
+        hint: "Sign in or open an invite link.",
+      },
     });
     latestSocket().drop(CLOSE_UNAUTHENTICATED);
-    expect(socket.state).toMatchObject({ kind: "refused", reason: "Your session has ended. Open a join link again." });
+    expect(socket.state).toMatchObject({
+      kind: "refused",
+      reason: "Your session has ended. Sign in or open an invite link.",
+    });
     vi.advanceTimersByTime(60_000);
     expect(FakeSocket.all).toHaveLength(1);
   });
@@ -155,10 +162,10 @@ describe("LiveSocket", () => {
     latestSocket().open();
     latestSocket().receive({
       type: "error",
-      problem: { code: "bad-request", message: "Not this address.", hint: "See ZOOSCOPE_ORIGINS." },
+      problem: { code: "bad-request", message: "The origin is not allowed.", hint: "See ZOOSCOPE_ORIGINS." },
     });
     latestSocket().drop(CLOSE_BAD_ORIGIN);
-    expect(socket.state).toMatchObject({ kind: "refused", reason: "Not this address. See ZOOSCOPE_ORIGINS." });
+    expect(socket.state).toMatchObject({ kind: "refused", reason: "The origin is not allowed. See ZOOSCOPE_ORIGINS." });
   });
 
   it("suspects a proxy unless a connection has succeeded before", () => {

@@ -137,7 +137,7 @@ describe("TopicStore", () => {
     store.handleFrame({
       type: "error",
       topic: "diagram",
-      problem: { code: "too-many", message: "Others need the room." },
+      problem: { code: "too-many", message: "The server has reached its subscription limit." },
     });
     expect(store.value("diagram")).toBeNull();
     expect(receivedValues).toEqual([{ a: 1 }, null]);

@@ -22,7 +22,7 @@ async function getPaneText(path: string): Promise<string> {
 
 it("lists the members with their notes, and the failovers", async () => {
   const text = await getPaneText("/service/orders-db");
-  expect(text).toMatch(/pg3 primary, 10\.0\.3\.13:5432.*pg1 replica, 3\.2 GB behind/);
+  expect(text).toMatch(/pg3 primary, 10\.0\.3\.13:5432.*pg1 replica, 3,200,000,000 bytes behind/);
   expect(text).toContain("pg1 to pg3 Detection: up to about 30 s (session timeout). Election: 36 s");
 });
 

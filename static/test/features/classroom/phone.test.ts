@@ -214,7 +214,7 @@ describe("PhoneSession", () => {
     const { options, session } = createSession();
     options.post.mockResolvedValueOnce({
       ok: false,
-      problem: { code: "no-lab", message: "The class cannot be reached now, so nothing was done." },
+      problem: { code: "no-lab", message: "The class is unreachable. Nothing was changed." },
       value: {},
       auditId: null,
     } as never);

@@ -25,7 +25,7 @@ const stat = (version: number, mzxid: string) => ({
 const versionConflict = (text: string, version: number, mzxid: string): [number, object] => [
   409,
   {
-    problem: { code: "wrong-version", message: "It was changed since.", hint: "" },
+    problem: { code: "wrong-version", message: "The znode is no longer at that version.", hint: "" },
     current: { version, mzxid, data: btoa(text), length: text.length },
   },
 ];
@@ -180,7 +180,7 @@ describe("saving", () => {
       respondToWrite = () => [504, { problem: { code: "unknown", message: "No response.", hint: "" }, audit_id: 12 }];
       server.handlers.unshift(({ pathname }) =>
         pathname === "/api/actions/12"
-          ? { result: "unknown", verdict, verdict_message: "It holds what was written." }
+          ? { result: "unknown", verdict, verdict_message: "/a is at version 1 and contains the new data." }
           : undefined,
       );
       await session.save(utf8("new"));
@@ -189,7 +189,7 @@ describe("saving", () => {
       await vi.advanceTimersByTimeAsync(1500);
       expect(writes()).toHaveLength(1);
       expect(session.phase).toBe(verdict === "applied" ? "saved" : "editing");
-      expect(session.unknownSave).toEqual({ verdict, message: "It holds what was written." });
+      expect(session.unknownSave).toEqual({ verdict, message: "/a is at version 1 and contains the new data." });
     },
   );
 

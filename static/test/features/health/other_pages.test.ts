@@ -3,7 +3,7 @@
 // `HEALTH_SAMPLES.failing` has these entries of `FINDINGS`, plus a warning about the ACLs of /kafka:
 // - session: critical, "Session close size". It can take the ensemble down.
 // - silenced: critical, "Child list size". An operator has silenced it.
-// - data: a warning that /config has 881 KiB of data.
+// - data: a warning that /config holds 901,775 bytes of data.
 // - certificate: a warning about server 2.
 import { html } from "lit";
 import { expect, it } from "vitest";
@@ -54,6 +54,6 @@ it("lists only the findings about the given znode or session", async () => {
   const lists = html`<zs-subject-findings kind="znode" subject="/config"></zs-subject-findings>
     <zs-subject-findings kind="session" subject="2"></zs-subject-findings>`;
   const page = await mountWithHealth(lists, HEALTH_SAMPLES.failing);
-  expect(page.texts("li")).toEqual(["Warning Znode data size /config has 881 KiB of data. What to do"]);
+  expect(page.texts("li")).toEqual(["Warning Znode data size /config holds 901,775 bytes of data. What to do"]);
   expect(page.text("code")).toBe("/config");
 });

@@ -18,7 +18,7 @@ const PAGE = html`<zs-health-page></zs-health-page>`;
 // - session: critical, "Session close size", at 2.36 MiB of an assumed 2 MiB. It has grown tenfold in an hour.
 // - data: a warning, "Znode data size", for /config. It is at 86% of its limit, and will reach it in 9.5 days.
 // - certificate: a warning that the certificate of server 2 expires in 12 days.
-// - acl: a security warning, "World-writable ACLs", for /kafka.
+// - acl: a security warning, "World-writable znodes", for /kafka.
 // - silenced: critical, "Child list size", at 214% of its limit. The user ann has silenced it until a cleanup.
 const { failing, healthy, scanning } = HEALTH_SAMPLES;
 
@@ -41,7 +41,7 @@ describe("HealthPage", () => {
       "Critical Session close size 0x1000a3f2c40017 rpc-gateway-4 118% exceeded",
       "Warning Znode data size /config 86% about 9 days",
       "Warning Certificate expiry server 2 12 days",
-      "Warning World-writable ACLs /kafka",
+      "Warning World-writable znodes /kafka",
       "Critical Child list size silenced /dubbo/com.shop.Cart/providers 214% exceeded",
     ]);
     expect(page.text("[aria-label='Recent incidents']")).toMatch(/14 sessions expired.*Possible causes.*fsync/);
@@ -80,7 +80,9 @@ describe("HealthPage", () => {
     const page = await mountPage(failing, { view: { width: 390 } });
     expect(page.texts(".finding-details")).toEqual([]);
     await page.click("Certificate expiry");
-    expect(page.text("[data-selected=true] + .finding-details-row")).toContain("Renew the certificate.");
+    expect(page.text("[data-selected=true] + .finding-details-row")).toContain(
+      "Renew the certificate in ssl.keyStore.location",
+    );
     await page.click("Certificate expiry");
     expect(getSelectedId()).toBeNull();
   });

@@ -76,7 +76,7 @@ it("shows no toast for a job that a caller is waiting for", async () => {
 });
 
 it("returns the error and does not retry if a job is rejected", async () => {
-  server.handlers.unshift(() => [409, { problem: { code: "too-many", message: "Three jobs are running.", hint: "" } }]);
+  server.handlers.unshift(() => [409, { problem: { code: "too-many", message: "The job queue is full.", hint: "" } }]);
   expect(await jobs.start("/api/jobs/delete", DELETE_REQUEST)).toMatchObject({
     ok: false,
     problem: { code: "too-many" },

@@ -162,12 +162,12 @@ describe("the scenario list", () => {
   it("renders tables with column and row headers", () => {
     const table = renderView(createView(SCENARIOS["table"]!())).querySelector("table") as HTMLTableElement;
     expect([...table.querySelectorAll("thead th")].map(text)).toEqual([
-      "",
-      "waiting",
-      "woken",
-      "woken for nothing",
-      "woken within",
-      "new leader after",
+      "Election",
+      "Waiting",
+      "Notified",
+      "Notified needlessly",
+      "Notified within",
+      "New leader",
     ]);
     expect([...table.querySelectorAll("tbody th")].map(text)).toEqual(["chain", "herd"]);
     expect(table.closest("[tabindex]")?.getAttribute("aria-label")).toBe("Cost of one failover");

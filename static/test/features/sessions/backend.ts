@@ -14,19 +14,15 @@ export class SessionsBackend {
   readonly queries: URLSearchParams[] = [];
   sessions: Session[];
 
-  /**
-   * Creates `sessionCount` client sessions. Unless the count is 0, Zooscope's own session is added.
-   *
-   * A "bare" ensemble has no AdminServer, so it reports neither connections nor expiry times.
-   */
-  constructor(sessionCount: number, ensembleKind: "" | "bare" = "") {
-    this.sessions = sampleSessions(sessionCount, ensembleKind);
+  /** Creates `sessionCount` client sessions. Unless the count is 0, Zooscope's own session is added. */
+  constructor(sessionCount: number, { hasAdminServer = true } = {}) {
+    this.sessions = sampleSessions(sessionCount, { hasAdminServer });
     this.topics.getOtherTopic = (name, query) => {
       // The "session" topic describes one session, and what would happen if it expired.
       if (name === "session") return previewExpiry(this.sessions, query.get("id") ?? "");
       if (name !== "sessions") return null;
       this.queries.push(query);
-      return querySessions(this.sessions, query, ensembleKind);
+      return querySessions(this.sessions, query, { hasAdminServer });
     };
     this.server.handlers.push(watchesHandler);
   }

@@ -1,6 +1,6 @@
 // `new SessionsBackend(n)` serves n client sessions, followed by Zooscope's own. The first seven are named node-1 to
-// node-7, and own two ephemeral znodes each. If n > 2, node-2 is disconnected. A "bare" backend is an ensemble without
-// AdminServer, which reports neither connections nor expiry times.
+// node-7, and own two ephemeral znodes each. If n > 2, node-2 is disconnected. Without AdminServer, an ensemble
+// reports neither connections nor expiry times.
 //
 // `session(i)` builds the session at index i of that list, so `session(0)` is node-1. "Churn" is the number of sessions
 // that ended in the last minute. The "bridge" is the backend process that talks to ZooKeeper.
@@ -49,7 +49,7 @@ describe("sessions table", () => {
   });
 
   it("does not claim that all sessions are connected when servers do not list connections", async () => {
-    const backend = new SessionsBackend(0, "bare");
+    const backend = new SessionsBackend(0, { hasAdminServer: false });
     backend.sessions = [session(0)];
     delete backend.sessions[0]!.connected;
     const page = await mountPage(backend);
@@ -84,16 +84,18 @@ describe("sessions table", () => {
   });
 
   it("explains missing data and names the setting that provides it", async () => {
-    const page = await mountPage(new SessionsBackend(3, "bare"));
+    const page = await mountPage(new SessionsBackend(3, { hasAdminServer: false }));
     expect(page.text(".sessions-missing")).toContain("admin.enableServer=true");
     expect(page.text()).toContain("unknown");
     expect(page.text(".sessions-header")).toContain("Session churn: no data.");
   });
 
   it("does not blame the configuration for missing churn while there is no leader", async () => {
-    const backend = new SessionsBackend(3, "bare");
+    const backend = new SessionsBackend(3, { hasAdminServer: false });
     backend.topics.getOtherTopic = (name, query) =>
-      name === "sessions" ? { ...querySessions(backend.sessions, query, "bare"), has_leader: false } : null;
+      name === "sessions"
+        ? { ...querySessions(backend.sessions, query, { hasAdminServer: false }), has_leader: false }
+        : null;
     const page = await mount(PAGE, { ...backend.mountOptions, url: "/sessions" });
     await waitForText(page, ".sessions-header", "ephemeral znodes");
     expect(page.text(".sessions-header")).not.toContain("Session churn");

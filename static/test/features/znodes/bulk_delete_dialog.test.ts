@@ -74,9 +74,9 @@ describe("without children", () => {
 
   it("deletes nothing if counting fails", async () => {
     const page = await openBulkDelete([selected("/a"), selected("/b")], countFor("/a", 1), ({ pathname }) =>
-      pathname === "/api/subtree" ? [503, problem("bridge-unavailable", "The bridge does not answer.")] : undefined,
+      pathname === "/api/subtree" ? [503, problem("bridge-unavailable", "The bridge did not respond.")] : undefined,
     );
-    expect(page.text('[role="alert"]')).toContain("The bridge does not answer.");
+    expect(page.text('[role="alert"]')).toContain("The bridge did not respond.");
     await page.click("Delete");
     expect(writeRequests(page)).toEqual([]);
   });

@@ -7,7 +7,9 @@ import { waitFor } from "../../support/clock";
 describe("CreateDialog", () => {
   it("sends the input once, and after an error keeps it and scrolls to the message", async () => {
     const page = await mountAsOperator(({ method, pathname }) =>
-      method === "POST" && pathname === "/api/znodes" ? [403, problem("acl-denied", "The ACL forbids it.")] : undefined,
+      method === "POST" && pathname === "/api/znodes"
+        ? [403, problem("acl-denied", "The ACL does not grant Zooscope the 'create' permission.")]
+        : undefined,
     );
     page.forest.add("/app");
     await page.runAction("create", "/app");
@@ -16,7 +18,7 @@ describe("CreateDialog", () => {
     await page.toggle("ephemeral");
     const scrollIntoView = vi.spyOn(Element.prototype, "scrollIntoView");
     await page.click("Create");
-    expect(page.text('[role="alert"]')).toContain("The ACL forbids it.");
+    expect(page.text('[role="alert"]')).toContain("The ACL does not grant Zooscope the 'create' permission.");
     await waitFor(() => expect(scrollIntoView.mock.contexts).toEqual([page.root.querySelector('[role="alert"]')]));
     scrollIntoView.mockRestore();
     expect(page.control("Name").value).toBe("x");

@@ -33,7 +33,7 @@ describe("DataTab", () => {
       text: '{\n  "a": 1\n}',
       hex: null,
       truncated: true,
-      warning: "The gzip holds more.",
+      warning: "Trailing bytes after the gzip data.",
       choices: [
         { name: "gzip", label: "gzip" },
         { name: "raw", label: "bytes" },
@@ -70,7 +70,7 @@ describe("DataTab", () => {
     await advance();
     // The data is the three bytes of the gzip header, and "gz".
     expect(panelText()).toContain("gzip, then JSON, 5 bytes");
-    expect(panelText()).toContain("The gzip holds more.");
+    expect(panelText()).toContain("Trailing bytes after the gzip data.");
     expect(codeText()).toBe('{  "a": 1}');
     expect(requests).toHaveLength(1);
     expect(requests[0]).toMatchObject({ pathname: "/api/decode", body: { as: "auto", path: "/config/a" } });

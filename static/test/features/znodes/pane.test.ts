@@ -1,5 +1,5 @@
 // `page.forest` is the fake znode tree. `add` sets up a znode silently, whereas `create` and `remove` are live changes
-// that the pane is told about.
+// that the pane is notified of.
 import { afterEach, expect, it, vi } from "vitest";
 import type { Row } from "../../../src/live/protocol";
 import { mountAsOperator } from "./fixture";
@@ -18,7 +18,7 @@ it.each<[Partial<Row>, string[]]>([
   const page = await mountAsOperator();
   page.forest.add("/app", row);
   await page.showPane("/app");
-  expect(page.text(".znode-message")).toContain("A znode with"); // The pane has loaded.
+  expect(page.text(".znode-message")).toContain("znode with 0 children"); // The pane has loaded.
   expect(page.texts(".znode-owner")).toEqual(expected);
 });
 

@@ -104,12 +104,12 @@ describe("RecursiveDeleteDialog", () => {
 
   it("shows the server's error and keeps the input", async () => {
     const page = await mountAsOperator(subtreeCount, ({ method }) =>
-      method === "POST" ? [409, problem("too-many", "There are 900 now.")] : undefined,
+      method === "POST" ? [409, problem("too-many", "The subtree now has 900 znodes.")] : undefined,
     );
     await page.runAction("clear", target("/app", { children: 9 }));
     await page.type("To confirm, type the path", "/app");
     await page.click("Delete 431 znodes");
-    expect(page.text('[role="alert"]')).toContain("There are 900 now.");
+    expect(page.text('[role="alert"]')).toContain("The subtree now has 900 znodes.");
     expect(page.control("To confirm, type the path").value).toBe("/app");
   });
 });
