@@ -1,7 +1,7 @@
 // Hints that the overview diagram shows in its empty space.
 //
-// A node is a client process, and the ring around it represents its session. A slot is the grid cell of one node, and
-// `slots.pitch` is the width of a slot. Lengths are in SVG units.
+// A node is a client process, and the ring around it represents its session. A slot is the grid cell of one node.
+// Lengths are in SVG units.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import type { Node } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
@@ -26,7 +26,7 @@ export function renderRingHint(lastNode: Node, { slots, width }: DiagramLayout):
   const isHealthy = lastNode.state === "alive" && lastNode.connection !== "suspended";
   if (slots.rows > 1 || !isHealthy) return nothing;
   const { x, y } = getSlotCenter(slots, lastNode.slot);
-  const textX = x + slots.pitch * RING_HINT_OFFSET_RATIO;
+  const textX = x + slots.slotWidth * RING_HINT_OFFSET_RATIO;
   const isInLastColumn = lastNode.slot >= slots.columns - 1;
   if (isInLastColumn || textX + textWidth(RING_HINT[0], FONT_SIZE) > width) return nothing;
   const radius = slots.ringRadius;

@@ -7,14 +7,20 @@
 // Two spaces can stretch: the one above each row, where arcs show which node watches which, and the gap above the band,
 // where session lines connect a single row of nodes to their servers.
 //
-// A slot is the grid cell of one node, and its width is the pitch. The density says how tightly rows are packed:
+// A slot is the grid cell of one node. The density says how tightly rows are packed:
 // "relaxed" shows all text under a node, while "compact" and "dense" use smaller nodes and fewer lines.
 import type { Diagram, Ensemble } from "../../live/protocol";
 import type { Size } from "../../ui/sized";
 import { clamp } from "./geometry";
 import { measureQuorumMeter } from "./quorum_meter";
 import { layoutServerBoxes, type ServerBox } from "./server_layout";
-import { layoutSlots, MIN_INLINE_ZNODE_PITCH, NARROW_DIAGRAM_WIDTH, type RowDensity, type SlotGrid } from "./slot_grid";
+import {
+  layoutSlots,
+  MIN_INLINE_ZNODE_SLOT_WIDTH,
+  NARROW_DIAGRAM_WIDTH,
+  type RowDensity,
+  type SlotGrid,
+} from "./slot_grid";
 import { withWorkloadSpace } from "./workload_bar";
 
 /** One possible placement of the nodes and the ensemble. */
@@ -138,7 +144,7 @@ function fitMultipleRows(
   const enlarged = scale > SCALE_THRESHOLD ? arrangeAllDensities(width / scale) : [];
   // Skip enlarged layouts whose slots are too narrow to show the sequence numbers of the znodes.
   const candidates = [
-    ...enlarged.filter(({ slots }) => slots.pitch >= MIN_INLINE_ZNODE_PITCH),
+    ...enlarged.filter(({ slots }) => slots.slotWidth >= MIN_INLINE_ZNODE_SLOT_WIDTH),
     ...arrangeAllDensities(width),
   ];
   const best = candidates.find((candidate) => candidate.height * candidate.scale <= size.height) ?? candidates.at(-1)!;

@@ -1,6 +1,6 @@
 // Draws one node (client process) in the diagram: its symbol, its text and its controls.
 //
-// A slot is the grid cell of a node, and `slots.pitch` is its width. The symbol is a disc inside a ring. Coordinates
+// A slot is the grid cell of a node. The symbol is a disc inside a ring. Coordinates
 // are in SVG units, relative to the center of the symbol. A node is "dead" once its session has ended.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { escapeInvisible, type SequentialName } from "../../format/names";
@@ -69,8 +69,8 @@ export function renderNode(node: Node, options: NodeOptions): SVGTemplateResult 
     <g class="diagram-button" role="button" tabindex=${options.isTabStop ? 0 : -1}
       aria-label=${options.ariaLabel} aria-pressed=${isSelected} data-x=${x} data-y=${y}
       @click=${onSelect} @keydown=${activateOnKey(onSelect)}>
-      <rect class="hit-area" x=${-slots.pitch / 2 + HIT_AREA_INSET} y=${-radius - HIT_AREA_TOP_PADDING}
-        width=${slots.pitch - 2 * HIT_AREA_INSET} height=${radius + bottom + HIT_AREA_EXTRA_HEIGHT} rx="8"></rect>
+      <rect class="hit-area" x=${-slots.slotWidth / 2 + HIT_AREA_INSET} y=${-radius - HIT_AREA_TOP_PADDING}
+        width=${slots.slotWidth - 2 * HIT_AREA_INSET} height=${radius + bottom + HIT_AREA_EXTRA_HEIGHT} rx="8"></rect>
       ${isSelected ? renderSelection(text, slots, bottom) : nothing}
       ${renderNodeSymbol(node, options.diagram, radius, options.now)}
       ${text.name ? renderName(text, slots) : nothing}
@@ -94,7 +94,7 @@ function getDisplayState(node: Node): string {
 function renderSelection(text: NodeText, slots: SlotGrid, bottom: number): SVGTemplateResult {
   const paddedTextWidth = 2 * (text.halfWidth + SELECTION_TEXT_PADDING);
   const paddedRingWidth = 2 * (slots.ringRadius + SELECTION_RING_PADDING);
-  const width = Math.min(slots.pitch + 2 * SELECTION_OVERHANG, Math.max(paddedTextWidth, paddedRingWidth));
+  const width = Math.min(slots.slotWidth + 2 * SELECTION_OVERHANG, Math.max(paddedTextWidth, paddedRingWidth));
   const top = slots.firstBaseline - slots.nameFontSize - SELECTION_TOP_PADDING;
   return svg`<rect class="selection-background" x=${-width / 2} y=${top} width=${width} height=${bottom - top + 1} rx="8"></rect>`;
 }
@@ -121,7 +121,7 @@ function renderZnode({ prefix, zeros, digits }: SequentialName, baseline: number
 }
 
 function renderStatusLines(nodeText: NodeText, slots: SlotGrid): SVGTemplateResult[] {
-  const isTiny = slots.detail === "tiny";
+  const isTiny = slots.detailLevel === "tiny";
   return nodeText.lines.map(({ text, tone }, index) => {
     const baseline = getBaseline(slots, countHeaderLines(nodeText) + index);
     const hasPauseIcon = !isTiny && tone === "fail" && text === "paused";

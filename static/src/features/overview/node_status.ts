@@ -89,6 +89,13 @@ function getLeaderTermLines(node: Node, now: number): StatusLine[] {
   return [line("plain", `for ${duration}`, duration)];
 }
 
+/** Reduces a node's status lines to one. A failure takes precedence. */
+export function selectSingleStatusLine(node: Node, lines: readonly StatusLine[]): StatusLine {
+  // Its first line alone, "paused", would look like a node that still has its session.
+  if (isPausedWithoutSession(node)) return line("fail", "paused, session expired", "paused, no session", "paused");
+  return lines.find(({ tone }) => tone === "fail") ?? lines[0]!;
+}
+
 function getEndedSessionLines(node: Node): StatusLine[] {
   if (isPausedWithoutSession(node)) return [line("fail", "paused"), line("fail", "session expired", "no session")];
   if (isRunningWithoutSession(node)) {

@@ -1,7 +1,6 @@
 // Fits a node's name, znode and status lines into its slot.
 //
-// A node is a client process in the diagram. A slot is the grid cell of a node, and `slots.pitch` is its width.
-// `slots.detail` classifies that width as "full", "medium", "small" or "tiny". Lengths are in SVG units.
+// A node is a client process in the diagram. A slot is the grid cell of a node. Lengths are in SVG units.
 //
 // A sequential znode's name is split into `prefix`, `zeros` and `digits`: "c_0000000012" is "c_", eight zeros and "12".
 // The `variants` of a status line are its alternative wordings, longest first.
@@ -12,8 +11,7 @@ import type { Diagram, Node } from "../../live/protocol";
 import { firstFit, textWidth, truncateNameToWidth, truncateToWidth } from "../../ui/text_width";
 import { splitZnodeName } from "./labels";
 import type { AnchoredStep } from "./step_anchors";
-import { isPausedWithoutSession } from "./node_state";
-import { getNodeStatusLines, type StatusLine } from "./node_status";
+import { getNodeStatusLines, selectSingleStatusLine, type StatusLine } from "./node_status";
 import type { SlotGrid } from "./slot_grid";
 
 export interface NodeText {
@@ -32,47 +30,49 @@ export interface NodeText {
 export const INLINE_ZNODE_GAP = 6;
 const MIN_GAP_BETWEEN_NAMES = 12;
 /** In narrower slots, an inline znode shows only its digits, so that all nodes look uniform. */
-const MIN_PITCH_FOR_ZNODE_PREFIX = 118;
+const MIN_SLOT_WIDTH_FOR_ZNODE_PREFIX = 118;
 const STEP_MARKER_WIDTH = 32;
 
 const WIDE_SLOT_PADDING = 8;
 const NARROW_SLOT_PADDING = 3;
 /** The znode gets its own line only in a slot with this many lines, because the name and a status line come first. */
 const MIN_LINES_FOR_ZNODE = 3;
-/** When a znode's name is abbreviated, a longer prefix is replaced by an ellipsis. */
+/** When a znode's name is abbreviated, prefixes longer than this are replaced by an ellipsis. */
 const MAX_RETAINED_PREFIX_LENGTH = 3;
 const ZNODE_PADDING = 2;
 
 /**
- * Chooses the longest form of each line that fits. `steps` are the numbered markers that link the diagram to the
- * summary of an event. A status line that has such a marker leaves space for it.
+ * Chooses the longest form of each line that fits. `markers` are the numbered steps that link the diagram to the
+ * summary of an event. A status line that has a marker prefers a variant that leaves space for it.
  */
 export function layoutNodeText(
   node: Node,
   diagram: Diagram,
   slots: SlotGrid,
   now: number,
-  steps: readonly AnchoredStep[] = [],
+  markers: readonly AnchoredStep[] = [],
 ): NodeText {
   const { fontSize } = slots;
-  const width = slots.pitch - (slots.detail === "full" ? WIDE_SLOT_PADDING : NARROW_SLOT_PADDING);
-  const name = slots.detail === "tiny" ? "" : fitNodeName(node, diagram, width, slots.nameFontSize);
+  const width = slots.slotWidth - (slots.detailLevel === "full" ? WIDE_SLOT_PADDING : NARROW_SLOT_PADDING);
+  const name = slots.detailLevel === "tiny" ? "" : fitNodeName(node, diagram, width, slots.nameFontSize);
   const nameWidth = textWidth(name, slots.nameFontSize, { bold: true });
 
   // The znode is omitted if it would only repeat the node's name.
   const path = node.znode && nameOf(node.znode) !== node.name ? node.znode : null;
   const znode = path && slots.lineCount >= MIN_LINES_FOR_ZNODE ? fitZnodeName(path, width, fontSize) : null;
-  const inlineWidth = slots.pitch - MIN_GAP_BETWEEN_NAMES - nameWidth - INLINE_ZNODE_GAP;
+  const inlineWidth = slots.slotWidth - MIN_GAP_BETWEEN_NAMES - nameWidth - INLINE_ZNODE_GAP;
   const inlineZnode = path && slots.hasInlineZnode ? fitInlineZnodeName(path, inlineWidth, slots) : null;
 
   const lines = selectStatusLines(node, diagram, slots, now).map((line, index) => {
     // A marker's anchor is "status" for the first status line, and "detail" for the second.
     const anchor = index === 0 ? "status" : "detail";
-    const hasMarker = steps.some((step) => step.targetId === node.id && step.anchor === anchor);
+    const hasMarker = markers.some((marker) => marker.targetId === node.id && marker.anchor === anchor);
     const variants = getUniformVariants(line, slots);
+    const style = { bold: line.tone !== "plain" };
+    // If no variant leaves space for the marker, the text takes the full width, because the marker can move.
     const text =
-      firstFit(variants, width - (hasMarker ? STEP_MARKER_WIDTH : 0), fontSize, { bold: line.tone !== "plain" }) ||
-      truncateToWidth(variants.at(-1)!, width, fontSize);
+      firstFit(variants, width - (hasMarker ? STEP_MARKER_WIDTH : 0), fontSize, style) ||
+      truncateToWidth(variants.at(-1)!, width, fontSize, style);
     return { tone: line.tone, text };
   });
 
@@ -128,14 +128,14 @@ function fitZnodeName(path: string, width: number, fontSize: number): Sequential
 }
 
 /** Returns null if the znode has no sequence number, or if not even its digits fit. */
-function fitInlineZnodeName(path: string, width: number, { pitch, fontSize }: SlotGrid): SequentialName | null {
+function fitInlineZnodeName(path: string, width: number, { slotWidth, fontSize }: SlotGrid): SequentialName | null {
   const fullName = splitZnodeName(path);
   const { digits } = fullName;
   if (!digits) return null;
   const withPrefix = (prefix: string): SequentialName => ({ prefix, zeros: "", digits });
   const shortPrefixes = [abbreviatePrefix(fullName.prefix), "…", ""];
   const candidates =
-    pitch < MIN_PITCH_FOR_ZNODE_PREFIX ? [withPrefix("")] : [fullName, ...shortPrefixes.map(withPrefix)];
+    slotWidth < MIN_SLOT_WIDTH_FOR_ZNODE_PREFIX ? [withPrefix("")] : [fullName, ...shortPrefixes.map(withPrefix)];
   const digitsWidth = textWidth(digits, fontSize, { bold: true });
   return (
     candidates.find(
@@ -144,21 +144,19 @@ function fitInlineZnodeName(path: string, width: number, { pitch, fontSize }: Sl
   );
 }
 
-/** Returns the status lines for which the slot has space. If only one fits, a failure takes precedence. */
+/** Returns the status lines for which the slot has space. */
 function selectStatusLines(node: Node, diagram: Diagram, slots: SlotGrid, now: number): StatusLine[] {
   const lines = getNodeStatusLines(node, diagram, now);
   // The name and the znode take precedence over a second status line. Tiny slots show neither.
-  const headerLineCount = slots.detail === "tiny" ? 0 : 2;
-  const fitsTwoLines = slots.lineCount - headerLineCount >= 2;
+  const reservedLineCount = slots.detailLevel === "tiny" ? 0 : 2;
+  const fitsTwoLines = slots.lineCount - reservedLineCount >= 2;
   if (fitsTwoLines) return lines;
-  if (isPausedWithoutSession(node))
-    return [{ tone: "fail", variants: ["paused, session expired", "paused, no session", "paused"] }];
-  return [lines.find((line) => line.tone === "fail") ?? lines[0]!];
+  return [selectSingleStatusLine(node, lines)];
 }
 
 /** In a crowded diagram, drops the variants that would fit for only some nodes, so that all look uniform. */
 function getUniformVariants({ variants, showsPosition, showsAge }: StatusLine, slots: SlotGrid): string[] {
-  const isNarrow = slots.detail === "small" || slots.detail === "tiny";
+  const isNarrow = slots.detailLevel === "small" || slots.detailLevel === "tiny";
   // Narrow slots use only the shortest form of a position, such as "2nd".
   if (isNarrow && showsPosition) return variants.slice(-1);
   // With several rows of nodes, drop the first variant, which includes the node's age.

@@ -1,6 +1,6 @@
-// Divides the upper part of the diagram into a grid of slots, one for each node (client process). The width of a slot
-// is called the pitch. From top to bottom, a slot holds the space for watch arcs, the ring that depicts the node, and
-// the node's lines of text. A watch arc is a curve from a node to the node whose znode it watches.
+// Divides the upper part of the diagram into a grid of slots, one for each node (client process). From top to bottom,
+// a slot holds the space for watch arcs, the ring that depicts the node, and the node's lines of text. A watch arc is a
+// curve from a node to the node whose znode it watches.
 //
 // The grid depends only on the width and the number of slots in use, so nodes rarely move when others join or leave.
 // All lengths are in SVG units.
@@ -22,11 +22,10 @@ export type RowDensity = "relaxed" | "compact" | "dense";
 export interface SlotGrid {
   columns: number;
   rows: number;
-  /** The width of a slot. */
-  pitch: number;
+  slotWidth: number;
   /** The radius of the session ring around a node's disc. */
   ringRadius: number;
-  detail: DetailLevel;
+  detailLevel: DetailLevel;
   /** The space above each row, for watch arcs and the leader's crown. */
   arcHeight: number;
   /** The distance from a node's center to the baseline of its first line of text. */
@@ -47,7 +46,7 @@ export interface SlotGrid {
 }
 
 /** The slot width that a name followed by a two-digit sequence number needs. */
-export const MIN_INLINE_ZNODE_PITCH = 90;
+export const MIN_INLINE_ZNODE_SLOT_WIDTH = 90;
 export const NARROW_DIAGRAM_WIDTH = 560;
 
 /** The number of columns grows in these steps, so that adding a node rarely moves the others. */
@@ -61,22 +60,22 @@ const COMPACT_TEXT_OFFSET = 19;
 
 /** In presentation mode, names are as large as the slots allow, to be legible from the back of a lecture hall. */
 const PRESENTATION_FONT_SIZES = [
-  { minPitch: 180, fontSize: 25 },
-  { minPitch: 148, fontSize: 22 },
-  { minPitch: 118, fontSize: 20 },
-  { minPitch: 84, fontSize: 17 },
+  { minSlotWidth: 180, fontSize: 25 },
+  { minSlotWidth: 148, fontSize: 22 },
+  { minSlotWidth: 118, fontSize: 20 },
+  { minSlotWidth: 84, fontSize: 17 },
 ];
 
 const MIN_RING_RADIUS = 12;
-const MIN_PITCH_FOR_DETAIL = { full: 112, medium: 72, small: 58 };
-const NARROW_DIAGRAM_MIN_PITCH = 50;
-const MIN_PITCH = 60;
+const MIN_SLOT_WIDTH_FOR_DETAIL = { full: 112, medium: 72, small: 58 };
+const NARROW_DIAGRAM_MIN_SLOT_WIDTH = 50;
+const MIN_SLOT_WIDTH = 60;
 const MIN_COLUMNS = 4;
 const MIN_LINES_FOR_ZNODE = 3;
 const COMPACT_BOTTOM_PADDING = 6;
 const BOTTOM_PADDING = 8;
 
-// The space for arcs. It is relative to the pitch in a single row, and to the ring's radius between rows.
+// The space for arcs. It is relative to the slot width in a single row, and to the ring's radius between rows.
 const SINGLE_ROW_ARC_RATIO = 0.76;
 const MIN_SINGLE_ROW_ARC_HEIGHT = 66;
 const MAX_SINGLE_ROW_ARC_HEIGHT = 104;
@@ -104,48 +103,48 @@ export function layoutSlots(
   presentationMode = false,
 ): SlotGrid {
   const { rows, columns } = countRowsAndColumns(width, slotCount);
-  const pitch = width / columns;
+  const slotWidth = width / columns;
   const density = rows > 1 ? requestedDensity : "relaxed";
   const isCompact = density !== "relaxed";
-  const detail = getDetailLevel(pitch);
-  const ringRadius = clamp(getPreferredRingRadius(pitch), MIN_RING_RADIUS, MAX_RING_RADIUS[density]);
+  const detailLevel = getDetailLevel(slotWidth);
+  const ringRadius = clamp(getPreferredRingRadius(slotWidth), MIN_RING_RADIUS, MAX_RING_RADIUS[density]);
   // A single row has space for tall arcs. Between rows, the arcs get little more than the radius of a ring.
-  const arcPadding = detail === "tiny" || isCompact ? COMPACT_ARC_PADDING : ARC_PADDING;
+  const arcPadding = detailLevel === "tiny" || isCompact ? COMPACT_ARC_PADDING : ARC_PADDING;
   const arcHeight =
     rows === 1
-      ? clamp(pitch * SINGLE_ROW_ARC_RATIO, MIN_SINGLE_ROW_ARC_HEIGHT, MAX_SINGLE_ROW_ARC_HEIGHT)
+      ? clamp(slotWidth * SINGLE_ROW_ARC_RATIO, MIN_SINGLE_ROW_ARC_HEIGHT, MAX_SINGLE_ROW_ARC_HEIGHT)
       : ringRadius * MULTI_ROW_ARC_RATIO + arcPadding;
 
-  const defaultNameFontSize = detail === "full" ? LARGE_FONT_SIZE : FONT_SIZE;
-  const presentationFontSize = presentationMode ? getPresentationFontSize(pitch, isCompact) : 0;
+  const defaultNameFontSize = detailLevel === "full" ? LARGE_FONT_SIZE : FONT_SIZE;
+  const presentationFontSize = presentationMode ? getPresentationFontSize(slotWidth, isCompact) : 0;
   const nameFontSize = Math.max(defaultNameFontSize, presentationFontSize);
   // When presentation mode enlarges the name, the other text and the line spacing grow with it.
   const fontIncrease = nameFontSize - defaultNameFontSize;
-  const defaultFontSize = detail === "tiny" ? TINY_FONT_SIZE : FONT_SIZE;
+  const defaultFontSize = detailLevel === "tiny" ? TINY_FONT_SIZE : FONT_SIZE;
   // The other text grows only by the amount by which the enlarged name exceeds the largest default size.
   const fontSize = defaultFontSize + (fontIncrease !== 0 ? nameFontSize - LARGE_FONT_SIZE : 0);
-  const relaxedLineHeight = detail === "full" ? LARGE_LINE_HEIGHT : LINE_HEIGHT;
+  const relaxedLineHeight = detailLevel === "full" ? LARGE_LINE_HEIGHT : LINE_HEIGHT;
   const lineHeight =
     (isCompact ? COMPACT_LINE_HEIGHT : relaxedLineHeight) + Math.round(fontIncrease * LINE_HEIGHT_GROWTH);
-  const textOffset = isCompact ? COMPACT_TEXT_OFFSET : TEXT_OFFSET[detail];
+  const textOffset = isCompact ? COMPACT_TEXT_OFFSET : TEXT_OFFSET[detailLevel];
   const firstBaseline = ringRadius + textOffset + Math.round(fontIncrease * TEXT_OFFSET_GROWTH);
 
-  const lineCount = Math.min(countTextLines(detail, rows), MAX_LINE_COUNT[density]);
+  const lineCount = Math.min(countTextLines(detailLevel, rows), MAX_LINE_COUNT[density]);
   const bottomPadding = isCompact ? COMPACT_BOTTOM_PADDING : BOTTOM_PADDING;
   const rowHeight = arcHeight + ringRadius + firstBaseline + (lineCount - 1) * lineHeight + bottomPadding;
   return {
     columns,
     rows,
-    pitch,
+    slotWidth,
     ringRadius,
-    detail,
+    detailLevel,
     arcHeight,
     firstBaseline,
     lineHeight,
     nameFontSize,
     fontSize,
     lineCount,
-    hasInlineZnode: lineCount < MIN_LINES_FOR_ZNODE && pitch >= MIN_INLINE_ZNODE_PITCH,
+    hasInlineZnode: lineCount < MIN_LINES_FOR_ZNODE && slotWidth >= MIN_INLINE_ZNODE_SLOT_WIDTH,
     rowHeight,
     height: rows * rowHeight,
     hasSessionLines: rows === 1,
@@ -153,8 +152,8 @@ export function layoutSlots(
 }
 
 function countRowsAndColumns(width: number, slotCount: number): { rows: number; columns: number } {
-  const minPitch = width < NARROW_DIAGRAM_WIDTH ? NARROW_DIAGRAM_MIN_PITCH : MIN_PITCH;
-  const maxColumns = Math.max(MIN_COLUMNS, Math.floor(width / minPitch));
+  const minSlotWidth = width < NARROW_DIAGRAM_WIDTH ? NARROW_DIAGRAM_MIN_SLOT_WIDTH : MIN_SLOT_WIDTH;
+  const maxColumns = Math.max(MIN_COLUMNS, Math.floor(width / minSlotWidth));
   const fitsOneRow = slotCount <= Math.min(maxColumns, MAX_SINGLE_ROW_SLOTS);
   const rows = fitsOneRow ? 1 : Math.max(2, Math.ceil(slotCount / maxColumns));
   const minColumns = Math.ceil(slotCount / rows);
@@ -163,32 +162,32 @@ function countRowsAndColumns(width: number, slotCount: number): { rows: number; 
 }
 
 /** The ring grows with the slot, but more slowly in wide slots. The factors were chosen by eye. */
-function getPreferredRingRadius(pitch: number): number {
-  return Math.min(pitch * 0.4, 14 + pitch * 0.215);
+function getPreferredRingRadius(slotWidth: number): number {
+  return Math.min(slotWidth * 0.4, 14 + slotWidth * 0.215);
 }
 
-function getDetailLevel(pitch: number): DetailLevel {
-  if (pitch >= MIN_PITCH_FOR_DETAIL.full) return "full";
-  if (pitch >= MIN_PITCH_FOR_DETAIL.medium) return "medium";
-  return pitch >= MIN_PITCH_FOR_DETAIL.small ? "small" : "tiny";
+function getDetailLevel(slotWidth: number): DetailLevel {
+  if (slotWidth >= MIN_SLOT_WIDTH_FOR_DETAIL.full) return "full";
+  if (slotWidth >= MIN_SLOT_WIDTH_FOR_DETAIL.medium) return "medium";
+  return slotWidth >= MIN_SLOT_WIDTH_FOR_DETAIL.small ? "small" : "tiny";
 }
 
 /** Returns the font size of names in presentation mode. For a narrow slot it is 0 or less, so the default size wins. */
-function getPresentationFontSize(pitch: number, isCompact: boolean): number {
-  const fontSize = PRESENTATION_FONT_SIZES.find(({ minPitch }) => pitch >= minPitch)?.fontSize ?? 0;
+function getPresentationFontSize(slotWidth: number, isCompact: boolean): number {
+  const fontSize = PRESENTATION_FONT_SIZES.find(({ minSlotWidth }) => slotWidth >= minSlotWidth)?.fontSize ?? 0;
   return isCompact ? fontSize - COMPACT_PRESENTATION_FONT_REDUCTION : fontSize;
 }
 
-function countTextLines(detail: DetailLevel, rows: number): number {
-  if (detail === "full" || detail === "medium") return 4;
-  return detail === "tiny" && rows > 1 ? 1 : 2;
+function countTextLines(detailLevel: DetailLevel, rows: number): number {
+  if (detailLevel === "full" || detailLevel === "medium") return 4;
+  return detailLevel === "tiny" && rows > 1 ? 1 : 2;
 }
 
 /** Returns the center of the ring of the node in a slot. */
 export function getSlotCenter(slots: SlotGrid, slot: number): Point {
   const row = Math.floor(slot / slots.columns);
   return {
-    x: (slot % slots.columns) * slots.pitch + slots.pitch / 2,
+    x: (slot % slots.columns) * slots.slotWidth + slots.slotWidth / 2,
     y: row * slots.rowHeight + slots.arcHeight + slots.ringRadius,
   };
 }

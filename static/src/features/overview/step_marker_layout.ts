@@ -5,7 +5,7 @@
 // among the positions. Lengths are in SVG units.
 //
 // A node is a client process. It is drawn as a disc inside a ring, with lines of text below, and occupies one slot of a
-// grid. `slots.pitch` is the width of a slot. A step's anchor names the element that its marker belongs to: "disc",
+// grid. A step's anchor names the element that its marker belongs to: "disc",
 // "znode" (the line with the znode's name), "status" and "detail" (the two status lines), "watch" (an arc between
 // nodes), "session" (the line to a server), "storage" (a card that shows the node's last write) or "server".
 
@@ -119,7 +119,9 @@ function createRequest(anchoredStep: AnchoredStep, scene: DiagramScene): MarkerR
     nodeId: targetId,
     lineId: getLineId(anchoredStep, scene),
     slotRange:
-      node && IN_SLOT_ANCHORS.has(anchor) ? boxAround(getSlotCenter(slots, node.slot), slots.pitch / 2, 0) : undefined,
+      node && IN_SLOT_ANCHORS.has(anchor)
+        ? boxAround(getSlotCenter(slots, node.slot), slots.slotWidth / 2, 0)
+        : undefined,
   };
 }
 

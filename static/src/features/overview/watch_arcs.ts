@@ -1,7 +1,7 @@
 // Draws each watch as an arc between two nodes (client processes): from the watcher to the owner of the watched znode.
 // Longer arcs are higher, so that arcs do not cross.
 //
-// Each node is drawn as a ring in a grid cell called a slot, and `slots.pitch` is the width of a slot. The span of an
+// Each node is drawn as a ring in a grid cell called a slot. The span of an
 // arc is the horizontal distance that it covers. The leader has a crown on top of its ring. Lengths are in SVG units.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
@@ -57,7 +57,7 @@ const MIN_FIRED_OPACITY = 0.15;
 const STUB_LENGTH = 14;
 const STUB_SHAFT_LENGTH = 7;
 /** In a wider slot, a stub's label is above the arrow instead of next to it. */
-const WIDE_SLOT_PITCH = 90;
+const WIDE_SLOT_WIDTH = 90;
 const LABEL_ABOVE_RISE = 22;
 const LABEL_BESIDE_GAP = 6;
 const HALF_CHARACTER_WIDTH = 3.5;
@@ -108,7 +108,7 @@ export function layoutWatchArcs(diagram: Diagram, slots: SlotGrid, selectedId: s
  * Returns the span at which an arc reaches the full height. This is the longest span in the diagram, but at least four
  * slots if the row is that wide. Without that minimum, an arc between neighbors could get the full height.
  */
-function getMaxSpan(diagram: Diagram, { columns, pitch }: SlotGrid): number {
+function getMaxSpan(diagram: Diagram, { columns, slotWidth }: SlotGrid): number {
   let maxColumns = Math.min(MIN_TALLEST_ARC_COLUMNS, columns - 1);
   for (const watcher of Object.values(diagram.nodes)) {
     for (const id of [...(watcher.watches ?? []), watcher.fired?.on]) {
@@ -116,7 +116,7 @@ function getMaxSpan(diagram: Diagram, { columns, pitch }: SlotGrid): number {
       if (watched) maxColumns = Math.max(maxColumns, Math.abs((watcher.slot % columns) - (watched.slot % columns)));
     }
   }
-  return maxColumns * pitch;
+  return maxColumns * slotWidth;
 }
 
 /** Lays out an arc to a node in the same row, or a labeled stub for a node in another row. */
@@ -144,7 +144,7 @@ function layoutStub({ x, y }: Point, slots: SlotGrid, targetLabel: string): ArcS
     ],
     // In a tight grid, there is space only next to the arrow.
     label:
-      slots.pitch > WIDE_SLOT_PITCH
+      slots.slotWidth > WIDE_SLOT_WIDTH
         ? { text: `watches ${targetLabel}`, x, y: ringTop - LABEL_ABOVE_RISE }
         : {
             text: targetLabel,

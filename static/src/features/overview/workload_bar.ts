@@ -1,7 +1,7 @@
 // While the lab's workload runs, a bar under each node (client process) in the diagram shows the node's queued tasks.
 //
 // The workload is a stream of tasks. The leader assigns them, and the other nodes are workers that run them. A slot is
-// the grid cell of a node, and `slots.pitch` is its width. A node is drawn as a ring. Lengths are in SVG units.
+// the grid cell of a node. A node is drawn as a ring. Lengths are in SVG units.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { formatCount, formatDecimal } from "../../format/numbers";
 import type { Diagram, Workload } from "../../live/protocol";
@@ -33,7 +33,7 @@ const BAR_TO_LABEL_BASELINE = 16;
 const FILL_INSET = 1;
 const MIN_FILL_WIDTH = 2;
 /** In a narrower slot, a label is only a number. */
-const MIN_PITCH_FOR_LABELS = 66;
+const MIN_SLOT_WIDTH_FOR_LABELS = 66;
 /** The sum of a label's left and right margins within its slot. */
 const LABEL_MARGINS = 4;
 const MAX_BAR_WIDTH = 72;
@@ -140,12 +140,16 @@ function hasLabels(slots: SlotGrid): boolean {
 function getLabel({ variants }: WorkloadBar, slots: SlotGrid): string {
   if (!hasLabels(slots)) return "";
   // In narrow slots every label is a bare number, so that they look uniform.
-  const isNarrowSlot = slots.pitch < MIN_PITCH_FOR_LABELS;
-  return firstFit(isNarrowSlot ? variants.slice(-1) : variants, slots.pitch - LABEL_MARGINS, FONT_SIZE);
+  const isNarrowSlot = slots.slotWidth < MIN_SLOT_WIDTH_FOR_LABELS;
+  return firstFit(isNarrowSlot ? variants.slice(-1) : variants, slots.slotWidth - LABEL_MARGINS, FONT_SIZE);
 }
 
 function getBarWidth(slots: SlotGrid): number {
   return Math.round(
-    Math.min(MAX_BAR_WIDTH, slots.pitch - BAR_MARGINS, Math.max(MIN_BAR_WIDTH, slots.ringRadius * BAR_TO_RING_RATIO)),
+    Math.min(
+      MAX_BAR_WIDTH,
+      slots.slotWidth - BAR_MARGINS,
+      Math.max(MIN_BAR_WIDTH, slots.ringRadius * BAR_TO_RING_RATIO),
+    ),
   );
 }

@@ -1,8 +1,8 @@
 // Tests the diagram in presentation mode, which enlarges it for a projector.
 //
 // A node is a client process. `node(i)` builds "node-<i + 1>", whose znode has the sequence number i. Each node is
-// drawn in a slot whose width is `slots.pitch`. The node bar holds the buttons for the selected node. The "failover"
-// sample is a lab with seven nodes and three servers.
+// drawn in a slot. The node bar holds the buttons for the selected node. The "failover" sample is a lab with
+// seven nodes and three servers.
 import { html, render } from "lit";
 import { afterEach, expect, it } from "vitest";
 import { node, sample, buildDiagram } from "../../../gallery/samples";
@@ -45,7 +45,7 @@ it.each([1, 5, 7, 9, 12, 20, 30])(
         expect(number?.digits).toBe(String(member.number));
         // Adjacent labels must not overlap. A znode on the same line as the name needs a gap of 10 units to the next
         // label. Any other label may fill its slot, with a tolerance of 1 unit.
-        const maxWidth = variant.slots.pitch + (text.inlineZnode ? -10 : 1);
+        const maxWidth = variant.slots.slotWidth + (text.inlineZnode ? -10 : 1);
         expect(2 * text.halfWidth).toBeLessThanOrEqual(maxWidth);
       }
     }

@@ -2,14 +2,14 @@ import { describe, expect, it } from "vitest";
 import { findNeighbor } from "../../../src/features/overview/diagram_keyboard";
 import { getSlotCenter, layoutSlots } from "../../../src/features/overview/slot_grid";
 
-// A slot is the grid cell in which the diagram draws one node, as a ring. `pitch` is the width of a slot.
+// A slot is the grid cell in which the diagram draws one node, as a ring.
 describe("layoutSlots", () => {
   it("keeps every slot inside the width, without overlap, for any count and width", () => {
     for (const width of [280, 358, 640, 912, 1200, 1550])
       for (let count = 1; count <= 60; count++) {
         const slots = layoutSlots(width, count);
         expect(slots.columns * slots.rows).toBeGreaterThanOrEqual(count);
-        expect(slots.ringRadius * 2).toBeLessThan(slots.pitch);
+        expect(slots.ringRadius * 2).toBeLessThan(slots.slotWidth);
         for (let i = 0; i < count; i++) {
           const { x, y } = getSlotCenter(slots, i);
           expect(x - slots.ringRadius).toBeGreaterThanOrEqual(0);

@@ -1,7 +1,7 @@
 // Tests the bars that show the queued tasks of each node (client process) while the lab's workload runs.
 //
 // The samples "five" and "forty" have that many nodes, and node-1 is their leader. `workload(diagram)` builds a running
-// workload in which every other node is a worker. Each node is drawn in a slot whose width is `pitch`.
+// workload in which every other node is a worker.
 import { render, svg } from "lit";
 import { describe, expect, it } from "vitest";
 import { sample, workload } from "../../../gallery/samples";
@@ -81,7 +81,7 @@ describe("workload bars", () => {
       expect(withBars.rowHeight).toBeGreaterThan(plain.rowHeight);
       expect(withBars.height - plain.height).toBeCloseTo((withBars.workloadHeight ?? 0) * plain.rows);
       for (const load of getWorkloadBars(workload(sample("forty").diagram), sample("forty").diagram).values()) {
-        expect(2 * getWorkloadBarHalfWidth(load, withBars)).toBeLessThanOrEqual(withBars.pitch);
+        expect(2 * getWorkloadBarHalfWidth(load, withBars)).toBeLessThanOrEqual(withBars.slotWidth);
         const element = document.createElementNS("http://www.w3.org/2000/svg", "svg");
         render(svg`${renderWorkloadBar(load, withBars)}`, element as unknown as HTMLElement);
         // Bars have labels only if all nodes fit in one row.
