@@ -84,7 +84,7 @@ export class Player {
   private isLoadingHistory = false;
   /**
    * The zxid and the timeline at the displayed time. The array is replaced whenever either changes, so comparing it by
-   * identity tells whether the tree has changed. The zxid alone is not enough, because it lags behind events.
+   * identity shows whether the tree has changed. The zxid alone is not enough, because it lags behind events.
    */
   private treeVersion: readonly unknown[] = [];
   /** The `historyVersion` at which each topic was last loaded, least recently loaded first. */

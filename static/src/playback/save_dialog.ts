@@ -1,7 +1,7 @@
 import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import type { Overview } from "../api/endpoints";
+import type { Overview as RecordingOverview } from "../api/endpoints";
 import { formatBytes, pluralize } from "../format/numbers";
 import type { ViewState } from "../live/view";
 import { Dialog } from "../ui/dialog";
@@ -32,7 +32,7 @@ export class SaveDialog extends Dialog {
   @state() private to: string;
   @state() private receivedBytes = 0;
   @state() private savedFile: { name: string; bytes: number; omittedCount: number } | null = null;
-  private readonly download = new AbortController();
+  private readonly downloadAbort = new AbortController();
 
   private readonly estimate = new Task(this, {
     args: () => [this.from, this.to],
@@ -44,7 +44,7 @@ export class SaveDialog extends Dialog {
     isValid: () => this.range !== null,
     send: () => this.downloadFile(),
     onSuccess: ({ file, headers }) => {
-      if (this.download.signal.aborted) return;
+      if (this.downloadAbort.signal.aborted) return;
       const omittedCount = Number(headers.get("Zooscope-Omitted-Count"));
       this.savedFile = { name: saveFile(file, headers), bytes: file.size, omittedCount };
     },
@@ -56,14 +56,14 @@ export class SaveDialog extends Dialog {
     private readonly initialView: ViewState,
   ) {
     super();
-    const { now, serverNow } = initialView;
-    this.from = formatExactTime(now - DEFAULT_MARGIN_MS, serverNow);
-    this.to = formatExactTime(Math.min(now + DEFAULT_MARGIN_MS, serverNow), serverNow);
+    const { now: displayedTime, serverNow } = initialView;
+    this.from = formatExactTime(displayedTime - DEFAULT_MARGIN_MS, serverNow);
+    this.to = formatExactTime(Math.min(displayedTime + DEFAULT_MARGIN_MS, serverNow), serverNow);
   }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback();
-    this.download.abort();
+    this.downloadAbort.abort();
     this.estimate.abort();
   }
 
@@ -83,30 +83,32 @@ export class SaveDialog extends Dialog {
   }
 
   /** Loads the size of the selected range and the number of changes in it. All but the first call are debounced. */
-  private async loadOverview(signal: AbortSignal): Promise<Overview | null> {
+  private async loadOverview(signal: AbortSignal): Promise<RecordingOverview | null> {
     if (this.hasUpdated) await new Promise((resolve) => setTimeout(resolve, ESTIMATE_DEBOUNCE_MS));
     const { range } = this;
-    // `Overview.parts` is a histogram of the changes. With a single bucket, `parts[0]` is their total.
+    // The response has a histogram of the changes. A single bucket holds their total.
     const bucketCount = 1;
     return range && !signal.aborted ? (await this.recording.overview(range.from, range.to, bucketCount)).value : null;
   }
 
   private downloadFile() {
-    const { playback, now } = this.initialView;
+    const { playback, now: displayedTime } = this.initialView;
+    const isShowingPast = playback !== null;
     this.receivedBytes = 0;
     return this.services.api.request("GET", "/api/recording/file", {
-      query: { ...this.range!, at: playback ? now : undefined },
+      query: { ...this.range!, at: isShowingPast ? displayedTime : undefined },
       file: true,
       onProgress: (bytes) => (this.receivedBytes = bytes),
-      signal: this.download.signal,
+      signal: this.downloadAbort.signal,
     });
   }
 
   protected override render(): TemplateResult {
     if (this.savedFile) return this.renderResult(this.savedFile);
     const overview = this.estimate.value;
+    const changeCount = overview?.parts[0] ?? 0;
     const estimate = overview
-      ? html`<b>About ${formatBytes(this.estimatedBytes)}, with ${pluralize(overview.parts[0] ?? 0, "change")}.</b> `
+      ? html`<b>About ${formatBytes(this.estimatedBytes)}, with ${pluralize(changeCount, "change")}.</b> `
       : nothing;
     const fields = html`<h2 id="dialog-title">Save recording</h2>
       <p>Saves a standalone HTML file that plays offline in any browser.</p>
@@ -120,7 +122,9 @@ export class SaveDialog extends Dialog {
     let error = "";
     if (this.parseTime(this[field]) === null) error = "Enter a time, such as 03:12 or yesterday 03:12.";
     else if (field === "to" && !this.range) error = "The end must be after the start.";
-    const onInput = (value: string): string => (this[field] = value);
+    const onInput = (value: string): void => {
+      this[field] = value;
+    };
     return textField({ label, value: this[field], error, autofocus: field === "from", mono: false, onInput });
   }
 

@@ -25,7 +25,7 @@ export class DialogHost extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    const { current, isConfirmingClose, cancelClose } = this.services.dialogs;
+    const { current, isConfirmingClose, dismissClosePrompt } = this.services.dialogs;
     const toasts = toastList(this.services.toasts);
     return html`<div class="toasts" role="status">${current ? nothing : toasts}</div>
       <dialog
@@ -37,8 +37,8 @@ export class DialogHost extends AppComponent {
         @cancel=${this.handleCancel}
         @close=${this.handleClose}
         @click=${this.handleClick}
-        @input=${cancelClose}
-        @change=${cancelClose}
+        @input=${dismissClosePrompt}
+        @change=${dismissClosePrompt}
       >
         ${current ? this.renderClusterName() : nothing}${current}
         ${isConfirmingClose ? this.renderCloseConfirmation() : nothing}
@@ -52,11 +52,11 @@ export class DialogHost extends AppComponent {
 
   /** Names the cluster if there are several, so that nobody changes the wrong one. */
   private renderClusterName(): TemplateResult | typeof nothing {
-    const { clusters, label } = this.view;
+    const { clusters, label: clusterLabel } = this.view;
     const title = clusters.find((cluster) => cluster.isCurrent)?.title;
     if (!title || clusters.length < 2) return nothing;
     return html`<p class="dialog-cluster">
-      ${escapeInvisible(title)}${label ? html`<span class="dialog-label">${label}</span>` : nothing}
+      ${escapeInvisible(title)}${clusterLabel ? html`<span class="dialog-label">${clusterLabel}</span>` : nothing}
     </p>`;
   }
 
@@ -77,7 +77,10 @@ export class DialogHost extends AppComponent {
     const isReplacement = current !== this.displayed;
     this.displayed = current;
     // Close the element instead of removing it, so that the browser restores the previous focus.
-    if (!current) return element.open ? element.close() : undefined;
+    if (!current) {
+      if (element.open) element.close();
+      return;
+    }
     if (!element.open) element.showModal();
     else if (isReplacement) {
       element.scrollTop = 0;

@@ -31,7 +31,7 @@ export class DialogManager extends Observable {
   };
 
   /** Withdraws a close request that has not been confirmed. */
-  readonly cancelClose = (): void => {
+  readonly dismissClosePrompt = (): void => {
     if (!this.isConfirmingClose) return;
     this.isConfirmingClose = false;
     this.notify();

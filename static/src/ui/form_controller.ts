@@ -59,9 +59,9 @@ export class FormController<Result = unknown> {
     const outcome = await this.options.send();
     this.isSubmitting = false;
     this.setProblem(outcome.problem);
+    const isOutcomeUnknown = outcome.auditId !== null;
     if (outcome.ok) this.options.onSuccess(outcome.value);
-    // Only a failure whose outcome is unknown has an audit ID. `reportOutcome` polls that entry of the audit log.
-    else if (outcome.auditId !== null) void reportOutcome(api, toasts, description, outcome);
+    else if (isOutcomeUnknown) void reportOutcome(api, toasts, description, outcome);
   }
 
   setProblem(problem: Problem | null): void {

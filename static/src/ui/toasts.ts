@@ -8,7 +8,7 @@ import "./toasts.css";
 
 export interface Toast {
   id: number;
-  /** "unknown" means that Zooscope cannot tell whether the action succeeded. */
+  /** "unknown" means that Zooscope cannot determine whether the action succeeded. */
   tone: "done" | "note" | "problem" | "unknown";
   title: string;
   text: string;

@@ -196,7 +196,11 @@ export class EditorController implements ReactiveController {
     void this.renderAndFocus();
   }
 
-  /** Sets whether JSON that is indented for editing is saved on one line. See `setSingleLine`. */
+  /** Whether JSON that is indented for editing is saved on one line. See `setSingleLine`. */
+  get savesOnOneLine(): boolean {
+    return typeof this.value?.layout?.singleLine === "string";
+  }
+
   setSavesOnOneLine(isEnabled: boolean): void {
     this.setSingleLine(isEnabled ? (this.baseValue?.layout?.singleLine ?? "") : null);
     this.syncWithText();

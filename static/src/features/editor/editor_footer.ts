@@ -62,11 +62,9 @@ function renderClosePrompt(editor: EditorController): TemplateResult {
 
 function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor): TemplateResult {
   const [issue] = editor.issues;
-  // `singleLine` is a string for JSON that is saved on one line, null for other text, and undefined for hex.
-  const singleLine = editor.value?.layout?.singleLine;
-  const savesOnOneLine = typeof singleLine === "string";
+  const { savesOnOneLine } = editor;
   // Invalid hex cannot be converted to bytes, and invalid JSON cannot be joined into one line.
-  const canSaveAnyway = singleLine === null;
+  const canSaveAnyway = codeEditor.syntax !== "hex" && !savesOnOneLine;
   const saveAnyway = () => void editor.startReview({ ignoreIssues: true });
   const goToError = (): void => {
     editor.dismissPrompt();

@@ -13,21 +13,16 @@ import { describeLayout } from "./text_layout";
 
 /** Renders the title, a summary of the value, and the toolbar. */
 export function renderEditorHeader(editor: EditorController): TemplateResult {
-  const { path, review, codeEditor, value } = editor;
+  const { path, codeEditor, value } = editor;
+  const isReviewing = editor.review !== null;
   return html`<header class="edit-head">
-    <h2 id="edit-title">${review ? "Save" : "Edit"} <bdi class="edit-path">${renderEscaped(path)}</bdi></h2>
+    <h2 id="edit-title">${isReviewing ? "Save" : "Edit"} <bdi class="edit-path">${renderEscaped(path)}</bdi></h2>
     <p class="edit-summary">${summarize(editor)}</p>
-    ${codeEditor && value && !review ? renderToolbar(editor, codeEditor.syntax, value) : nothing}
+    ${codeEditor && value && !isReviewing ? renderToolbar(editor, codeEditor.syntax, value) : nothing}
   </header>`;
 }
 
-/**
- * Returns a line such as "Version 3 · UTF-8 · 12 bytes".
- *
- * `base` is the version that the user started from, and `conflict` is a newer version that another client has written.
- * `encodings` are layers such as gzip that were removed for editing. `layout` describes the text's line endings and
- * similar details, and is null for binary data.
- */
+/** Returns a line such as "Version 3 · UTF-8 · 12 bytes". */
 function summarize({ session: { base, conflict }, value, keepsEncodings, byteLength }: EditorController): string {
   if (!base || !value) return "";
   if (conflict) return summarizeConflict(conflict, base);
@@ -52,7 +47,7 @@ function summarizeConflict(conflict: VersionedData, base: VersionedData): string
   );
 }
 
-function renderToolbar(editor: EditorController, syntax: Syntax, { layout, encodings }: OpenedValue): TemplateResult {
+function renderToolbar(editor: EditorController, syntax: Syntax, { encodings }: OpenedValue): TemplateResult {
   const isBusy = editor.session.phase !== "editing";
   const selectSyntax = (event: Event) => editor.setSyntax((event.target as HTMLSelectElement).value as Syntax);
   const syntaxOptions = SYNTAXES.map(
@@ -66,8 +61,7 @@ function renderToolbar(editor: EditorController, syntax: Syntax, { layout, encod
   >
     Format
   </button>`;
-  // `singleLine` is null unless the JSON is saved on one line.
-  const singleLineOption = renderCheckbox("Save on one line", layout?.singleLine !== null, isBusy, (isChecked) =>
+  const singleLineOption = renderCheckbox("Save on one line", editor.savesOnOneLine, isBusy, (isChecked) =>
     editor.setSavesOnOneLine(isChecked),
   );
   const encodingLabel = `Re-encode as ${describeEncodings(encodings)}`;

@@ -92,8 +92,10 @@ export const SERVER_COLUMNS: readonly ServerColumn[] = [
     label: "Uptime",
     description: "Time in the current role. Resets at each leader election",
     requires: "mntr",
-    getCell: (_, { serving: since }, now) =>
-      since === undefined ? UNKNOWN_CELL : { value: formatAge(now - since), secondLine: formatTimeOfDay(since) },
+    getCell: (_, { serving: servingSince }, now) =>
+      servingSince === undefined
+        ? UNKNOWN_CELL
+        : { value: formatAge(now - servingSince), secondLine: formatTimeOfDay(servingSince) },
   },
   {
     key: "snapshot",
@@ -117,13 +119,13 @@ function getLagCell(server: Server): ServerCell {
 }
 
 function getLatencyCell(server: Server, { latency_min: min, latency_max: max }: ServerDetail): ServerCell {
-  if (server.latency === undefined) return UNKNOWN_CELL;
-  const average = formatDecimal(server.latency);
+  const { latency: averageLatency, requests: recentRequestCount } = server;
+  if (averageLatency === undefined) return UNKNOWN_CELL;
+  const average = formatDecimal(averageLatency);
   const range =
     min === undefined || max === undefined ? "" : `, ${formatDecimal(min)}–${WORD_JOINER}${formatDecimal(max)}`;
-  // `requests` is the number of requests between the last two polls. Without it, the recent latency cannot be computed,
-  // so show the long-term average.
-  if (server.requests === undefined) return { value: `${average} ms`, secondLine: `avg${range}` };
+  // The recent latency cannot be computed without a request count, so show the long-term average.
+  if (recentRequestCount === undefined) return { value: `${average} ms`, secondLine: `avg${range}` };
   const value = server.recent_latency === undefined ? "idle" : `${formatDecimal(server.recent_latency)} ms`;
   return { value, secondLine: `avg ${average}${range}` };
 }

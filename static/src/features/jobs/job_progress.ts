@@ -19,19 +19,19 @@ const INDETERMINATE_BAR_WIDTH = "30%";
  * has no bar.
  */
 export function renderJobProgress(job: Job): TemplateResult | typeof nothing {
+  const processedCount = job.done;
   const total = job.total ?? 0;
   const hasTotal = total > 0;
-  // `job.done` is the number of items processed so far, out of `total`.
-  const hasMadeProgress = hasTotal && job.done !== 0 && !isDryRun(job);
+  const hasMadeProgress = hasTotal && processedCount !== 0 && !isDryRun(job);
   if (job.state !== "running" && !hasMadeProgress) return nothing;
-  const width = hasTotal ? `${(Math.min(1, job.done / total) * 100).toFixed(2)}%` : INDETERMINATE_BAR_WIDTH;
+  const width = hasTotal ? `${(Math.min(1, processedCount / total) * 100).toFixed(2)}%` : INDETERMINATE_BAR_WIDTH;
   return html`<div
     class="job-bar"
     role="progressbar"
     aria-label=${jobTitle(job)}
     aria-valuemin="0"
     aria-valuemax=${hasTotal ? total : nothing}
-    aria-valuenow=${hasTotal ? job.done : nothing}
+    aria-valuenow=${hasTotal ? processedCount : nothing}
     data-state=${job.state}
     data-has-total=${hasTotal}
   >

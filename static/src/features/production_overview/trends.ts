@@ -36,7 +36,7 @@ export function getTrend(data: ChartData | null, kind: MetricKind, now: number):
   return { values: trimmedValues, durationMs: trimmedValues.length * data.stepMs };
 }
 
-/** Draws a trend on a scale that starts at zero. Buckets without data are gaps. */
+/** Draws a trend on a scale that starts at zero. An empty bucket is a gap. */
 export function renderSparkline(trend: Trend | null): unknown {
   if (!trend) return nothing;
   const { values } = trend;

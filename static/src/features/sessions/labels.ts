@@ -37,7 +37,7 @@ export function formatEndCause({ cause = "", user }: EndedSession): string {
 
 /** Formats the state of a recorded session, such as "active" or "expired, 10:42:11". */
 export function formatActivityState({ exists, ended_at: endedAt, cause, user }: SessionActivity, now: number): string {
-  // `exists` is undefined if Zooscope cannot tell whether the session is still open.
+  // `exists` is undefined if Zooscope cannot determine whether the session is still open.
   if (exists) return "active";
   if (!endedAt) return exists === false ? "ended" : "unknown";
   const time = formatPointInTime(endedAt, now);

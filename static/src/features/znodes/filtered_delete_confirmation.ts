@@ -62,7 +62,7 @@ export class FilteredDeleteConfirmation extends Dialog {
     return losses.length ? note("unknown", `The history cannot restore ${losses.join(" or ")}.`) : nothing;
   }
 
-  /** Returns a Restore button for the finished job, if it deleted znodes that the history can bring back. */
+  /** Returns a Restore button for the finished job, if it deleted znodes that can be restored from the history. */
   private readonly getFollowUps = ({ report }: Job): FollowUp[] => {
     if (!report?.zxid || !report.counts["delete"] || !this.dryRun.report?.restorable?.data) return [];
     // The report has the last zxid before the job, so restore the deletions from the next zxid on.

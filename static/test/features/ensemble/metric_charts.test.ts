@@ -4,10 +4,13 @@ import "../../../src/features/ensemble";
 import type { Charts } from "../../../src/live/protocol";
 import { mount } from "../../support/mount";
 
+const SECOND_MS = 1_000;
+const HOUR_MS = 3_600_000;
+
 const CHARTS: Charts = {
   span: "2h",
-  step: 1_000,
-  length: 10_000,
+  step: SECOND_MS,
+  length: 2 * HOUR_MS,
   lines: [
     { kind: "latency", server: "1" },
     { kind: "latency", server: "2" },

@@ -1,5 +1,5 @@
 // `page.forest` is the fake znode tree. `add` sets up a znode silently, whereas `create`, `write` and `remove` are live
-// changes that the dialog is told about. `page.writes` lists the requests other than GET.
+// changes that the dialog is notified of. `page.writes` lists the requests other than GET.
 import { describe, expect, it, vi } from "vitest";
 import { mountAsOperator, OK } from "./fixture";
 import { advanceClock } from "../../support/clock";

@@ -48,7 +48,7 @@ describe("closing", () => {
 
     it("asks again if the user has declined the first confirmation", async () => {
       const page = await enterInputAndCancel();
-      page.services.dialogs.cancelClose();
+      page.services.dialogs.dismissClosePrompt();
       page.services.dialogs.requestClose();
       expect(page.dialog?.kind).toBe(action);
       expect(page.services.dialogs.isConfirmingClose).toBe(true);

@@ -1,4 +1,4 @@
-// The browser shows plain text and JSON by itself. It asks the server to decode data that may be in another format.
+// The browser decodes plain text and JSON locally. It asks the server to decode data that may be in another format.
 import { describe, expect, test } from "vitest";
 import { needsServerDecoding } from "../../../src/features/znodes/server_decoder";
 import { detectContent } from "../../../src/format/content";
