@@ -31,7 +31,7 @@ export const JOBS = [
     total: 100_001,
     message: "Deleted 41,200 of 100,001 znodes.",
   }),
-  job("w1", "copy", "/config", { state: "running", message: "Counting." }),
+  job("w1", "copy", "/config", { state: "running", message: "Checked 1,200 znodes." }),
   job("w2", "delete", "/assign", {
     state: "canceled",
     done: 412,
