@@ -1,8 +1,12 @@
 import type { ReactiveController } from "lit";
-import type { AppComponent } from "./app_component";
+import type { Clock, ClockReading } from "./clock";
+import type { Component } from "./component";
+
+type ClockHost = Component & { readonly services: { readonly clock: Clock }; view?: ClockReading };
 
 /**
- * Advances the host's `view.now` and `view.serverNow` at an interval, for countdowns and ages.
+ * Advances the host's `view.now` and `view.serverNow` at an interval, for countdowns and ages. A host without a view is
+ * only rendered again.
  *
  * `view.serverNow` is the current time. `view.now` is the time of the displayed state, so it follows the playback of a
  * recording, and stands still while the page is paused or disconnected.
@@ -14,7 +18,7 @@ export class ClockController implements ReactiveController {
 
   /** `getIntervalMs` is evaluated after each render. It returns 0 while nothing depends on the time. */
   constructor(
-    private readonly host: AppComponent,
+    private readonly host: ClockHost,
     private readonly getIntervalMs: () => number = () => 1_000,
   ) {
     host.addController(this);
@@ -46,6 +50,7 @@ export class ClockController implements ReactiveController {
 
   private readonly tick = (): void => {
     const { view, services } = this.host;
-    this.host.view = { ...view, ...services.clock.read() };
+    if (view) this.host.view = { ...view, ...services.clock.read() };
+    else this.host.requestUpdate();
   };
 }

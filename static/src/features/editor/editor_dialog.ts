@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, query } from "lit/decorators.js";
+import { ClockController } from "../../ui/clock_controller";
 import { Component } from "../../ui/component";
-import { IntervalController } from "../../ui/interval_controller";
 import type { Services } from "../../ui/services";
 import { createDiffView, type DiffView } from "./diff_view";
 import { EditorController } from "./editor_controller";
@@ -26,7 +26,7 @@ export class EditorDialog extends Component {
   private diffView: DiffView | null = null;
 
   constructor(
-    services: Services,
+    readonly services: Services,
     path: string,
     /** An old value to revert to. If it is given, the dialog starts with a review of that value. */
     earlierData?: Uint8Array,
@@ -34,8 +34,8 @@ export class EditorDialog extends Component {
   ) {
     super();
     this.editor = new EditorController(this, services, path, earlierData);
-    // Render every second, to update how long ago another client changed the znode.
-    new IntervalController(this, 1_000, () => this.requestUpdate());
+    // Only the notice of another client's change shows an age.
+    new ClockController(this, () => (this.editor.session.remoteChange ? 1_000 : 0));
   }
 
   override connectedCallback(): void {

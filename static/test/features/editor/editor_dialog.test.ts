@@ -116,6 +116,14 @@ it("saves the edits that were made after leaving an earlier review", async () =>
   });
 });
 
+it("updates the age of another client's change", async () => {
+  typeAtEnd("x");
+  publishUpdate({ exists: true, stat: stat(1, "0x600000020") });
+  await page.settle();
+  await page.settle(20_000);
+  expect(dialogText()).toMatch(/Changed to version 1, 20\ss ago/);
+});
+
 it("does not overwrite a conflicting change with the save shortcut", async () => {
   typeAtEnd("\nlast\nmine");
   await writeConcurrently("FIRST", stat(1, "0x600000020"));
