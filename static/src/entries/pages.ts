@@ -3,10 +3,12 @@
 import { csrfToken } from "../api/csrf";
 import { switchTimeZone, timeZone, type TimeZone } from "../format/time_zone";
 import { ThemeSwitcher } from "../ui/theme";
+import { Tooltip } from "../ui/tooltip";
 import "../ui/styles/pages.css";
 import "../ui/styles/audit.css";
 
 new ThemeSwitcher(document.documentElement).start();
+document.body.append(new Tooltip());
 
 // Fill in the CSRF token just before a form is submitted.
 document.addEventListener("submit", ({ target }) => {
@@ -31,7 +33,7 @@ const dateFormat = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" });
 for (const time of localTimes) {
   const date = new Date(time.dateTime);
   if (Number.isNaN(date.getTime())) continue;
-  time.title = time.textContent ?? "";
+  time.dataset["tooltip"] = time.textContent ?? "";
   // The attribute `data-day` requests a date without a time of day.
   time.textContent = ("day" in time.dataset ? dateFormat : dateTimeFormat).format(date);
 }

@@ -176,8 +176,8 @@ function renderDot(entry: DiagramEntry, index: number, { columns, spacing }: Ret
   // There are hundreds of dots, and few of them change between renders.
   return guard(
     [phone.state, name, position, x, y, spacing, isOwn, step],
-    () => svg`<g class="dot is-${phone.state} ${isOwn ? "is-own" : ""} ${step ? "has-step" : ""}">
-      <title>${name}</title>
+    () => svg`<g class="dot is-${phone.state} ${isOwn ? "is-own" : ""} ${step ? "has-step" : ""}"
+      data-tooltip=${name}>
       <circle cx=${x} cy=${y} r=${spacing * 0.4}></circle>
       ${position && spacing >= MIN_SPACING_FOR_DOT_LABELS ? svg`<text x=${x} y=${y + 6}>${position}</text>` : nothing}
     </g>`,

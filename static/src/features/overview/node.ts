@@ -146,9 +146,8 @@ function renderPauseIcon(text: string, fontSize: number, baseline: number): SVGT
 function renderServerChip(serverId: string, radius: number): SVGTemplateResult {
   const id = escapeInvisible(serverId);
   const label = truncateToWidth(`s${id}`, CHIP_TEXT_WIDTH, CHIP_FONT_SIZE, { bold: true });
-  return svg`<g class="server-chip"
+  return svg`<g class="server-chip" data-tooltip="session on server ${id}"
     transform="translate(${radius * CORNER_OFFSET_RATIO} ${radius * CHIP_OFFSET_Y_RATIO})">
-    <title>${`session on server ${id}`}</title>
     <rect x="-10" y="-8" width="20" height="16" rx="3"></rect>
     <text y="4.4" font-size=${CHIP_FONT_SIZE}>${label}</text>
   </g>`;
@@ -157,8 +156,7 @@ function renderServerChip(serverId: string, radius: number): SVGTemplateResult {
 function renderDismissControl(node: Node, radius: number, onDismiss: () => void): SVGTemplateResult {
   return svg`<g class="dismiss" role="button" tabindex="0" aria-label="Dismiss ${escapeInvisible(node.name)}"
     transform="translate(${radius * CORNER_OFFSET_RATIO} ${-radius * CORNER_OFFSET_RATIO})"
-    @click=${onDismiss} @keydown=${activateOnKey(onDismiss)}>
-    <title>Remove this node from the diagram</title>
+    data-tooltip="Remove this node from the diagram" @click=${onDismiss} @keydown=${activateOnKey(onDismiss)}>
     <circle class="hit-area" r="16"></circle>
     <circle r=${Math.min(10, radius * 0.4)}></circle>
     <path d=${CROSS_PATH}></path>

@@ -47,14 +47,15 @@ export function renderServerBox(
   { now, isSelected, isTabStop, onSelect }: ServerBoxOptions,
 ): SVGTemplateResult {
   const { server, x, y, width, height } = box;
+  const tooltip = getTooltip(server);
   const selection = svg`<rect class="selection-ring" x="-4" y="-4"
     width=${width + 8} height=${height + 8} rx="9"></rect>`;
   return svg`<g class="server-box is-${DISPLAY_STATES[server.role]} ${server.voter === false ? "observer" : ""}"
     transform="translate(${x} ${y})">
     <g class="diagram-button" role="button" tabindex=${isTabStop ? 0 : -1}
       aria-label=${getServerAriaLabel(server, now)} aria-pressed=${isSelected}
+      aria-description=${tooltip} data-tooltip=${tooltip}
       data-x=${x + width / 2} data-y=${y + height / 2} @click=${onSelect} @keydown=${activateOnKey(onSelect)}>
-      <title>${getTooltip(server)}</title>
       ${isSelected ? selection : nothing}
       <rect class="body" width=${width} height=${height} rx="6"></rect>
       ${box.badgeSize > 0 ? renderBadge(box) : nothing}

@@ -113,8 +113,8 @@ function renderHeartbeat(pathId: string, slot: number): SVGTemplateResult {
 }
 
 function renderLinkFault(fault: string, { x, y }: Point): SVGTemplateResult {
-  return svg`<g class="link-break" transform="translate(${x.toFixed(1)} ${y.toFixed(1)})">
-    <title>${fault}</title>
+  return svg`<g class="link-break" role="img" aria-label=${fault} data-tooltip=${fault}
+    transform="translate(${x.toFixed(1)} ${y.toFixed(1)})">
     <circle r="9"></circle>
     <path d=${fault === "slow" ? SLOW_LINK_PATH : PARTITION_PATH}></path>
   </g>`;

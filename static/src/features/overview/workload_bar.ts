@@ -124,8 +124,7 @@ export function renderWorkloadBar(bar: WorkloadBar, slots: SlotGrid): SVGTemplat
     width=${Math.max(MIN_FILL_WIDTH, fillWidth)} height=${BAR_HEIGHT - 2 * FILL_INSET} rx="1"></rect>`;
   const label = getLabel(bar, slots);
   const labelBaseline = top + BAR_HEIGHT + BAR_TO_LABEL_BASELINE;
-  return svg`<g class="load is-${bar.tone}">
-    <title>${bar.variants[0]}</title>
+  return svg`<g class="load is-${bar.tone}" data-tooltip=${bar.variants[0]}>
     <rect class="load-track" x=${-width / 2} y=${top} width=${width} height=${BAR_HEIGHT} rx="2"></rect>
     ${fillWidth > 0 ? fill : nothing}
     ${label ? svg`<text class="load-label" y=${labelBaseline} font-size=${FONT_SIZE}>${label}</text>` : nothing}
