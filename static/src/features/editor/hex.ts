@@ -1,15 +1,14 @@
 // Converts between bytes and editable lines of hex digits.
+import { BREAKPOINTS } from "../../ui/breakpoints";
 import type { SyntaxIssue } from "./syntax";
 
-/** In a browser window narrower than this, a line has 8 bytes instead of 16. */
-const MIN_WIDE_WINDOW_PX = 600;
 const WHITESPACE = " \t\r\n";
 
 type HexParseResult = { bytes: Uint8Array; issue: null } | { bytes: null; issue: SyntaxIssue };
 
 export function formatHexLines(
   bytes: Uint8Array,
-  bytesPerLine = window.innerWidth < MIN_WIDE_WINDOW_PX ? 8 : 16,
+  bytesPerLine = matchMedia(BREAKPOINTS["up-to-medium-phone"]).matches ? 8 : 16,
 ): string {
   const lines: string[] = [];
   for (let offset = 0; offset < bytes.length; offset += bytesPerLine) {
