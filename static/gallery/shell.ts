@@ -1,7 +1,7 @@
 // Renders the whole application from sample data, without a backend, so that its design can be reviewed.
 //
 // Query parameters choose what is shown. The comments below that start with "&" describe them.
-// Example: ?sample=failover&theme=dark&dialog=keys&page=znodes&present
+// Example: ?sample=failover&theme=dark&dialog=keys&page=znodes&presentation
 import "../src/ui/styles/buttons.css";
 import "../src/ui/styles/tokens.css";
 import type { ActionMethod } from "../src/api/actions";
@@ -87,7 +87,7 @@ let view: ViewState = {
   store,
   dispatch,
   page,
-  presentationMode: query.has("present"),
+  presentationMode: query.has("presentation"),
 };
 // &clusters=production,staging fills the cluster switcher. The first is the current cluster.
 const clusterNames = query.get("clusters")?.split(",") ?? [];

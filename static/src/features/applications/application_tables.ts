@@ -30,7 +30,7 @@ const INTERACTION_PAUSE_MS = 2_000;
 /** Even during continuous interaction, the rows are refreshed once they are this old. */
 const MAX_REFRESH_DELAY_MS = 8_000;
 
-interface Query {
+interface TableQuery {
   table: string;
   filter: string;
   /** Whether to list only the rows that have problems. */
@@ -41,9 +41,9 @@ interface Query {
 }
 
 /** A response, with the query that it answers. */
-interface Result {
+interface TableResult {
   page: ApplicationTable;
-  query: Query;
+  query: TableQuery;
   loadedAt: number;
 }
 
@@ -62,7 +62,7 @@ export class ApplicationTables extends AppComponent {
   private readonly pageNumber = new QueryParam<string>(this, "page", "1");
 
   /** The last result, which stays on screen while another one loads, and after an error. */
-  private result: Result | null = null;
+  private result: TableResult | null = null;
   private problem: Problem | null = null;
   /** When the last request was sent, and the application's status message at that time. */
   private lastRequest = { at: 0, groupMessage: "" };
@@ -79,7 +79,7 @@ export class ApplicationTables extends AppComponent {
     });
   }
 
-  private get query(): Query {
+  private get query(): TableQuery {
     const pageNumber = Math.min(Math.max(1, Number.parseInt(this.pageNumber.value) || 1), MAX_PAGE_NUMBER);
     return {
       table: this.table.value,
@@ -209,7 +209,7 @@ export class ApplicationTables extends AppComponent {
     </label>`;
   }
 
-  private renderRows({ page, query }: Result): unknown {
+  private renderRows({ page, query }: TableResult): unknown {
     if (!page.rows.length) {
       if (page.progress !== undefined) return nothing;
       const subject = query.problems ? "rows with problems" : "rows";
@@ -224,7 +224,7 @@ export class ApplicationTables extends AppComponent {
     });
   }
 
-  private renderPagination({ page: { matching, rows }, query: { offset } }: Result): unknown {
+  private renderPagination({ page: { matching, rows }, query: { offset } }: TableResult): unknown {
     if (!rows.length) return nothing;
     if (matching <= PAGE_ROWS) return html`<p class="table-note" role="status">${pluralize(matching, "row")}</p>`;
     const end = offset + rows.length;

@@ -21,7 +21,7 @@ const REFRESH_INTERVAL_MS = 5_000;
 /** The order in which clusters are listed. */
 const HEALTH_ORDER: readonly ClusterHealth[] = ["critical", "unknown", "warning", "healthy"];
 
-interface Column {
+interface ClusterColumn {
   label: string;
   /** The page of the cluster that the value links to. */
   path: string;
@@ -32,7 +32,7 @@ interface Column {
 const formatOptional = (value: number | undefined, format: (value: number) => string, unit = "") =>
   value === undefined ? undefined : `${format(value)}${unit}`;
 
-const COLUMNS: readonly Column[] = [
+const COLUMNS: readonly ClusterColumn[] = [
   { label: "Quorum", path: "/servers", format: ({ quorum }) => quorum && describeQuorum(quorum).value },
   { label: "Applications", path: "/", format: (cluster) => formatOptional(cluster.application_count, formatCount) },
   {
