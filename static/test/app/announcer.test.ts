@@ -1,6 +1,7 @@
 import { html } from "lit";
 import { expect, it } from "vitest";
 import { MAX_DELAY_MS, SETTLE_DELAY_MS } from "../../src/app/announcer";
+import type { Summary } from "../../src/live/protocol";
 import type { ViewState } from "../../src/live/view";
 import { NOW, sample } from "../../gallery/samples";
 import { mount } from "../support/mount";
@@ -22,14 +23,14 @@ async function mountAnnouncer(): Promise<(view: ViewState) => Promise<Announceme
 
 /** Returns a live view at the time `serverNow`, whose latest event is described by `text`. */
 function viewWithEvent(text: string, serverNow: number, overrides: Partial<ViewState> = {}): ViewState {
-  const summary = { order: ["a"], entries: { a: { id: "a", at: NOW, parts: [{ kind: "text", text }] } } };
+  const summary: Summary = { order: ["a"], entries: { a: { id: "a", at: NOW, parts: [{ kind: "text", text }] } } };
   return {
     ...sample("five"),
     serverNow,
     connection: { state: "LIVE", since: NOW, reason: "", stale: false },
     ...overrides,
     summary,
-  } as unknown as ViewState;
+  };
 }
 
 it("announces an event once its text is stable", async () => {

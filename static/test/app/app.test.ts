@@ -49,12 +49,12 @@ let services: Services;
 
 await loadLab();
 
-/** Renders the pending confirmation dialog synchronously, and confirms it. */
-function submitDialog(): void {
+/** Renders the pending confirmation dialog, and confirms it. */
+async function submitDialog(): Promise<void> {
   const root = document.body.appendChild(document.createElement("div"));
   provideServices(root, services)(app.view());
   const dialog = root.appendChild(services.dialogs.current as ConfirmDialog);
-  (dialog as unknown as { performUpdate(): void }).performUpdate();
+  await dialog.updateComplete;
   root.querySelector("form")!.dispatchEvent(new Event("submit", { cancelable: true }));
   root.remove();
 }
@@ -261,7 +261,7 @@ describe("App", () => {
     app.dispatch({ type: "run-action", method: "node.kill", id: "node-1" });
     expect(posts).toEqual([]);
     expect(services.dialogs.current).toMatchObject({ kind: "confirm", request: { method: "node.kill", id: "node-1" } });
-    submitDialog();
+    await submitDialog();
     expect(services.dialogs.current).toBeNull();
     app.dispatch({ type: "run-action", method: "node.pause", id: "node-2" });
     expect(posts).toEqual(["/api/nodes/node-1/kill", "/api/nodes/node-2/pause"]);
@@ -275,7 +275,7 @@ describe("App", () => {
       sendHello({ role: "operator", lab: true, permissions: [...PERMISSIONS, "link.cut"] });
     });
 
-    it("needs exactly one confirmation", () => {
+    it("needs exactly one confirmation", async () => {
       sendSnapshot("lab", {
         faults: {},
         links: {},
@@ -308,7 +308,7 @@ describe("App", () => {
         title: "Partition the link between server 1 and the other servers?",
         losesQuorum: true,
       });
-      submitDialog();
+      await submitDialog();
       expect(posts).toHaveLength(2);
     });
 
@@ -332,7 +332,7 @@ describe("App", () => {
         }),
       );
       expect(toasts.items).toEqual([]);
-      submitDialog();
+      await submitDialog();
       await waitFor(() => expect(toasts.items).toHaveLength(1));
       expect(services.dialogs.current).toBeNull();
     });

@@ -39,13 +39,10 @@ describe("applyPatch", () => {
     const patch = JSON.parse(
       '{"rows": {"__proto__": {"name": "__proto__"}, "constructor": {"name": "constructor"}}}',
     ) as JsonObject;
-    const after = applyPatch({ rows: {} }, patch) as { rows: Record<string, unknown> };
+    const after = applyPatch({ rows: {} }, patch) as { rows: JsonObject };
     expect(Object.keys(after.rows).sort()).toEqual(["__proto__", "constructor"]);
     expect(({} as Record<string, unknown>)["name"], "Object.prototype must not be polluted").toBeUndefined();
-    const afterRemoval = applyPatch(
-      after as unknown as JsonObject,
-      JSON.parse('{"rows": {"__proto__": null}}') as JsonObject,
-    );
+    const afterRemoval = applyPatch(after, JSON.parse('{"rows": {"__proto__": null}}') as JsonObject);
     expect(Object.keys(afterRemoval["rows"] as object)).toEqual(["constructor"]);
   });
 });

@@ -22,10 +22,12 @@ import type { ViewState } from "../../../src/live/view";
 
 const fiveNodes = sample("five").diagram!;
 
-const viewWithWorkload = (value: Workload | null): ViewState => ({
-  ...sample("five"),
-  store: { value: () => value } as unknown as ViewState["store"],
-});
+function viewWithWorkload(data: Workload | null): ViewState {
+  const view = sample("five");
+  view.store.subscribe("workload", () => {});
+  if (data) view.store.handleFrame({ type: "snapshot", topic: "workload", epoch: 1, seq: 1, data });
+  return view;
+}
 
 describe("workload bars", () => {
   it("appear only while the workload runs", () => {
@@ -83,7 +85,7 @@ describe("workload bars", () => {
       for (const load of getWorkloadBars(workload(sample("forty").diagram), sample("forty").diagram).values()) {
         expect(2 * getWorkloadBarHalfWidth(load, withBars)).toBeLessThanOrEqual(withBars.slotWidth);
         const element = document.createElementNS("http://www.w3.org/2000/svg", "svg");
-        render(svg`${renderWorkloadBar(load, withBars)}`, element as unknown as HTMLElement);
+        render(svg`${renderWorkloadBar(load, withBars)}`, element);
         // Bars have labels only if all nodes fit in one row.
         expect(element.querySelectorAll("text").length).toBe(plain.rows > 1 ? 0 : 1);
         const bar = element.querySelector(".load-full");
