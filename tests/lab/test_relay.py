@@ -7,7 +7,6 @@ remove its faults. A "node" is a client process of the lab.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import random
 import struct
 import time
@@ -19,6 +18,7 @@ import pytest
 from kazoo.protocol.serialization import Connect, Exists, write_string
 
 from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.peer import SILENCE_SECONDS, Peer
 from tests.zookeeper.wire import framed, reply_frame, request_frame
 from zkbridge.lab import relay
 from zkbridge.lab.links import HOST, LinkState, RelayPlan, Route, link_key, node_address, peer_address
@@ -29,30 +29,6 @@ from zkbridge.tracing.forwarding import MAX_BUFFERED_BYTES
 UPSTREAM = link_key("node-1", "server-1")
 DOWNSTREAM = link_key("server-1", "node-1")
 PARTITIONED = LinkState(cut=True)
-# How long a test waits to confirm that nothing arrives.
-SILENCE_SECONDS = 0.2
-
-
-class Peer:
-    """One end of a connection."""
-
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self.reader = reader
-        self.writer = writer
-
-    def send(self, data: bytes) -> None:
-        self.writer.write(data)
-
-    async def expect(self, data: bytes) -> None:
-        assert await asyncio.wait_for(self.reader.readexactly(len(data)), 5 * TIMEOUT_SCALE) == data
-
-    async def expect_eof(self) -> None:
-        with contextlib.suppress(ConnectionError):
-            assert await asyncio.wait_for(self.reader.read(), 5 * TIMEOUT_SCALE) == b""
-
-    async def expect_silence(self) -> None:
-        with pytest.raises(TimeoutError):
-            await asyncio.wait_for(self.reader.read(1), SILENCE_SECONDS)
 
 
 class RelayHarness:

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.test_relay import Peer
 from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.peer import Peer
 from zkbridge.tracing import proxy
 from zkbridge.tracing.proxy import TracingProxy
 

@@ -22,8 +22,8 @@ from kazoo.exceptions import ConnectionLoss
 from msgspec.structs import replace
 
 from tests.integration.conftest import Factory
+from tests.integration.health.divergence import diverge
 from tests.integration.health.observer import HealthObserver
-from tests.integration.health.test_scans import diverge
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
 from tests.support.mirror_harness import clock
 from tests.support.secured_server import secured_server
