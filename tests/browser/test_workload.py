@@ -38,7 +38,11 @@ def test_workload_runs_to_completion_and_can_be_cleared(
     expect(overview.find(".load")).to_have_count(0)
     with demo.zookeeper() as client:
         assert client.exists("/status").numChildren == 300
-    operator.button("Clear").click()
+    # The status disappears before the tasks are deleted, so wait for the response too.
+    with operator.tab.expect_response(lambda response: response.url.endswith("/api/workload/clear")) as clear_response:
+        operator.button("Clear").click()
+    assert clear_response.value.ok
     expect(operator.find(".workload-state")).to_have_count(0)
     with demo.zookeeper() as client:
+        client.sync("/")
         assert [client.get_children(path) for path in ("/tasks", "/assign", "/status")] == [[], [], []]

@@ -263,7 +263,7 @@ async def test_write_during_a_quorum_loss_is_resolved_or_rejected(make_ensemble:
     _, user = await asyncio.to_thread(next, lifecycle)
 
     def state() -> str:
-        status, response = user.send("GET", url_for("/a"))
+        status, response = user.send("GET", url_for("/a", allow_stale="false"))
         return "live" if status == 200 else str(response["problem"]["code"])
 
     try:
