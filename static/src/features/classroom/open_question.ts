@@ -36,7 +36,11 @@ function withoutPosition(node: Node): Node {
   return copy;
 }
 
-/** Describes the quorum without saying how many servers it needs. The text continues a sentence about the ensemble. */
+/**
+ * Returns a replacement for the quorum's message, such as "needs 2 of 3, has 1", that does not reveal how many servers
+ * are needed. The UI shows it next to the label "Quorum", or after "the ensemble". `up` counts the servers that are
+ * known to be up, and `uncertain` means that the state of some other servers is unknown.
+ */
 function describeQuorumWithoutSize({ has_quorum, uncertain, up, required }: Quorum): string {
   if (has_quorum) return "holds";
   if (uncertain) return `has ${up || "none"} confirmed`;

@@ -196,8 +196,9 @@ export class EditorController implements ReactiveController {
     void this.renderAndFocus();
   }
 
-  /** Whether JSON that is indented for editing is saved on one line. See `setSingleLine`. */
+  /** Whether JSON that is indented for editing is saved on one line. */
   get savesOnOneLine(): boolean {
+    // `singleLine` is the original line, whose spacing is reused, or "" if there was none. It is null if disabled.
     return typeof this.value?.layout?.singleLine === "string";
   }
 
@@ -324,7 +325,8 @@ export class EditorController implements ReactiveController {
 
   private async revertTo(data: Uint8Array): Promise<void> {
     this.replaceValue(await this.decode(data));
-    // `earlierText` lets the dialog close without asking. That is unsafe if the undo history holds a restored draft.
+    // While the text equals `earlierText`, canceling closes the dialog without asking, and deletes the draft. If a
+    // draft was restored, leave `earlierText` unset, so that the user is asked first.
     if (!this.restoredDraft) this.earlierText = this.text;
     this.syncWithText();
     await this.startReview({ ignoreIssues: true });
@@ -334,7 +336,8 @@ export class EditorController implements ReactiveController {
     const { codeEditor, value } = this;
     if (!codeEditor || !value) return;
     // Remember encodings that the user has turned off, so that they can be turned on again.
-    const newEncodings = encodings.length || this.keepsEncodings ? encodings : value.encodings;
+    const areEncodingsTurnedOff = !this.keepsEncodings && encodings.length === 0;
+    const newEncodings = areEncodingsTurnedOff ? value.encodings : encodings;
     this.value = { ...value, layout, encodings: newEncodings };
     const eol = layout?.eol ?? "\n";
     // Undo would not restore the syntax or the line ending, so a change to either clears the undo history.
