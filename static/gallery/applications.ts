@@ -7,6 +7,11 @@ import { ensemble, NOW, server, buildDiagram, type SampleParts } from "./samples
 
 const HOUR_MS = 3_600_000;
 
+/** Returns the session ID of an application's member. The first member has the position 1. */
+function memberSessionId(position: number): string {
+  return `0x1000${position.toString(16)}`;
+}
+
 /**
  * Returns an application with the members `names`. It is an election, or a service registry if `leaderIndex` is null.
  */
@@ -19,7 +24,7 @@ export function application(
 ): Group {
   const members: Member[] = names.map((label, i) => ({
     path: `${path}/members/${label}`,
-    session: `0x1000${(i + 1).toString(16)}`,
+    session: memberSessionId(i + 1),
     label,
   }));
   return {
@@ -37,17 +42,33 @@ export function application(
   };
 }
 
-/** Builds leader terms from [leader, hours ago] pairs, oldest first. An empty name is a leaderless period. */
-function leaderHistory(...terms: [leader: string, hours: number][]): Leadership[] {
-  return terms.map(([leader, hours], i) => {
-    const since = NOW - hours * HOUR_MS;
+interface SampleTerm {
+  leader: string;
+  hoursAgo: number;
+}
+
+const NO_LEADER = "";
+
+/** Builds a leader history from terms that are listed oldest first. Each term ends when the next one starts. */
+function leaderHistory(...terms: SampleTerm[]): Leadership[] {
+  const startOf = ({ hoursAgo }: SampleTerm): number => NOW - hoursAgo * HOUR_MS;
+  return terms.map((term, i) => {
+    const { leader } = term;
     const nextTerm = terms[i + 1];
-    if (nextTerm) return { leader, since, session: leader && `0x${i}`, until: NOW - nextTerm[1] * HOUR_MS };
-    // `application` derives a member's session ID from its position. Use the number at the end of the leader's name as
-    // that position, so that the leader "pg3" gets the session of the third member.
-    const memberNumber = Number(/\d+$/.exec(leader)?.[0] ?? 1);
-    return { leader, since, session: leader && `0x1000${memberNumber.toString(16)}` };
+    // The leader of a past term had a session that no current member has.
+    const session = nextTerm ? `0x${i}` : guessSessionId(leader);
+    return {
+      leader,
+      since: startOf(term),
+      session: leader === NO_LEADER ? "" : session,
+      ...(nextTerm ? { until: startOf(nextTerm) } : {}),
+    };
   });
+}
+
+/** Assumes that "pg3" is the third member, and that a name without a trailing number is the first. */
+function guessSessionId(memberName: string): string {
+  return memberSessionId(Number(/\d+$/.exec(memberName)?.[0] ?? 1));
 }
 
 const numbered = (name: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${name}${i + 1}`);
@@ -123,60 +144,72 @@ function nineApplications(): Groups {
       UNRECOGNIZED_APPLICATION,
     ],
     {
-      "/service/orders-db": leaderHistory(["pg1", 21], ["", 6.71], ["pg3", 6.7]).map((term) =>
+      "/service/orders-db": leaderHistory(
+        { leader: "pg1", hoursAgo: 21 },
+        { leader: NO_LEADER, hoursAgo: 6.71 },
+        { leader: "pg3", hoursAgo: 6.7 },
+      ).map((term) =>
         term.leader === "pg3"
           ? { ...term, failover: { election_ms: 36_000, reason: "expired", session_timeout_ms: 30_000 } }
           : term,
       ),
-      "/kafka": leaderHistory(["kafka-2", 19], ["", 0.3]),
-      "/solr": leaderHistory(["10.0.0.12:8983_solr", 24], ["10.0.0.11:8983_solr", 14]),
-      "/hbase": leaderHistory(["hmaster-1", 30]),
-      "/hadoop-ha/nameservice1": leaderHistory(["nn2", 3]),
-      "/apps/payments": leaderHistory(["worker-4", 26], ["worker-2", 22], ["worker-7", 11]),
+      "/kafka": leaderHistory({ leader: "kafka-2", hoursAgo: 19 }, { leader: NO_LEADER, hoursAgo: 0.3 }),
+      "/solr": leaderHistory(
+        { leader: "10.0.0.12:8983_solr", hoursAgo: 24 },
+        { leader: "10.0.0.11:8983_solr", hoursAgo: 14 },
+      ),
+      "/hbase": leaderHistory({ leader: "hmaster-1", hoursAgo: 30 }),
+      "/hadoop-ha/nameservice1": leaderHistory({ leader: "nn2", hoursAgo: 3 }),
+      "/apps/payments": leaderHistory(
+        { leader: "worker-4", hoursAgo: 26 },
+        { leader: "worker-2", hoursAgo: 22 },
+        { leader: "worker-7", hoursAgo: 11 },
+      ),
     },
   );
 }
 
+/** Picks the item for `index`, starting again from the first after the last. */
+const cycle = (items: readonly string[], index: number): string => items[index % items.length]!;
+
+/** Returns an election and its leader history. The names, sizes and times are arbitrary, and vary with `index`. */
+function generateElection(index: number): { group: Group; history: Leadership[] } {
+  const team = `team-${(index % 7) + 1}`;
+  const name = `${cycle(["orders", "billing", "search", "mail", "stock"], index)}-${index + 1}`;
+  const layout = cycle(["Patroni", "Curator LeaderLatch", "kazoo election", "HDFS", "Solr collection"], index);
+  const members = numbered("node-", 3 + (index % 4));
+  const leaderIndex = index % 3;
+  const leader = members[leaderIndex]!;
+  const status = { subject: leader, description: "leads." };
+  return {
+    group: application(`/teams/${team}/${name}`, layout, members, leaderIndex, status),
+    history: leaderHistory({ leader, hoursAgo: 2 + ((index * 7) % 22) }),
+  };
+}
+
+function generateRegistry(index: number): Group {
+  const path = `/dubbo/org.example.shop.${cycle(["Order", "Cart", "Price", "Stock"], index)}Service${index}`;
+  const memberCount = 2 + (index % 9);
+  return application(path, "Dubbo", numbered("10.0.0.", memberCount), null, { description: `${memberCount} members.` });
+}
+
 /** Returns 48 elections, one of which has no leader, 52 service registries, and one unrecognized application. */
 function hundredApplications(): Groups {
-  const kinds = ["Patroni", "Curator LeaderLatch", "kazoo election", "HDFS", "Solr collection"];
-  const list = Array.from({ length: 48 }, (_, i) =>
-    application(
-      `/teams/team-${(i % 7) + 1}/${["orders", "billing", "search", "mail", "stock"][i % 5]}-${i + 1}`,
-      kinds[i % 5]!,
-      numbered("node-", 3 + (i % 4)),
-      i % 3,
-      { subject: `node-${(i % 3) + 1}`, description: "leads." },
-    ),
-  );
-  const services = Array.from({ length: 52 }, (_, i) =>
-    application(
-      `/dubbo/org.example.shop.${["Order", "Cart", "Price", "Stock"][i % 4]}Service${i}`,
-      "Dubbo",
-      numbered("10.0.0.", 2 + (i % 9)),
-      null,
-      { description: `${2 + (i % 9)} members.` },
-    ),
-  );
-  const leaderlessIndex = 11;
-  list[leaderlessIndex] = {
-    ...list[leaderlessIndex]!,
+  const elections = Array.from({ length: 48 }, (_, i) => generateElection(i));
+  const registries = Array.from({ length: 52 }, (_, i) => generateRegistry(i));
+  const leaderless = elections[11]!;
+  leaderless.group = {
+    ...leaderless.group,
     leader: "",
     leader_session: "",
     subject: "",
     state: "broken",
     description: "There is no leader.",
   };
+  leaderless.history = leaderHistory({ leader: "node-3", hoursAgo: 20 }, { leader: NO_LEADER, hoursAgo: 0.02 });
   return groups(
-    [...list, ...services, UNRECOGNIZED_APPLICATION],
-    Object.fromEntries(
-      list.map((group, i) => [
-        group.path,
-        i === leaderlessIndex
-          ? leaderHistory(["node-3", 20], ["", 0.02])
-          : leaderHistory([`node-${(i % 3) + 1}`, 2 + ((i * 7) % 22)]),
-      ]),
-    ),
+    [...elections.map(({ group }) => group), ...registries, UNRECOGNIZED_APPLICATION],
+    Object.fromEntries(elections.map(({ group, history }) => [group.path, history])),
   );
 }
 
@@ -209,11 +242,10 @@ function productionCluster(applications: Groups, overrides: SampleParts = {}): S
 }
 
 export const APPLICATION_SAMPLES: Record<string, () => SampleParts> = {
-  // Only the HDFS application, which is at index 4.
   "systems-1": () =>
     productionCluster(
-      groups([Object.values(nineApplications().groups)[4]!], {
-        "/hadoop-ha/nameservice1": leaderHistory(["nn2", 0.1]),
+      groups([nineApplications().groups["/hadoop-ha/nameservice1"]!], {
+        "/hadoop-ha/nameservice1": leaderHistory({ leader: "nn2", hoursAgo: 0.1 }),
       }),
     ),
   "systems-9": () => productionCluster(nineApplications()),

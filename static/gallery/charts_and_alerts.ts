@@ -47,50 +47,92 @@ const PERSISTENCE_FIELDS: Partial<Record<ChartSample, Partial<Charts>>> = {
   },
 };
 
+/** The metrics that are charted for each server. */
+const SERVER_METRICS = ["latency", "lag", "connections", "outstanding"] as const;
+type ServerMetric = (typeof SERVER_METRICS)[number];
+
+/** The index of server 2, which is the leader. */
+const LEADER_INDEX = 1;
+const MISSING_CELL = "-";
+
+/** A point in time in a chart. The constants that turn it into values are arbitrary, chosen to look natural. */
+interface Point {
+  sample: ChartSample;
+  index: number;
+  /** The position in the time span, from 0 (oldest) to 1 (now). */
+  progress: number;
+  /** How far the minimum and the maximum are from the mean, as a fraction of it. */
+  spread: number;
+}
+
+const isBetween = (value: number, low: number, high: number): boolean => value > low && value < high;
+
+function hasData({ sample, progress }: Point): boolean {
+  if (sample === "young") return progress >= 0.9;
+  if (sample === "gaps") return !isBetween(progress, 0.2, 0.34) && !isBetween(progress, 0.7, 0.715);
+  return sample !== "empty";
+}
+
+function buildChangeRateCell({ index, progress, spread }: Point): string {
+  const spike = noise(index) > 0.994 ? 60 : 0;
+  const changeRate = 4 + 3 * Math.sin(progress * 19) + spike + 2 * noise(index + 7);
+  return formatCell(changeRate, spread * 1.8, { isInteger: true });
+}
+
+function buildServerCell(
+  { sample, index, progress, spread }: Point,
+  metric: ServerMetric,
+  serverIndex: number,
+): string {
+  const isLeader = serverIndex === LEADER_INDEX;
+  const isDown = sample === "gaps" && isLeader && isBetween(progress, 0.45, 0.6);
+  if (isDown) return MISSING_CELL;
+  const seed = index * 31 + serverIndex * 7;
+  // Now and then, a server is overloaded for six consecutive points.
+  const isOverloaded = noise(Math.floor(index / 6) + serverIndex) > 0.985;
+  switch (metric) {
+    case "latency": {
+      const usualLatencyMs = 0.4 + serverIndex * 0.23 + 0.1 * noise(seed);
+      return formatCell(usualLatencyMs + (isOverloaded ? 4 : 0), spread);
+    }
+    case "lag": {
+      if (isLeader) return "0";
+      const usualLag = noise(seed + 1) > 0.6 ? Math.round(3 * noise(seed)) : 0;
+      return formatCell(usualLag + (isOverloaded ? 40 : 0), spread, { isInteger: true });
+    }
+    case "connections": {
+      const usualCount = [3, 2, 2, 4, 1, 0, 5][serverIndex]!;
+      return String(Math.abs(usualCount + Math.round(Math.sin(progress * 6 + serverIndex))));
+    }
+    case "outstanding":
+      return isOverloaded && sample !== "young" ? "3" : "0";
+  }
+}
+
 /**
  * Builds the chart data. Each of the `rows` is one point in time, keyed by that time divided by `step`. A row is a
- * space-separated string with one cell for each of the `lines`, and "-" marks a missing value.
+ * space-separated string with one cell for each of the `lines`: the change rate, then each metric for each server.
  */
-function buildCharts(span: keyof typeof SPAN_STEPS_MS, servers: number, sample: ChartSample): Charts {
+function buildCharts(span: keyof typeof SPAN_STEPS_MS, serverCount: number, sample: ChartSample): Charts {
   const step = SPAN_STEPS_MS[span];
   const rowCount = SPAN_LENGTHS_MS[span] / step;
-  const lastRowKey = Math.floor(NOW / step) - 1;
-  const ids = Array.from({ length: servers }, (_, index) => String(index + 1));
-  const kinds = ["latency", "lag", "connections", "outstanding"] as const;
-  const lines: NonNullable<Charts["lines"]> = [
-    { kind: "rate" },
-    ...kinds.flatMap((kind) =>
-      ids.map((server) => ({ kind: kind === "latency" && sample === "average" ? ("average" as const) : kind, server })),
-    ),
-  ];
+  const firstRowKey = Math.floor(NOW / step) - rowCount;
+  const serverIds = Array.from({ length: serverCount }, (_, index) => String(index + 1));
+  const lines: NonNullable<Charts["lines"]> = [{ kind: "rate" }];
+  for (const metric of SERVER_METRICS) {
+    const kind = metric === "latency" && sample === "average" ? "average" : metric;
+    for (const server of serverIds) lines.push({ kind, server });
+  }
   const rows: Record<string, string> = {};
+  // A point of the shortest span is a single measurement, so it has no spread.
   const spread = span === "10m" ? 0 : 0.25;
   for (let index = 0; index < rowCount; index += 1) {
-    const progress = index / rowCount;
-    if (sample === "empty" || (sample === "young" && progress < 0.9)) continue;
-    if (sample === "gaps" && ((progress > 0.2 && progress < 0.34) || (progress > 0.7 && progress < 0.715))) continue;
-    const spike = noise(index) > 0.994 ? 60 : 0;
-    const changeRate = 4 + 3 * Math.sin(progress * 19) + spike + 2 * noise(index + 7);
-    const cells = [formatCell(changeRate, spread * 1.8, { isInteger: true })];
-    for (const kind of kinds) {
-      for (const [serverIndex, id] of ids.entries()) {
-        const isDown = sample === "gaps" && id === "2" && progress > 0.45 && progress < 0.6;
-        const isLeader = id === "2";
-        const seed = index * 31 + serverIndex * 7;
-        const burst = noise(Math.floor(index / 6) + serverIndex) > 0.985 ? 1 : 0;
-        const latencyMs = 0.4 + serverIndex * 0.23 + 0.1 * noise(seed) + 4 * burst;
-        const lag = (noise(seed + 1) > 0.6 ? Math.round(3 * noise(seed)) : 0) + 40 * burst;
-        const connections = [3, 2, 2, 4, 1, 0, 5][serverIndex]! + Math.round(Math.sin(progress * 6 + serverIndex));
-        const cellsByKind = {
-          latency: formatCell(latencyMs, spread),
-          lag: isLeader ? "0" : formatCell(lag, spread, { isInteger: true }),
-          connections: String(Math.abs(connections)),
-          outstanding: burst && sample !== "young" ? "3" : "0",
-        };
-        cells.push(isDown ? "-" : cellsByKind[kind]);
-      }
-    }
-    rows[String(lastRowKey - rowCount + 1 + index)] = cells.join(" ");
+    const point: Point = { sample, index, progress: index / rowCount, spread };
+    if (!hasData(point)) continue;
+    const serverCells = SERVER_METRICS.flatMap((metric) =>
+      serverIds.map((_, serverIndex) => buildServerCell(point, metric, serverIndex)),
+    );
+    rows[String(firstRowKey + index)] = [buildChangeRateCell(point), ...serverCells].join(" ");
   }
   const persistence = PERSISTENCE_FIELDS[sample];
   return { span, step, length: SPAN_LENGTHS_MS[span], lines: sample === "empty" ? [] : lines, rows, ...persistence };
@@ -117,9 +159,8 @@ const RULES: NonNullable<Alerts["rules"]> = {
 };
 
 const resolvedAlert = (
-  ageMs: number,
-  durationMs: number,
   message: string,
+  { ageMs, durationMs }: { ageMs: number; durationMs: number },
   severity: "warning" | "critical" = "warning",
 ) => ({
   rule: "server-down",
@@ -177,9 +218,16 @@ export const ALERTS: Record<string, Alerts> = {
       },
     },
     resolved: {
-      "1": resolvedAlert(7_200_000, 12_000, "Server 2 is down: connection refused."),
-      "2": resolvedAlert(3_000_000, 4_000, "Server 1 is 1,203 transactions behind the leader, more than 1,000."),
-      "3": resolvedAlert(300_000, 61_000, "The ensemble has no quorum: it needs 2 of 3, has 1.", "critical"),
+      "1": resolvedAlert("Server 2 is down: connection refused.", { ageMs: 7_200_000, durationMs: 12_000 }),
+      "2": resolvedAlert("Server 1 is 1,203 transactions behind the leader, more than 1,000.", {
+        ageMs: 3_000_000,
+        durationMs: 4_000,
+      }),
+      "3": resolvedAlert(
+        "The ensemble has no quorum: it needs 2 of 3, has 1.",
+        { ageMs: 300_000, durationMs: 61_000 },
+        "critical",
+      ),
     },
     webhook: { state: "failing", queued: 3, since: NOW - 40_000, reason: "connection refused" },
   },

@@ -22,48 +22,56 @@ const QUESTION: Question = {
   participant_count: 200,
 };
 
+const CORRECT_ANSWER = {
+  correct: "b",
+  explanation: "The lowest sequence number wins, and the next in line had the second lowest.",
+};
+
+const CRASHED_LEADER_INDEX = 0;
+const NEW_LEADER_INDEX = 1;
+/** The sequence number of the crashed leader's znode. The other participants have the following numbers. */
+const FIRST_SEQUENCE_NUMBER = 15;
+
+/** Builds a participant's phone. The state "in" means that it has a session, and "gone" that its session has ended. */
+function buildPhone(index: number, now: number): Phone {
+  const number = FIRST_SEQUENCE_NUMBER + index;
+  if (index === CRASHED_LEADER_INDEX) return { state: "gone", since: now - 3_000, number, reason: "crashed" };
+  const predecessor = participantName(index - 1);
+  const watch =
+    index === NEW_LEADER_INDEX ? { fired_at: now - 2_990, fired_by: predecessor } : { watches: predecessor };
+  const isUnresponsive = index % 70 === 40;
+  return { state: isUnresponsive ? "unresponsive" : "in", since: now - 60_000, number, ...watch };
+}
+
+function buildQuestion(state: string): Question {
+  return { ...QUESTION, open: state === "open", ...(state === "answered" ? CORRECT_ANSWER : {}) };
+}
+
 /**
  * Builds the classroom's state. `participantCount` excludes the crashed leader. `questionState` is "open", "closed",
  * "answered", or null for no question.
  */
 export function classroom(now: number, participantCount: number, questionState: string | null): Classroom {
-  const participants = Array.from({ length: participantCount + 1 }, (_, i): [string, Phone] => {
-    const at = now - 60_000;
-    if (i === 0) return [participantName(i), { state: "gone", since: now - 3_000, number: 15, reason: "crashed" }];
-    const watch =
-      i === 1 ? { fired_at: now - 2_990, fired_by: participantName(0) } : { watches: participantName(i - 1) };
-    return [participantName(i), { state: i % 70 === 40 ? "unresponsive" : "in", since: at, number: 15 + i, ...watch }];
-  });
-  const question =
-    questionState === null
-      ? {}
-      : {
-          question: {
-            ...QUESTION,
-            open: questionState === "open",
-            ...(questionState === "answered"
-              ? {
-                  correct: "b",
-                  explanation: "The lowest sequence number wins, and the next in line had the second lowest.",
-                }
-              : {}),
-          },
-        };
+  const participants = Array.from({ length: participantCount + 1 }, (_, i): [string, Phone] => [
+    participantName(i),
+    buildPhone(i, now),
+  ]);
   return {
     admission: "open",
     timeout: 4_000,
     phones: Object.fromEntries(participants),
-    leader: participantCount ? participantName(1) : "",
+    leader: participantCount ? participantName(NEW_LEADER_INDEX) : "",
+    // The participant who left most recently.
     last: {
-      name: participantName(0),
-      number: 15,
+      name: participantName(CRASHED_LEADER_INDEX),
+      number: FIRST_SEQUENCE_NUMBER,
       at: now - 3_000,
       reason: "crashed",
       was_leader: true,
       silent_since: now - 7_100,
-      notified: participantCount ? [participantName(1)] : [],
+      notified: participantCount ? [participantName(NEW_LEADER_INDEX)] : [],
       remaining_count: participantCount,
     },
-    ...question,
+    ...(questionState === null ? {} : { question: buildQuestion(questionState) }),
   };
 }

@@ -254,25 +254,16 @@ function noQuorum(): SampleParts {
  * no weight.
  */
 function weightedGroups(): SampleParts {
-  const groupAndWeight: Record<string, [string, number]> = {
-    1: ["1", 3],
-    2: ["1", 1],
-    3: ["1", 1],
-    4: ["2", 1],
-    5: ["2", 1],
-    6: ["3", 1],
-    7: ["3", 0],
+  const weightsByGroup: Record<string, Record<string, number>> = {
+    // Group name: { server ID: weight }
+    1: { 1: 3, 2: 1, 3: 1 },
+    2: { 4: 1, 5: 1 },
+    3: { 6: 1, 7: 0 },
   };
   const servers = buildServers({ count: 7, leader: 4 }).map((member) => {
-    const [group, weight] = groupAndWeight[member.id]!;
-    return withOverrides(member, { group, weight, ...(member.id === "5" ? downServer() : {}) });
+    const [group, weights] = Object.entries(weightsByGroup).find(([, candidates]) => member.id in candidates)!;
+    return withOverrides(member, { group, weight: weights[member.id]!, ...(member.id === "5" ? downServer() : {}) });
   });
-  const weights = (name: string): Record<string, number> =>
-    Object.fromEntries(
-      Object.entries(groupAndWeight)
-        .filter(([, [group]]) => group === name)
-        .map(([id, [, weight]]) => [id, weight]),
-    );
   return ensembleSample(
     servers,
     [
@@ -289,9 +280,9 @@ function weightedGroups(): SampleParts {
         // The smallest set of servers whose failure would break the quorum.
         worst: ["1"],
         groups: [
-          { name: "1", weight: 5, required: 3, up_weight: 5, weights: weights("1") },
-          { name: "2", weight: 2, required: 2, up_weight: 1, weights: weights("2") },
-          { name: "3", weight: 1, required: 1, up_weight: 1, weights: weights("3") },
+          { name: "1", weight: 5, required: 3, up_weight: 5, weights: weightsByGroup["1"]! },
+          { name: "2", weight: 2, required: 2, up_weight: 1, weights: weightsByGroup["2"]! },
+          { name: "3", weight: 1, required: 1, up_weight: 1, weights: weightsByGroup["3"]! },
         ],
       },
       ensembleTopic: {

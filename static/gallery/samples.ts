@@ -41,9 +41,14 @@ export const NOW = new Date(2026, 2, 3, 10, 42, 18, 300).getTime();
 
 const ELECTION = "/election";
 const TIMEOUT_MS = 4000;
+/** The sequence number of the node in slot 0, in the samples that have a variable number of nodes. */
+const FIRST_SEQUENCE_NUMBER = 3;
 
 /** Formats a sequence number with ten digits, as ZooKeeper does. */
 export const pad = (number: number): string => String(number).padStart(10, "0");
+
+/** Returns the path of a candidate's znode in the lab's election. */
+const candidatePath = (sequenceNumber: number): string => `${ELECTION}/c_${pad(sequenceNumber)}`;
 
 /** Returns a healthy candidate. Slot 0 is named "node-1", slot 1 "node-2", and so on. */
 export function node(slot: number, overrides: Overrides<Node> = {}): Node {
@@ -63,10 +68,10 @@ export function node(slot: number, overrides: Overrides<Node> = {}): Node {
     server: String((slot % 3) + 1),
     last_seen_at: NOW - 400 - slot * 90,
     group: ELECTION,
-    znode: `${ELECTION}/c_${pad(number)}`,
+    znode: candidatePath(number),
     number,
     connection: "connected",
-    ephemerals: [`${ELECTION}/c_${pad(number)}`, `/service_registry/n_${pad(number)}`],
+    ephemerals: [candidatePath(number), `/service_registry/n_${pad(number)}`],
     pid: 4100 + slot,
     lab: true,
     actions: ["stop", "kill", "pause"],
@@ -81,12 +86,12 @@ export function chain(nodes: Node[]): Node[] {
     .sort((a, b) => a.number! - b.number!);
   const leader = queue[0];
   return nodes.map((node) => {
-    const position = queue.indexOf(node) + 1;
-    if (!position) return node;
-    const predecessor = queue[position - 2]; // Positions start at 1.
+    const index = queue.indexOf(node);
+    if (index < 0) return node;
+    const predecessor = queue[index - 1];
     return {
       ...node,
-      position,
+      position: index + 1,
       ...(leader && node.state === "alive" ? { acknowledges: leader.id } : {}),
       ...(predecessor
         ? { watches: [predecessor.id] }
@@ -108,6 +113,7 @@ export function buildDiagram(nodes: Node[], overrides: Partial<Diagram> = {}): D
     leader: queue[0]?.id ?? "",
     next: queue[1]?.id ?? "",
     slots: nodes.reduce((max, node) => Math.max(max, node.slot + 1), 0),
+    // The shortest and the longest time, in ms, from killing a node until its znodes are deleted.
     expiry_low: 2700,
     expiry_high: 6000,
     ...overrides,
@@ -189,6 +195,7 @@ const live: ConnectionStatus = { state: "LIVE", since: NOW - 300_000, reason: ""
 
 const textPart = (text: string): Part => ({ text });
 const nodePart = (id: string): Part => ({ text: id, kind: "node", ref: id });
+/** A reference, within a sentence, to the mark with the number `n`. */
 const numeralPart = (n: number): Part => ({ text: String(n), kind: "numeral" });
 const znodePart = (text: string): Part => ({ text: text.split("/").pop()!, kind: "znode", ref: text });
 
@@ -209,16 +216,18 @@ function backgroundWrites(from: number, to: number): TimelineEvent[] {
   // The Park-Miller generator, so that the sample is the same on every run.
   const random = (): number => (seed = (seed * 16_807) % 2_147_483_647) / 2_147_483_647;
   for (let at = from, i = 0; at < to; i++) {
-    at += 400 + random() * (i % 31 < 6 ? 900 : 6_000);
+    const isInBurst = i % 31 < 6;
+    at += 400 + random() * (isInBurst ? 900 : 6_000);
+    const isCreate = i % 3 === 0;
     if (at < to)
       events.push({
         id: `w${i}`,
         lane: "znodes",
         at,
-        kind: i % 3 ? "data" : "created",
-        label: i % 3 ? "/config set" : `task-${i} created`,
+        kind: isCreate ? "created" : "data",
+        label: isCreate ? `task-${i} created` : "/config set",
         zxid: `0x5${(6000 + i).toString(16).padStart(8, "0")}`,
-        path: i % 3 ? "/config" : `/tasks/task-${i}`,
+        path: isCreate ? `/tasks/task-${i}` : "/config",
       });
   }
   return events;
@@ -277,7 +286,7 @@ function failoverNodes(): Node[] {
       server: "3",
       leads_since: EXPIRED_AT + 2,
       elected_at: EXPIRED_AT + 14,
-      fired: { on: "node-2", path: `${ELECTION}/c_${pad(3)}`, at: EXPIRED_AT + 6 },
+      fired: { on: "node-2", path: candidatePath(3), at: EXPIRED_AT + 6 },
     }),
     node(5, {
       number: 5,
@@ -317,7 +326,7 @@ function failoverTimeline(nodes: Node[]): Timeline {
       zxid: zxid(0x26),
       delta: 2,
       cause: "m2",
-      path: `${ELECTION}/c_${pad(3)}`,
+      path: candidatePath(3),
     },
     {
       id: "m3b",
@@ -338,7 +347,7 @@ function failoverTimeline(nodes: Node[]): Timeline {
       label: "watch fired",
       delta: 4,
       cause: "m3",
-      path: `${ELECTION}/c_${pad(3)}`,
+      path: candidatePath(3),
     },
     { id: "m5", lane: "node-5", at: EXPIRED_AT + 14, kind: "leads", label: "leads", delta: 8, cause: "m4" },
     {
@@ -366,7 +375,7 @@ function failoverTimeline(nodes: Node[]): Timeline {
       zxid: zxid(0x2c),
       delta: 9,
       cause: "m11",
-      path: `${ELECTION}/c_${pad(9)}`,
+      path: candidatePath(9),
     },
     { id: "m13", lane: "node-6", at: NOW - 2_100, kind: "paused", label: "paused" },
   ];
@@ -402,9 +411,9 @@ function failoverSummary(): Summary {
       n: 3,
       at: EXPIRED_AT + 2,
       on: "znode",
-      ref: `${ELECTION}/c_${pad(3)}`,
+      ref: candidatePath(3),
       event: "m3",
-      path: `${ELECTION}/c_${pad(3)}`,
+      path: candidatePath(3),
       label: "znode deleted",
     },
     { n: 4, at: EXPIRED_AT + 6, on: "node", ref: "node-5", event: "m4", label: "watch fired" },
@@ -422,7 +431,7 @@ function failoverSummary(): Summary {
       textPart(", its session expired 4.2 s later "),
       numeralPart(2),
       textPart(", ZooKeeper deleted "),
-      znodePart(`${ELECTION}/c_${pad(3)}`),
+      znodePart(candidatePath(3)),
       textPart(" "),
       numeralPart(3),
       textPart(", "),
@@ -574,7 +583,7 @@ export function view(
 }
 
 function manyNodes(count: number): SampleParts {
-  const nodes = chain(Array.from({ length: count }, (_, i) => node(i, { number: i + 3 })));
+  const nodes = chain(Array.from({ length: count }, (_, i) => node(i, { number: FIRST_SEQUENCE_NUMBER + i })));
   return { diagram: buildDiagram(nodes), timeline: quietTimeline(nodes) };
 }
 
@@ -596,13 +605,7 @@ function links(): SampleParts {
     { id: "k5", lane: "ensemble", at: NOW - 4_000, kind: "cut", label: "server 1 partitioned from server 2" },
   ];
   const servers = threeServers();
-  const withLink = (
-    id: string,
-    link: NonNullable<Ensemble["servers"][string]["link"]>,
-  ): Ensemble["servers"][string] => ({
-    ...servers.servers[id]!,
-    link,
-  });
+  const withLink = (id: string, link: NonNullable<Server["link"]>): Server => ({ ...servers.servers[id]!, link });
   return {
     diagram: buildDiagram(nodes),
     ensemble: {
@@ -611,58 +614,62 @@ function links(): SampleParts {
     },
     timeline: {
       ...timeline,
-      events: { ...timeline.events, ...Object.fromEntries(list.map((event) => [event.id, event])) },
+      events: { ...timeline.events, ...indexEvents(list) },
     },
   };
 }
 
 /** Enough nodes to fill two rows. Two are dead, the last has just joined, and Zooscope has just reconnected. */
 function crowdedDiagram(count: number): SampleParts {
-  const last = `node-${count}`;
+  const deadSlots = [3, 8];
+  const newcomerSlot = count - 1;
+  const newcomerId = `node-${count}`;
+  const newcomerPath = candidatePath(FIRST_SEQUENCE_NUMBER + newcomerSlot);
   const at = NOW - 3_000;
+  const killed: Overrides<Node> = {
+    state: "dead",
+    cause: "kill -9",
+    ended_at: NOW - 90_000,
+    since: NOW - 86_000,
+    server: "",
+    connection: "",
+    actions: ["dismiss"],
+  };
   const nodes = chain(
-    Array.from({ length: count }, (_, i) =>
-      i === 3 || i === 8
-        ? {
-            ...node(i, { number: i + 3 }),
-            state: "dead" as const,
-            cause: "kill -9",
-            ended_at: NOW - 90_000,
-            since: NOW - 86_000,
-            server: "",
-            connection: "" as const,
-            actions: ["dismiss"],
-          }
-        : node(i, { number: i + 3, ...(i === count - 1 ? { joined_at: at, since: at } : {}) }),
-    ),
+    Array.from({ length: count }, (_, slot) => {
+      const number = FIRST_SEQUENCE_NUMBER + slot;
+      if (deadSlots.includes(slot)) return node(slot, { number, ...killed });
+      if (slot === newcomerSlot) return node(slot, { number, joined_at: at, since: at });
+      return node(slot, { number });
+    }),
   );
   const timeline = quietTimeline(nodes);
   const list: TimelineEvent[] = [
-    { id: "j1", lane: last, at, kind: "started", label: "process started" },
+    { id: "j1", lane: newcomerId, at, kind: "started", label: "process started" },
     {
       id: "j2",
-      lane: last,
+      lane: newcomerId,
       at: at + 22,
       kind: "created",
       label: "c_ created",
-      path: `${ELECTION}/c_${pad(count + 2)}`,
+      path: newcomerPath,
     },
-    { id: "j3", lane: last, at: at + 25, kind: "other", label: "watches", delta: 3, cause: "j2" },
+    { id: "j3", lane: newcomerId, at: at + 25, kind: "other", label: "watches", delta: 3, cause: "j2" },
     { id: "j4", lane: "ensemble", at: at + 30, kind: "reconnected", label: "reconnected" },
   ];
   for (const event of list) timeline.events[event.id] = event;
   const marks: Mark[] = [
-    { n: 1, at, on: "node", ref: last, event: "j1", label: "started" },
+    { n: 1, at, on: "node", ref: newcomerId, event: "j1", label: "started" },
     {
       n: 2,
       at: at + 22,
       on: "znode",
-      ref: `${ELECTION}/c_${pad(count + 2)}`,
+      ref: newcomerPath,
       event: "j2",
-      path: `${ELECTION}/c_${pad(count + 2)}`,
+      path: newcomerPath,
       label: "joined",
     },
-    { n: 3, at: at + 25, on: "node", ref: last, event: "j3", label: "watches" },
+    { n: 3, at: at + 25, on: "node", ref: newcomerId, event: "j3", label: "watches" },
     { n: 4, at: at + 30, on: "server", ref: "1", event: "j4", label: "reconnected" },
     { n: 5, at: at + 30, on: "znode", ref: "/lab", path: "/lab", label: "changes" },
   ];
@@ -672,11 +679,11 @@ function crowdedDiagram(count: number): SampleParts {
     end: at + 40,
     marks,
     parts: [
-      nodePart(last),
+      nodePart(newcomerId),
       textPart(" was started "),
       numeralPart(1),
       textPart(" and joined /election as "),
-      znodePart(`${ELECTION}/c_${pad(count + 2)}`),
+      znodePart(newcomerPath),
       textPart(" "),
       numeralPart(2),
       textPart(". It now watches its predecessor "),
@@ -799,8 +806,7 @@ function noQuorum(): SampleParts {
 
 /** An ensemble that has lost its data. */
 function wiped(): SampleParts {
-  const text =
-    "127.0.0.1:2181: the ensemble has lost transactions: the server is at zxid 0x0, but was at " + "0x500001a2f.";
+  const text = "127.0.0.1:2181: the ensemble has lost transactions: the server is at zxid 0x0, but was at 0x500001a2f.";
   const since = NOW - 9_000;
   const hint =
     "The ensemble was restored from a backup, was reinstalled, or lost its disks. Zooscope still shows the last " +
@@ -966,20 +972,33 @@ function bursts(): SampleParts {
   return parts;
 }
 
-/** Returns a running workload with a task queue for each worker in `diagram`. Dead workers have orphaned tasks. */
+/** Returns the arbitrary rates of the last minute. The workload starts after 14 s, and later stalls for 5 s. */
+function workloadRates(): number[] {
+  return Array.from({ length: 60 }, (_, second) => {
+    if (second < 14) return 0;
+    const isStalled = second > 33 && second < 39;
+    return isStalled ? 12 : 120 + ((second * 31) % 47);
+  });
+}
+
+/**
+ * Returns a running workload, in which the leader assigns tasks to the other nodes of `diagram`, the workers. A dead
+ * worker has orphaned tasks in its queue. The counts are arbitrary.
+ */
 export function workload(diagram: Diagram | null, overrides: Partial<Workload> = {}): Workload {
   const nodes = Object.values(diagram?.nodes ?? {}).filter((node) => node.id !== diagram?.leader);
   const workers = Object.fromEntries(
-    nodes.map((node, index) => [
-      `n_${pad(index + 2)}`,
-      {
+    nodes.map((node, index) => {
+      const isDead = node.state === "dead";
+      const worker = {
         node: node.id,
-        queue: node.state === "dead" ? 9 : (index * 7 + 5) % 25,
+        queue: isDead ? 9 : (index * 7 + 5) % 25,
         done: 30 + ((index * 37) % 90),
-        rate: node.state === "dead" ? 0 : 20 + ((index * 13) % 29) / 2,
-        ...(node.state === "dead" ? { gone: true } : {}),
-      },
-    ]),
+        rate: isDead ? 0 : 20 + ((index * 13) % 29) / 2,
+        ...(isDead ? { gone: true } : {}),
+      };
+      return [`n_${pad(index + 2)}`, worker] as const;
+    }),
   );
   const assigned = Object.values(workers).reduce((sum, worker) => sum + worker.queue, 0);
   return {
@@ -990,10 +1009,10 @@ export function workload(diagram: Diagram | null, overrides: Partial<Workload> =
     assigned,
     done: 2_310 - 412 - assigned,
     reassigned: 24,
-    work: 20,
+    work: 20, // The duration of a task, in ms.
     oldest: NOW - 2_400,
     rate: 142.4,
-    rates: Array.from({ length: 60 }, (_, at) => (at < 14 ? 0 : at > 33 && at < 39 ? 12 : 120 + ((at * 31) % 47))),
+    rates: workloadRates(),
     workers,
     checked: 2_310,
     ...overrides,

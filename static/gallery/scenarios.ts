@@ -3,43 +3,48 @@
 import type { Check, ScenarioRun, Scenario, Scenarios, Step } from "../src/live/protocol";
 import { NOW } from "./samples";
 
-const DEFINITIONS: readonly [name: string, title: string, description: string, blockedReason?: string][] = [
-  [
-    "single-point",
-    "Single point of failure",
-    "The only server is killed and restarted. What happens to the clients, their sessions and the data?",
-    "Requires one server and at least 2 nodes, but this lab has 3 servers. Run it from a terminal to get " +
+const DEFINITIONS: readonly { name: string; title: string; description: string; blockedReason?: string }[] = [
+  {
+    name: "single-point",
+    title: "Single point of failure",
+    description: "The only server is killed and restarted. What happens to the clients, their sessions and the data?",
+    blockedReason:
+      "Requires one server and at least 2 nodes, but this lab has 3 servers. Run it from a terminal to get " +
       "a separate lab.",
-  ],
-  [
-    "quorum",
-    "Quorum and consensus",
-    "Servers are killed one at a time in ensembles of three, four and five. How many failures can each " +
+  },
+  {
+    name: "quorum",
+    title: "Quorum and consensus",
+    description:
+      "Servers are killed one at a time in ensembles of three, four and five. How many failures can each " +
       "tolerate before it cannot reach consensus on a write?",
-  ],
-  [
-    "kill-leader",
-    "Kill the leader",
-    "One leader stops gracefully and closes its session. The next one is killed and cannot. How long does " +
+  },
+  {
+    name: "kill-leader",
+    title: "Kill the leader",
+    description:
+      "One leader stops gracefully and closes its session. The next one is killed and cannot. How long does " +
       "each failover take, and how many clients are notified?",
-  ],
-  [
-    "herd-chain",
-    "The herd effect",
-    "In a chain, each node watches its predecessor. In a herd, every node watches the leader. Both leaders " +
+  },
+  {
+    name: "herd-chain",
+    title: "The herd effect",
+    description:
+      "In a chain, each node watches its predecessor. In a herd, every node watches the leader. Both leaders " +
       "are killed. How many nodes wake up?",
-  ],
-  [
-    "zombie",
-    "Split brain and fencing tokens",
-    "The leader is paused until another node takes over, then resumes as a zombie. Both now believe that they" +
+  },
+  {
+    name: "zombie",
+    title: "Split brain and fencing tokens",
+    description:
+      "The leader is paused until another node takes over, then resumes as a zombie. Both now believe that they" +
       " lead. What happens to the zombie's next write?",
-  ],
+  },
 ];
 
 const availableScenarios = (overrides: Partial<Scenario> = {}): Record<string, Scenario> =>
   Object.fromEntries(
-    DEFINITIONS.map(([name, title, description, blockedReason]) => [
+    DEFINITIONS.map(({ name, title, description, blockedReason }) => [
       name,
       {
         name,
@@ -56,21 +61,32 @@ const availableScenarios = (overrides: Partial<Scenario> = {}): Record<string, S
 
 const STARTED_AT = NOW - 9_400;
 
-/** Builds a step that starts `offsetMs` after the start of the run. `durationMs` is null while the step is running. */
-const step = (
-  description: string,
-  offsetMs: number,
-  durationMs: number | null,
-  result = "",
-  state: Step["state"] = "done",
-): Step => ({
+interface StepOptions {
+  /** When the step started, relative to the start of the run. */
+  offsetMs: number;
+  /** Absent while the step is running. */
+  durationMs?: number;
+  result?: string;
+  state?: Step["state"];
+}
+
+const step = (description: string, { offsetMs, durationMs, result = "", state = "done" }: StepOptions): Step => ({
   description,
   at: STARTED_AT + offsetMs,
   state,
   result,
-  ...(durationMs === null ? {} : { duration_ms: durationMs }),
+  ...(durationMs === undefined ? {} : { duration_ms: durationMs }),
 });
-const check = (stepIndex: number, description: string, actual: string, expected = actual, passed = true): Check => ({
+
+interface CheckOptions {
+  /** The index of the step that made the check. */
+  stepIndex: number;
+  actual: string;
+  expected?: string;
+  passed?: boolean;
+}
+
+const check = (description: string, { stepIndex, actual, expected = actual, passed = true }: CheckOptions): Check => ({
   description,
   expected,
   actual,
@@ -81,38 +97,43 @@ const check = (stepIndex: number, description: string, actual: string, expected 
 
 // A complete run of "Kill the leader" consists of STEPS (indexes 0 to 2), WAIT_STEP (index 3) and RESET_STEP.
 const STEPS: Step[] = [
-  step("Identify the leader", 0, 1, "node-1 is the leader. 4 other nodes are waiting in line."),
-  step(
-    "Stop node-1 with SIGTERM, so that it closes its session",
-    4,
-    41,
-    "node-1 closed its session. 10 ms later, node-2 took over. 1 client got a notification.",
-  ),
-  step(
-    "Kill node-2 with SIGKILL, so that its session stays open",
-    52,
-    46,
-    "node-2 was killed. Its session expires only after 4 s without a heartbeat, so node-3 has to wait.",
-  ),
+  step("Identify the leader", {
+    offsetMs: 0,
+    durationMs: 1,
+    result: "node-1 is the leader. 4 other nodes are waiting in line.",
+  }),
+  step("Stop node-1 with SIGTERM, so that it closes its session", {
+    offsetMs: 4,
+    durationMs: 41,
+    result: "node-1 closed its session. 10 ms later, node-2 took over. 1 client got a notification.",
+  }),
+  step("Kill node-2 with SIGKILL, so that its session stays open", {
+    offsetMs: 52,
+    durationMs: 46,
+    result: "node-2 was killed. Its session expires only after 4 s without a heartbeat, so node-3 has to wait.",
+  }),
 ];
 const FIRST_CHECKS: Check[] = [
-  check(1, "Leader after the graceful stop", "node-2"),
-  check(1, "Failover time after the graceful stop", "10 ms", "under 500 ms"),
-  check(1, "Clients notified after the graceful stop", "1"),
-  check(2, "Leader until the session expires", "node-2"),
+  check("Leader after the graceful stop", { stepIndex: 1, actual: "node-2" }),
+  check("Failover time after the graceful stop", { stepIndex: 1, actual: "10 ms", expected: "under 500 ms" }),
+  check("Clients notified after the graceful stop", { stepIndex: 1, actual: "1" }),
+  check("Leader until the session expires", { stepIndex: 2, actual: "node-2" }),
 ];
 const LAST_CHECKS: Check[] = [
-  check(3, "Leader after the kill", "node-3"),
-  check(3, "Time from the kill to the watch event", "4.3 s", "2.7 to 5.5 s"),
-  check(3, "Clients notified after the kill", "1"),
+  check("Leader after the kill", { stepIndex: 3, actual: "node-3" }),
+  check("Time from the kill to the watch event", { stepIndex: 3, actual: "4.3 s", expected: "2.7 to 5.5 s" }),
+  check("Clients notified after the kill", { stepIndex: 3, actual: "1" }),
 ];
-const WAIT_STEP = step(
-  "Wait for its session to expire",
-  98,
-  4_330,
-  "4.3 s after the kill, node-3 took over. After a graceful stop, the failover took only 10 ms.",
-);
-const RESET_STEP = step("Reset the lab", 4_430, 810, "Servers, nodes and znodes are back in their initial state.");
+const WAIT_STEP = step("Wait for its session to expire", {
+  offsetMs: 98,
+  durationMs: 4_330,
+  result: "4.3 s after the kill, node-3 took over. After a graceful stop, the failover took only 10 ms.",
+});
+const RESET_STEP = step("Reset the lab", {
+  offsetMs: 4_430,
+  durationMs: 810,
+  result: "Servers, nodes and znodes are back in their initial state.",
+});
 
 const finishedRun = (overrides: Partial<ScenarioRun>): ScenarioRun => ({
   run: "r1",
@@ -147,7 +168,7 @@ const pastRuns = (state: "passed" | "failed" | "canceled", message: string) => [
 ];
 const scenarios = (overrides: Partial<Scenarios>): Scenarios => ({
   available: availableScenarios(),
-  order: DEFINITIONS.map(([name]) => name),
+  order: DEFINITIONS.map(({ name }) => name),
   ...overrides,
 });
 
@@ -159,7 +180,7 @@ export const SCENARIOS: Record<string, () => Scenarios> = {
     scenarios({
       current: activeRun({
         state: "running",
-        steps: [...STEPS, step("Wait for its session to expire", 98, null, "", "running")],
+        steps: [...STEPS, step("Wait for its session to expire", { offsetMs: 98, state: "running" })],
         checks: FIRST_CHECKS,
       }),
       available: availableScenarios(),
@@ -178,7 +199,7 @@ export const SCENARIOS: Record<string, () => Scenarios> = {
     scenarios({
       current: activeRun({
         state: "resetting",
-        steps: [...STEPS, WAIT_STEP, step("Reset the lab", 4_430, null, "", "running")],
+        steps: [...STEPS, WAIT_STEP, step("Reset the lab", { offsetMs: 4_430, state: "running" })],
       }),
     }),
   passed: () => scenarios({ current: finishedRun({}), past: pastRuns("passed", "7 checks passed.") }),
@@ -190,7 +211,7 @@ export const SCENARIOS: Record<string, () => Scenarios> = {
         checks: [
           ...FIRST_CHECKS,
           ...LAST_CHECKS.slice(0, 2),
-          check(3, "Clients notified after the kill", "2", "1", false),
+          check("Clients notified after the kill", { stepIndex: 3, actual: "2", expected: "1", passed: false }),
         ],
       }),
       past: pastRuns("failed", FAILURE_MESSAGE),
@@ -200,7 +221,11 @@ export const SCENARIOS: Record<string, () => Scenarios> = {
       current: finishedRun({
         state: "canceled",
         message: "The scenario was canceled.",
-        steps: [...STEPS, step("Wait for its session to expire", 98, 1_200, "", "failed"), RESET_STEP],
+        steps: [
+          ...STEPS,
+          step("Wait for its session to expire", { offsetMs: 98, durationMs: 1_200, state: "failed" }),
+          RESET_STEP,
+        ],
         checks: FIRST_CHECKS,
       }),
       past: pastRuns("canceled", "The scenario was canceled."),
@@ -213,15 +238,17 @@ export const SCENARIOS: Record<string, () => Scenarios> = {
         title: "The herd effect",
         message: "4 checks passed.",
         steps: [
-          step(
-            "Wait for the herd to elect a new leader",
-            0,
-            4_090,
-            "In the herd, killing node-8 woke up 4 clients. This is the herd effect: the chain needed only 1.",
-          ),
+          step("Wait for the herd to elect a new leader", {
+            offsetMs: 0,
+            durationMs: 4_090,
+            result: "In the herd, killing node-8 woke up 4 clients. This is the herd effect: the chain needed only 1.",
+          }),
           RESET_STEP,
         ],
-        checks: [check(0, "Clients notified in the chain", "1"), check(0, "Clients notified in the herd", "4")],
+        checks: [
+          check("Clients notified in the chain", { stepIndex: 0, actual: "1" }),
+          check("Clients notified in the herd", { stepIndex: 0, actual: "4" }),
+        ],
         tables: [
           {
             title: "Cost of one failover",

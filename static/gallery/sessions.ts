@@ -3,9 +3,16 @@ import type { GroupImpact, ExpiryPreview, GroupRole, Session, Sessions } from ".
 import type { RequestHandler } from "./fake_api";
 import { NOW, pad } from "./samples";
 
-/** Returns the ID of session `n`. As in ZooKeeper, it starts with the ID of the server, which is 1, 2 or 3. */
-const sessionId = (n: number): string =>
-  `0x${((n % 3) + 1).toString(16)}0003a7c5e${(n + 16).toString(16).padStart(4, "0")}`;
+/** Sessions are spread evenly over the servers 1, 2 and 3. */
+const serverNumber = (index: number): number => (index % 3) + 1;
+
+/** As in ZooKeeper, a session ID starts with the ID of the server. */
+const sessionId = (index: number): string =>
+  `0x${serverNumber(index)}0003a7c5e${(index + 16).toString(16).padStart(4, "0")}`;
+
+const clientHost = (index: number): string => `10.0.${index % 7}.${index % 250}`;
+const candidateName = (index: number): string => `node-${index + 1}`;
+const candidatePath = (index: number): string => `/election/c_${pad(index)}`;
 
 /**
  * This many sessions, starting at index 0, are candidates in an election. Of the others, every fourth holds or waits
@@ -20,36 +27,41 @@ const NO_ADMIN_SERVER_MESSAGE =
   "admin.serverPort reachable from Zooscope. To list only the missing sessions, add cons to " +
   "4lw.commands.whitelist.";
 
-function getIdentity(n: number): { name: string; roles: GroupRole[] } {
-  if (n < CANDIDATE_COUNT) {
+/** Returns a session's name and its roles, which are its memberships in groups such as elections and locks. */
+function getIdentity(index: number): { name: string; roles: GroupRole[] } {
+  if (index < CANDIDATE_COUNT) {
     const roles: GroupRole[] = [
-      { group: "/election", kind: "election", path: `/election/c_${pad(n)}`, leads: n === 0 },
-      { group: "/service_registry", kind: "registry", path: `/service_registry/n_${pad(n)}` },
+      { group: "/election", kind: "election", path: candidatePath(index), leads: index === 0 },
+      { group: "/service_registry", kind: "registry", path: `/service_registry/n_${pad(index)}` },
     ];
-    return { name: `node-${n + 1}`, roles };
+    return { name: candidateName(index), roles };
   }
-  if (n % 4 !== 0) return { name: "", roles: [] };
-  const group = `/locks/shard-${n % 9}`;
-  const lock: GroupRole = { group, kind: "lock", path: `${group}/lock-${pad(n)}`, leads: n % 8 === 0 };
-  return { name: `10.0.${n % 7}.${n % 250}:9092`, roles: [lock] };
+  const usesLock = index % 4 === 0;
+  if (!usesLock) return { name: "", roles: [] };
+  const holdsLock = index % 8 === 0;
+  const group = `/locks/shard-${index % 9}`;
+  const lock: GroupRole = { group, kind: "lock", path: `${group}/lock-${pad(index)}`, leads: holdsLock };
+  return { name: `${clientHost(index)}:9092`, roles: [lock] };
 }
 
-/** Returns the session with the index `n`. Its times and addresses are arbitrary values that vary with `n`. */
-export function session(n: number, overrides: Partial<Session> = {}): Session {
-  const lastSeenAt = NOW - ((n * 377) % 3100) - 120;
-  const isCandidate = n < CANDIDATE_COUNT;
-  const { name, roles } = getIdentity(n);
+/** Returns a session whose times and addresses are arbitrary values that vary with `index`. */
+export function session(index: number, overrides: Partial<Session> = {}): Session {
+  const lastSeenAt = NOW - ((index * 377) % 3100) - 120;
+  const isCandidate = index < CANDIDATE_COUNT;
+  const timeout = isCandidate ? 4000 : 10_000;
+  const { name, roles } = getIdentity(index);
   return {
-    id: sessionId(n),
+    id: sessionId(index),
     name,
-    ...(isCandidate ? { node: `node-${n + 1}` } : {}),
-    client: `10.0.${n % 7}.${n % 250}:${40_000 + n}`,
-    server: String((n % 3) + 1),
+    ...(isCandidate ? { node: candidateName(index) } : {}),
+    client: `${clientHost(index)}:${40_000 + index}`,
+    server: String(serverNumber(index)),
     connected: true,
-    timeout: isCandidate ? 4000 : 10_000,
+    timeout,
     requested_timeout: isCandidate ? 3000 : 0,
     last_seen_at: lastSeenAt,
-    expires_at: lastSeenAt + (isCandidate ? 4000 : 10_000) + 640,
+    // ZooKeeper rounds the expiry time up to its next tick.
+    expires_at: lastSeenAt + timeout + 640,
     // The source of `expires_at`, or "" if that time is unknown.
     expiry: "server",
     ephemeral_count: roles.length,
@@ -67,7 +79,7 @@ function withoutAdminServerFields(entry: Session): Session {
 
 /** Returns `count` sessions and Zooscope's own. */
 export function sampleSessions(count: number, { hasAdminServer = true } = {}): Session[] {
-  const sessions = Array.from({ length: count }, (_, n) => session(n));
+  const sessions = Array.from({ length: count }, (_, index) => session(index));
   if (count > 2) {
     // Session 2 is unresponsive, and session 1 is disconnected.
     sessions[2] = session(2, { last_seen_at: NOW - 3_100, expires_at: NOW + 1_340 });
@@ -145,7 +157,7 @@ export function previewExpiry(sessions: readonly Session[], id: string): ExpiryP
     group,
     kind,
     members: [path],
-    left: remainingCount,
+    left: remainingCount, // The number of members that would remain.
     led: isLeader,
     message: describeImpact(group, kind, isLeader),
   }));
@@ -174,23 +186,25 @@ export function previewExpiry(sessions: readonly Session[], id: string): ExpiryP
   };
 }
 
-/** Responds to `/api/watches`. Six candidates each watch their predecessor's znode, and Zooscope watches the root. */
+/** Each candidate except the leader (index 0) watches its predecessor's znode. */
+const CANDIDATE_WATCHES = Array.from({ length: CANDIDATE_COUNT - 1 }, (_, predecessorIndex) => ({
+  watcherId: sessionId(predecessorIndex + 1),
+  watcherName: candidateName(predecessorIndex + 1),
+  path: candidatePath(predecessorIndex),
+  server: String(serverNumber(predecessorIndex)),
+}));
+
+/** Responds to `/api/watches` with the candidates' watches and Zooscope's own watch on the root. */
 export const watchesHandler: RequestHandler = ({ pathname, query }) => {
   if (pathname !== "/api/watches") return undefined;
   const sessions = Object.fromEntries(
-    Array.from({ length: 6 }, (_, n) => [
-      sessionId(n + 1),
-      {
-        count: 1,
-        paths: [`/election/c_${pad(n)}`],
-        name: `node-${n + 2}`,
-        node: `node-${n + 2}`,
-        server: String((n % 3) + 1),
-      },
+    CANDIDATE_WATCHES.map(({ watcherId, watcherName, path, server }) => [
+      watcherId,
+      { count: 1, paths: [path], name: watcherName, node: watcherName, server },
     ]),
   );
   const paths = Object.fromEntries(
-    Array.from({ length: 6 }, (_, n) => [`/election/c_${pad(n)}`, { count: 1, sessions: [sessionId(n + 1)] }]),
+    CANDIDATE_WATCHES.map(({ watcherId, path }) => [path, { count: 1, sessions: [watcherId] }]),
   );
   const path = query.get("path");
   // Each watch has its own session and its own znode.
@@ -220,7 +234,7 @@ export const watchesHandler: RequestHandler = ({ pathname, query }) => {
       [sessionId(OWN_SESSION_INDEX)]: { count: 1, paths: ["/"], name: "Zooscope", own: true, server: "1" },
     },
     notes: [
-      "Only data watches (exists and getData) are listed. ZooKeeper does not list child watches " + "(getChildren).",
+      "Only data watches (exists and getData) are listed. ZooKeeper does not list child watches (getChildren).",
       "A persistent recursive watch is listed at the znode where it was set, but also covers all " +
         "descendants. Zooscope has one such watch, on /.",
     ],

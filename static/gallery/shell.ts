@@ -1,6 +1,7 @@
 // Renders the whole application from sample data, without a backend, so that its design can be reviewed.
 //
-// Query parameters choose what is shown. The comments below that start with "&" describe them.
+// Query parameters choose what is shown. The comments below that start with "&" describe them. The file first creates
+// the fake backend and the page, and then calls one `show…` function for each optional feature.
 // Example: ?sample=failover&theme=dark&dialog=keys&page=znodes&presentation
 import "../src/ui/styles/buttons.css";
 import "../src/ui/styles/tokens.css";
@@ -35,6 +36,8 @@ import { NOW, sample, SAMPLES, workload } from "./samples";
 import { ALERTS, feedChartsAndAlerts, type ChartSample } from "./charts_and_alerts";
 import { feedHealth, HEALTH_SAMPLES } from "./health";
 import { SCENARIOS } from "./scenarios";
+
+const INVITE_URL = "http://192.168.1.20:8000/invite/3vT0cZxk2Qy8mB5nR7wJ4hLp6sDf1aGe";
 
 await loadLab();
 
@@ -81,6 +84,9 @@ const services = createServices({
 });
 const { toasts, dialogs, znodeActions, znodeSelection } = services;
 // &group=/kafka opens an application.
+// &clusters=production,staging fills the cluster switcher. The first is the current cluster.
+const clusterNames = query.get("clusters")?.split(",") ?? [];
+/** The state that the page renders. The functions below replace it, and `draw` publishes it to the components. */
 let view: ViewState = {
   ...sampleView,
   group: query.get("group") ?? "",
@@ -88,11 +94,6 @@ let view: ViewState = {
   dispatch,
   page,
   presentationMode: query.has("presentation"),
-};
-// &clusters=production,staging fills the cluster switcher. The first is the current cluster.
-const clusterNames = query.get("clusters")?.split(",") ?? [];
-view = {
-  ...view,
   clusters: clusterNames.map((name, index) => ({
     name,
     title: name,
@@ -101,43 +102,6 @@ view = {
     isCurrent: index === 0,
   })),
 };
-// &health=healthy|scanning|failing fills the Health page, the banner and the findings in the inspector.
-if (query.has("health")) {
-  feedHealth(store, HEALTH_SAMPLES[query.get("health") as keyof typeof HEALTH_SAMPLES]);
-  view = { ...view, permissions: new Set([...view.permissions, "health.scan", "health.security", "health.silence"]) };
-}
-// &scenario=running shows a scenario run, on the lab page and next to the diagram.
-const scenario = SCENARIOS[query.get("scenario") ?? ""];
-if (scenario) {
-  store.subscribe("scenario", () => {});
-  store.handleFrame({ type: "snapshot", topic: "scenario", epoch: 1, seq: 1, data: { ...scenario() } });
-  view = { ...view, permissions: new Set([...view.permissions, "scenario.run"]) };
-}
-// &page=classroom&phones=200 shows a class of 200 students. These parameters can be added:
-// - &asked=open|closed|answered adds a question.
-// - &own=maple names the user's own phone.
-// - &lecturer makes the user the lecturer.
-// - &follow shows that the lecturer is presenting.
-if (query.has("phones")) {
-  const participation = {
-    phone: query.get("own") ?? "",
-    question: "",
-    answer: "",
-    address: "http://192.168.1.20:8000/invite/3vT0cZxk2Qy8mB5nR7wJ4hLp6sDf1aGe",
-  };
-  view = {
-    ...view,
-    classroom: classroom(NOW, Number(query.get("phones")), query.get("asked")),
-    participation,
-    following: {
-      isLeading: query.has("lecturer") && query.has("follow"),
-      isFollowing: false,
-      url: query.has("follow") ? "/classroom" : "",
-    },
-    permissions: new Set(query.has("lecturer") ? ["scenario.run"] : []),
-    status: { ...view.status!, lab: true },
-  };
-}
 let tabs = updateTabs(NO_TABS, view.selection);
 
 const publishView = provideServices(root, services);
@@ -157,49 +121,19 @@ const timeBar = new TimeBarModel(
 
 const shell = new Shell(timeBar);
 
-/** Reports an unknown outcome, because the gallery has no cluster to run the action on. */
-function showUnknownOutcome(method: string, id: string): void {
-  toasts.add(
-    "unknown",
-    `${method} ${id}: outcome unknown.`,
-    "No response from the server. The action may or may not have been applied. Check before you retry.",
-  );
-}
+if (query.has("health")) showHealth();
+if (query.has("scenario")) showScenario();
+if (query.has("phones")) showClassroom();
+if (query.has("workload")) showWorkload();
+replayInteractions();
+draw();
+if (query.has("may")) void showZnodeActions();
 
-/** A simplified stand-in for `App.dispatch`, which applies a command to `view`. */
-function dispatch(command: Command): void {
-  if (command.type === "select" || command.type === "close-inspector") {
-    const selection = command.type === "select" ? command.selection : null;
-    tabs = updateTabs(tabs, selection);
-    view = { ...view, selection };
-  } else if (command.type === "open-group") view = { ...view, group: command.path };
-  else if (command.type === "show-event-chain") view = { ...view, eventChainId: command.id };
-  else if (command.type === "navigate") view = { ...view, page: command.page };
-  else if (command.type === "toggle-presentation") view = { ...view, presentationMode: !view.presentationMode };
-  else if (command.type === "toggle-theme") dataset["theme"] = dataset["theme"] === "dark" ? "light" : "dark";
-  else if (command.type === "toggle-pause" || command.type === "seek")
-    view = {
-      ...view,
-      playback: { playing: false, liveStatus: view.connection },
-      now: command.type === "seek" ? command.at : view.now,
-    };
-  else if (command.type === "focus-search") focusTreeSearch();
-  else if (command.type === "escape" && !znodeActions.closeMenu()) dispatch({ type: "close-inspector" });
-  else if (command.type === "go-live") view = { ...view, playback: null, now: view.serverNow };
-  else if (command.type === "open-dialog")
-    dialogs.open(
-      command.name === "keys"
-        ? new ShortcutsDialog()
-        : new ShareDialog(() =>
-            Promise.resolve({ url: "http://192.168.1.20:8000/invite/3vT0cZxk2Qy8mB5nR7wJ4hLp6sDf1aGe", problem: null }),
-          ),
-    );
-  else if (command.type === "znode-action")
-    znodeActions.run(command.action, currentTargets(view, znodeSelection), view);
-  else if (command.type === "run-action" && findAction(command.method)?.needsConfirmation)
-    dialogs.open(new ConfirmDialog(command, () => showUnknownOutcome(command.method, command.id)));
-  requestAnimationFrame(draw);
-}
+listenForShortcuts(() => view);
+window.addEventListener("resize", () => {
+  view = { ...view, width: innerWidth, height: innerHeight };
+  draw();
+});
 
 function draw(): void {
   // Time travel becomes available once the time bar has loaded its overview of the recording.
@@ -209,49 +143,132 @@ function draw(): void {
   if (!shell.isConnected) root.append(shell);
 }
 
-listenForShortcuts(() => view);
-window.addEventListener("resize", () => {
-  view = { ...view, width: innerWidth, height: innerHeight };
-  draw();
-});
+/** A simplified stand-in for `App.dispatch`, which applies a command to `view`. */
+function dispatch(command: Command): void {
+  switch (command.type) {
+    case "select":
+      select(command.selection);
+      break;
+    case "close-inspector":
+      select(null);
+      break;
+    case "escape": {
+      const wasMenuOpen = znodeActions.closeMenu();
+      if (!wasMenuOpen) select(null);
+      break;
+    }
+    case "open-group":
+      view = { ...view, group: command.path };
+      break;
+    case "show-event-chain":
+      view = { ...view, eventChainId: command.id };
+      break;
+    case "navigate":
+      view = { ...view, page: command.page };
+      break;
+    case "toggle-presentation":
+      view = { ...view, presentationMode: !view.presentationMode };
+      break;
+    case "toggle-theme":
+      dataset["theme"] = dataset["theme"] === "dark" ? "light" : "dark";
+      break;
+    case "toggle-pause":
+      pauseAt(view.now);
+      break;
+    case "seek":
+      pauseAt(command.at);
+      break;
+    case "go-live":
+      view = { ...view, playback: null, now: view.serverNow };
+      break;
+    case "focus-search":
+      focusTreeSearch();
+      break;
+    case "open-dialog":
+      dialogs.open(command.name === "keys" ? new ShortcutsDialog() : new ShareDialog(fetchSampleInvite));
+      break;
+    case "znode-action":
+      znodeActions.run(command.action, currentTargets(view, znodeSelection), view);
+      break;
+    case "run-action":
+      if (findAction(command.method)?.needsConfirmation)
+        dialogs.open(new ConfirmDialog(command, () => showUnknownOutcome(command.method, command.id)));
+      break;
+  }
+  requestAnimationFrame(draw);
+}
 
-// &workload shows a running workload, &workload=wrong one that fails its check, and &workload=done a finished one.
-const workloadVariant = query.get("workload");
-if (workloadVariant !== null) {
+function select(selection: Selection): void {
+  tabs = updateTabs(tabs, selection);
+  view = { ...view, selection };
+}
+
+function pauseAt(time: number): void {
+  view = { ...view, playback: { playing: false, liveStatus: view.connection }, now: time };
+}
+
+function fetchSampleInvite(): Promise<{ url: string; problem: null }> {
+  return Promise.resolve({ url: INVITE_URL, problem: null });
+}
+
+/** Reports an unknown outcome, because the gallery has no cluster to run the action on. */
+function showUnknownOutcome(method: string, id: string): void {
+  toasts.add(
+    "unknown",
+    `${method} ${id}: outcome unknown.`,
+    "No response from the server. The action may or may not have been applied. Check before you retry.",
+  );
+}
+
+function grantPermissions(...permissions: string[]): void {
+  view = { ...view, permissions: new Set([...view.permissions, ...permissions]) };
+}
+
+/** &health=healthy|scanning|failing fills the Health page, the banner and the findings in the inspector. */
+function showHealth(): void {
+  feedHealth(store, HEALTH_SAMPLES[query.get("health") as keyof typeof HEALTH_SAMPLES]);
+  grantPermissions("health.scan", "health.security", "health.silence");
+}
+
+/** &scenario=running shows a run of a scenario (a scripted experiment), on the lab page and next to the diagram. */
+function showScenario(): void {
+  const buildScenarios = SCENARIOS[query.get("scenario") ?? ""];
+  if (!buildScenarios) return;
+  store.subscribe("scenario", () => {});
+  store.handleFrame({ type: "snapshot", topic: "scenario", epoch: 1, seq: 1, data: { ...buildScenarios() } });
+  grantPermissions("scenario.run");
+}
+
+/**
+ * &page=classroom&phones=200 shows a class of 200 students. These parameters can be added:
+ *
+ * - &asked=open|closed|answered adds a question.
+ * - &own=maple names the user's own phone.
+ * - &lecturer makes the user the lecturer.
+ * - &follow shows that the lecturer is presenting.
+ */
+function showClassroom(): void {
+  const isLecturer = query.has("lecturer");
+  const isPresenting = query.has("follow");
   view = {
     ...view,
-    permissions: new Set([...view.permissions, "workload.run"]),
+    classroom: classroom(NOW, Number(query.get("phones")), query.get("asked")),
+    participation: { phone: query.get("own") ?? "", question: "", answer: "", address: INVITE_URL },
+    following: { isLeading: isLecturer && isPresenting, isFollowing: false, url: isPresenting ? "/classroom" : "" },
+    permissions: new Set(isLecturer ? ["scenario.run"] : []),
     status: { ...view.status!, lab: true },
   };
-  const value = buildWorkload(workloadVariant);
+}
+
+/** &workload shows a running workload, &workload=wrong one that fails its check, and &workload=done a finished one. */
+function showWorkload(): void {
+  grantPermissions("workload.run");
+  view = { ...view, status: { ...view.status!, lab: true } };
+  const data = buildWorkload(query.get("workload") ?? "");
   store.subscribe("workload", () => requestAnimationFrame(draw));
   // The delay lets the fake tree respond to its subscriptions first.
-  setTimeout(() => store.handleFrame({ type: "snapshot", topic: "workload", epoch: 1, seq: 9, data: value }), 50);
+  setTimeout(() => store.handleFrame({ type: "snapshot", topic: "workload", epoch: 1, seq: 9, data }), 50);
 }
-// &select=/config, &select=1 and &select=node-3 select a znode, a server and a client process, respectively.
-const selectedId = query.get("select");
-if (selectedId) dispatch({ type: "select", selection: parseSelection(selectedId) });
-// &dialog=keys|share opens that dialog.
-if (query.get("dialog") === "keys" || query.get("dialog") === "share")
-  dispatch({ type: "open-dialog", name: query.get("dialog") as "keys" | "share" });
-// &act=server.kill+1 opens the confirmation dialog for an action, given as its method and its target.
-const actionParts = query.get("act")?.split(" ");
-if (actionParts) dispatch({ type: "run-action", method: actionParts[0] as ActionMethod, id: actionParts[1] ?? "" });
-// &toast shows an error notification.
-if (query.has("toast"))
-  toasts.add(
-    "problem",
-    "Kill server 1: failed.",
-    "Without server 1, only 1 of 3 servers would be up, and a quorum needs 2. Writes would fail until a " +
-      "server is restarted. Start another server first, or confirm to proceed anyway.",
-  );
-draw();
-
-// &may grants write permissions. These parameters can be added:
-// - &action=create&on=/a,/b opens the dialog of that action for those znodes.
-// - &action=menu|reconfig|tray opens the context menu, the reconfiguration dialog or the list of jobs.
-// - &job=1 opens the dialog of the job at that index.
-if (query.has("may")) void showZnodeActions();
 
 function buildWorkload(variant: string): Workload {
   if (variant === "") return workload(view.diagram);
@@ -260,12 +277,40 @@ function buildWorkload(variant: string): Workload {
   return workload(null, { state: "done", created: 5_000, done: 5_000, checked: 5_000, waiting: 0, rate: 0 });
 }
 
+/** Shows the states that a user would reach by clicking. */
+function replayInteractions(): void {
+  // &select=/config, &select=1 and &select=node-3 select a znode, a server and a client process, respectively.
+  const selectedId = query.get("select");
+  if (selectedId) dispatch({ type: "select", selection: parseSelection(selectedId) });
+  // &dialog=keys|share opens that dialog.
+  const dialogName = query.get("dialog");
+  if (dialogName === "keys" || dialogName === "share") dispatch({ type: "open-dialog", name: dialogName });
+  // &act=server.kill+1 opens the confirmation dialog for an action, given as its method and its target.
+  const [method, targetId = ""] = (query.get("act") ?? "").split(" ");
+  if (method) dispatch({ type: "run-action", method: method as ActionMethod, id: targetId });
+  // &toast shows an error notification.
+  if (query.has("toast"))
+    toasts.add(
+      "problem",
+      "Kill server 1: failed.",
+      "Without server 1, only 1 of 3 servers would be up, and a quorum needs 2. Writes would fail until a " +
+        "server is restarted. Start another server first, or confirm to proceed anyway.",
+    );
+}
+
 /** Parses a znode's path, a server's ID or the name of a node (a client process). */
 function parseSelection(id: string): Selection {
   if (id.startsWith("/")) return { kind: "znode", path: id };
   return /^\d/.test(id) ? { kind: "server", id } : { kind: "node", id };
 }
 
+/**
+ * &may grants write permissions. These parameters can be added:
+ *
+ * - &action=create&on=/a,/b opens the dialog of that action for those znodes.
+ * - &action=menu|reconfig|tray opens the context menu, the reconfiguration dialog or the list of jobs.
+ * - &job=1 opens the dialog of the job at that index.
+ */
 async function showZnodeActions(): Promise<void> {
   await services.permissions.load(ZNODE_PERMISSIONS);
   view = { ...view, pathPermissions: services.permissions.paths };
@@ -277,10 +322,7 @@ async function showZnodeActions(): Promise<void> {
     unreadable: false,
   }));
   const action = query.get("action");
-  view = {
-    ...view,
-    permissions: new Set([...view.permissions, "ensemble.reconfig", "server.add", "server.remove", "server.wipe"]),
-  };
+  grantPermissions("ensemble.reconfig", "server.add", "server.remove", "server.wipe");
   api.handlers.unshift(reconfigPreviewHandler(query.get("refuse") ?? ""));
   if (paths.length > 1)
     for (const path of paths) znodeSelection.toggle({ path, version: 0, czxid: "0x1", children: 0 });
@@ -288,8 +330,7 @@ async function showZnodeActions(): Promise<void> {
   else if (action === "reconfig") services.dialogs.open(new ReconfigDialog());
   else if (action === "tray") services.jobs.setTrayOpen(true);
   else if (action) znodeActions.run(action as ZnodeActionId, targets, view);
-  // Without &job, the index is NaN, which matches no job.
-  const job = services.jobs.all[Number(query.get("job") ?? NaN)];
+  const job = query.has("job") ? services.jobs.all[Number(query.get("job"))] : undefined;
   if (job) dialogs.open(new JobDialog(job.id, { isNew: false }));
   requestAnimationFrame(draw);
 }

@@ -35,7 +35,7 @@ const PERMISSIONS = ["node.add", "node.kill", "node.pause", "server.kill"];
 /** The requests sent over the WebSocket, such as "subscribe status". */
 let topicRequests: string[];
 /** The URLs of the REST requests. A method other than POST is included as a prefix. */
-let posts: string[];
+let restRequests: string[];
 /** Produces the response to every REST request. */
 let respond: () => Promise<Response>;
 let socketState: SocketState;
@@ -66,6 +66,11 @@ async function loadRecording(): Promise<void> {
   await waitFor(() => expect(app.view().recording).not.toBeNull());
 }
 
+/** Makes every later REST request fail with this HTTP status and problem. */
+function failRequests(status: number, code: string, message = "The request was rejected."): void {
+  respond = () => Promise.resolve(new Response(JSON.stringify({ problem: { code, message, hint: "" } }), { status }));
+}
+
 /** Sends the value of a topic. `seq` numbers the topic's successive values. */
 const sendSnapshot = (topic: string, data: object, seq = 1) =>
   app.connection.handleFrame({ type: "snapshot", topic, epoch: 1, seq, data });
@@ -78,7 +83,7 @@ const sendHeartbeat = (received = Date.now()) =>
 beforeEach(() => {
   history.replaceState(null, "", "/");
   topicRequests = [];
-  posts = [];
+  restRequests = [];
   respond = () => Promise.resolve(new Response("{}", { status: 200 }));
   socketState = { kind: "open", since: Date.now() };
   store = new TopicStore((op, topic) => topicRequests.push(`${op} ${topic}`));
@@ -88,7 +93,7 @@ beforeEach(() => {
     store,
     query: router,
     fetch: ((url: string, { method = "" }: RequestInit) => {
-      posts.push(method === "POST" ? url : `${method} ${url}`);
+      restRequests.push(method === "POST" ? url : `${method} ${url}`);
       return respond();
     }) as typeof fetch,
     readClock: () => app.readClock(),
@@ -96,10 +101,11 @@ beforeEach(() => {
     onChange: () => {},
   });
   ({ toasts } = services);
+  frames = [];
   options = {
     services,
     router,
-    recording: sampleRecording(Date.now(), (frames = [])),
+    recording: sampleRecording(Date.now(), frames),
     clock: new ServerClock(),
     getSocketState: () => socketState,
     theme: new ThemeSwitcher(document.documentElement),
@@ -210,20 +216,17 @@ describe("App", () => {
   it("dismisses dead nodes one by one and stops at the first error", async () => {
     sendHello({ role: "operator", permissions: ["node.dismiss"] });
     app.dispatch({ type: "dismiss-nodes", ids: ["node-1", "node-2"] });
-    await waitFor(() => expect(posts).toEqual(["/api/nodes/node-1/dismiss", "/api/nodes/node-2/dismiss"]));
-    posts.length = 0;
-    respond = () =>
-      Promise.resolve(
-        new Response(JSON.stringify({ problem: { code: "not-possible", message: "No.", hint: "" } }), { status: 409 }),
-      );
+    await waitFor(() => expect(restRequests).toEqual(["/api/nodes/node-1/dismiss", "/api/nodes/node-2/dismiss"]));
+    restRequests.length = 0;
+    failRequests(409, "not-possible");
     app.dispatch({ type: "dismiss-nodes", ids: ["node-3", "node-4"] });
     await waitFor(() => expect(toasts.items).toMatchObject([{ title: "Dismiss node-3: failed." }]));
-    expect(posts).toEqual(["/api/nodes/node-3/dismiss"]);
+    expect(restRequests).toEqual(["/api/nodes/node-3/dismiss"]);
   });
 
   it("dismisses nothing without permission", () => {
     app.dispatch({ type: "dismiss-nodes", ids: ["node-1"] });
-    expect(posts).toEqual([]);
+    expect(restRequests).toEqual([]);
   });
 
   it("drops a removed node from the selection when navigating", () => {
@@ -259,18 +262,19 @@ describe("App", () => {
 
   it("asks for confirmation before killing a node, but not before pausing it", async () => {
     app.dispatch({ type: "run-action", method: "node.kill", id: "node-1" });
-    expect(posts).toEqual([]);
+    expect(restRequests).toEqual([]);
     expect(services.dialogs.current).toMatchObject({ kind: "confirm", request: { method: "node.kill", id: "node-1" } });
     await submitDialog();
     expect(services.dialogs.current).toBeNull();
     app.dispatch({ type: "run-action", method: "node.pause", id: "node-2" });
-    expect(posts).toEqual(["/api/nodes/node-1/kill", "/api/nodes/node-2/pause"]);
+    expect(restRequests).toEqual(["/api/nodes/node-1/kill", "/api/nodes/node-2/pause"]);
   });
 
   describe("a partition that would lose the quorum", () => {
     const WARNING = "At most 1 of 3 servers could still reach each other, and a quorum needs 2.";
     // Cut server 1 off from all other servers, in both directions.
     const body = { from: "server-1", to: "ensemble", both: true, seconds: 30 };
+    const confirmationRequest = { method: "link.cut", id: "server-1>ensemble", body, warning: WARNING } as const;
     beforeEach(() => {
       sendHello({ role: "operator", lab: true, permissions: [...PERMISSIONS, "link.cut"] });
     });
@@ -290,46 +294,23 @@ describe("App", () => {
         id: "server-2>ensemble",
         body: { ...body, from: "server-2" },
       });
-      expect(posts).toEqual(["/api/links/cut"]);
+      expect(restRequests).toEqual(["/api/links/cut"]);
       app.dispatch({ type: "run-action", method: "link.cut", id: "server-1>ensemble", body });
-      expect(services.dialogs.current).toMatchObject({
-        kind: "confirm",
-        request: {
-          method: "link.cut",
-          id: "server-1>ensemble",
-          body,
-          warning: WARNING,
-        },
-      });
-      expect(posts).toHaveLength(1);
-      expect(
-        getConfirmation({ method: "link.cut", id: "server-1>ensemble", body, warning: WARNING }, app.view()),
-      ).toMatchObject({
+      expect(services.dialogs.current).toMatchObject({ kind: "confirm", request: confirmationRequest });
+      expect(restRequests).toHaveLength(1);
+      expect(getConfirmation(confirmationRequest, app.view())).toMatchObject({
         title: "Partition the link between server 1 and the other servers?",
         losesQuorum: true,
       });
       await submitDialog();
-      expect(posts).toHaveLength(2);
+      expect(restRequests).toHaveLength(2);
     });
 
     it("asks for confirmation if the bridge rejects it, and reports a second rejection as an error", async () => {
-      respond = () =>
-        Promise.resolve(
-          new Response(JSON.stringify({ problem: { code: "would-lose-quorum", message: WARNING, hint: "" } }), {
-            status: 409,
-          }),
-        );
+      failRequests(409, "would-lose-quorum", WARNING);
       app.dispatch({ type: "run-action", method: "link.cut", id: "server-1>ensemble", body });
       await waitFor(() =>
-        expect(services.dialogs.current).toMatchObject({
-          kind: "confirm",
-          request: {
-            method: "link.cut",
-            id: "server-1>ensemble",
-            body,
-            warning: WARNING,
-          },
-        }),
+        expect(services.dialogs.current).toMatchObject({ kind: "confirm", request: confirmationRequest }),
       );
       expect(toasts.items).toEqual([]);
       await submitDialog();
@@ -340,7 +321,9 @@ describe("App", () => {
 
   it("reports what was healed and what remains", async () => {
     sendHello({ role: "operator", lab: true, permissions: [...PERMISSIONS, "lab.heal"] });
+    // `ended` lists the processes that have exited.
     sendSnapshot("lab", { faults: {}, links: {}, processes: {}, ended: { "node-2": { at: 1, how: "killed" } } });
+    // The response counts the links that were healed, and the processes that were resumed or started.
     respond = () => Promise.resolve(new Response(JSON.stringify({ result: "ok", links: 2, resumed: 1, started: 0 })));
     app.dispatch({ type: "run-action", method: "lab.heal", id: "" });
     await waitFor(() =>
@@ -356,24 +339,19 @@ describe("App", () => {
     // @ts-expect-error There is no such action.
     app.dispatch({ type: "run-action", method: "node.explode", id: "node-1" });
     expect(services.dialogs.current).toBeNull();
-    expect(posts).toEqual([]);
+    expect(restRequests).toEqual([]);
   });
 
   it("dismisses an error when its cause ends or a retry succeeds", async () => {
-    const respondWithProblem = (code: string) =>
-      (respond = () =>
-        Promise.resolve(
-          new Response(JSON.stringify({ problem: { code, message: "Why.", hint: "" } }), { status: 503 }),
-        ));
     const sendStatus = (seq: number, state: string) =>
       sendSnapshot("status", { state, since: Date.now(), cluster: "demo", epoch: 1, lab: true }, seq);
     // The first error is unrelated to the connection.
-    respondWithProblem("not-possible");
+    failRequests(503, "not-possible");
     app.dispatch({ type: "run-action", method: "node.add", id: "" });
     await waitFor(() => expect(toasts.items).toHaveLength(1));
     // The second error is caused by an outage, so it is dismissed when the outage ends.
     sendStatus(2, "stale");
-    respondWithProblem("not-live");
+    failRequests(503, "not-live");
     sendHello({ role: "operator", permissions: [...PERMISSIONS, "node.dismiss"] });
     app.dispatch({ type: "dismiss-nodes", ids: ["node-3"] });
     await waitFor(() => expect(toasts.items).toHaveLength(2));
@@ -393,6 +371,7 @@ describe("App", () => {
   });
 
   it("pauses without a recording and shows the latest values on resume", () => {
+    // The pause freezes the diagram with its two nodes, although one of them is then removed.
     app.dispatch({ type: "toggle-pause" });
     const { now } = app.view();
     sendSnapshot("diagram", buildDiagram([node(0)]), 2);
@@ -418,7 +397,7 @@ describe("App", () => {
     expect(app.view().permissions.size).toBe(0);
     expect(services.znodeActions.available(["/config"])).toEqual([]);
     app.dispatch({ type: "run-action", method: "node.pause", id: "node-2" });
-    expect(posts).toEqual([]);
+    expect(restRequests).toEqual([]);
     app.dispatch({ type: "escape" });
     expect(app.view()).toMatchObject({ playback: null, connection: { state: "NO QUORUM" } });
     expect(services.znodeActions.available(["/config"])).not.toEqual([]);
@@ -467,6 +446,7 @@ describe("App", () => {
     app.dispatch({ type: "lead-class", on: true });
     app.dispatch({ type: "seek", at });
     await waitFor(() => expect(sharedUrls).toEqual(["/", `/?at=${at}`]));
+    // Start the playback. The URL gains "play=START_TIME,SPEED".
     app.dispatch({ type: "toggle-pause" });
     await waitFor(() => expect(sharedUrls.at(-1)).toMatch(/^\/\?at=\d+&play=\d+,1$/));
     await waitFor(() => expect(app.view().now).toBeGreaterThan(at + 500));
@@ -590,15 +570,17 @@ describe("keyboard shortcuts", () => {
 
   it("ignore typing, button presses and modifier keys", () => {
     document.body.innerHTML = "<input><button></button><dialog><p></p></dialog><div></div>";
-    const [input, button, inDialog, plainElement] = ["input", "button", "dialog p", "div"].map(
-      (name) => document.querySelector(name) as Element,
-    ) as [Element, Element, Element, Element];
+    const input = document.querySelector("input")!;
+    const button = document.querySelector("button")!;
+    const inDialog = document.querySelector("dialog p")!;
+    const plainElement = document.querySelector("div")!;
     expect(press("p", input)).toBe(false);
     expect(press("Escape", input)).toBe(true);
     expect(press(" ", button)).toBe(false);
     expect(press("p", button)).toBe(true);
     expect(press(" ", plainElement)).toBe(true);
     expect(press("p", plainElement, { ctrlKey: true })).toBe(false);
+    // While a dialog is open, Escape belongs to the dialog.
     document.querySelector("dialog")?.setAttribute("open", "");
     expect(press("Escape", inDialog)).toBe(false);
     expect(press("Escape", document.body)).toBe(false);
@@ -665,8 +647,8 @@ describe("change notifications", () => {
 
   it("reports stale data when heartbeats stop, and live data when they resume", () => {
     const getView = trackView();
-    const lastHeartbeatAt = Date.now() + 2_000;
     vi.advanceTimersByTime(2_000);
+    const lastHeartbeatAt = Date.now();
     sendHeartbeat();
     vi.advanceTimersByTime(HEARTBEAT_TIMEOUT_MS);
     expect(getView().connection.state).toBe("LIVE");

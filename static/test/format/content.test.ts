@@ -59,22 +59,28 @@ test("formatJson rejects anything but a valid object or array", () => {
     expect(formatJson(invalidText)).toBeNull();
 });
 
+const SCALAR_KINDS = ["number", "string", "boolean", "null"] as const;
+const ALL_KINDS = [...SCALAR_KINDS, "array", "object"] as const;
+
+function createRandomValue(rng: Random, depth: number): unknown {
+  const kinds = depth > 3 ? SCALAR_KINDS : ALL_KINDS;
+  const kind = kinds[rng.below(kinds.length)];
+  if (kind === "number") return rng.below(1e6) / 100;
+  if (kind === "string") return String.fromCharCode(...Array.from({ length: rng.below(6) }, () => 1 + rng.below(300)));
+  if (kind === "boolean") return rng.below(2) === 0;
+  if (kind === "null") return null;
+  const items = Array.from({ length: rng.below(4) }, () => createRandomValue(rng, depth + 1));
+  if (kind === "array") return items;
+  // The keys contain JSON punctuation, which the formatter must not treat as structure.
+  return Object.fromEntries(items.map((item, index) => [`k${index}{},:"`, item]));
+}
+
 test("formatJson agrees with JSON.stringify on random values", () => {
-  const generator = random(4);
-  const value = (source: Random, depth: number): unknown => {
-    // 0 is a number, 1 a string, 2 a boolean, 3 null, 4 an array and 5 an object. Deep values are always scalars.
-    const kind = source.below(depth > 3 ? 4 : 6);
-    if (kind === 0) return source.below(1e6) / 100;
-    if (kind === 1) return String.fromCharCode(...Array.from({ length: source.below(6) }, () => 1 + source.below(300)));
-    if (kind === 2) return source.below(2) === 0;
-    if (kind === 3) return null;
-    const items = Array.from({ length: source.below(4) }, () => value(source, depth + 1));
-    return kind === 4 ? items : Object.fromEntries(items.map((item, index) => [`k${index}{},:"`, item]));
-  };
+  const rng = random(4);
   for (let round = 0; round < 500; round += 1) {
-    const item = [value(generator, 0)];
-    const text = JSON.stringify(item, null, generator.below(3));
-    expect(formatJson(text)).toBe(JSON.stringify(item, null, 2));
+    const value = [createRandomValue(rng, 0)];
+    const inputIndent = rng.below(3);
+    expect(formatJson(JSON.stringify(value, null, inputIndent))).toBe(JSON.stringify(value, null, 2));
   }
 });
 

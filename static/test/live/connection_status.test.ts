@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { ServerClock } from "../../src/live/server_clock";
 import { getConnectionStatus, type ConnectionInputs, describeConnectionLoss } from "../../src/live/connection_status";
 import { formatConnectionState } from "../../src/app/connection_indicator";
-import type { Status } from "../../src/live/protocol";
+import type { Heartbeat, Status } from "../../src/live/protocol";
 
 const NOW = 1_000_000;
 const status = (state: Status["state"], overrides: Partial<Status> = {}): Status => ({
@@ -28,6 +28,10 @@ const inputs = (overrides: Partial<ConnectionInputs> = {}): ConnectionInputs => 
   now: NOW,
   ...overrides,
 });
+
+/** Returns the status of an otherwise healthy connection whose latest heartbeat reports on the bridge. */
+const getStatusForBridge = (report: Partial<Heartbeat>) =>
+  getConnectionStatus(inputs({ heartbeat: { frame: { type: "heartbeat", at: NOW, ...report }, received: NOW } }));
 
 it("reports a lost connection 3 s after the last heartbeat, even if the socket is open", () => {
   const open = { kind: "open", since: 0 } as const;
@@ -97,13 +101,10 @@ describe("getConnectionStatus", () => {
   });
 
   it("is stale after 3 s without a heartbeat", () => {
-    expect(
-      getConnectionStatus(inputs({ heartbeat: { frame: { type: "heartbeat", at: 0 }, received: NOW - 3_000 } })).state,
-    ).toBe("LIVE");
-    const late = getConnectionStatus(
-      inputs({ heartbeat: { frame: { type: "heartbeat", at: 0 }, received: NOW - 3_001 } }),
-    );
-    expect(late).toMatchObject({ state: "STALE", since: NOW - 3_001, stale: true });
+    const getStatusAfter = (silenceMs: number) =>
+      getConnectionStatus(inputs({ heartbeat: { frame: { type: "heartbeat", at: 0 }, received: NOW - silenceMs } }));
+    expect(getStatusAfter(3_000).state).toBe("LIVE");
+    expect(getStatusAfter(3_001)).toMatchObject({ state: "STALE", since: NOW - 3_001, stale: true });
   });
 
   it("is not live if no heartbeat ever arrived", () => {
@@ -118,22 +119,13 @@ describe("getConnectionStatus", () => {
   });
 
   it("reports when the bridge went down", () => {
-    const result = getConnectionStatus(
-      inputs({
-        heartbeat: { frame: { type: "heartbeat", at: NOW, bridge: "down", since: NOW - 9_000 }, received: NOW },
-      }),
-    );
+    const result = getStatusForBridge({ bridge: "down", since: NOW - 9_000 });
     expect(result).toMatchObject({ state: "BRIDGE DOWN", since: NOW - 9_000, stale: true });
   });
 
   it("explains how to start a bridge that has never responded", () => {
     // The heartbeat includes a command only if the bridge has never responded.
-    const getReason = (command: string) =>
-      getConnectionStatus(
-        inputs({
-          heartbeat: { frame: { type: "heartbeat", at: NOW, bridge: "down", since: NOW, command }, received: NOW },
-        }),
-      ).reason;
+    const getReason = (command: string) => getStatusForBridge({ bridge: "down", since: NOW, command }).reason;
     expect(getReason("zooscope bridge --cluster prod")).toMatch(
       /It has never responded\..*: zooscope bridge --cluster prod$/,
     );
@@ -141,11 +133,7 @@ describe("getConnectionStatus", () => {
   });
 
   it("is stale if the bridge is unresponsive", () => {
-    const result = getConnectionStatus(
-      inputs({
-        heartbeat: { frame: { type: "heartbeat", at: NOW, bridge: "unresponsive", since: NOW - 9_000 }, received: NOW },
-      }),
-    );
+    const result = getStatusForBridge({ bridge: "unresponsive", since: NOW - 9_000 });
     expect(result).toMatchObject({ state: "STALE", since: NOW - 9_000 });
   });
 

@@ -9,16 +9,16 @@ let store: TopicStore;
 const receivedValues: unknown[] = [];
 const listener = (value: unknown) => void receivedValues.push(value);
 
-const snapshot = (data: object, seq = 1, epoch = 1, topic = "diagram"): Snapshot => ({
+const snapshot = (data: object, { seq = 1, epoch = 1, topic = "diagram" } = {}): Snapshot => ({
   type: "snapshot",
   topic,
   epoch,
   seq,
   data,
 });
-const delta = (patch: object, seq: number, epoch = 1, topic = "diagram"): Delta => ({
+const delta = (patch: object, { seq, epoch = 1 }: { seq: number; epoch?: number }): Delta => ({
   type: "delta",
-  topic,
+  topic: "diagram",
   epoch,
   seq,
   patch,
@@ -47,7 +47,7 @@ describe("TopicStore", () => {
   it("applies deltas in order and notifies listeners", () => {
     store.subscribe("diagram", listener);
     store.handleFrame(snapshot({ a: 1 }));
-    store.handleFrame(delta({ b: 2 }, 2));
+    store.handleFrame(delta({ b: 2 }, { seq: 2 }));
     expect(store.value("diagram")).toEqual({ a: 1, b: 2 });
     expect(receivedValues).toEqual([{ a: 1 }, { a: 1, b: 2 }]);
   });
@@ -55,12 +55,12 @@ describe("TopicStore", () => {
   it("does not notify listeners if only a constantly changing measurement such as last_seen_at changes", () => {
     store.subscribe("diagram", listener);
     store.handleFrame(snapshot({ nodes: { a: { last_seen_at: 1 } } }));
-    store.handleFrame(delta({ nodes: { a: { last_seen_at: 2 } } }, 2));
+    store.handleFrame(delta({ nodes: { a: { last_seen_at: 2 } } }, { seq: 2 }));
     expect(receivedValues).toHaveLength(1);
     expect(store.value("diagram")).toEqual({ nodes: { a: { last_seen_at: 2 } } });
     // Here, "last_seen_at" is the ID of a node rather than a measurement. Adding and removing that node both notify.
-    store.handleFrame(delta({ nodes: { last_seen_at: { slot: 1 } } }, 3));
-    store.handleFrame(delta({ nodes: { last_seen_at: null } }, 4));
+    store.handleFrame(delta({ nodes: { last_seen_at: { slot: 1 } } }, { seq: 3 }));
+    store.handleFrame(delta({ nodes: { last_seen_at: null } }, { seq: 4 }));
     expect(receivedValues).toHaveLength(3);
   });
 
@@ -72,31 +72,31 @@ describe("TopicStore", () => {
   });
 
   it.each([
-    ["a skipped sequence number", delta({ a: 3 }, 3)],
-    ["a repeated sequence number", delta({ a: 3 }, 1)],
-    ["another epoch", delta({ a: 3 }, 2, 2)],
+    ["a skipped sequence number", delta({ a: 3 }, { seq: 3 })],
+    ["a repeated sequence number", delta({ a: 3 }, { seq: 1 })],
+    ["another epoch", delta({ a: 3 }, { seq: 2, epoch: 2 })],
   ])("requests one snapshot after %s, and ignores deltas until it arrives", (_, unexpectedDelta) => {
     store.subscribe("diagram", listener);
     store.handleFrame(snapshot({ a: 1 }));
     store.handleFrame(unexpectedDelta);
-    store.handleFrame(delta({ a: 4 }, 4));
+    store.handleFrame(delta({ a: 4 }, { seq: 4 }));
     expect(requests).toEqual(["subscribe diagram", "subscribe diagram"]);
     expect(store.value("diagram")).toEqual({ a: 1 });
-    store.handleFrame(snapshot({ a: 9 }, 7, 2));
-    store.handleFrame(delta({ b: 1 }, 8, 2));
+    store.handleFrame(snapshot({ a: 9 }, { seq: 7, epoch: 2 }));
+    store.handleFrame(delta({ b: 1 }, { seq: 8, epoch: 2 }));
     expect(store.value("diagram")).toEqual({ a: 9, b: 1 });
   });
 
   it("drops deltas before the first snapshot without resubscribing", () => {
     store.subscribe("diagram", listener);
-    store.handleFrame(delta({ a: 3 }, 12));
+    store.handleFrame(delta({ a: 3 }, { seq: 12 }));
     expect(requests).toEqual(["subscribe diagram"]);
     expect(receivedValues).toEqual([]);
   });
 
   it("drops frames of topics without listeners", () => {
     store.handleFrame(snapshot({ a: 1 }));
-    store.handleFrame(delta({ a: 3 }, 12));
+    store.handleFrame(delta({ a: 3 }, { seq: 12 }));
     expect(requests).toEqual([]);
   });
 
@@ -112,7 +112,7 @@ describe("TopicStore", () => {
     expect(requests).toEqual(["subscribe diagram", "subscribe summary"]);
     expect(store.value("diagram")).toEqual({ a: 1 });
     expect(store.isFresh("diagram")).toBe(false);
-    store.handleFrame(snapshot({ a: 2 }, 1, 5));
+    store.handleFrame(snapshot({ a: 2 }, { seq: 1, epoch: 5 }));
     expect(store.isFresh("diagram")).toBe(true);
   });
 
@@ -141,7 +141,7 @@ describe("TopicStore", () => {
     });
     expect(store.value("diagram")).toBeNull();
     expect(receivedValues).toEqual([{ a: 1 }, null]);
-    store.handleFrame(delta({ a: 2 }, 2));
+    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
     expect(store.value("diagram")).toBeNull();
     expect(requests).toHaveLength(1);
     // The store retries after 30 s.
@@ -155,8 +155,8 @@ describe("TopicStore", () => {
     store.subscribe("diagram", listener);
     store.handleFrame(snapshot({ a: 1 }));
     store.freeze();
-    store.handleFrame(delta({ a: 2 }, 2));
-    store.handleFrame(delta({ a: 3 }, 3));
+    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
+    store.handleFrame(delta({ a: 3 }, { seq: 3 }));
     expect(store.value("diagram")).toEqual({ a: 1 });
     expect(store.latest("diagram")).toEqual({ a: 3 });
     expect(receivedValues).toEqual([{ a: 1 }]);
@@ -170,7 +170,7 @@ describe("TopicStore", () => {
     store.freeze();
     store.subscribe("diagram", listener);
     store.handleFrame(snapshot({ a: 1 }));
-    store.handleFrame(delta({ a: 2 }, 2));
+    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
     expect(store.value("diagram")).toEqual({ a: 1 });
     expect(receivedValues).toEqual([{ a: 1 }]);
   });
@@ -185,11 +185,11 @@ describe("TopicStore", () => {
     // The callback pins a value for each topic that is first subscribed to while the store is frozen.
     store.freeze((topic) => {
       newTopics.push(topic);
-      store.pin(topic, { of: topic }, null, { isJump: true });
+      store.pin(topic, { of: topic }, /* problem */ null, { isJump: true });
     });
-    store.pin("diagram", { a: 1 }, null, { isJump: true });
-    store.pin("diagram", { a: 2 }, null, { isJump: false });
-    store.handleFrame(delta({ a: 4 }, 2));
+    store.pin("diagram", { a: 1 }, /* problem */ null, { isJump: true });
+    store.pin("diagram", { a: 2 }, /* problem */ null, { isJump: false });
+    store.handleFrame(delta({ a: 4 }, { seq: 2 }));
     expect(store.value("diagram")).toEqual({ a: 2 });
     store.subscribe("summary", listener);
     // A topic with only live listeners needs no pinned value, so it is in neither list below.
@@ -221,16 +221,16 @@ describe("TopicStore", () => {
     store.subscribe("diagram", listener);
     store.subscribe("status", () => {});
     store.handleFrame(snapshot({ a: 1 }));
-    store.handleFrame(snapshot({ s: 1 }, 1, 1, "status"));
+    store.handleFrame(snapshot({ s: 1 }, { topic: "status" }));
     expect(store.outdated).toBe(false);
     store.markOutdated();
     expect([store.isFresh("diagram"), store.isFresh("status"), store.outdated]).toEqual([false, false, true]);
     expect(store.value("diagram")).toEqual({ a: 1 });
-    store.handleFrame(delta({ a: 2 }, 2));
+    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
     expect(store.value("diagram")).toEqual({ a: 1 });
-    store.handleFrame(snapshot({ s: 2 }, 1, 1, "status"));
+    store.handleFrame(snapshot({ s: 2 }, { topic: "status" }));
     expect([store.isFresh("status"), store.outdated]).toEqual([true, true]);
-    store.handleFrame(snapshot({ a: 3 }, 1, 1));
+    store.handleFrame(snapshot({ a: 3 }));
     expect(store.outdated).toBe(false);
     // After a restart, the server sends new snapshots on its own, so the store must not subscribe again.
     expect(requests).toEqual(["subscribe diagram", "subscribe status"]);

@@ -15,9 +15,14 @@ import { TopicStore } from "../../src/live/store";
 const START_MS = 1_800_000_000_000;
 /** Segments last ten seconds. Nothing was recorded between 20 and 60 s. */
 const SEGMENT_OFFSETS_MS = [0, 10_000, 60_000, 70_000];
+const SEGMENT_DURATION_MS = 10_000;
+const LAST_SEGMENT_OFFSET_MS = 70_000;
+/** The children of the root znode, which is one of the topics that are not recorded. */
+const TREE_TOPIC = "children?path=%2F";
 
-/** The requests so far: "5050" for the segment at that offset, and "/topic 5050" for a topic from the history. */
-let requests: string[];
+/** The offset of each time for which a segment was requested. */
+let segmentRequests: number[];
+let historyRequestCount: number;
 let store: TopicStore;
 let player: Player;
 /** The `at` field of each diagram that was displayed. */
@@ -26,52 +31,55 @@ let historyLatencyMs: number;
 /** The offset at which the recorded data ends. */
 let recordedUntil: number;
 
-/** Returns the segment for a time. It has a diagram frame every 100 ms, whose value is the frame's own offset. */
-function segmentAt(at: number): object {
-  const begin = SEGMENT_OFFSETS_MS.find((item) => at < START_MS + item + 10_000) ?? 70_000;
+/** Returns the first segment that ends after a time. It has a diagram frame every 100 ms, with the frame's offset. */
+function segmentAt(offsetMs: number): object {
+  const begin = SEGMENT_OFFSETS_MS.find((start) => offsetMs < start + SEGMENT_DURATION_MS) ?? LAST_SEGMENT_OFFSET_MS;
+  const end = begin + SEGMENT_DURATION_MS;
   const frames: Frame[] = [
     { at: START_MS + begin, topic: "diagram", data: { at: begin } },
     { at: START_MS + begin, topic: "status", data: { zxid: "0x1" } },
   ];
-  for (let i = 100; i < 10_000; i += 100)
-    frames.push({ at: START_MS + begin + i, topic: "diagram", patch: { at: begin + i } });
+  for (let frameOffset = begin + 100; frameOffset < end; frameOffset += 100)
+    frames.push({ at: START_MS + frameOffset, topic: "diagram", patch: { at: frameOffset } });
   return {
     begin: START_MS + begin,
-    end: START_MS + Math.min(recordedUntil, begin + 10_000),
-    complete: begin < 70_000,
+    end: START_MS + Math.min(recordedUntil, end),
+    complete: begin < LAST_SEGMENT_OFFSET_MS,
     frames,
   };
 }
 
-const getSegmentRequests = (): string[] => requests.filter((item) => !item.includes("topic"));
-const getHistoryRequests = (): string[] => requests.filter((item) => item.includes("topic"));
+const jsonResponse = (body: object) => Object.assign(new Response(), { json: async () => body });
+
+/** Serves a topic from the history at /api/recording/topic, and a segment at /api/recording. */
+async function fakeFetch(url: RequestInfo | URL) {
+  const { pathname, searchParams } = new URL(url instanceof Request ? url.url : url, "http://zoo.test");
+  const offsetMs = Number(searchParams.get("at")) - START_MS;
+  if (pathname.endsWith("topic")) {
+    historyRequestCount += 1;
+    if (historyLatencyMs) await new Promise((resolve) => setTimeout(resolve, historyLatencyMs));
+    return jsonResponse({ value: { topic: searchParams.get("topic"), at: offsetMs } });
+  }
+  segmentRequests.push(offsetMs);
+  return jsonResponse(segmentAt(offsetMs));
+}
 
 beforeEach(() => {
   vi.setSystemTime(START_MS + 80_000);
-  requests = [];
+  segmentRequests = [];
+  historyRequestCount = 0;
   displayedTimes = [];
   historyLatencyMs = 0;
   recordedUntil = 80_000;
-  const request = async (url: RequestInfo | URL) => {
-    const { pathname, searchParams } = new URL(url instanceof Request ? url.url : url, "http://zoo.test");
-    const at = Number(searchParams.get("at"));
-    requests.push(`${pathname.replace("/api/recording", "")} ${at - START_MS}`.trim());
-    const value = pathname.endsWith("topic")
-      ? { value: { topic: searchParams.get("topic"), at: at - START_MS } }
-      : segmentAt(at);
-    if (historyLatencyMs && pathname.endsWith("topic"))
-      await new Promise((resolve) => setTimeout(resolve, historyLatencyMs));
-    return Object.assign(new Response(), { json: async () => value });
-  };
   store = new TopicStore(() => {});
   store.opened();
   store.subscribe("diagram", (value) => displayedTimes.push((value as { at: number } | null)?.at));
-  store.subscribe("children?path=%2F", () => {});
+  store.subscribe(TREE_TOPIC, () => {});
   store.handleFrame({ type: "snapshot", topic: "diagram", epoch: 1, seq: 1, data: { at: 80_000 } });
   displayedTimes.length = 0;
   player = new Player({
     store,
-    recording: new Recording(new ApiClient(() => {}, request)),
+    recording: new Recording(new ApiClient(() => {}, fakeFetch)),
     getServerNow: Date.now,
     onChange: () => {},
     onReachedLive: () => {},
@@ -98,11 +106,11 @@ it("shows recorded topics and loads the others from the history", async () => {
   // The last diagram frame before 5,050 is at 5,000.
   expect([player.at, store.value("diagram")]).toEqual([START_MS + 5_050, { at: 5_000 }]);
   await vi.advanceTimersByTimeAsync(1_000);
-  expect(store.value("children?path=%2F")).toEqual({ topic: "children?path=%2F", at: 5_050 });
+  expect(store.value(TREE_TOPIC)).toEqual({ topic: TREE_TOPIC, at: 5_050 });
   // This time is in the segment that is already loaded, so it needs no new segment request.
   await player.seekTo(START_MS + 2_000);
   expect(store.value("diagram")).toEqual({ at: 2_000 });
-  expect(getSegmentRequests()).toEqual(["5050"]);
+  expect(segmentRequests).toEqual([5_050]);
   player.goLive();
   expect(store.value("diagram")).toEqual({ at: 80_000 });
 });
@@ -126,9 +134,9 @@ it("plays in real time with one request per segment, across a gap and back to li
   await vi.advanceTimersByTimeAsync(2_000);
   expect(player.at).toBeNull();
   expect(store.value("diagram")).toEqual({ at: 80_000 });
-  expect(getSegmentRequests().length).toBeLessThanOrEqual(SEGMENT_OFFSETS_MS.length + 1);
+  expect(segmentRequests.length).toBeLessThanOrEqual(SEGMENT_OFFSETS_MS.length + 1);
   // The zxid never changes, so the tree is reloaded only a few times, and not for every frame.
-  expect(getHistoryRequests().length).toBeLessThanOrEqual(3);
+  expect(historyRequestCount).toBeLessThanOrEqual(3);
 });
 
 it("loads only the last time when many seeks follow each other, as in a drag", async () => {
@@ -136,7 +144,7 @@ it("loads only the last time when many seeks follow each other, as in a drag", a
   for (let at = 12_000; at < 18_000; at += 100) void player.seekTo(START_MS + at);
   await vi.advanceTimersByTimeAsync(100);
   expect(player.at).toBe(START_MS + 17_900);
-  expect(getSegmentRequests()).toEqual(["17900"]);
+  expect(segmentRequests).toEqual([17_900]);
 });
 
 it("loads a topic that is subscribed to during time travel", async () => {
@@ -150,7 +158,7 @@ it("loads a topic that is subscribed to during time travel", async () => {
 });
 
 it("clears the previous tree if the history is slow", async () => {
-  const getTreeTime = () => (store.value("children?path=%2F") as { at?: number } | null)?.at ?? null;
+  const getTreeTime = () => (store.value(TREE_TOPIC) as { at?: number } | null)?.at ?? null;
   await player.seekTo(START_MS + 5_000);
   await vi.advanceTimersByTimeAsync(1_000);
   historyLatencyMs = 2_000;

@@ -1,8 +1,10 @@
 // A recording file is a standalone page with embedded data. It answers the page's API requests without a server.
 import { expect, test } from "vitest";
 import { RecordingFile } from "../../src/playback/recording_file";
-// `whole` lists all children of a znode, and `windows` maps topics to the pages that the server returns for them.
-import windows from "./windows.json";
+import childrenFixture from "./windows.json";
+
+// All children of /app, and the page of them that the server returns for each of several topics (subscription keys).
+const { whole: allChildren, windows: serverPages } = childrenFixture;
 
 async function gzipToBase64(value: unknown): Promise<string> {
   const body = new Response(JSON.stringify(value)).body!.pipeThrough(new CompressionStream("gzip"));
@@ -19,6 +21,7 @@ const HEADER = {
   label: "",
   from: 10,
   to: 30,
+  // The data for the time slider: a histogram of writes (`parts`) and notable events (`marks`).
   overview: {
     first: 0,
     last: 99,
@@ -30,7 +33,7 @@ const HEADER = {
     change(5, "/app"),
     change(12, "/app"),
     change(13, "/app/b", "created"),
-    { ...change(14, ""), kind: "gap" },
+    change(14, "", "gap"),
     change(29, "/app"),
   ],
 };
@@ -41,7 +44,7 @@ const HEADER = {
  */
 async function readFile({ isTruncated = false } = {}): Promise<RecordingFile | null> {
   const tree = [
-    { at: 10, topic: "children?path=%2Fapp", data: windows.whole },
+    { at: 10, topic: "children?path=%2Fapp", data: allChildren },
     // At time 20, the child "a" is deleted.
     { at: 20, topic: "children?path=%2Fapp", patch: { rows: { a: null } } },
   ];
@@ -63,20 +66,19 @@ async function request(url: string): Promise<any> {
   return (await (await readFile())!.fetch(`#${url}`)).json();
 }
 
+async function getTopicAt(at: number, topic: string) {
+  return (await request(`/api/recording/topic?at=${at}&topic=${encodeURIComponent(topic)}`)).value;
+}
+
 test("paginates children in the same way as the server", async () => {
-  for (const [topic, value] of Object.entries(windows.windows)) {
-    expect((await request(`/api/recording/topic?at=15&topic=${encodeURIComponent(topic)}`)).value, topic).toEqual({
-      deleted: {},
-      ...value,
-    });
-  }
+  for (const [topic, serverPage] of Object.entries(serverPages))
+    expect(await getTopicAt(15, topic), topic).toEqual({ deleted: {}, ...serverPage });
 });
 
 test("omits a child after its deletion", async () => {
-  const later = (
-    await request(`/api/recording/topic?at=20&topic=${encodeURIComponent("children?path=%2Fapp&order=name")}`)
-  ).value;
-  expect([later.order.includes("a"), later.total]).toEqual([false, windows.whole.total - 1]);
+  const { order: names, total } = await getTopicAt(20, "children?path=%2Fapp&order=name");
+  expect(names).not.toContain("a");
+  expect(total).toBe(allChildren.total - 1);
 });
 
 test("serves the next segment for a time between segments, and the last one for a time after the end", async () => {
@@ -86,7 +88,7 @@ test("serves the next segment for a time between segments, and the last one for 
 });
 
 test("counts the writes in each part of a time range", async () => {
-  // The first half has the changes at 12 and 13, and the second half has the change at 29.
+  // The first half has the changes at 12 and 13, and the second half has the change at 29. Each is two writes.
   expect((await request("/api/recording/overview?from=10&to=30&parts=2")).parts).toEqual([4, 2]);
 });
 

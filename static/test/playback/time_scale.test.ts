@@ -5,16 +5,27 @@ import { clampWindow, DAY_MS, getTicks, HOUR_MS, zoomWindow } from "../../src/pl
 // NOW is Tuesday, March 3, 2026, at 10:42:18.3 local time.
 const BOUNDS = { from: NOW - DAY_MS, to: NOW };
 
-it("zooms around the anchor and stays within the bounds", () => {
-  const anchor = NOW - 6 * HOUR_MS;
-  // The anchor is three quarters of the way through the day, and must keep that position in the zoomed window.
-  const hour = zoomWindow(BOUNDS, 1 / 24, anchor, BOUNDS);
-  expect([hour.to - hour.from, (anchor - hour.from) / HOUR_MS]).toEqual([HOUR_MS, 0.75]);
-  expect(zoomWindow(hour, 1_000, NOW, BOUNDS)).toEqual(BOUNDS);
-  expect(clampWindow(NOW, HOUR_MS, BOUNDS)).toEqual({ from: NOW - HOUR_MS, to: NOW });
-  // A window is never shorter than 2 s.
-  const shortest = zoomWindow(hour, 0, anchor, BOUNDS);
-  expect(shortest.to - shortest.from).toBe(2_000);
+/** Three quarters of the way through `BOUNDS`. */
+const ANCHOR = NOW - 6 * HOUR_MS;
+const zoomToOneHour = () => zoomWindow(BOUNDS, /* factor */ 1 / 24, ANCHOR, BOUNDS);
+
+it("keeps the anchor at the same position when zooming", () => {
+  const { from, to } = zoomToOneHour();
+  expect(to - from).toBe(HOUR_MS);
+  expect((ANCHOR - from) / HOUR_MS).toBe(0.75);
+});
+
+it("does not zoom out beyond the bounds", () => {
+  expect(zoomWindow(zoomToOneHour(), /* factor */ 1_000, NOW, BOUNDS)).toEqual(BOUNDS);
+});
+
+it("does not zoom in to less than 2 s", () => {
+  const { from, to } = zoomWindow(zoomToOneHour(), /* factor */ 0, ANCHOR, BOUNDS);
+  expect(to - from).toBe(2_000);
+});
+
+it("moves a window that would end after the bounds back into them", () => {
+  expect(clampWindow(/* from */ NOW, /* durationMs */ HOUR_MS, BOUNDS)).toEqual({ from: NOW - HOUR_MS, to: NOW });
 });
 
 it("places at most four ticks at round times, and labels midnight with the date", () => {

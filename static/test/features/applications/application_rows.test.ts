@@ -1,19 +1,25 @@
-// An application's `layout` is the software that Zooscope has recognized, such as "HDFS". `application` takes a path,
-// a layout, the member names and the leader's index. It names the application after the last segment of the path.
+// An application's `layout` is the software that Zooscope has recognized, such as "HDFS". Its name is the last segment
+// of its path. Its `state` is "ok" (the default), "attention" or "broken".
 import { expect, it } from "vitest";
 import { application } from "../../../gallery/applications";
 import { getMemberName } from "../../../src/features/applications/application";
 import { buildRows, keepRowOrder } from "../../../src/features/applications/application_rows";
 import type { Group } from "../../../src/live/protocol";
 
-const hdfs = (path: string, fields: Partial<Group> = {}) => application(path, "HDFS", ["nn1"], 0, fields);
-/** 60 ClickHouse applications named "0" to "59". Only "7" needs attention. */
-const tables = Array.from({ length: 60 }, (_, index) =>
-  application(`/t/${index}`, "ClickHouse", ["a"], null, index === 7 ? { state: "attention" } : {}),
-);
+/** Returns an HDFS application whose only member, nn1, is the leader. */
+function hdfs(path: string, fields: Partial<Group> = {}): Group {
+  const leaderIndex = 0;
+  return application(path, "HDFS", ["nn1"], leaderIndex, fields);
+}
+
+/** 60 ClickHouse applications at /t/0 to /t/59. Only "7" needs attention. */
+const clickHouseApplications = Array.from({ length: 60 }, (_, index) => {
+  const leaderIndex = null;
+  return application(`/t/${index}`, "ClickHouse", ["a"], leaderIndex, index === 7 ? { state: "attention" } : {});
+});
 
 /** Returns the name of each row. A row that stands for many collapsed applications is formatted as "COUNT LAYOUT". */
-function getRowNames(groups: readonly Group[], filter = "", expandedLayouts: string[] = []): string[] {
+function getRowNames(groups: readonly Group[], { filter = "", expandedLayouts = [] as string[] } = {}): string[] {
   const rows = buildRows(groups, filter, expandedLayouts);
   return rows.map((row) => (row.type === "layout" ? `${row.groups.length} ${row.name}` : row.name));
 }
@@ -25,25 +31,28 @@ it("puts problems first and unrecognized layouts last", () => {
 });
 
 it("collapses many applications of one layout, except those that need attention", () => {
-  const groups = [...tables, hdfs("/b")];
+  const groups = [...clickHouseApplications, hdfs("/b")];
   expect(getRowNames(groups)).toEqual(["7", "59 ClickHouse", "b"]);
   // Expanding the collapsed row adds its 59 applications to the three rows.
-  expect(getRowNames(groups, "", ["ClickHouse"])).toHaveLength(62);
+  expect(getRowNames(groups, { expandedLayouts: ["ClickHouse"] })).toHaveLength(62);
   // Nothing is collapsed if all applications have the same layout.
-  expect(getRowNames(tables)).toHaveLength(60);
+  expect(getRowNames(clickHouseApplications)).toHaveLength(60);
 });
 
 it("filters by path, layout, name and member", () => {
-  const groups = [...tables, hdfs("/b")];
-  expect(getRowNames(groups, "hdfs")).toEqual(["b"]);
-  expect(getRowNames(groups, " NN1 /b")).toEqual(["b"]);
+  const groups = [...clickHouseApplications, hdfs("/b")];
+  expect(getRowNames(groups, { filter: "hdfs" })).toEqual(["b"]);
+  // Every word must match: the first is a member, and the second is a path.
+  expect(getRowNames(groups, { filter: " NN1 /b" })).toEqual(["b"]);
   // This matches /t/5 and /t/50 to /t/59.
-  expect(getRowNames(groups, "/t/5")).toHaveLength(11);
+  expect(getRowNames(groups, { filter: "/t/5" })).toHaveLength(11);
 });
 
 it("keeps the previous order, with a placeholder for a removed row", () => {
-  const before = buildRows([hdfs("/a"), hdfs("/b"), hdfs("/c")], "", []);
-  const after = buildRows([hdfs("/a"), hdfs("/c", { state: "broken" }), hdfs("/d")], "", []);
+  const buildUnfilteredRows = (...groups: Group[]) => buildRows(groups, "", []);
+  const before = buildUnfilteredRows(hdfs("/a"), hdfs("/b"), hdfs("/c"));
+  // /b is removed and /d is added. /c is now broken, which would normally put it first.
+  const after = buildUnfilteredRows(hdfs("/a"), hdfs("/c", { state: "broken" }), hdfs("/d"));
   const rows = keepRowOrder(after, before).map((row) => `${row.name} ${"group" in row ? row.group.state : row.type}`);
   expect(rows).toEqual(["a ok", "b removed", "c broken", "d ok"]);
 });

@@ -1,10 +1,11 @@
 // In the classroom, each student's phone has a ZooKeeper session and takes part in a leader election. A phone's
 // `number` is the sequence number of its znode, and the classroom's `last` field describes the latest departure.
+// `watches` is the predecessor that a phone watches. `fired_at` and `fired_by` say when and for whom that watch fired.
 import { render } from "lit";
 import { describe, expect, it, vi } from "vitest";
 import { renderPhonePage, type PhoneView } from "../../../src/features/classroom/phone_page";
 import { PhoneSession } from "../../../src/features/classroom/phone_session";
-import type { Classroom } from "../../../src/live/protocol";
+import type { Classroom, Departure, Phone } from "../../../src/live/protocol";
 import { waitFor } from "../../support/clock";
 
 const NOW = 1_000_000;
@@ -51,10 +52,7 @@ const text = (element: Element | null): string =>
     .replace(/ ([.,:])/g, "$1")
     .trim() ?? "";
 /** Returns the classroom with changes to the phone "maple". */
-const withOwnPhone = (
-  overrides: Partial<NonNullable<Classroom["phones"]>[string]>,
-  classroomOverrides: Partial<Classroom> = {},
-): Classroom => ({
+const withOwnPhone = (overrides: Partial<Phone>, classroomOverrides: Partial<Classroom> = {}): Classroom => ({
   ...CLASSROOM,
   ...classroomOverrides,
   phones: { ...CLASSROOM.phones, maple: { ...CLASSROOM.phones!["maple"]!, ...overrides } },
@@ -68,6 +66,7 @@ describe("the phone page", () => {
       "Your znode is c_…017. You watch your predecessor, otter. If it leaves, you are notified.",
     );
     expect(text(page.querySelector("header span"))).toBe("4 in class");
+    // The drawing labels the arrow to the predecessor, and then gives the position and the name of each phone.
     expect([...page.querySelectorAll(".phone-neighbors text")].map(text)).toEqual([
       "you watch",
       "2nd",
@@ -80,8 +79,8 @@ describe("the phone page", () => {
     expect([...page.querySelectorAll("button b")].map(text)).toEqual(["Leave", "Crash"]);
   });
 
-  it("highlights only a responsive leader and explains its election", () => {
-    const last = {
+  it("highlights the leader and explains its election", () => {
+    const last: Departure = {
       name: "otter",
       number: 10,
       at: NOW,
@@ -90,12 +89,9 @@ describe("the phone page", () => {
       silent_since: NOW - 4_100,
       notified: ["maple"],
       remaining_count: 3,
-    } as const;
+    };
     const page = renderPage(
-      withOwnPhone(
-        { fired_at: NOW, fired_by: "otter", watches: "", number: 1 },
-        { leader: "maple", last: { ...last, notified: [...last.notified] } },
-      ),
+      withOwnPhone({ fired_at: NOW, fired_by: "otter", watches: "", number: 1 }, { leader: "maple", last }),
     );
     expect(page.querySelector(".leading h1")?.textContent).toBe("You lead");
     expect(text(page.querySelector(".phone-detail"))).toBe(
@@ -106,25 +102,27 @@ describe("the phone page", () => {
       "Close the session and delete your znode",
       "Stop sending heartbeats",
     ]);
-    // A crashed phone keeps its znode for a while, but is not shown as the leader.
-    expect(
-      renderPage(
-        withOwnPhone({ state: "unresponsive", since: NOW, reason: "crashed" }, { leader: "maple" }),
-      ).querySelector(".leading"),
-    ).toBeNull();
   });
 
-  it("explains a session that has expired or is about to", () => {
-    // A phone that is "in" but has a `reason` lost its previous session and has rejoined.
-    expect(
-      text(
-        renderPage(withOwnPhone({ reason: "asleep", since: NOW - 5_000, number: 40 })).querySelector(".phone-event"),
-      ),
-    ).toMatch(/stopped responding, so its session expired.*a new session/);
-    // 2.5 s of the 4 s timeout are left, which is rounded to 3 s.
-    expect(text(renderPage(withOwnPhone({ state: "unresponsive", since: NOW - 1_500, reason: "crashed" })))).toContain(
-      "In about 3 s your session expires",
+  it("does not highlight a leader that has crashed but still has its znode", () => {
+    const page = renderPage(
+      withOwnPhone({ state: "unresponsive", since: NOW, reason: "crashed" }, { leader: "maple" }),
     );
+    expect(page.querySelector(".leading")).toBeNull();
+  });
+
+  it("explains that the previous session has expired", () => {
+    // A phone that is "in" but has a `reason` lost its previous session and has rejoined.
+    const page = renderPage(withOwnPhone({ reason: "asleep", since: NOW - 5_000, number: 40 }));
+    expect(text(page.querySelector(".phone-event"))).toMatch(
+      /stopped responding, so its session expired.*a new session/,
+    );
+  });
+
+  it("counts down to the session's expiry after a crash", () => {
+    // 2.5 s of the 4 s timeout are left, which is rounded to 3 s.
+    const page = renderPage(withOwnPhone({ state: "unresponsive", since: NOW - 1_500, reason: "crashed" }));
+    expect(text(page)).toContain("In about 3 s your session expires");
   });
 
   it("reports moving up, except to the phone whose watch is about to fire", () => {
@@ -136,45 +134,47 @@ describe("the phone page", () => {
     expect(getEventText("otter")).toBe("");
   });
 
-  it("shows only the question during a vote, and the result afterward", () => {
-    const question = {
-      id: "q1",
-      text: "Who is the next leader?",
-      options: { a: "The newest", b: "The next lowest number" },
-      participant_count: 4,
-      open: true,
-    };
+  const question = {
+    id: "q1",
+    text: "Who is the next leader?",
+    options: { a: "The newest", b: "The next lowest number" },
+    participant_count: 4,
+    open: true,
+  };
+  const closedQuestion = { ...question, open: false, correct: "b" };
+
+  it("shows only the question during a vote, and lets the student change the answer", () => {
     const onAnswer = vi.fn();
     const page = renderPage({ ...CLASSROOM, leader: "maple", question }, { answer: "b", onAnswer });
     expect(page.querySelector(".leading")).toBeNull();
     expect(text(page.querySelector("h1"))).toBe("Who is the next leader?");
     page.querySelector("button")!.click();
     expect(onAnswer).toHaveBeenCalledWith("a");
-    expect(
-      text(
-        renderPage(
-          { ...CLASSROOM, question: { ...question, open: false, correct: "b", explanation: "It watched the leader." } },
-          { answer: "b" },
-        ).querySelector(".phone-result"),
-      ),
-    ).toBe("You were right. It watched the leader.");
-    // A phone that has crashed still sees its result.
-    const crashed = withOwnPhone(
-      { state: "gone", since: NOW, reason: "crashed" },
-      { question: { ...question, open: false, correct: "b" } },
-    );
+  });
+
+  it("shows the result and the explanation after the vote", () => {
+    const classroom = { ...CLASSROOM, question: { ...closedQuestion, explanation: "It watched the leader." } };
+    const page = renderPage(classroom, { answer: "b" });
+    expect(text(page.querySelector(".phone-result"))).toBe("You were right. It watched the leader.");
+  });
+
+  it("shows the result even if the phone has crashed", () => {
+    const crashed = withOwnPhone({ state: "gone", since: NOW, reason: "crashed" }, { question: closedQuestion });
     expect(text(renderPage(crashed, { answer: "b" }).querySelector(".phone-result"))).toBe("You were right.");
   });
 
-  it("shows no position while the class is unavailable", () => {
-    // Null means that no data has arrived yet, and an empty object that there is no class.
+  it("distinguishes data that has not arrived from the absence of a class", () => {
     expect(text(renderPage(null))).toContain("is connecting to the class");
     expect(text(renderPage({}))).toContain("No class in progress");
-    for (const leader of ["maple", "fern"]) {
-      const page = renderPage(withOwnPhone({}, { leader, unreachable: true }));
-      expect(text(page.querySelector("main"))).toMatch(/^No server is reachable ?There is no leader\./);
-      expect(page.querySelectorAll(".leading, button")).toHaveLength(0);
-    }
+  });
+
+  it.each(["maple", "fern"])("shows no leader while no server is reachable, although %s was leading", (leader) => {
+    const page = renderPage(withOwnPhone({}, { leader, unreachable: true }));
+    expect(text(page.querySelector("main"))).toMatch(/^No server is reachable ?There is no leader\./);
+    expect(page.querySelectorAll(".leading, button")).toHaveLength(0);
+  });
+
+  it("shows no position while the phone is offline", () => {
     const page = renderPage(withOwnPhone({}, { leader: "maple" }), { offlineReason: "Zooscope is not sending data." });
     expect(text(page)).toMatch(
       /you are maple ?No connection ?Your position is unknown\. Zooscope is not sending data\.$/,

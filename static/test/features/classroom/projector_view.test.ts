@@ -1,14 +1,10 @@
 // In the classroom, each student's phone has a ZooKeeper session and takes part in a leader election.
 //
-// `classroom(now, count, questionState)` builds a class of `count` phones, in the order otter, maple, heron, birch,
-// lynx, wren, tansy and so on. It also lists the previous leader, fern, which crashed. Its session expired 3 s ago,
-// after 4.1 s of silence. The optional question has four options, and 196 of 200 participants have answered it.
-//
 // The permission "scenario.run" makes a user the lecturer. A view with `playback` shows a past time (time travel).
 import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
 import "../../../src/features/classroom/overview_extension";
-import { classroom } from "../../../gallery/classroom";
+import { classroom as buildClassroom } from "../../../gallery/classroom";
 import { NOW, sample, view as sampleView } from "../../../gallery/samples";
 import { renderClusterSummary } from "../../../src/app/cluster_summary";
 import { renderNodePane } from "../../../src/features/overview/node_pane";
@@ -27,75 +23,87 @@ import { getConfirmation } from "../../../src/app/confirmation";
 import { localUrlWarning } from "../../../src/ui/qr";
 import type { Classroom, Phone, Question } from "../../../src/live/protocol";
 
+/**
+ * Returns a class whose phones are in the order otter, maple, heron, birch, lynx, wren, tansy and so on.
+ *
+ * It also lists the previous leader, fern, which crashed. Its session expired 3 s ago, after 4.1 s of silence. The
+ * optional question has four options, and 196 of 200 participants have answered it.
+ */
+function sampleClass({ phoneCount = 7, question }: { phoneCount?: number; question?: "open" | "closed" } = {}) {
+  return buildClassroom(NOW, phoneCount, question ?? null);
+}
+
 function text(template: unknown): string {
   const container = document.createElement("div");
   render(template, container);
   return (container.textContent ?? "").replace(/\s+/g, " ").trim();
 }
 
-/** Returns the summary as plain text. Bare numbers, as in "fern crashed 1.", refer to markers in the diagram. */
-const summarize = (value: Classroom, now = NOW): string =>
-  describeLatestEvent(value, now)
+/** Returns the summary as plain text. Bare numbers, as in "fern crashed 1.", are steps that the diagram marks. */
+const summarize = (classroom: Classroom, now = NOW): string =>
+  describeLatestEvent(classroom, now)
     .parts.map((part) => part.text)
     .join("");
 
 it("shows no leader while no server is reachable", () => {
-  const value: Classroom = {
+  const classroom: Classroom = {
     admission: "open",
     timeout: 4_000,
     phones: { fern: { state: "unresponsive", since: 1, number: 1, reason: "asleep" } },
     leader: "fern",
   };
-  expect(summarize(value)).toContain("Its session expires about 4 s after its last heartbeat.");
+  expect(summarize(classroom)).toContain("Its session expires about 4 s after its last heartbeat.");
   const container = document.createElement("div");
-  const countCrowns = (classroom: Classroom): number => {
-    render(renderClassroom({ ...sampleView({}), page: "classroom", classroom }), container);
+  // A crown marks the leader.
+  const countCrowns = (state: Classroom): number => {
+    render(renderClassroom({ ...sampleView({}), page: "classroom", classroom: state }), container);
     return container.querySelectorAll(".crown").length;
   };
-  expect(countCrowns(value)).toBe(1);
-  expect(countCrowns({ ...value, unreachable: true })).toBe(0);
+  expect(countCrowns(classroom)).toBe(1);
+  expect(countCrowns({ ...classroom, unreachable: true })).toBe(0);
   expect(container.querySelector(".projector-summary")?.textContent?.trim()).toBe(
     "The phones cannot reach any server, so there is no leader.",
   );
 });
 
 describe("the class summary", () => {
-  const value = classroom(NOW, 200, null);
+  const classroom = sampleClass({ phoneCount: 200 });
 
   it("describes a departure, the session expiry and the notified phone", () => {
-    expect(summarize(value)).toBe(
+    expect(summarize(classroom)).toBe(
       "fern crashed 1. Its session expired 4.1 s later and its znode was deleted. otter was notified and took" +
         " over 2. The other 199 were not notified.",
     );
-    expect([...describeLatestEvent(value, NOW).steps]).toEqual([
+    expect([...describeLatestEvent(classroom, NOW).steps]).toEqual([
       ["fern", 1],
       ["otter", 2],
     ]);
     // A departed phone leaves the diagram after 10 s, and the step numbers disappear with it.
-    const later = describeLatestEvent(value, NOW + 10_000);
-    expect(summarize(value, NOW + 10_000).split(".")[0]).toBe("fern crashed");
+    const later = describeLatestEvent(classroom, NOW + 10_000);
+    expect(summarize(classroom, NOW + 10_000).split(".")[0]).toBe("fern crashed");
     expect(later.steps.size).toBe(0);
   });
 
   it("gives no step number to a phone that has rejoined", () => {
     const rejoinedPhone: Phone = { state: "in", since: NOW, number: 300 };
-    const afterRejoin = { ...value, phones: { ...value.phones, fern: rejoinedPhone } };
+    const afterRejoin = { ...classroom, phones: { ...classroom.phones, fern: rejoinedPhone } };
     expect(describeLatestEvent(afterRejoin, NOW).steps.has("fern")).toBe(false);
     expect(summarize(afterRejoin)).toMatch(/fern has rejoined and is 201st in line\.$/);
   });
 
   it("reports the end of a class until the next one starts", () => {
     // `last` describes the latest departure, and `wave` a series of departures in quick succession.
-    const last = { ...value.last!, reason: "dismissed" as const };
+    const last = { ...classroom.last!, reason: "dismissed" as const };
     const wave = { departed_count: 7, notified_count: 0, since: NOW, until: NOW, reason: "dismissed" as const };
     expect(summarize({ admission: "closed", last, wave })).toBe("The class is over. All sessions were closed.");
+    // The lecturer opens the next class, and then phones join it.
     expect(summarize({ admission: "open", last, wave })).toContain("Scan the code");
-    expect(summarize({ ...value, last, wave })).toContain("otter leads, because");
+    expect(summarize({ ...classroom, last, wave })).toContain("otter leads, because");
   });
 
   it("describes an unresponsive leader", () => {
-    const silent: Phone = { ...value.phones!["otter"]!, state: "unresponsive", since: NOW, reason: "crashed" };
-    expect(summarize({ ...value, phones: { ...value.phones, otter: silent } })).toBe(
+    const silent: Phone = { ...classroom.phones!["otter"]!, state: "unresponsive", since: NOW, reason: "crashed" };
+    expect(summarize({ ...classroom, phones: { ...classroom.phones, otter: silent } })).toBe(
       "otter crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone " +
         "can take over.",
     );
@@ -103,11 +111,11 @@ describe("the class summary", () => {
 
   it("aggregates simultaneous departures", () => {
     expect(
-      summarize({ ...value, wave: { departed_count: 61, notified_count: 30, since: NOW - 2_100, until: NOW } }),
+      summarize({ ...classroom, wave: { departed_count: 61, notified_count: 30, since: NOW - 2_100, until: NOW } }),
     ).toBe("61 phones left within 2.1 s. 30 others lost their predecessors and were notified. otter leads 1.");
-    expect(summarize({ ...value, wave: { departed_count: 5, notified_count: 1, since: NOW, until: NOW } })).toContain(
-      "5 phones left at about the same time. 1 other lost its predecessor and was notified.",
-    );
+    expect(
+      summarize({ ...classroom, wave: { departed_count: 5, notified_count: 1, since: NOW, until: NOW } }),
+    ).toContain("5 phones left at about the same time. 1 other lost its predecessor and was notified.");
   });
 
   it("mentions watches only once all are set", () => {
@@ -132,14 +140,15 @@ describe("the class summary", () => {
 
 describe("the projector view", () => {
   it("shows the first eight phones prominently, and keeps departed phones for 10 s", () => {
-    const value = classroom(NOW, 300, null);
-    const { featured, others } = splitQueue(value, NOW, 8);
+    const classroom = sampleClass({ phoneCount: 300 });
+    const featuredSlots = 8;
+    const { featured, others } = splitQueue(classroom, NOW, featuredSlots);
     expect(featured).toEqual(["fern", "otter", "maple", "heron", "birch", "lynx", "wren", "tansy"]);
     // These are the 300 phones and fern.
     expect(new Set([...featured, ...others]).size).toBe(301);
-    const later = splitQueue(value, NOW + 10_000, 8);
+    const later = splitQueue(classroom, NOW + 10_000, featuredSlots);
     expect(later.featured[0]).toBe("otter");
-    expect(later.others).toHaveLength(300 - 8);
+    expect(later.others).toHaveLength(300 - featuredSlots);
   });
 
   it("fits any number of dots into the grid", () => {
@@ -167,7 +176,7 @@ describe("the projector view", () => {
     const view = {
       ...sampleView({}),
       page: "classroom" as const,
-      classroom: classroom(NOW, 7, null),
+      classroom: sampleClass(),
       permissions: new Set(["scenario.run"]),
     };
     const container = document.createElement("div");
@@ -200,7 +209,7 @@ describe("the projector view", () => {
     const view = {
       ...sampleView({}),
       page: "classroom" as const,
-      classroom: classroom(NOW, 7, null),
+      classroom: sampleClass(),
       permissions: new Set<string>(),
     };
     // This browser has not joined as a phone.
@@ -217,12 +226,12 @@ describe("the projector view", () => {
   });
 
   it("shows the QR code in the main area until a phone joins", () => {
-    const view = { ...sampleView({}), page: "classroom" as const, classroom: classroom(NOW, 7, null) };
+    const view = { ...sampleView({}), page: "classroom" as const, classroom: sampleClass() };
     view.participation.address = "http://192.168.1.7:8000/invite/x";
     const container = document.createElement("div");
     render(renderClassroom(view), container);
     expect(container.querySelectorAll(".projector-sidebar .qr")).toHaveLength(1);
-    render(renderClassroom({ ...view, classroom: classroom(NOW, 7, "open") }), container);
+    render(renderClassroom({ ...view, classroom: sampleClass({ question: "open" }) }), container);
     // The code stays visible during a question, so that latecomers can join.
     expect(container.querySelectorAll(".projector-sidebar .qr")).toHaveLength(1);
     render(renderClassroom({ ...view, classroom: { admission: "open" } }), container);
@@ -233,10 +242,10 @@ describe("the projector view", () => {
   it("hides the vote counts until voting closes", () => {
     const view = { ...sampleView({}), page: "classroom" as const };
     const container = document.createElement("div");
-    render(renderClassroom({ ...view, classroom: classroom(NOW, 7, "open") }), container);
+    render(renderClassroom({ ...view, classroom: sampleClass({ question: "open" }) }), container);
     expect(container.querySelectorAll(".question-panel .vote-bar")).toHaveLength(0);
     expect(container.querySelector(".question-panel header")?.textContent).toContain("196 of 200 have answered.");
-    render(renderClassroom({ ...view, classroom: classroom(NOW, 7, "closed") }), container);
+    render(renderClassroom({ ...view, classroom: sampleClass({ question: "closed" }) }), container);
     expect(container.querySelectorAll(".question-panel .vote-bar")).toHaveLength(4);
   });
 
@@ -244,7 +253,7 @@ describe("the projector view", () => {
     // This view has an election among several clients, and an ensemble of three servers that has a quorum.
     const healthy = sample("failover");
     const getPageText = (question: "open" | "closed"): string => {
-      const view = hideAnswers({ ...healthy, classroom: classroom(NOW, 7, question) });
+      const view = hideAnswers({ ...healthy, classroom: sampleClass({ question }) });
       const diagram = view.diagram!;
       const nodeLabels = Object.values(diagram.nodes).map((node) =>
         getNodeAriaLabel(node, diagram, view.ensemble, NOW),
@@ -253,18 +262,19 @@ describe("the projector view", () => {
       const container = document.createElement("div");
       render(renderDiagram(view), container);
       // The quorum meter's majority mark has no text, so represent it by a phrase that contains "majority".
-      const bar = container.querySelector(".majority") ? "a bar at the majority" : "";
+      const majorityMark = container.querySelector(".majority") ? "a bar at the majority" : "";
       return [
         text(renderClusterSummary(view)),
         text(renderNodePane(view, diagram.leader!)),
         text(renderServerPane(view, "1")),
         container.textContent ?? "",
-        bar,
+        majorityMark,
         text(projectorPage),
         ...nodeLabels,
       ].join(" ");
     };
-    const [open, closed] = [getPageText("open"), getPageText("closed")];
+    const textDuringVote = getPageText("open");
+    const textAfterVote = getPageText("closed");
     // These phrases reveal the order of the election or the size of the quorum.
     for (const giveaway of [
       "is next in line",
@@ -277,13 +287,13 @@ describe("the projector view", () => {
       "Lowest number leads",
       "2nd",
     ]) {
-      expect(closed).toContain(giveaway);
-      expect(open).not.toContain(giveaway);
+      expect(textAfterVote).toContain(giveaway);
+      expect(textDuringVote).not.toContain(giveaway);
     }
   });
 
   it("explains fencing only after the storage has rejected a write", () => {
-    const note = (verdict: "accepted" | "refused"): string | null | undefined => {
+    const getNoteAfterWrite = (verdict: "accepted" | "refused"): string | null | undefined => {
       // The storage is an external system that checks fencing tokens. Its card shows the latest write.
       const card = {
         write: { node: "node-2", token: "0x12", verdict },
@@ -295,10 +305,12 @@ describe("the projector view", () => {
         arrowStart: null,
       };
       const container = document.createElement("div");
-      render(html`<svg>${renderStorage([card], 0, 900)}</svg>`, container);
+      const titleBaseline = 0;
+      const diagramWidth = 900;
+      render(html`<svg>${renderStorage([card], titleBaseline, diagramWidth)}</svg>`, container);
       return container.querySelector(".note")?.textContent;
     };
-    expect([note("accepted"), note("refused")]).toEqual([
+    expect([getNoteAfterWrite("accepted"), getNoteAfterWrite("refused")]).toEqual([
       "is outside ZooKeeper.",
       expect.stringContaining("rejects any fencing token lower"),
     ]);
@@ -348,7 +360,7 @@ describe("the projector view", () => {
       ...sampleView({}),
       role: "viewer" as const,
       playback: { playing: false, liveStatus: null },
-      classroom: classroom(NOW, 7, "open"),
+      classroom: sampleClass({ question: "open" }),
     };
     const container = document.createElement("div");
     render(renderQuestionPanel(view, { isCompact: true }), container);
@@ -358,14 +370,20 @@ describe("the projector view", () => {
     expect(container.querySelectorAll("button")).toHaveLength(0);
     // Now the live class has an open question too.
     view.store.subscribe("classroom", () => {});
-    view.store.handleFrame({ type: "snapshot", topic: "classroom", epoch: 1, seq: 1, data: classroom(NOW, 7, "open") });
+    view.store.handleFrame({
+      type: "snapshot",
+      topic: "classroom",
+      epoch: 1,
+      seq: 1,
+      data: sampleClass({ question: "open" }),
+    });
     render(renderQuestionPanel(view, { isCompact: true }), container);
     expect(isQuestionOpen(view)).toBe(true);
     expect(container.querySelectorAll(".question-panel li button")).toHaveLength(4);
   });
 
   it("shows vote buttons to students and controls to the lecturer", () => {
-    const view = { ...sampleView({}), page: "classroom" as const, classroom: classroom(NOW, 7, "open") };
+    const view = { ...sampleView({}), page: "classroom" as const, classroom: sampleClass({ question: "open" }) };
     const container = document.createElement("div");
     render(renderClassroom({ ...view, permissions: new Set() }), container);
     expect(container.querySelectorAll(".question-panel li button")).toHaveLength(4);

@@ -56,6 +56,10 @@ beforeEach(() => {
   session = new EditSession(new ApiClient(() => {}, server.fetch), "/a", () => {});
 });
 
+/** The time at which the session receives an update. */
+const NOW = 1_000;
+const DELETION_UPDATE = { path: "/a", exists: false } as Znode;
+
 const writes = () => server.requests.filter(({ method }) => method !== "GET");
 /** Returns the value that the browser's live subscription to /a (its topic) would deliver. */
 const topicUpdate = (version: number, mzxid: string): Znode =>
@@ -106,8 +110,8 @@ describe("saving", () => {
 
   test("shows a conflict instead of writing if it already knows of a concurrent change", async () => {
     await session.open();
-    session.handleUpdate(topicUpdate(4, "0x11"), 1000);
-    expect(session.remoteChange).toEqual({ version: 4, noticedAtMs: 1000, isRecreated: false });
+    session.handleUpdate(topicUpdate(4, "0x11"), NOW);
+    expect(session.remoteChange).toEqual({ version: 4, noticedAtMs: NOW, isRecreated: false });
     storedZnode = { text: "theirs", version: 4, mzxid: "0x11" };
     await session.save(utf8("new"));
     expect(writes()).toEqual([]);
@@ -117,14 +121,14 @@ describe("saving", () => {
 
   test("detects a change by its mzxid even if the version is the same", async () => {
     await session.open();
-    session.handleUpdate(topicUpdate(3, "0x99"), 1000);
+    session.handleUpdate(topicUpdate(3, "0x99"), NOW);
     expect(session.remoteChange?.version).toBe(3);
   });
 
   test("distinguishes a re-creation from a change", async () => {
     await session.open();
-    session.handleUpdate({ path: "/a", exists: true, stat: { ...stat(0, "0x99"), czxid: "0x99" } } as Znode, 1000);
-    expect(session.remoteChange).toEqual({ version: 0, noticedAtMs: 1000, isRecreated: true });
+    session.handleUpdate({ path: "/a", exists: true, stat: { ...stat(0, "0x99"), czxid: "0x99" } } as Znode, NOW);
+    expect(session.remoteChange).toEqual({ version: 0, noticedAtMs: NOW, isRecreated: true });
     // `resume` continues a saved draft, which does not store the czxid. The znode has been re-created if its czxid is
     // greater than the draft's mzxid.
     session.resume({ version: 3, mzxid: "0x10", data: utf8("old") });
@@ -142,7 +146,7 @@ describe("saving", () => {
     storedZnode = { text: "other", version: 3, mzxid };
     session.resume({ version: 3, mzxid: "0x10", data: utf8("old") });
     await session.checkForChanges();
-    session.handleUpdate(topicUpdate(3, mzxid), 1000);
+    session.handleUpdate(topicUpdate(3, mzxid), NOW);
     expect(session.remoteChange?.version).toBe(3);
     await session.save(utf8("new"));
     expect([writes(), session.conflict?.data]).toEqual([[], utf8("other")]);
@@ -158,8 +162,8 @@ describe("saving", () => {
 
   test("ignores topic updates that lag behind", async () => {
     await session.open();
-    session.handleUpdate(topicUpdate(2, "0xf"), 1000);
-    session.handleUpdate(topicUpdate(3, "0x10"), 1000);
+    session.handleUpdate(topicUpdate(2, "0xf"), NOW);
+    session.handleUpdate(topicUpdate(3, "0x10"), NOW);
     expect(session.remoteChange).toBeNull();
   });
 
@@ -172,26 +176,27 @@ describe("saving", () => {
     expect(writes()).toHaveLength(2);
   });
 
-  test.each(["applied", "not-applied", "undetermined"] as const)(
-    "never retries after an unknown outcome that turns out to be %s",
-    async (verdict) => {
-      await session.open();
-      // The write times out. The session then asks for the verdict under the write's audit ID, first after 1 s.
-      respondToWrite = () => [504, { problem: { code: "unknown", message: "No response.", hint: "" }, audit_id: 12 }];
-      server.handlers.unshift(({ pathname }) =>
-        pathname === "/api/actions/12"
-          ? { result: "unknown", verdict, verdict_message: "/a is at version 1 and contains the new data." }
-          : undefined,
-      );
-      await session.save(utf8("new"));
-      expect(session.unknownSave).toMatchObject({ verdict: "pending" });
-      storedZnode = { text: verdict === "applied" ? "new" : "old", version: 4, mzxid: "0x11" };
-      await vi.advanceTimersByTimeAsync(1500);
-      expect(writes()).toHaveLength(1);
-      expect(session.phase).toBe(verdict === "applied" ? "saved" : "editing");
-      expect(session.unknownSave).toEqual({ verdict, message: "/a is at version 1 and contains the new data." });
-    },
-  );
+  test.each([
+    { verdict: "applied", storedText: "new", phase: "saved" },
+    { verdict: "not-applied", storedText: "old", phase: "editing" },
+    { verdict: "undetermined", storedText: "old", phase: "editing" },
+  ])("never retries after an unknown outcome that turns out to be $verdict", async ({ verdict, storedText, phase }) => {
+    await session.open();
+    // The write times out. The session then asks for the verdict under the write's audit ID, first after 1 s.
+    respondToWrite = () => [504, { problem: { code: "unknown", message: "No response.", hint: "" }, audit_id: 12 }];
+    server.handlers.unshift(({ pathname }) =>
+      pathname === "/api/actions/12"
+        ? { result: "unknown", verdict, verdict_message: "The reason for the verdict." }
+        : undefined,
+    );
+    await session.save(utf8("new"));
+    expect(session.unknownSave).toMatchObject({ verdict: "pending" });
+    storedZnode = { text: storedText, version: 4, mzxid: "0x11" };
+    await vi.advanceTimersByTimeAsync(1500);
+    expect(writes()).toHaveLength(1);
+    expect(session.phase).toBe(phase);
+    expect(session.unknownSave).toEqual({ verdict, message: "The reason for the verdict." });
+  });
 
   test("leaves the outcome undetermined after a network error, and can load the stored data", async () => {
     await session.open();
@@ -226,9 +231,9 @@ describe("a deleted znode", () => {
 
   test("is detected from the topic or a failed save, and can be re-created", async () => {
     await session.open();
-    session.handleUpdate({ path: "/a", exists: false } as Znode, 1);
+    session.handleUpdate(DELETION_UPDATE, NOW);
     expect(session.isDeleted).toBe(true);
-    session.handleUpdate(topicUpdate(3, "0x10"), 1);
+    session.handleUpdate(topicUpdate(3, "0x10"), NOW);
     expect(session.isDeleted).toBe(false);
     respondToWrite = () => [404, { problem: { code: "no-znode", message: "The znode does not exist.", hint: "" } }];
     await session.save(utf8("new"));
@@ -243,19 +248,19 @@ describe("a deleted znode", () => {
     expect([session.phase, session.base?.version]).toEqual(["saved", 0]);
   });
 
+  // The "•••" replaces a digest that the user may not see, so that ACL cannot be reproduced.
   test.each([
-    ["ip", "10.0.0.1"],
-    ["digest", "bob:•••"],
-  ])("is re-created with its ACL unless that has masked digests: %s", async (scheme, id) => {
+    { scheme: "ip", id: "10.0.0.1", keepsAcl: true },
+    { scheme: "digest", id: "bob:•••", keepsAcl: false },
+  ])("is re-created with its ACL unless that has masked digests: $scheme", async ({ scheme, id, keepsAcl }) => {
     const acl = [{ scheme, id, perms: "rw" }];
     server.handlers.unshift(({ method }) =>
       method === "GET" ? { exists: true, data: "", stat: stat(3, "0x10"), acl: [{ ...acl[0], user: "" }] } : undefined,
     );
     await session.open();
-    session.handleUpdate({ path: "/a", exists: false } as Znode, 1);
+    session.handleUpdate(DELETION_UPDATE, NOW);
     await session.recreate(utf8("new"));
-    // The "•••" replaces a digest that the user may not see, so that ACL cannot be reproduced.
-    expect((writes().at(-1)!.body as { acl?: object }).acl).toEqual(scheme === "ip" ? acl : undefined);
+    expect((writes().at(-1)!.body as { acl?: object }).acl).toEqual(keepsAcl ? acl : undefined);
   });
 
   test("discards a pending conflict", async () => {
@@ -263,13 +268,13 @@ describe("a deleted znode", () => {
     storedZnode = { text: "theirs", version: 4, mzxid: "0x20" };
     await session.loadConflict();
     expect(session.conflict?.version).toBe(4);
-    session.handleUpdate({ path: "/a", exists: false } as Znode, 1);
+    session.handleUpdate(DELETION_UPDATE, NOW);
     expect([session.isDeleted, session.conflict, session.remoteChange]).toEqual([true, null, null]);
   });
 
   test("becomes a conflict if another client re-creates it first", async () => {
     await session.open();
-    session.handleUpdate({ path: "/a", exists: false } as Znode, 1);
+    session.handleUpdate(DELETION_UPDATE, NOW);
     storedZnode = { text: "theirs", version: 0, mzxid: "0x60" };
     respondToWrite = () => [409, { problem: { code: "exists", message: "The znode already exists.", hint: "" } }];
     await session.recreate(utf8("new"));

@@ -73,20 +73,29 @@ describe("a value", () => {
     expect(await open(utf8("a\u0000b"), null)).toMatchObject({ text: "61 00 62", syntax: "hex" });
   });
 
+  const layout = { text: "a", bom: true, eol: "\r\n" as const, singleLine: null };
+
   test("converts to hex and back", () => {
-    const layout = { text: "a", bom: true, eol: "\r\n" as const, singleLine: null };
-    const hex = convertSyntax({ text: "a\r\n", syntax: "text", layout: layout }, "hex");
+    const hex = convertSyntax({ text: "a\r\n", syntax: "text", layout }, "hex");
     // The byte order mark, "a" and CRLF.
     expect(hex?.text).toBe("ef bb bf 61 0d 0a");
     expect(convertSyntax({ text: hex?.text ?? "", syntax: "hex", layout: null }, "text")).toMatchObject({
       text: "a\r\n",
       layout: { bom: true, eol: "\r\n" },
     });
+  });
+
+  test("does not convert from hex if the bytes are not text", () => {
     // "ff" is not valid UTF-8, and "f" is not a whole byte.
     expect(convertSyntax({ text: "ff", syntax: "hex", layout: null }, "text")).toBeNull();
     expect(convertSyntax({ text: "f", syntax: "hex", layout: null }, "text")).toBeNull();
-    // The layout also survives a conversion to JSON, and saving restores the byte order mark.
-    expect(convertSyntax({ text: "a", syntax: "text", layout: layout }, "json")).toEqual({ text: "a", layout });
+  });
+
+  test("keeps its layout when it is converted to JSON", () => {
+    expect(convertSyntax({ text: "a", syntax: "text", layout }, "json")).toEqual({ text: "a", layout });
+  });
+
+  test("is saved with its byte order mark", () => {
     expect(toContentBytes({ text: "a", syntax: "text", layout })).toEqual(utf8("\ufeffa"));
   });
 
@@ -101,25 +110,25 @@ describe("a value", () => {
       data: utf8(text),
     });
     const toText = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
-    /** Reviews an edit of `original` while the znode contains `current`. */
-    async function review(
-      original: string,
-      current: string,
-      edit: (text: string) => string,
-      decoded = decodedAsJson,
-    ): Promise<Review> {
+    interface ReviewCase {
+      /** The data that the user opened. */
+      original: string;
+      /** The data after another client's change, if there was one. */
+      theirs?: string;
+      /** Applies the user's change to the text in the editor. */
+      edit: (text: string) => string;
+      decoded?: DecodedData;
+    }
+    async function review({ original, theirs = original, edit, decoded = decodedAsJson }: ReviewCase): Promise<Review> {
       const base = await open(utf8(original), decoded);
-      const theirs = await open(utf8(current), decoded);
-      return createReview(
-        versioned(current),
-        theirs,
-        { ...base, text: edit(base.text) },
-        original === current ? null : base,
-      );
+      const current = await open(utf8(theirs), decoded);
+      const edited = { ...base, text: edit(base.text) };
+      const mergeBase = theirs === original ? null : base;
+      return createReview(versioned(theirs), current, edited, mergeBase);
     }
 
     test("shows single-line JSON formatted and saves it on one line", async () => {
-      const result = await review('{"a":1, "b":2}\n', '{"a":1, "b":2}\n', (text) => text.replace("2", "3"));
+      const result = await review({ original: '{"a":1, "b":2}\n', edit: (text) => text.replace("2", "3") });
       expect(result).toMatchObject({
         left: '{\n  "a": 1,\n  "b": 2\n}\n',
         right: '{\n  "a": 1,\n  "b": 3\n}\n',
@@ -130,9 +139,11 @@ describe("a value", () => {
       expect(toText(result.data)).toBe('{"a":1, "b":3}\n');
     });
     test("merges another client's change to a different line, and adopts that client's spacing", async () => {
-      const result = await review('{"a":1,"b":2,"c":3}', '{"a": 10, "b": 2, "c": 3}', (text) =>
-        text.replace("3", "30"),
-      );
+      const result = await review({
+        original: '{"a":1,"b":2,"c":3}',
+        theirs: '{"a": 10, "b": 2, "c": 3}',
+        edit: (text) => text.replace("3", "30"),
+      });
       expect(result).toMatchObject({
         isMerged: true,
         conflictLines: [],
@@ -144,42 +155,54 @@ describe("a value", () => {
     });
     test("keeps the user's lines in a conflict, and reports where the conflict starts", async () => {
       // The other client changed lines 1 and 2, and the user changed line 2. Both lines form one conflict.
-      const result = await review("a\r\nb\r\nc", "A\r\nB\r\nc", (text) => text.replace("b", "mine"), decodedAsText);
+      const result = await review({
+        original: "a\r\nb\r\nc",
+        theirs: "A\r\nB\r\nc",
+        edit: (text) => text.replace("b", "mine"),
+        decoded: decodedAsText,
+      });
       expect([result.conflictLines, toText(result.data)]).toEqual([[1], "a\r\nmine\r\nc"]);
     });
     test("preserves mixed line endings", async () => {
-      const original = "a\r\nb\nc\nd\r\n";
-      const result = await review(
-        original,
-        original.replace("b", "theirs"),
-        (text) => text.replace("d", "mine"),
-        decodedAsText,
-      );
+      const result = await review({
+        original: "a\r\nb\nc\nd\r\n",
+        theirs: "a\r\ntheirs\nc\nd\r\n",
+        edit: (text) => text.replace("d", "mine"),
+        decoded: decodedAsText,
+      });
       expect([result.conflictLines, toText(result.data)]).toEqual([[], "a\r\ntheirs\nc\nmine\r\n"]);
-      // This time, the other client changes only the first line's ending, from CRLF to LF.
-      const changedEnding = await review(
-        original,
-        original.replace("a\r", "a"),
-        (text) => text.replace("c", "mine"),
-        decodedAsText,
-      );
-      expect(toText(changedEnding.data)).toBe("a\nb\nmine\nd\r\n");
-      expect(changedEnding.left, "the diff must show the line endings as they are stored").toBe(
-        original.replace("a\r", "a"),
-      );
+    });
+    test("merges another client's change of the first line's ending from CRLF to LF", async () => {
+      const theirs = "a\nb\nc\nd\r\n";
+      const result = await review({
+        original: "a\r\nb\nc\nd\r\n",
+        theirs,
+        edit: (text) => text.replace("c", "mine"),
+        decoded: decodedAsText,
+      });
+      expect(toText(result.data)).toBe("a\nb\nmine\nd\r\n");
+      expect(result.left, "the diff must show the line endings as they are stored").toBe(theirs);
     });
     test("does not merge if the result would be invalid JSON", async () => {
       // The other client appends ",2" and the user deletes "1", which would merge to "[,2]". The blank lines keep the
       // two changes apart, so that they do not conflict.
-      const result = await review("[\n \n1\n  \n]", "[\n \n1\n  \n,2]", (text) => text.replace("1", ""));
+      const result = await review({
+        original: "[\n \n1\n  \n]",
+        theirs: "[\n \n1\n  \n,2]",
+        edit: (text) => text.replace("1", ""),
+      });
       expect([result.isMerged, toText(result.data)]).toEqual([false, "[\n \n\n  \n]"]);
     });
     test("shows hex if only the line endings differ", async () => {
-      const result = await review("a\n", "a\n", (text) => text.replace("\n", "\r\n"), decodedAsText);
+      const result = await review({
+        original: "a\n",
+        edit: (text) => text.replace("\n", "\r\n"),
+        decoded: decodedAsText,
+      });
       expect(result).toMatchObject({ left: "61 0a", right: "61 0d 0a", syntax: "hex" });
     });
     test("is identical if nothing was edited", async () => {
-      expect((await review("a", "a", (text) => text, decodedAsText)).isIdentical).toBe(true);
+      expect((await review({ original: "a", edit: (text) => text, decoded: decodedAsText })).isIdentical).toBe(true);
     });
   });
 });

@@ -58,16 +58,18 @@ describe("JSON", () => {
     const random = createRandom(7);
     const validJson =
       '{"a": [1, -0.5e+10, true, null, "x\\u00e4\\n"], "b": {"c": {}, "d": []}, "": 12345678901234567890}';
+    const jsonCharacters = '{}[],:"\\ 0e-.tn\n';
+    /** Replaces up to two characters with a random JSON character, or with nothing. */
+    const mutate = (text: string): string => {
+      const index = random.below(text.length);
+      const inserted = random.below(2) ? jsonCharacters[random.below(jsonCharacters.length)] : "";
+      const deletedCount = random.below(3);
+      return text.slice(0, index) + inserted + text.slice(index + deletedCount);
+    };
     for (let round = 0; round < 4000; round += 1) {
       let text = validJson;
-      for (let change = random.below(3); change >= 0; change -= 1) {
-        const index = random.below(text.length);
-        // Replace up to two characters with a random JSON character, or with nothing.
-        text =
-          text.slice(0, index) +
-          (random.below(2) ? '{}[],:"\\ 0e-.tn\n'[random.below(16)] : "") +
-          text.slice(index + random.below(3));
-      }
+      const mutationCount = 1 + random.below(3);
+      for (let i = 0; i < mutationCount; i += 1) text = mutate(text);
       let parses = true;
       try {
         JSON.parse(text);

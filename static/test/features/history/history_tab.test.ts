@@ -109,6 +109,7 @@ it("groups consecutive deletions by one session", async () => {
     change(42, { kind: "deleted", session: "0x7" }),
   ]);
   await page.click("Include descendants");
+  // Session 0x7 deleted 40 children and then the znode itself. The deletion by session 0x6 is listed separately.
   expect(page.texts(".history li")).toEqual([
     expect.stringMatching(/^41 znodes deleted.* session 0x7 .*\/config and 40 more Restore…$/),
     expect.stringMatching(/^Deleted.*\/config\/other.* session 0x6/),
@@ -130,9 +131,10 @@ it("restores a deleted znode once its parent exists, without ACLs if they were n
   const requests: { acl: boolean; dry_run: boolean }[] = [];
   page.server.handlers.unshift(({ pathname, body }) => {
     if (pathname !== "/api/jobs/restore") return undefined;
-    requests.push(body as (typeof requests)[number]);
+    const request = body as (typeof requests)[number];
+    requests.push(request);
     // The server reports that three znodes have no recorded ACL if ACLs are requested, and otherwise creates them.
-    const counts = requests.at(-1)!.acl ? { "no-acl": 3 } : { create: 3 };
+    const counts = request.acl ? { "no-acl": 3 } : { create: 3 };
     return { job: createJob({ id: `job-${requests.length}`, report: { counts, differences: [], truncated: false } }) };
   });
   await page.click("Restore…");
@@ -147,6 +149,7 @@ it("restores a deleted znode once its parent exists, without ACLs if they were n
   await page.click("Restore 3 znodes");
   expect(requests.pop()).toEqual({
     path: PATH,
+    // Restore the state before the change with this ID, which is the deletion.
     before: "9-0",
     existing: "fail",
     ephemerals: "skip",

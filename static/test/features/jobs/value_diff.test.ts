@@ -1,5 +1,6 @@
 // Tests the report of a diff job. Clicking a path in the report shows both values, with buttons to copy either one.
 import { beforeEach, expect, it } from "vitest";
+import type { FakeRequest } from "../../../gallery/fake_api";
 import type { Job } from "../../../src/api/endpoints";
 import { DiffDialog } from "../../../src/features/jobs";
 import { createJob, OperatorPage } from "./support";
@@ -36,6 +37,45 @@ function diffJob(id: string): Job {
   });
 }
 
+function readZnode(path: string): object {
+  const znode = znodes[path];
+  if (!znode) return { exists: false };
+  const stat = { version: znode.version, mzxid: "0x9", aversion: 0 };
+  return { exists: true, data: btoa(znode.data), acl: znode.acl ?? OPEN_ACL, stat };
+}
+
+function writeZnode({ path, body }: FakeRequest): object {
+  const znode = znodes[path]!;
+  const { version, data } = body as { version: number; data: { value: string } };
+  if (version !== znode.version) {
+    const problem = { code: "wrong-version", message: "The data was modified after you loaded it.", hint: "" };
+    return [409, { problem }];
+  }
+  znode.data = atob(data.value);
+  znode.version += 1;
+  return { result: "ok" };
+}
+
+/** A fake REST API that reads and writes `znodes`. */
+function handleRequest(request: FakeRequest): object | undefined {
+  switch (request.pathname) {
+    case "/api/znodes":
+      return request.method === "GET" ? readZnode(request.path) : writeZnode(request);
+    case "/api/acl":
+      znodes[request.path]!.acl = (request.body as { acl: object[] }).acl;
+      return { result: "ok" };
+    case "/api/jobs/copy": {
+      const { path, to } = request.body as { path: string; to: string };
+      znodes[to] = znodes[path]!;
+      return { job: createJob({ id: "copy", kind: "subtree.copy" }) };
+    }
+    case "/api/jobs/diff":
+      return { job: diffJob("rerun") };
+    default:
+      return undefined;
+  }
+}
+
 beforeEach(async () => {
   // The data of x differs, and "new" exists only on the left.
   znodes = {
@@ -43,39 +83,8 @@ beforeEach(async () => {
     "/b/x": { data: "right", version: 7 },
     "/a/new": { data: "", version: 0 },
   };
-  // A fake REST API that reads and writes `znodes`.
-  page = await OperatorPage.create(({ method, pathname, path, body }) => {
-    const znode = znodes[path];
-    if (pathname === "/api/jobs/copy") {
-      const { path, to } = body as { path: string; to: string };
-      znodes[to] = znodes[path]!;
-      return { job: createJob({ id: "copy", kind: "subtree.copy" }) };
-    }
-    if (pathname === "/api/jobs/diff") return { job: diffJob("rerun") };
-    if (pathname === "/api/acl") {
-      znode!.acl = (body as { acl: object[] }).acl;
-      return { result: "ok" };
-    }
-    if (pathname !== "/api/znodes") return undefined;
-    if (method === "GET")
-      return znode
-        ? {
-            exists: true,
-            data: btoa(znode.data),
-            acl: znode.acl ?? OPEN_ACL,
-            stat: { version: znode.version, mzxid: "0x9", aversion: 0 },
-          }
-        : { exists: false };
-    const { version, data } = body as { version: number; data: { value: string } };
-    if (version !== znode!.version)
-      return [
-        409,
-        { problem: { code: "wrong-version", message: "The data was modified after you loaded it.", hint: "" } },
-      ];
-    Object.assign(znode!, { data: atob(data.value), version: version + 1 });
-    return { result: "ok" };
-  });
-  await page.openJob(diffJob("c"));
+  page = await OperatorPage.create(handleRequest);
+  await page.openJob(diffJob("initial"));
 });
 
 it("names both sides and counts the differences", () => {
@@ -202,13 +211,13 @@ it("shows the values from an export file only while the page still has the file"
   page.server.handlers.unshift(({ pathname }) =>
     pathname === "/api/jobs/diff-file" ? { job: job("rerun") } : undefined,
   );
-  await page.openJob(job("f"));
+  await page.openJob(job("file-diff"));
   expect(
     page.root.querySelector("[data-status=differs] [aria-expanded]"),
     "without the file, as after a reload, the row must not be expandable",
   ).toBeNull();
-  page.services.jobs.uploads.set("f", file);
-  await page.openJob(job("f"));
+  page.services.jobs.uploads.set("file-diff", file);
+  await page.openJob(job("file-diff"));
   await page.click("/a/x");
   expect(page.text(".value-diff-sides")).toMatch(/^\/a\/x version 3 Export file\s*Write to \/a\/x$/);
   await page.click("Write to /a/x");
@@ -219,16 +228,15 @@ it("shows the values from an export file only while the page still has the file"
 it("offers to revert an existing znode and to restore a deleted one", async () => {
   // The job compares /a at two times in the history, 1 and 2 ms after the Unix epoch. It reports that x and "old" were
   // deleted in between. Since then, /a/x has been re-created, but /a/old has not.
-  const recordedZnode = (path: string, stat: object) => ({
-    value: { path, exists: true, data: btoa("was"), preview: 3, stat: { version: 1, data_length: 3, ...stat } },
-  });
   page.server.handlers.unshift(({ pathname, query }) => {
-    const topic = query.get("topic") ?? "";
-    if (pathname === "/api/recording/topic")
-      return query.get("at") === "1" ? recordedZnode(topic, {}) : { value: { exists: false } };
-    return undefined;
+    // This endpoint returns a znode as it was at the time `at`.
+    if (pathname !== "/api/recording/topic") return undefined;
+    const isBeforeDeletion = query.get("at") === "1";
+    if (!isBeforeDeletion) return { value: { exists: false } };
+    const path = query.get("topic") ?? "";
+    return { value: { path, exists: true, data: btoa("was"), preview: 3, stat: { version: 1, data_length: 3 } } };
   });
-  const job = { ...diffJob("p"), parameters: { left: "/a", from: 1, to: 2 } };
+  const job = { ...diffJob("history-diff"), parameters: { left: "/a", from: 1, to: 2 } };
   job.report!.differences = ["x", "old"].map((path) => ({
     path,
     status: "deleted",
@@ -237,6 +245,7 @@ it("offers to revert an existing znode and to restore a deleted one", async () =
   // Reverting is offered only if an editor is available.
   page.services.editor.open = () => {};
   await page.openJob(job);
+  // The dates are in 1969 or 1970, depending on the time zone.
   expect(page.text(".dialog")).toMatch(/^Diff \/a ?From .* 19\d\d [\d:]+ to .* 19\d\d [\d:]+/);
   await page.click("/a/x");
   expect(page.text(".value-diff-sides")).toContain("Revert…");

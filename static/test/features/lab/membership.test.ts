@@ -66,21 +66,20 @@ describe("the lab's server list", () => {
     render(html`${renderMembership(view)}`, root);
     return { root, view, text: (root.textContent ?? "").replace(/\s+/g, " ") };
   };
+  /** Returns an ensemble of the servers 1 to `count`, led by server 1. */
   const ensembleOfSize = (count: number) =>
     ensemble(
-      Array.from({ length: count }, (_, i) =>
-        server(i + 1, { ...(i ? {} : { role: "leading" as const }), actions: ["stop", "remove", "wipe"] }),
+      Array.from({ length: count }, (_, index) =>
+        server(index + 1, { role: index === 0 ? "leading" : "following", actions: ["stop", "remove", "wipe"] }),
       ),
     );
 
   it("allows at most seven servers", () => {
-    // The toolbar's first button adds a server.
-    const isAddDisabled = (count: number) =>
-      (
-        renderSection({ ensemble: ensembleOfSize(count) }).root.querySelector(
-          ".lab-toolbar button",
-        ) as HTMLButtonElement
-      ).disabled;
+    const isAddDisabled = (count: number): boolean => {
+      const { root } = renderSection({ ensemble: ensembleOfSize(count) });
+      const addButton = root.querySelector<HTMLButtonElement>(".lab-toolbar button")!;
+      return addButton.disabled;
+    };
     expect([isAddDisabled(6), isAddDisabled(7)]).toEqual([false, true]);
   });
 

@@ -65,12 +65,16 @@ describe("ChangeBuffer", () => {
     certain: true,
     from: null,
   });
+  /** Returns the topic's value with these changes. The change with the ID 3 has the zxid 0x3, and so on. */
   const topicValue = (ids: number[]): Changes => ({
     changes: Object.fromEntries(ids.map((id) => [id, { id, at: NOW, kind: "created", path: "/a", zxid: `0x${id}` }])),
     last: ids.at(-1) ?? 0,
   });
 
-  it("lists recent changes and then older ones from the history, newest first", async () => {
+  /** Returns an empty buffer, and a recording whose whole history is the changes 0x1 and 0x2. */
+  function createBuffer() {
+    const buffer = new ChangeBuffer();
+    /** For each request, the zxid before which changes were requested. "" requests the newest recorded changes. */
     const cursors: string[] = [];
     const recording = {
       changes(before: string) {
@@ -78,24 +82,38 @@ describe("ChangeBuffer", () => {
         return Promise.resolve({ value: [pastChange("0x1"), pastChange("0x2")], problem: null });
       },
     };
-    const buffer = new ChangeBuffer();
-    const zxidsAfterUpdate = (...ids: number[]) => {
-      buffer.setRecent(topicValue(ids));
-      return buffer.changes.map(({ zxid }) => zxid);
-    };
+    return { buffer, recording, cursors };
+  }
+  const getZxids = (buffer: ChangeBuffer) => buffer.changes.map(({ zxid }) => zxid);
+
+  it("lists recent changes and then older ones from the history, newest first", async () => {
+    const { buffer, recording } = createBuffer();
     // The topic is empty after a restart of the backend.
-    expect(zxidsAfterUpdate()).toEqual([]);
+    buffer.setRecent(topicValue([]));
+    expect(getZxids(buffer)).toEqual([]);
     await buffer.loadOlder(recording);
-    expect(zxidsAfterUpdate()).toEqual(["0x2", "0x1"]);
-    expect(zxidsAfterUpdate(3, 4)).toEqual(["0x4", "0x3", "0x2", "0x1"]);
+    buffer.setRecent(topicValue([]));
+    expect(getZxids(buffer)).toEqual(["0x2", "0x1"]);
+    buffer.setRecent(topicValue([3, 4]));
+    expect(getZxids(buffer)).toEqual(["0x4", "0x3", "0x2", "0x1"]);
     // The topic drops change 3, but the buffer keeps it.
-    expect(zxidsAfterUpdate(4, 5)).toEqual(["0x5", "0x4", "0x3", "0x2", "0x1"]);
-    // This sends no request, because the first page was not full and the history is therefore exhausted.
+    buffer.setRecent(topicValue([4, 5]));
+    expect(getZxids(buffer)).toEqual(["0x5", "0x4", "0x3", "0x2", "0x1"]);
+  });
+
+  it("stops loading at the end of the history, and starts over after a jump in time", async () => {
+    const { buffer, recording, cursors } = createBuffer();
+    buffer.setRecent(topicValue([]));
     await buffer.loadOlder(recording);
-    // The user jumps to another point in time. The new value does not overlap the old one, so the buffer starts over.
-    expect(zxidsAfterUpdate(9)).toEqual(["0x9"]);
+    buffer.setRecent(topicValue([3, 4]));
+    buffer.setRecent(topicValue([4, 5]));
+    // The first page was not full, so the history is exhausted and no second request is sent.
     await buffer.loadOlder(recording);
-    // Each request asks for the changes before the oldest known zxid, or before "" if none is known.
+    expect(cursors).toEqual([""]);
+    // The user jumps to another point in time, so the topic's new value does not overlap the old one.
+    buffer.setRecent(topicValue([9]));
+    expect(getZxids(buffer)).toEqual(["0x9"]);
+    await buffer.loadOlder(recording);
     expect(cursors).toEqual(["", "0x9"]);
   });
 

@@ -3,6 +3,9 @@
 // A group is a znode whose children represent nodes (client processes). `node(i)` builds "node-<i + 1>", and `chain`
 // makes the first node the leader and has each other node watch its predecessor. In the "failover" sample, node-5 has
 // replaced node-2 as the leader of /election.
+//
+// A diagram's `group` is the displayed group. Its `followed` group is the election that Zooscope keeps tracking, and
+// that the summary of recent events describes.
 import { render } from "lit";
 import { expect, it } from "vitest";
 import { chain, node, NOW, sample, buildDiagram } from "../../../gallery/samples";
@@ -15,6 +18,7 @@ import { renderClusterSummary } from "../../../src/app/cluster_summary";
 import type { SummaryEntry, Failover, Group, Mark } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 
+/** A height of 0 means that the height is not limited. */
 const SIZE = { width: 912, height: 0 };
 /** `layout` names the recognized recipe, and `line` means that the members are ranked by sequence number. */
 const ELECTION: Group = { path: "/election", kind: "election", layout: "course", members: [], leader: "", line: true };
@@ -50,7 +54,10 @@ it("says when watches are unknown or old, and does not draw unknown ones", () =>
   expect(describeGroup(buildDiagram(unreported), { ...ELECTION, certain: false })).toBe(
     "A lock or an election. The lowest number wins; watches unknown.",
   );
-  expect(layoutWatchArcs(buildDiagram(unreported), layoutSlots(912, 3), "", NOW)).toEqual([]);
+  const slots = layoutSlots(SIZE.width, unreported.length);
+  const selectedId = "";
+  expect(layoutWatchArcs(buildDiagram(unreported), slots, selectedId, NOW)).toEqual([]);
+  // Only the watches of node-2 are unknown.
   expect(describeWatches(buildDiagram([external[0]!, unreported[1]!, external[2]!]))).toBe(
     "each arrow is a watch; other watches are unknown",
   );
@@ -65,7 +72,12 @@ it("reports no leader if a persistent znode has the lowest number", () => {
   expect(describeGroup(waiting, ELECTION)).toBe("No leader: no session owns c_…3, the lowest number.");
 });
 
-const viewWithFailover = (failover: Failover, groups: Group[] = [ELECTION, REGISTRY]): ViewState => {
+/**
+ * Returns a view that has the groups `ELECTION` and `REGISTRY`. In the failover, `before` and `after` are the old and
+ * the new leader, and `detection_ms` is the time that ZooKeeper took to notice the failure.
+ */
+const viewWithFailover = (failover: Failover = { at: 0, before: "", after: "" }): ViewState => {
+  const groups = [ELECTION, REGISTRY];
   const view = sample("failover", { width: 1600, height: 900 });
   return {
     ...view,
@@ -148,26 +160,26 @@ it("describes the member that last left a registry, but only for a while", () =>
 
 it("does not show an election's step markers in a registry", () => {
   const view = sample("failover");
-  // A mark is a numbered step of the summary. This one says that node-5's watch fired.
+  // A mark is a numbered step of the summary. This one is step 4, and refers to the timeline event "w" of node-5.
   const marks: Mark[] = [{ n: 4, at: NOW, on: "node", ref: "node-5", event: "w" }];
   const timeline = {
     ...view.timeline!,
     events: { w: { id: "w", lane: "node-5", at: NOW, kind: "watch" as const, label: "watch fired" } },
   };
-  // Returns where the step's marker is drawn while `group` is displayed. The summary is about the `followed` group.
-  const anchorIn = (group: string) =>
-    anchorSteps(
-      { id: "c", at: NOW, parts: [], marks },
-      { ...view.diagram!, group, followed: "/election" },
-      timeline,
-      [],
-    )[0]!.anchor;
-  expect([anchorIn("/election"), anchorIn("/service_registry")]).toEqual(["watch", "none"]);
+  const entry: SummaryEntry = { id: "c", at: NOW, parts: [], marks };
+  const serverIds: string[] = [];
+  /** Returns the part of the diagram at which the step's marker is drawn while `group` is displayed. */
+  const getAnchor = (group: string) => {
+    const diagram = { ...view.diagram!, group, followed: "/election" };
+    return anchorSteps(entry, diagram, timeline, serverIds)[0]!.anchor;
+  };
+  expect(getAnchor("/election")).toBe("watch");
+  expect(getAnchor("/service_registry")).toBe("none");
 });
 
 it("keeps a removed group in the selector", () => {
-  // The view knows only /election and /service_registry. Its failover is irrelevant here.
-  const view = viewWithFailover({ at: 0, before: "", after: "" });
+  // The view knows only /election and /service_registry.
+  const view = viewWithFailover();
   const root = document.createElement("div");
   render(renderDiagramHeading({ ...view, diagram: { ...view.diagram!, group: "/election_herd" } }, SIZE), root);
   expect(root.querySelector("select")!.value).toBe("/election_herd");
@@ -178,12 +190,11 @@ it("names the election's leader in the cluster summary of a registry", () => {
   const registry = buildDiagram([node(0), node(1)], {
     group: "/service_registry",
     followed: "/election",
-    // The diagram displays the registry, while Zooscope keeps tracking the election and its leader.
     followed_leader: "node-5",
     leader: "",
   });
   const root = document.createElement("div");
-  render(renderClusterSummary({ ...viewWithFailover({ at: 0, before: "", after: "" }), diagram: registry }), root);
+  render(renderClusterSummary({ ...viewWithFailover(), diagram: registry }), root);
   expect(root.querySelector(".explanation")!.textContent!.replace(/\s+/g, " ").trim()).toBe(
     "2 members. A registry has no leader; node-5 is the leader of /election.",
   );

@@ -52,23 +52,25 @@ it("has one tab stop for the nodes and one for the servers", () => {
 });
 
 it("shows the legend that explains a node's session ring only if the legend fits", () => {
-  // Try window widths from 720 to 1,270 px.
-  const isLegendShown = Array.from({ length: 12 }, (_, step) => {
+  const fontSize = 16;
+  const windowWidths = Array.from({ length: 12 }, (_, step) => 720 + 50 * step);
+  // Five nodes in seven slots leave space for the legend on the right.
+  const diagram = { ...buildDiagram(chain([0, 1, 2, 3, 4].map((slot) => node(slot)))), slots: 7 };
+  const legendShownAt: number[] = [];
+  for (const width of windowWidths) {
     // A rendered diagram keeps its initial size, so start with a new one.
     root = null;
-    // Five nodes in seven slots leave space for the legend on the right.
-    const nodes = { ...buildDiagram(chain([0, 1, 2, 3, 4].map((i) => node(i)))), slots: 7 };
-    const rendered = renderView({ ...sample("failover", { width: 720 + 50 * step, height: 900 }), diagram: nodes });
-    const width = Number(rendered.querySelector(".diagram-svg")!.getAttribute("viewBox")!.split(" ")[2]);
-    const notes = [...rendered.querySelectorAll(".ring-note text")];
-    const fontSize = 16;
-    for (const note of notes)
-      expect(Number(note.getAttribute("x")) + textWidth(note.textContent!, fontSize)).toBeLessThanOrEqual(width);
-    return notes.length > 0;
-  });
-  expect(new Set(isLegendShown), "the legend must fit at some widths but not at others").toEqual(
-    new Set([true, false]),
-  );
+    const rendered = renderView({ ...sample("failover", { width, height: 900 }), diagram });
+    const [, , viewBoxWidth] = rendered.querySelector(".diagram-svg")!.getAttribute("viewBox")!.split(" ");
+    const legendLines = [...rendered.querySelectorAll(".ring-note text")];
+    for (const line of legendLines) {
+      const rightEdge = Number(line.getAttribute("x")) + textWidth(line.textContent!, fontSize);
+      expect(rightEdge).toBeLessThanOrEqual(Number(viewBoxWidth));
+    }
+    if (legendLines.length) legendShownAt.push(width);
+  }
+  expect(legendShownAt.length, "the legend must fit at some widths").toBeGreaterThan(0);
+  expect(legendShownAt.length, "the legend must not fit at all widths").toBeLessThan(windowWidths.length);
 });
 
 it("selects a node with Enter and dismisses an exited node", () => {
@@ -92,10 +94,10 @@ it("anchors each numbered step of the summary at the part of the diagram that it
   // The sample's steps are: (1) node-2 is killed, (2) server 2 expires its session, (3) its znode is deleted,
   // (4) node-5's watch fires and (5) node-5 leads. A node's "disc" is the circle that represents it.
   const view = sample("failover");
-  const anchored = anchorSteps(getSelectedEntry(view.summary, null), view.diagram, view.timeline, ["1", "2", "3"]).map(
-    ({ step, anchor, targetId }) => [step.n, anchor, targetId],
-  );
-  expect(anchored).toEqual([
+  const latestEntry = getSelectedEntry(view.summary, null);
+  const serverIds = ["1", "2", "3"];
+  const anchoredSteps = anchorSteps(latestEntry, view.diagram, view.timeline, serverIds);
+  expect(anchoredSteps.map(({ step, anchor, targetId }) => [step.n, anchor, targetId])).toEqual([
     [1, "disc", "node-2"],
     [2, "server", "2"],
     [3, "znode", "node-2"],
@@ -106,14 +108,15 @@ it("anchors each numbered step of the summary at the part of the diagram that it
 
 it("adapts the diagram to the available space, but not below a legible height", () => {
   const { diagram, ensemble } = sample("failover");
-  // The diagram is designed for a width of 912 px, and is scaled up in a wider container.
-  const natural = layoutDiagram(diagram, ensemble, { width: 912, height: 0 });
-  expect(layoutDiagram(diagram, ensemble, { width: 912, height: natural.height - 30 }).height).toBeCloseTo(
-    natural.height - 30,
-    0,
-  );
-  expect(layoutDiagram(diagram, ensemble, { width: 912, height: 100 }).height).toBeGreaterThan(360);
-  expect(layoutDiagram(diagram, ensemble, { width: 1824, height: 1000 }).scale).toBeGreaterThan(1.4);
+  // The diagram is designed for this width, and is scaled up in a wider container.
+  const designWidth = 912;
+  const layoutIn = (size: { width: number; height: number }) => layoutDiagram(diagram, ensemble, size);
+  const naturalHeight = layoutIn({ width: designWidth, height: 0 }).height;
+  const slightlyLowerHeight = naturalHeight - 30;
+  expect(layoutIn({ width: designWidth, height: slightlyLowerHeight }).height).toBeCloseTo(slightlyLowerHeight, 0);
+  const minLegibleHeight = 360;
+  expect(layoutIn({ width: designWidth, height: 100 }).height).toBeGreaterThan(minLegibleHeight);
+  expect(layoutIn({ width: 2 * designWidth, height: 1000 }).scale).toBeGreaterThan(1.4);
 });
 
 it("shows no state for servers that have never responded", () => {

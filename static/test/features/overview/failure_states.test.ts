@@ -146,16 +146,27 @@ describe("while a server is looking for a leader", () => {
 
 it("shows how long a server has been partitioned, not how long it has had its role", () => {
   const partitioned = server(1, { link: "partial partition", since: NOW - 480_000, link_since: NOW - 9_000 });
-  expect(getServerStatusLines(partitioned, NOW)[1]).toEqual(["for 9 s"]);
+  const [, durationLine] = getServerStatusLines(partitioned, NOW);
+  expect(durationLine).toEqual(["for 9 s"]);
 });
 
 // A step marker is a numbered circle in the diagram that corresponds to a step in the summary sentence. Its anchor is
 // the node's "disc", the line to its server ("session"), or its first or second status line ("status", "detail").
 describe("step markers", () => {
+  // Step number 2, which concerns the session of node-1.
   const step: Mark = { n: 2, at: NOW - 10_000, on: "session", ref: "node-1", label: "session expired" };
-  const anchorFor = (overrides: Parameters<typeof node>[1]) =>
-    anchorSteps({ id: "c", at: NOW, parts: [], marks: [step] }, buildDiagram([node(0, overrides)]), null, [])[0]!
-      .anchor;
+  const MARKER_RADIUS = 8;
+  /** Returns the anchor of `step` if node-1 has these fields. */
+  const anchorFor = (overrides: Parameters<typeof node>[1]) => {
+    const summaryEntry = { id: "c", at: NOW, parts: [], marks: [step] };
+    const diagram = buildDiagram([node(0, overrides)]);
+    const timeline = null;
+    const serverIds: string[] = [];
+    return anchorSteps(summaryEntry, diagram, timeline, serverIds)[0]!.anchor;
+  };
+  type Point = { x: number; y: number };
+  const getDistance = (a: Point, b: Point): number => Math.hypot(a.x - b.x, a.y - b.y);
+
   it("are not placed on a newer session's line if they concern an ended session", () => {
     // The step happened 10 s ago, so a node that joined 5 s ago has a newer session.
     expect(anchorFor({ joined_at: NOW - 5_000 })).toBe("disc");
@@ -170,7 +181,8 @@ describe("step markers", () => {
       slot % 2 ? { state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_200, actions: ["dismiss"] } : {},
     ),
   );
-  const scene = (nodes: typeof eightNodes): DiagramScene => {
+  /** Lays out a diagram in which each node watches its predecessor. The bounds add a margin around it. */
+  const buildScene = (nodes: typeof eightNodes): DiagramScene => {
     const diagram = buildDiagram(chain(nodes));
     const layout = layoutDiagram(diagram, sample("failover").ensemble, { width: 812, height: 460 });
     const texts = new Map(
@@ -188,68 +200,60 @@ describe("step markers", () => {
     };
   };
 
-  it("are placed next to the second status line for the detail anchor", () => {
-    const diagramScene = scene(eightNodes);
+  it("are placed one line lower for the detail anchor than for the status anchor", () => {
+    const diagramScene = buildScene(eightNodes);
     const candidateY = (anchor: "status" | "detail") =>
-      getCandidates({ step, anchor, targetId: "node-2" }, diagramScene, 8)[0]!.y;
+      getCandidates({ step, anchor, targetId: "node-2" }, diagramScene, MARKER_RADIUS)[0]!.y;
     expect(candidateY("detail")).toBeGreaterThan(candidateY("status") + 10);
   });
 
   it("avoid the rings of neighboring nodes if possible", () => {
-    const diagramScene = scene(eightNodes);
-    const obstacles = findObstacles(diagramScene);
+    const diagramScene = buildScene(eightNodes);
+    const { rings } = findObstacles(diagramScene);
     for (const n of [1, 3, 5]) {
-      const [placed] = layoutStepMarkers(
-        [{ step: { ...step, n }, anchor: "disc", targetId: `node-${n}` }],
-        diagramScene,
-      );
-      const touched = obstacles.rings.filter(
-        (ring) =>
-          ring.nodeId !== `node-${n}` &&
-          Math.hypot(ring.center.x - placed!.center.x, ring.center.y - placed!.center.y) < ring.radius + placed!.radius,
-      );
-      expect(touched).toEqual([]);
+      const targetId = `node-${n}`;
+      const marker = layoutStepMarkers([{ step: { ...step, n }, anchor: "disc", targetId }], diagramScene)[0]!;
+      const touchedRings = rings
+        .filter((ring) => ring.nodeId !== targetId)
+        .filter((ring) => getDistance(ring.center, marker.center) < ring.radius + marker.radius);
+      expect(touchedRings).toEqual([]);
     }
-    // If the only candidate touches another node's ring, the marker is placed there anyway.
-    const request = { step, radius: 8, candidates: [{ x: 0, y: 0 }], lineId: "", nodeId: "a" };
-    expect(
-      placeMarkers([request], {
-        ...obstacles,
-        boxes: [],
-        circles: [],
-        lines: [],
-        rings: [{ nodeId: "b", center: { x: 4, y: 0 }, radius: 9 }],
-      }),
-    ).toHaveLength(1);
+  });
+
+  // A request to place a marker for the node "a". Each test adds `candidates`, the possible centers, best first.
+  const request = { step, radius: MARKER_RADIUS, lineId: "", nodeId: "a" };
+
+  it("are placed on another node's ring if there is no other position", () => {
+    const obstacles = {
+      ...findObstacles(buildScene(eightNodes)),
+      boxes: [],
+      circles: [],
+      lines: [],
+      rings: [{ nodeId: "b", center: { x: 4, y: 0 }, radius: 9 }],
+    };
+    expect(placeMarkers([{ ...request, candidates: [{ x: 0, y: 0 }] }], obstacles)).toHaveLength(1);
   });
 
   it("stay within their node's grid cell unless there is no other position", () => {
     const obstacles = { boxes: [], circles: [], lines: [], bounds: { left: -100, right: 400, top: -50, bottom: 50 } };
-    const request = {
-      step,
-      radius: 8,
-      candidates: [
-        { x: -30, y: 0 },
-        { x: 20, y: 0 },
-      ],
-      lineId: "",
-      nodeId: "a",
-      slotRange: { left: 0, right: 100 },
-    };
-    expect(placeMarkers([request], obstacles)[0]!.center.x).toBe(20);
-    expect(placeMarkers([{ ...request, candidates: request.candidates.slice(0, 1) }], obstacles)[0]!.center.x).toBe(
-      -30,
-    );
+    const slotRange = { left: 0, right: 100 };
+    const outsideCell = { x: -30, y: 0 };
+    const insideCell = { x: 20, y: 0 };
+    const getChosenX = (candidates: Point[]) =>
+      placeMarkers([{ ...request, candidates, slotRange }], obstacles)[0]!.center.x;
+    expect(getChosenX([outsideCell, insideCell])).toBe(insideCell.x);
+    expect(getChosenX([outsideCell])).toBe(outsideCell.x);
   });
 
   it("cover no arrowhead", () => {
-    const diagramScene = scene([node(0), node(1)]);
+    // The arrow for node-2's watch points at node-1, which also gets the marker.
+    const diagramScene = buildScene([node(0), node(1)]);
     // The arrowhead is an SVG path that starts at its tip: "Mx y…".
-    const tip = /^M([\d.]+) ([\d.]+)/.exec(diagramScene.watchArcs[0]!.head)!;
-    const [placed] = layoutStepMarkers([{ step, anchor: "disc", targetId: "node-1" }], diagramScene);
-    expect(Math.hypot(Number(tip[1]) - placed!.center.x, Number(tip[2]) - placed!.center.y)).toBeGreaterThan(
-      placed!.radius + 4,
-    );
+    const [, tipX, tipY] = /^M([\d.]+) ([\d.]+)/.exec(diagramScene.watchArcs[0]!.head)!;
+    const tip = { x: Number(tipX), y: Number(tipY) };
+    const marker = layoutStepMarkers([{ step, anchor: "disc", targetId: "node-1" }], diagramScene)[0]!;
+    const clearance = 4;
+    expect(getDistance(tip, marker.center)).toBeGreaterThan(marker.radius + clearance);
     expect(getSlotCenter(diagramScene.slots, 0).x).toBeGreaterThan(0);
   });
 });

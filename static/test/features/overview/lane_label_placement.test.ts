@@ -1,6 +1,10 @@
 import { expect, it } from "vitest";
 import { placeLabels, type LabelRequest } from "../../../src/features/overview/lane_label_placement";
 
+// The horizontal range that is available for labels.
+const MIN_X = 90;
+const MAX_X = 900;
+
 /** Requests a label for the symbol at `x` in the timeline row `y`. The label has a long and a short variant. */
 const createRequest = (id: string, x: number, overrides: Partial<LabelRequest> = {}): LabelRequest => ({
   id,
@@ -16,6 +20,9 @@ const createRequest = (id: string, x: number, overrides: Partial<LabelRequest> =
   ...overrides,
 });
 
+type Extent = { left: number; width: number };
+const overlaps = (a: Extent, b: Extent): boolean => a.left < b.left + b.width && b.left < a.left + a.width;
+
 it("never covers a symbol or another label, for random requests", () => {
   // This is the Park-Miller generator. The fixed seed makes the test repeatable.
   let seed = 3;
@@ -24,25 +31,21 @@ it("never covers a symbol or another label, for random requests", () => {
     const requests = Array.from({ length: 25 }, (_, i) =>
       createRequest(`${i}`, 100 + random() * 700, { y: i % 3, priority: random() * 9 }),
     );
-    const [minX, maxX] = [90, 900];
-    const placed = placeLabels(requests, minX, maxX);
+    const placed = placeLabels(requests, MIN_X, MAX_X);
     for (const label of placed) {
-      expect(label.left).toBeGreaterThanOrEqual(minX);
-      expect(label.left + label.width).toBeLessThanOrEqual(maxX);
-      for (const other of placed)
-        if (other !== label && other.y === label.y)
-          expect(label.left + label.width <= other.left || other.left + other.width <= label.left).toBe(true);
-      for (const symbol of requests)
-        if (symbol.y === label.y)
-          expect(
-            label.left + label.width <= symbol.x - symbol.symbolRadius || label.left >= symbol.x + symbol.symbolRadius,
-          ).toBe(true);
+      expect(label.left).toBeGreaterThanOrEqual(MIN_X);
+      expect(label.left + label.width).toBeLessThanOrEqual(MAX_X);
+      const otherLabels = placed.filter((other) => other !== label && other.y === label.y);
+      const symbols = requests
+        .filter(({ y }) => y === label.y)
+        .map(({ x, symbolRadius }) => ({ left: x - symbolRadius, width: 2 * symbolRadius }));
+      for (const obstacle of [...otherLabels, ...symbols]) expect(overlaps(label, obstacle)).toBe(false);
     }
   }
 });
 
 it("places the label with the highest priority first", () => {
-  const placed = placeLabels([createRequest("low", 200), createRequest("high", 240, { priority: 9 })], 90, 900);
+  const placed = placeLabels([createRequest("low", 200), createRequest("high", 240, { priority: 9 })], MIN_X, MAX_X);
   expect(placed.map((label) => label.text)).toEqual(["a long label high", "a long label low"]);
 });
 

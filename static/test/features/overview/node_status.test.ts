@@ -95,20 +95,21 @@ it("describes a node completely for screen readers", () => {
   );
 });
 
-// `getServerStatusLines(…)[0][0]` is the longest variant of the first line.
+/** Returns the longest variant of each of the two status lines of a server. */
+function serverLines(...serverArguments: Parameters<typeof server>) {
+  const [firstVariants, secondVariants] = getServerStatusLines(server(...serverArguments), NOW);
+  return { first: firstVariants[0], second: secondVariants[0] };
+}
+
 it("shows why a server is down", () => {
-  expect(
-    getServerStatusLines(server(1, { role: "down", reason: "connection refused", since: NOW - 42_000 }), NOW)[0][0],
-  ).toBe("connection refused");
-  expect(getServerStatusLines(server(1, { role: "down", process: "killed", reason: "" }), NOW)[0][0]).toBe(
-    "process killed",
+  expect(serverLines(1, { role: "down", reason: "connection refused", since: NOW - 42_000 }).first).toBe(
+    "connection refused",
   );
+  expect(serverLines(1, { role: "down", process: "killed", reason: "" }).first).toBe("process killed");
 });
 
 it("shows how far a server lags behind", () => {
-  expect(getServerStatusLines(server(3, { zxid: "0x500001a2f", lag: 2 }), NOW)[1][0]).toBe(
-    "zxid 0x500001a2f · 2 behind",
-  );
+  expect(serverLines(3, { zxid: "0x500001a2f", lag: 2 }).second).toBe("zxid 0x500001a2f · 2 behind");
 });
 
 it("splits a znode's name into its prefix, leading zeros and sequence number", () => {
@@ -119,15 +120,17 @@ it("splits a znode's name into its prefix, leading zeros and sequence number", (
 const FONT_SIZE = 15;
 
 it("truncates text to a width", () => {
+  const maxWidth = 80;
   for (const text of ["n".repeat(5_000), "工作者节点一二三四五六七", "iiiiiiiiiiiiiii"])
-    expect(textWidth(truncateToWidth(text, 80, FONT_SIZE), FONT_SIZE)).toBeLessThanOrEqual(80);
-  expect(truncateToWidth("short", 80, FONT_SIZE)).toBe("short");
+    expect(textWidth(truncateToWidth(text, maxWidth, FONT_SIZE), FONT_SIZE)).toBeLessThanOrEqual(maxWidth);
+  expect(truncateToWidth("short", maxWidth, FONT_SIZE)).toBe("short");
 });
 
 it("truncates similar names to a width and keeps them distinct", () => {
+  const maxWidth = 66;
   const sessions = ["0x1000192114d0003", "0x1000192114d0004", "0x300019211c50003"];
-  const short = sessions.map((id) => truncateNameToWidth(id, sessions, 66, FONT_SIZE, { bold: true }));
+  const short = sessions.map((id) => truncateNameToWidth(id, sessions, maxWidth, FONT_SIZE, { bold: true }));
   expect(new Set(short).size).toBe(3);
-  for (const text of [...short, truncateNameToWidth("n".repeat(5_000), [], 66, FONT_SIZE, { bold: true })])
-    expect(textWidth(text, FONT_SIZE, { bold: true })).toBeLessThanOrEqual(66);
+  for (const text of [...short, truncateNameToWidth("n".repeat(5_000), [], maxWidth, FONT_SIZE, { bold: true })])
+    expect(textWidth(text, FONT_SIZE, { bold: true })).toBeLessThanOrEqual(maxWidth);
 });

@@ -13,14 +13,19 @@ import { renderNodeBar } from "../../../src/features/overview/node_bar";
 import type { Command, ViewState } from "../../../src/live/view";
 
 const root = document.body.appendChild(document.createElement("div"));
-const renderContent = (content: unknown): HTMLElement => (render(html`${content}`, root), root);
+function renderContent(content: unknown): HTMLElement {
+  render(html`${content}`, root);
+  return root;
+}
 afterEach(() => render(html``, root));
 
 /** The size of the diagram in a window that is 1600 px wide. */
 const PROJECTOR_SIZE = { width: 1504, height: 500 };
+const SHORT_PROJECTOR_SIZE = { width: 1504, height: 380 };
+const createNodes = (count: number) => Array.from({ length: count }, (_, i) => node(i));
 const layoutFor = (count: number, size = PROJECTOR_SIZE) =>
   layoutDiagram(
-    buildDiagram(Array.from({ length: count }, (_, i) => node(i))),
+    buildDiagram(createNodes(count)),
     sample("failover").ensemble,
     size,
     /* hasWorkload */ false,
@@ -36,20 +41,21 @@ it("renders names and sequence numbers at 22 px or more for five nodes at 1600 p
 it.each([1, 5, 7, 9, 12, 20, 30])(
   "fits the sequence numbers of %i nodes into their slots in presentation mode",
   (count) => {
-    const layout = layoutFor(count);
-    for (const variant of [PROJECTOR_SIZE, { width: 1504, height: 380 }].map((size) => layoutFor(count, size))) {
-      const nodes = Array.from({ length: count }, (_, i) => node(i));
+    const nodes = createNodes(count);
+    for (const size of [PROJECTOR_SIZE, SHORT_PROJECTOR_SIZE]) {
+      const { slots } = layoutFor(count, size);
       for (const member of nodes) {
-        const text = layoutNodeText(member, buildDiagram(nodes), variant.slots, Date.now());
-        const number = text.znode ?? text.inlineZnode;
-        expect(number?.digits).toBe(String(member.number));
-        // Adjacent labels must not overlap. A znode on the same line as the name needs a gap of 10 units to the next
-        // label. Any other label may fill its slot, with a tolerance of 1 unit.
-        const maxWidth = variant.slots.slotWidth + (text.inlineZnode ? -10 : 1);
-        expect(2 * text.halfWidth).toBeLessThanOrEqual(maxWidth);
+        // The znode's name is either on a line of its own (`znode`) or next to the node's name (`inlineZnode`).
+        const { znode, inlineZnode, halfWidth } = layoutNodeText(member, buildDiagram(nodes), slots, Date.now());
+        expect((znode ?? inlineZnode)?.digits).toBe(String(member.number));
+        // An inline znode needs a gap to the next node's label. Any other label may fill its slot.
+        const gap = 10;
+        const tolerance = 1;
+        const maxWidth = inlineZnode ? slots.slotWidth - gap : slots.slotWidth + tolerance;
+        expect(2 * halfWidth).toBeLessThanOrEqual(maxWidth);
       }
     }
-    expect(layout.slots.rows).toBeGreaterThan(0);
+    expect(layoutFor(count).slots.rows).toBeGreaterThan(0);
   },
 );
 

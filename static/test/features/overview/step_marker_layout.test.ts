@@ -11,32 +11,75 @@ import { layoutWatchArcs } from "../../../src/features/overview/watch_arcs";
 import { layoutSessionLines } from "../../../src/features/overview/session_lines";
 import { getSlotCenter } from "../../../src/features/overview/slot_grid";
 import { layoutDiagram } from "../../../src/features/overview/diagram_layout";
-import type { Mark } from "../../../src/live/protocol";
+import type { Diagram, Mark } from "../../../src/live/protocol";
 
 const step = (n: number): Mark => ({ n, at: NOW, on: "node", ref: "" });
 /** Formats a step as "NUMBER ANCHOR TARGET", such as "1 disc node-2". */
 const describeAnchor = (marker: AnchoredStep) => `${marker.step.n} ${marker.anchor} ${marker.targetId}`.trim();
 
+type Point = PlacedMarker["center"];
+
+const distanceBetween = (a: Point, b: Point): number => Math.hypot(a.x - b.x, a.y - b.y);
+
+/** Returns the distance to the nearest point of the box, which is 0 inside the box. */
+function distanceToBox({ x, y }: Point, { left, right, top, bottom }: Obstacles["boxes"][number]): number {
+  return Math.hypot(Math.max(left - x, 0, x - right), Math.max(top - y, 0, y - bottom));
+}
+
+/** Describes each marker that overlaps another marker or the bounding box of a text. */
 function findOverlaps(placed: readonly PlacedMarker[], obstacles: Obstacles): string[] {
   const overlaps: string[] = [];
   placed.forEach((marker, i) => {
     for (const other of placed.slice(i + 1))
-      if (Math.hypot(marker.center.x - other.center.x, marker.center.y - other.center.y) < marker.radius + other.radius)
+      if (distanceBetween(marker.center, other.center) < marker.radius + other.radius)
         overlaps.push(`${marker.step.n} overlaps ${other.step.n}`);
-    for (const box of obstacles.boxes) {
-      const distance = Math.hypot(
-        Math.max(box.left - marker.center.x, 0, marker.center.x - box.right),
-        Math.max(box.top - marker.center.y, 0, marker.center.y - box.bottom),
-      );
-      if (distance < marker.radius)
+    for (const box of obstacles.boxes)
+      if (distanceToBox(marker.center, box) < marker.radius)
         overlaps.push(`${marker.step.n} overlaps text at ${Math.round(box.left)} ${Math.round(box.top)}`);
-    }
   });
   return overlaps;
 }
 
 /** The steps of the samples have lower numbers than this, and the steps that the test adds have higher ones. */
 const SAMPLE_STEP_LIMIT = 10;
+
+/** Returns steps that crowd the diagram: six at each of the first three nodes, and two at each server. */
+function createExtraSteps(diagram: Diagram, serverIds: string[]): AnchoredStep[] {
+  const nodeAnchors = ["disc", "status", "znode", "watch", "session", "disc"] as const;
+  const firstNodes = Object.values(diagram.nodes).slice(0, 3);
+  const nodeSteps = firstNodes.flatMap(({ id }): AnchoredStep[] =>
+    nodeAnchors.map((anchor, i) => ({ step: step(11 + i), anchor, targetId: id })),
+  );
+  const serverSteps = serverIds.flatMap((id): AnchoredStep[] => [
+    { step: step(30), anchor: "server", targetId: id },
+    { step: step(31), anchor: "server", targetId: id },
+  ]);
+  return [...nodeSteps, ...serverSteps];
+}
+
+/** Lays out everything that the markers have to avoid: texts, servers, watch arcs and session lines. */
+function createScene(diagram: Diagram, layout: ReturnType<typeof layoutDiagram>, steps: AnchoredStep[]): DiagramScene {
+  const { slots, serverBoxes } = layout;
+  const nodes = Object.values(diagram.nodes);
+  const noSelection = "";
+  // A session line connects a node to its server. It starts below the node's text.
+  const textHeight = 60;
+  const sessionLineStarts = new Map<string, Point>();
+  for (const node of nodes) {
+    const { x, y } = getSlotCenter(slots, node.slot);
+    sessionLineStarts.set(node.id, { x, y: y + slots.firstBaseline + textHeight });
+  }
+  return {
+    diagram,
+    slots,
+    texts: new Map(nodes.map((node) => [node.id, layoutNodeText(node, diagram, slots, NOW, steps)])),
+    serverBoxes,
+    now: NOW,
+    watchArcs: layoutWatchArcs(diagram, slots, noSelection, NOW),
+    sessionLines: slots.hasSessionLines ? layoutSessionLines(nodes, sessionLineStarts, serverBoxes, noSelection) : [],
+    bounds: { left: -10, right: layout.width + 10, top: -8, bottom: layout.height },
+  };
+}
 
 describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
   it.each([
@@ -48,55 +91,13 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
     const view = sample(name);
     const { diagram, ensemble } = view;
     if (!diagram) return;
-    const layout = layoutDiagram(diagram, ensemble, { width, height });
-    const nodes = Object.values(diagram.nodes);
-    // Crowd the diagram with six extra steps at each of the first three nodes, and two at each server.
-    const competingSteps = nodes.slice(0, 3).flatMap((node): AnchoredStep[] =>
-      (["disc", "status", "znode", "watch", "session", "disc"] as const).map((anchor, i) => ({
-        step: step(11 + i),
-        anchor,
-        targetId: node.id,
-      })),
-    );
-    const serverSteps = Object.keys(ensemble?.servers ?? {}).flatMap((id): AnchoredStep[] => [
-      { step: step(30), anchor: "server", targetId: id },
-      { step: step(31), anchor: "server", targetId: id },
-    ]);
+    const serverIds = Object.keys(ensemble?.servers ?? {});
+    const latestEntry = getSelectedEntry(view.summary, null);
     const anchoredSteps = [
-      ...anchorSteps(
-        getSelectedEntry(view.summary, null),
-        diagram,
-        view.timeline,
-        Object.keys(ensemble?.servers ?? {}),
-      ),
-      ...competingSteps,
-      ...serverSteps,
+      ...anchorSteps(latestEntry, diagram, view.timeline, serverIds),
+      ...createExtraSteps(diagram, serverIds),
     ];
-    const texts = new Map(
-      nodes.map((member) => [member.id, layoutNodeText(member, diagram, layout.slots, NOW, anchoredSteps)]),
-    );
-    // A session line connects a node to its server. It starts below the node's text, which is about 60 units high.
-    const sessionLineStarts = new Map(
-      nodes.map((member) => [
-        member.id,
-        {
-          x: getSlotCenter(layout.slots, member.slot).x,
-          y: getSlotCenter(layout.slots, member.slot).y + layout.slots.firstBaseline + 60,
-        },
-      ]),
-    );
-    const scene: DiagramScene = {
-      diagram,
-      slots: layout.slots,
-      texts,
-      serverBoxes: layout.serverBoxes,
-      now: NOW,
-      watchArcs: layoutWatchArcs(diagram, layout.slots, "", NOW),
-      sessionLines: layout.slots.hasSessionLines
-        ? layoutSessionLines(nodes, sessionLineStarts, layout.serverBoxes, "")
-        : [],
-      bounds: { left: -10, right: layout.width + 10, top: -8, bottom: layout.height },
-    };
+    const scene = createScene(diagram, layoutDiagram(diagram, ensemble, { width, height }), anchoredSteps);
     const placed = layoutStepMarkers(anchoredSteps, scene);
     expect(findOverlaps(placed, findObstacles(scene))).toEqual([]);
     // The sample's own steps come first, so all of those that belong to a node or a server are placed.
@@ -114,7 +115,7 @@ it("omits a marker rather than covering text or another marker", () => {
     lines: [],
     bounds: { left: -50, right: 300, top: -50, bottom: 50 },
   };
-  const request = (n: number, candidates: { x: number; y: number }[]) => ({
+  const request = (n: number, candidates: Point[]) => ({
     step: step(n),
     radius: 8,
     candidates,
@@ -148,25 +149,26 @@ it("places a marker on an unrelated line only if there is no other position", ()
     ],
     bounds: { left: 0, right: 300, top: -50, bottom: 50 },
   };
-  const candidates = [
-    { x: 40, y: 0 },
-    { x: 10, y: 0 },
-    { x: 90, y: 0 },
-  ];
-  expect(placeMarkers([{ step: step(1), radius: 8, candidates, lineId: "own" }], obstacles)[0]!.center.x).toBe(10);
-  expect(
-    placeMarkers([{ step: step(1), radius: 8, candidates: candidates.slice(0, 1), lineId: "own" }], obstacles)[0]!
-      .center.x,
-  ).toBe(40);
+  const onOtherLine = { x: 40, y: 0 };
+  const onOwnLine = { x: 10, y: 0 };
+  const onNoLine = { x: 90, y: 0 };
+  const chooseX = (candidates: Point[]) =>
+    placeMarkers([{ step: step(1), radius: 8, candidates, lineId: "own" }], obstacles)[0]!.center.x;
+  expect(chooseX([onOtherLine, onOwnLine, onNoLine])).toBe(onOwnLine.x);
+  expect(chooseX([onOtherLine])).toBe(onOtherLine.x);
 });
 
-it("anchors each step at its node, its server or the ensemble, and gives unrelated steps no anchor", () => {
+it("anchors each step at its node or the ensemble, and gives unrelated steps no anchor", () => {
   // The latest summary entry has five steps. node-16 starts (1), creates its znode (2) and sets a watch (3).
   // Zooscope reconnects to the ensemble (4), and a znode that belongs to no node changes (5).
   const view = sample("sixteen");
   expect(
     anchorSteps(getSelectedEntry(view.summary, null), view.diagram, view.timeline, ["1", "2", "3"]).map(describeAnchor),
   ).toEqual(["1 disc node-16", "2 znode node-16", "3 disc node-16", "4 ensemble", "5 none"]);
+});
+
+it("anchors a server's step at that server, or at the ensemble if it names no server", () => {
+  const view = sample("sixteen");
   const quorumLoss = {
     id: "c",
     at: NOW,

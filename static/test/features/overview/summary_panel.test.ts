@@ -53,6 +53,12 @@ function renderToElement(state: ViewState): HTMLElement {
   return element;
 }
 
+/** Renders a summary that has only this entry. */
+function renderEntry(entry: Partial<SummaryEntry>, overrides: Partial<ViewState> = {}): HTMLElement {
+  const summary: Summary = { entries: { a: { id: "a", at: 0, parts: [], ...entry } }, order: ["a"] };
+  return renderToElement(view({ summary, ...overrides }));
+}
+
 describe("the summary", () => {
   it("shows the latest entry unless another is selected", () => {
     expect(getSummaryPosition(view())).toMatchObject({ index: 2, previousId: "b", nextId: null });
@@ -67,8 +73,8 @@ describe("the summary", () => {
       { text: "a\u00a0b", kind: "node" as const },
       { text: "." },
     ];
-    const summary: Summary = { entries: { a: { id: "a", at: 1_000, parts } }, order: ["a"] };
-    expect(renderToElement(view({ summary })).textContent).toContain(
+    // A no-break space in a name would be indistinguishable from a space, so it is shown as an escape sequence.
+    expect(renderEntry({ at: 1_000, parts }).textContent).toContain(
       "It took 3.8\u00a0s, and only 32\u00a0ms for a\\u00A0b.",
     );
   });
@@ -109,25 +115,19 @@ describe("the summary", () => {
   });
 
   it("keeps the spaces around a step number", () => {
-    const parts = [
+    const parts: SummaryEntry["parts"] = [
       { text: "hbase", kind: "znode" },
       { text: " " },
       { text: "1", kind: "numeral" },
       { text: " " },
-    ] as const;
-    const entries = { a: { id: "a", at: 0, parts: [...parts, { text: "and" }] } };
-    expect(
-      renderToElement(view({ summary: { entries, order: ["a"] } })).querySelector(".headline")!.textContent,
-    ).toContain("hbase\u00a01 and");
+      { text: "and" },
+    ];
+    expect(renderEntry({ parts }).querySelector(".headline")!.textContent).toContain("hbase\u00a01 and");
   });
 
   it("keeps an ordinary space after a name", () => {
-    const parts = [{ text: "node-1", kind: "node" }, { text: " leads after 4 s." }] as const;
-    expect(
-      renderToElement(view({ summary: { entries: { a: { id: "a", at: 0, parts: [...parts] } }, order: ["a"] } }))
-        .querySelector(".headline")!
-        .textContent.trim(),
-    ).toBe("node-1 leads after 4\u00a0s.");
+    const parts: SummaryEntry["parts"] = [{ text: "node-1", kind: "node" }, { text: " leads after 4 s." }];
+    expect(renderEntry({ parts }).querySelector(".headline")!.textContent.trim()).toBe("node-1 leads after 4\u00a0s.");
   });
 
   it("renders the sentence as text with step numbers, and escapes markup", () => {
@@ -156,12 +156,9 @@ describe("the summary", () => {
   });
 
   it("shows the end time of a finished entry and the start time of an ongoing one", () => {
-    const timeLabel = (entry: object): string => {
-      const entries = { a: { id: "a", at: 1_000, parts: [], ...entry } };
-      return renderToElement(view({ summary: { entries, order: ["a"] }, now: 27_000 }))
-        .querySelector(".summary-header")!
-        .textContent!.replace(/\s+/g, " ")
-        .trim();
+    const timeLabel = (entry: Partial<SummaryEntry>): string => {
+      const element = renderEntry({ at: 1_000, ...entry }, { now: 27_000 });
+      return element.querySelector(".summary-header")!.textContent.replace(/\s+/g, " ").trim();
     };
     expect(timeLabel({ end: 23_000 })).toMatch(/^Last event \d\d:\d\d:23, 4 s ago/);
     expect(timeLabel({ open: true })).toMatch(/^Now since \d\d:\d\d:01$/);
@@ -192,40 +189,30 @@ describe("the summary", () => {
     const step = (overrides: Partial<Mark>): Mark => ({ n: 1, at: 0, on: "node", ref: "", ...overrides });
     const entryIds = (state: ViewState): string[] => withGroupSummary(state).summary!.order;
 
+    // Each entry's ID says what it is about. "displayed" is about the group /election-ann.
+    const marksById: Record<string, Mark[]> = {
+      main: [step({ ref: "node-1", path: "/election/c_0" }), step({ on: "server", ref: "1" })],
+      displayed: [step({ ref: "0xa", path: "/election-ann/c_0" })],
+      ensemble: [step({ on: "server", ref: "2" })],
+    };
+    const entries: Record<string, SummaryEntry> = {};
+    for (const [id, marks] of Object.entries(marksById)) entries[id] = { id, at: 0, parts: [], marks };
+    const summary: Summary = { entries, order: ["displayed", "ensemble", "main"] };
+
     it("includes only entries about that group or about the ensemble", () => {
-      const marks: Record<string, Mark[]> = {
-        main: [step({ ref: "node-1", path: "/election/c_0" }), step({ on: "server", ref: "1" })],
-        displayed: [step({ ref: "0xa", path: "/election-ann/c_0" })],
-        ensemble: [step({ on: "server", ref: "2" })],
-      };
-      const entries = Object.fromEntries(
-        Object.entries(marks).map(([id, steps]): [string, SummaryEntry] => [
-          id,
-          { id, at: 0, parts: [], marks: steps },
-        ]),
-      );
-      const all = view({
-        summary: { entries, order: ["displayed", "ensemble", "main"] },
-        diagram: diagramFor("/election-ann"),
-      });
-      expect(entryIds(all)).toEqual(["displayed", "ensemble"]);
-      // Nothing is filtered out while the main group is displayed.
-      expect(entryIds({ ...all, diagram: { ...diagramFor("/election"), followed: "/election" } })).toEqual([
-        "displayed",
-        "ensemble",
-        "main",
-      ]);
-      // If no entry remains, a placeholder is shown.
-      const quiet = withGroupSummary({
-        ...all,
-        diagram: diagramFor("/elsewhere"),
-        summary: { entries, order: ["main"] },
-      });
-      expect(renderToElement(quiet).querySelector(".headline")!.textContent.trim()).toBe(
+      expect(entryIds(view({ summary, diagram: diagramFor("/election-ann") }))).toEqual(["displayed", "ensemble"]);
+      // In contrast, nothing is filtered out while the main group is displayed.
+      expect(entryIds(view({ summary, diagram: diagramFor("/election") }))).toEqual(["displayed", "ensemble", "main"]);
+    });
+
+    it("shows a placeholder if no entry remains", () => {
+      const state = view({ summary: { entries, order: ["main"] }, diagram: diagramFor("/elsewhere") });
+      expect(renderToElement(withGroupSummary(state)).querySelector(".headline")!.textContent.trim()).toBe(
         "No recent events in /elsewhere.",
       );
     });
 
+    // In the classroom, the students' phones are the candidates of an election. A phone that is "in" has joined it.
     it("shows the classroom's own summary, with markers at the participants", () => {
       const classroom: Classroom = {
         admission: "open",

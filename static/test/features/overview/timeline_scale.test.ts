@@ -52,11 +52,13 @@ describe("createTimelineScale", () => {
       end: START_MS + 1_020 + i * 2_000,
       eventCount: 4,
     }));
-    const narrowScale = createTimelineScale(START_MS, START_MS + 24_000, 0, 300, many, (candidate) =>
-      candidate === many[2] ? 9 : 1,
-    );
-    expect(narrowScale.bursts.some(({ start }) => start === many[2]!.start)).toBe(true);
-    expect(narrowScale.bursts.reduce((sum, { left, right }) => sum + right - left, 0)).toBeLessThan(300 * 0.6);
+    const importantBurst = many[2]!;
+    const getPriority = (candidate: object) => (candidate === importantBurst ? 9 : 1);
+    const width = 300;
+    const { bursts } = createTimelineScale(START_MS, START_MS + 24_000, 0, width, many, getPriority);
+    expect(bursts.some(({ start }) => start === importantBurst.start)).toBe(true);
+    const magnifiedWidth = bursts.reduce((sum, { left, right }) => sum + right - left, 0);
+    expect(magnifiedWidth).toBeLessThan(width * 0.6);
   });
   it("magnifies bursts at both edges without exceeding the width", () => {
     const edge = createTimelineScale(START_MS, START_MS + 10_000, 0, 800, [
@@ -83,12 +85,13 @@ it("keeps the captions of adjacent bursts apart near the right edge", () => {
       // Two bursts of 35 ms are 60 ms apart. The second one ends `ageMs` before the right edge.
       const end = START_MS + 6_000;
       const secondStart = end - ageMs - 35;
+      const firstStart = secondStart - 60 - 35;
       const scale = createTimelineScale(START_MS, end, 90, width, [
-        { start: secondStart - 95, end: secondStart - 60, eventCount: 8 },
+        { start: firstStart, end: firstStart + 35, eventCount: 8 },
         { start: secondStart, end: secondStart + 35, eventCount: 8 },
       ]);
       const root = document.createElement("div");
-      render(svg`<svg>${renderTimelineAxis(scale, true)}</svg>`, root);
+      render(svg`<svg>${renderTimelineAxis(scale, /* isLive */ true)}</svg>`, root);
       const captions = [...root.querySelectorAll(".burst-label")];
       const texts = captions.map((caption) => caption.textContent);
       expect(texts).toEqual(["35 ms", "35 ms"]);
@@ -108,28 +111,31 @@ it("keeps tick labels clear of the buttons at the left end of the axis on a phon
   const root = document.createElement("div");
   for (let offsetMs = 0; offsetMs < 10_000; offsetMs += 500) {
     const scale = createTimelineScale(START_MS + offsetMs, START_MS + offsetMs + 30_000, 66, 358, []);
-    render(svg`<svg>${renderTimelineAxis(scale, true)}</svg>`, root);
+    render(svg`<svg>${renderTimelineAxis(scale, /* isLive */ true)}</svg>`, root);
     expect(Number(root.querySelector(".tick-label")!.getAttribute("x"))).toBeGreaterThan(minLabelX);
   }
 });
 
-// The arguments are a summary entry, whether the user has selected it, and the current time.
+// A summary entry describes a chain of events that lasts from `at` to `end`. Here, the current time is `START_MS`.
 describe("getTimelineRange", () => {
   it("ends now and includes the latest entry while that is recent", () => {
     // The range starts 2.5 s before the entry.
-    expect(getTimelineRange({ at: START_MS - 20_000 }, false, START_MS)).toEqual({
+    expect(getTimelineRange({ at: START_MS - 20_000 }, /* isSelected */ false, START_MS)).toEqual({
       start: START_MS - 22_500,
       end: START_MS,
     });
-    expect(getTimelineRange({ at: START_MS - 300_000 }, false, START_MS).end).toBe(START_MS);
+    expect(getTimelineRange({ at: START_MS - 300_000 }, /* isSelected */ false, START_MS).end).toBe(START_MS);
     // Without an entry, the range has the default length of 24 s.
-    expect(getTimelineRange(null, false, START_MS)).toEqual({ start: START_MS - 24_000, end: START_MS });
+    expect(getTimelineRange(null, /* isSelected */ false, START_MS)).toEqual({
+      start: START_MS - 24_000,
+      end: START_MS,
+    });
   });
   it("covers the whole of a selected entry", () => {
-    const range = getTimelineRange({ at: START_MS - 100_000, end: START_MS - 80_000 }, true, START_MS);
+    const range = getTimelineRange({ at: START_MS - 100_000, end: START_MS - 80_000 }, /* isSelected */ true, START_MS);
     expect(range.start).toBeLessThan(START_MS - 100_000);
     expect(range.end).toBeGreaterThan(START_MS - 80_000);
     // An open entry is still in progress, so its range ends now.
-    expect(getTimelineRange({ at: START_MS - 1_000, open: true }, true, START_MS).end).toBe(START_MS);
+    expect(getTimelineRange({ at: START_MS - 1_000, open: true }, /* isSelected */ true, START_MS).end).toBe(START_MS);
   });
 });

@@ -5,6 +5,12 @@ import { layoutArc, layoutWatchArcs } from "../../../src/features/overview/watch
 import { layoutSlots } from "../../../src/features/overview/slot_grid";
 import { chain, node, NOW, buildDiagram } from "../../../gallery/samples";
 
+const DIAGRAM_WIDTH = 912;
+
+function getArcs(nodes: ReturnType<typeof chain>, { selectedId = "", now = NOW }) {
+  return layoutWatchArcs(buildDiagram(nodes), layoutSlots(DIAGRAM_WIDTH, nodes.length), selectedId, now);
+}
+
 it("makes longer arcs higher, within the available height", () => {
   const centerY = 140;
   const ringRadius = 42;
@@ -13,12 +19,10 @@ it("makes longer arcs higher, within the available height", () => {
   const maxSpan = 6 * slotWidth;
   const slotCenter = (slot: number) => ({ x: (slot + 0.5) * slotWidth, y: centerY });
   // The y axis points down, so a higher arc has a smaller top.
-  const tops = [1, 2, 3, 4, 5, 6].map((distance) =>
-    layoutArc(slotCenter(distance), slotCenter(0), ringRadius, maxHeight, maxSpan).points.reduce(
-      (minY, point) => Math.min(minY, point.y),
-      Infinity,
-    ),
-  );
+  const tops = [1, 2, 3, 4, 5, 6].map((distance) => {
+    const { points } = layoutArc(slotCenter(distance), slotCenter(0), ringRadius, maxHeight, maxSpan);
+    return Math.min(...points.map(({ y }) => y));
+  });
   for (let i = 1; i < tops.length; i++) expect(tops[i]).toBeLessThan(tops[i - 1]!);
   expect(Math.min(...tops)).toBeGreaterThanOrEqual(centerY - ringRadius - maxHeight - 1);
 });
@@ -26,20 +30,19 @@ it("makes longer arcs higher, within the available height", () => {
 it("draws a fired watch alongside the active ones until it has faded", () => {
   // A fired watch fades out over 10 s. This one fired 4 s ago, so it has 60% of its strength left.
   const nodes = chain([node(0), node(1), node(2, { fired: { on: "node-1", path: "/election/c", at: NOW - 4_000 } })]);
-  const arcs = layoutWatchArcs(buildDiagram(nodes), layoutSlots(912, 3), "node-3", NOW);
+  const arcs = getArcs(nodes, { selectedId: "node-3" });
   expect(arcs.filter((arc) => arc.kind === "watch")).toHaveLength(2);
   expect(arcs.find((arc) => arc.kind === "fired")!.strength).toBeCloseTo(0.6);
   // node-3 is selected, so its active watch is emphasized.
   expect(arcs.find((arc) => arc.weight === "strong")!.id).toBe("node-3 node-2");
-  expect(
-    layoutWatchArcs(buildDiagram(nodes), layoutSlots(912, 3), "", NOW + 7_000).some((arc) => arc.kind === "fired"),
-  ).toBe(false);
+  // Another 7 s later, it has faded completely.
+  expect(getArcs(nodes, { now: NOW + 7_000 }).some((arc) => arc.kind === "fired")).toBe(false);
 });
 
 it("emphasizes only the arcs of the selected node and the leader in a multi-row diagram", () => {
   const nodes = chain(Array.from({ length: 40 }, (_, i) => node(i)));
-  // node-20 is selected. The 40 nodes fill three rows of 14 columns, which start with node-1, node-15 and node-29.
-  const arcs = layoutWatchArcs(buildDiagram(nodes), layoutSlots(912, 40), "node-20", NOW);
+  // The 40 nodes fill three rows of 14 columns, which start with node-1, node-15 and node-29.
+  const arcs = getArcs(nodes, { selectedId: "node-20" });
   const emphasizedIds = arcs.filter((arc) => arc.weight !== "pale").map((arc) => arc.id);
   expect(emphasizedIds.sort()).toEqual(["node-2 node-1", "node-20 node-19", "node-21 node-20"]);
   // Arcs between rows would cross text, so the watched node is named in a label instead.

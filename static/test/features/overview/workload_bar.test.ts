@@ -70,36 +70,45 @@ describe("workload bars", () => {
     expect(bars.get("node-3")).toMatchObject({ tone: "fail", variants: ["3 orphaned", "3 left", "3"] });
   });
 
-  it("fit into the space reserved under each row", () => {
-    for (const [width, count] of [
-      [912, 5],
-      [912, 12],
-      [912, 40],
-      [360, 5],
-      [360, 40],
-    ] as const) {
-      const plain = layoutSlots(width, count);
-      const withBars = withWorkloadSpace(plain);
-      expect(withBars.rowHeight).toBeGreaterThan(plain.rowHeight);
-      expect(withBars.height - plain.height).toBeCloseTo((withBars.workloadHeight ?? 0) * plain.rows);
-      for (const load of getWorkloadBars(workload(sample("forty").diagram), sample("forty").diagram).values()) {
-        expect(2 * getWorkloadBarHalfWidth(load, withBars)).toBeLessThanOrEqual(withBars.slotWidth);
-        const element = document.createElementNS("http://www.w3.org/2000/svg", "svg");
-        render(svg`${renderWorkloadBar(load, withBars)}`, element);
-        // Bars have labels only if all nodes fit in one row.
-        expect(element.querySelectorAll("text").length).toBe(plain.rows > 1 ? 0 : 1);
-        const bar = element.querySelector(".load-full");
-        if (bar)
-          expect(Number(bar.getAttribute("width"))).toBeLessThanOrEqual(
-            Number(element.querySelector(".load-track")!.getAttribute("width")),
-          );
-      }
+  describe.each([
+    { width: 912, nodeCount: 5 },
+    { width: 912, nodeCount: 12 },
+    { width: 912, nodeCount: 40 },
+    { width: 360, nodeCount: 5 },
+    { width: 360, nodeCount: 40 },
+  ])("of $nodeCount nodes at a width of $width", ({ width, nodeCount }) => {
+    // A slot is the grid cell in which one node is drawn.
+    const plainSlots = layoutSlots(width, nodeCount);
+    const slots = withWorkloadSpace(plainSlots);
+    const workloadHeight = slots.workloadHeight ?? 0;
+    const fortyNodes = sample("forty").diagram;
+    const bars = [...getWorkloadBars(workload(fortyNodes), fortyNodes).values()];
+
+    it("add their height to each row", () => {
+      expect(slots.rowHeight).toBeGreaterThan(plainSlots.rowHeight);
+      expect(slots.height - plainSlots.height).toBeCloseTo(workloadHeight * plainSlots.rows);
+    });
+
+    it("fit into their slots", () => {
+      for (const bar of bars) expect(2 * getWorkloadBarHalfWidth(bar, slots)).toBeLessThanOrEqual(slots.slotWidth);
       // Both distances are measured from the center of a node. Above the center are its ring and the arcs of watches.
-      const barBottom = getWorkloadBarTop(withBars) + (withBars.workloadHeight ?? 0);
-      const rowBottom = withBars.rowHeight - withBars.arcHeight - withBars.ringRadius;
+      const barBottom = getWorkloadBarTop(slots) + workloadHeight;
+      const rowBottom = slots.rowHeight - slots.arcHeight - slots.ringRadius;
       const tolerance = 8;
       expect(barBottom).toBeLessThanOrEqual(rowBottom + tolerance);
-    }
+    });
+
+    it("have a label only if all nodes fit in one row, and never overflow their track", () => {
+      for (const bar of bars) {
+        const element = document.createElementNS("http://www.w3.org/2000/svg", "svg");
+        render(svg`${renderWorkloadBar(bar, slots)}`, element);
+        expect(element.querySelectorAll("text").length).toBe(plainSlots.rows > 1 ? 0 : 1);
+        const filledPart = element.querySelector(".load-full");
+        if (!filledPart) continue;
+        const trackWidth = Number(element.querySelector(".load-track")!.getAttribute("width"));
+        expect(Number(filledPart.getAttribute("width"))).toBeLessThanOrEqual(trackWidth);
+      }
+    });
   });
 
   it("reserve no space without a workload", () => {

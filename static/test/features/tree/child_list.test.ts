@@ -10,6 +10,15 @@ import { CHILD_ROWS } from "../../../src/live/topics";
 const createNames = (count: number, extraNames: string[] = []): string[] =>
   [...Array.from({ length: count }, (_, at) => `n${String(at).padStart(6, "0")}`), ...extraNames].sort();
 
+// The same parent before and after a child was created near the start. Every later child moves down by one, so a page
+// of the old list contradicts an overlapping page of the new list.
+const OLD_NAMES = createNames(1000);
+const NEW_NAMES = createNames(1000, ["n000003-new"]);
+
+function createList({ path = "/wide", order = "name" }: { path?: string; order?: "name" | "number" } = {}): ChildList {
+  return new ChildList(path, order, /* filter */ "");
+}
+
 /** Loads the page that starts at `offset`. `names` lists all children at the time when the page was sent. */
 function addPage(list: ChildList, offset: number, names: string[], tombstones: DeletedChild[] = []): void {
   const order = names.slice(offset, offset + CHILD_ROWS);
@@ -40,33 +49,33 @@ test("any 100 children fit in the page that is centered on them", () => {
 });
 
 test("a short range gets the page that is centered on it, and a long range gets consecutive pages", () => {
+  // The arguments are the start and the end of a range of children.
   expect(getPageOffset(0, 25)).toBe(0);
   expect(getPageOffset(190, 215)).toBe(100);
   expect(getPageOffsets(50, 650)).toEqual([0, 200, 400, 600]);
 });
 
 test("visible rows never mix pages that disagree", () => {
-  const list = new ChildList("/wide", "name", "");
+  const list = createList();
   // Only the first page has the new child, so combining the pages would show one child twice.
-  const [oldNames, newNames] = [createNames(1000), createNames(1000, ["n000003-new"])];
-  addPage(list, 0, newNames);
-  addPage(list, 100, oldNames);
+  addPage(list, 0, NEW_NAMES);
+  addPage(list, 100, OLD_NAMES);
   // `setVisibleRange` returns whether the primary page changed. It is now the page at 100.
   expect(list.setVisibleRange(150, 175)).toBe(true);
   list.refresh(1000);
-  expect(getNames(list, 150, 250)).toEqual(oldNames.slice(150, 250));
+  expect(getNames(list, 150, 250)).toEqual(OLD_NAMES.slice(150, 250));
   expect(list.total).toBe(1000);
   expect(list.setVisibleRange(160, 185)).toBe(false);
   // This range makes the page at 0 primary.
   expect(list.setVisibleRange(90, 115)).toBe(true);
   list.refresh(1000);
-  expect(getNames(list, 90, 200)).toEqual(newNames.slice(90, 200));
+  expect(getNames(list, 90, 200)).toEqual(NEW_NAMES.slice(90, 200));
   expect(list.total).toBe(1001);
   expect(list.indexOf("n000100")).toBe(101);
 });
 
 test("other pages fill in while the primary page is not loaded", () => {
-  const list = new ChildList("/wide", "name", "");
+  const list = createList();
   const names = createNames(1000);
   addPage(list, 0, names);
   addPage(list, 200, names);
@@ -78,25 +87,24 @@ test("other pages fill in while the primary page is not loaded", () => {
 });
 
 test("only pages that are consistent with the primary page are used", () => {
-  const list = new ChildList("/wide", "name", "");
-  const [oldNames, newNames] = [createNames(1000), createNames(1000, ["n000003-new"])];
-  addPage(list, 0, newNames);
-  addPage(list, 100, oldNames);
-  addPage(list, 200, newNames);
+  const list = createList();
+  addPage(list, 0, NEW_NAMES);
+  addPage(list, 100, OLD_NAMES);
+  addPage(list, 200, NEW_NAMES);
   list.refresh(1000);
   // The page at 100 contradicts the primary page at 0, so it is ignored.
-  expect(getNames(list, 0, 400)).toEqual(newNames.slice(0, 400));
-  addPage(list, 100, newNames);
-  addPage(list, 200, oldNames);
+  expect(getNames(list, 0, 400)).toEqual(NEW_NAMES.slice(0, 400));
+  addPage(list, 100, NEW_NAMES);
+  addPage(list, 200, OLD_NAMES);
   list.refresh(1000);
   // Now the page at 200 contradicts the page at 100. No other page covers the children from 300 on.
-  expect(getNames(list, 100, 300)).toEqual(newNames.slice(100, 300));
+  expect(getNames(list, 100, 300)).toEqual(NEW_NAMES.slice(100, 300));
   expect(list.at(310)).toBeUndefined();
 });
 
 test("a deleted child keeps its position within the loaded page", () => {
   const deleted = (name: string): DeletedChild => ({ name, at: 1, kind: "persistent" });
-  const list = new ChildList("/wide", "name", "");
+  const list = createList();
   const names = createNames(1000);
   const tombstones = [
     deleted("n000150-x"),
@@ -116,7 +124,7 @@ test("a deleted child keeps its position within the loaded page", () => {
 });
 
 test("deleted sequential children are placed by number", () => {
-  const list = new ChildList("/locks", "number", "");
+  const list = createList({ path: "/locks", order: "number" });
   const names = ["b-0000000001", "a-0000000003", "c-0000000007", "plain"];
   addPage(list, 0, names, [
     { name: "z-0000000002", at: 1, kind: "ephemeral" },
@@ -128,7 +136,7 @@ test("deleted sequential children are placed by number", () => {
 });
 
 test("a note reports children that cannot be listed", () => {
-  const list = new ChildList("/mid", "name", "");
+  const list = createList({ path: "/mid" });
   addPage(list, 0, ["open"]);
   // Two more children exist, but Zooscope has no permission to list them.
   list.pages.get(0)!.value!.unlisted = 2;

@@ -34,14 +34,17 @@ function flattenNaively(sources: Map<string, FakeSource>): string[] {
     if (!source) return;
     if (source.hasToolbar) lines.push(`toolbar ${parent}`);
     if (source.note) lines.push(`note ${parent}`);
-    for (let index = 0; index <= source.total; index += 1) {
+    const addTombstonesBefore = (index: number): void => {
       for (const { before, tombstone } of source.tombstones)
         if (Math.min(before, source.total) === index) lines.push(`deleted ${joinPath(parent, tombstone.name)}`);
-      const name = source.names[index];
-      if (index === source.total || name === undefined) continue;
+    };
+    source.names.forEach((name, index) => {
+      addTombstonesBefore(index);
       lines.push(joinPath(parent, name));
-      if (sources.has(joinPath(parent, name))) visit(joinPath(parent, name));
-    }
+      visit(joinPath(parent, name));
+    });
+    // The remaining tombstones follow the last child.
+    addTombstonesBefore(source.total);
   };
   visit(ROOT);
   return lines;
@@ -135,13 +138,14 @@ test("a row that is not loaded still has a line", () => {
 });
 
 test("a list that is too tall for an element scrolls to its last line", () => {
-  // The canvas is the element that scrolls. The arguments are the line count and the viewport's height in pixels.
-  const small = new ScrollScale(100, 600);
+  // The canvas is the element that scrolls. `toListTop` converts its scroll offset to a position in the full list.
+  const viewportHeight = 600;
+  const small = new ScrollScale(100, viewportHeight);
   expect(small.canvasHeight).toBe(100 * ROW_HEIGHT_PX);
   expect(small.toListTop(123)).toBe(123);
-  const tall = new ScrollScale(1_000_000, 600);
+  const tall = new ScrollScale(1_000_000, viewportHeight);
   // Firefox limits the height of an element to about 17.8 million pixels.
   expect(tall.canvasHeight).toBeLessThan(17_000_000);
-  expect(tall.toListTop(tall.canvasHeight - 600)).toBeCloseTo(1_000_000 * ROW_HEIGHT_PX - 600, 3);
+  expect(tall.toListTop(tall.canvasHeight - viewportHeight)).toBeCloseTo(1_000_000 * ROW_HEIGHT_PX - viewportHeight, 3);
   expect(tall.toListTop(tall.toScrollTop(987_654))).toBeCloseTo(987_654, 3);
 });

@@ -3,9 +3,6 @@
 // `fakeTree` supplies the data. Its `add` sets up a znode silently, while `create`, `write` and `remove` notify the
 // panel. The panel subscribes to a parent's children in pages of 200, and `fakeTree.open` holds the subscribed topics.
 // `page.advance(ms)` renders the panel while it advances the clock, by 300 ms by default.
-//
-// When /wide is expanded, four lines precede its first child: /config, /election, /wide and the toolbar that sorts and
-// filters the children.
 import { html, render } from "lit";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { formatSequence, type FakeTree } from "../../../gallery/fake_tree";
@@ -14,6 +11,10 @@ import { permissionsFromNames } from "../../../src/live/permissions";
 import { TreeHarness } from "./harness";
 
 const ROW_HEIGHT_PX = 28;
+/** When /wide is expanded, /config, /election, /wide and a toolbar for sorting and filtering precede its children. */
+const LINES_BEFORE_WIDE_CHILDREN = 4;
+/** The number of lines that are rendered above the viewport. */
+const OVERSCAN_LINES = 12;
 
 let page: TreeHarness;
 let fakeTree: FakeTree;
@@ -51,6 +52,13 @@ const row = (name: string): HTMLElement => {
   if (!match) throw new Error(`no row ${name} in ${rows().join(" ")}`);
   return match;
 };
+/** Returns the name of the child of /wide that has this sequence number. */
+const wideChild = (number: number): string => `n-${formatSequence(number)}`;
+const getScroller = (): HTMLElement => root.querySelector<HTMLElement>(".tree-rows")!;
+function scrollTo(topPx: number): void {
+  getScroller().scrollTop = topPx;
+  getScroller().dispatchEvent(new Event("scroll"));
+}
 const press = (key: string): void => {
   root
     .querySelector("[role=tree]")
@@ -88,11 +96,9 @@ test("renders and subscribes to only the visible part of a parent with many chil
   expect(renderedCount).toBeLessThan(60);
   expect(row("n-0000000000").getAttribute("aria-setsize")).toBe("1000");
   expect(row("/wide").querySelector(".row-info")!.textContent).toBe("1,000 children");
-  // The three top-level znodes, the toolbar and the children.
-  expect(root.querySelector<HTMLElement>(".tree-canvas")?.style.height).toBe(`${(3 + 1 + 1000) * ROW_HEIGHT_PX}px`);
-  const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
-  scroller.scrollTop = 700 * ROW_HEIGHT_PX;
-  scroller.dispatchEvent(new Event("scroll"));
+  const lineCount = LINES_BEFORE_WIDE_CHILDREN + 1000;
+  expect(root.querySelector<HTMLElement>(".tree-canvas")?.style.height).toBe(`${lineCount * ROW_HEIGHT_PX}px`);
+  scrollTo(700 * ROW_HEIGHT_PX);
   // A "waiting" row is a placeholder for a znode that has not loaded.
   expect(root.querySelectorAll(".row.waiting").length).toBeGreaterThan(0);
   await page.advance();
@@ -109,13 +115,13 @@ test("keeps the visible rows in place while children are inserted above", async 
   await page.advance(1000);
   toggle("/wide");
   await page.advance(1000);
-  const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
-  scroller.scrollTop = 30 * ROW_HEIGHT_PX;
-  scroller.dispatchEvent(new Event("scroll"));
+  scrollTo(30 * ROW_HEIGHT_PX);
   await page.advance();
-  const trackedName = `n-${formatSequence(40)}`;
-  const getScreenY = (): number =>
-    Number(/translateY\((-?[\d.]+)px\)/.exec(row(trackedName).style.transform)?.[1]) - scroller.scrollTop;
+  const trackedName = wideChild(40);
+  const getScreenY = (): number => {
+    const translateY = Number(/translateY\((-?[\d.]+)px\)/.exec(row(trackedName).style.transform)?.[1]);
+    return translateY - getScroller().scrollTop;
+  };
   const before = getScreenY();
   const moved: number[] = [];
   // The tree first compensates for an insertion by shifting its rows. Once per second, it replaces that shift with a
@@ -126,7 +132,7 @@ test("keeps the visible rows in place while children are inserted above", async 
     if (getScreenY() !== before) moved.push(getScreenY() - before);
   }
   expect(moved).toEqual([]);
-  expect(scroller.scrollTop, "the scroll position must have followed the insertions").toBeGreaterThan(
+  expect(getScroller().scrollTop, "the scroll position must have followed the insertions").toBeGreaterThan(
     100 * ROW_HEIGHT_PX,
   );
 });
@@ -135,21 +141,21 @@ test("rows follow the scroll distance exactly when frames are slow and children 
   await page.advance(1000);
   toggle("/wide");
   await page.advance(1000);
-  const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
   // Each step is longer than the viewport, and each frame takes 300 ms.
+  const linesPerStep = 25;
   for (let step = 1; step <= 6; step += 1) {
-    const scrollTop = step * 25 * ROW_HEIGHT_PX;
-    scroller.scrollTop = scrollTop;
-    scroller.dispatchEvent(new Event("scroll"));
+    const scrollTop = step * linesPerStep * ROW_HEIGHT_PX;
+    scrollTo(scrollTop);
     for (let at = 0; at < 10; at += 1) fakeTree.create(`/wide/a-${step}-${at}`);
     vi.advanceTimersByTime(300);
-    expect(scroller.scrollTop).toBe(scrollTop);
-    // The row at the top is the one that would be there without insertions. Four lines precede the first child.
-    expect(row(`n-${formatSequence(step * 25 - 4)}`).style.transform).toBe(`translateY(${scrollTop}px)`);
+    expect(getScroller().scrollTop).toBe(scrollTop);
+    // The row at the top is the one that would be there without insertions.
+    const topRow = row(wideChild(step * linesPerStep - LINES_BEFORE_WIDE_CHILDREN));
+    expect(topRow.style.transform).toBe(`translateY(${scrollTop}px)`);
   }
   // Once scrolling has stopped, the scroll position is corrected for the 60 inserted children.
   vi.advanceTimersByTime(2000);
-  expect(scroller.scrollTop).toBe((6 * 25 + 60) * ROW_HEIGHT_PX);
+  expect(getScroller().scrollTop).toBe((6 * linesPerStep + 60) * ROW_HEIGHT_PX);
 });
 
 test("subscribes at once on expansion, and renders only rows that scroll into view", async () => {
@@ -158,23 +164,20 @@ test("subscribes at once on expansion, and renders only rows that scroll into vi
   toggle("/wide");
   expect([...fakeTree.open].some((topic) => topic.startsWith("children?path=%2Fwide&"))).toBe(true);
   await page.advance();
-  const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
   const scroll = (line: number) => {
-    scroller.scrollTop = line * ROW_HEIGHT_PX;
-    scroller.dispatchEvent(new Event("scroll"));
+    scrollTo(line * ROW_HEIGHT_PX);
     return rows();
   };
   const first = scroll(60);
-  // Rendering starts 12 lines above the viewport, and four lines precede the first child.
-  expect(first[0]).toBe(`n-${formatSequence(60 - 12 - 4)}`);
+  expect(first[0]).toBe(wideChild(60 - OVERSCAN_LINES - LINES_BEFORE_WIDE_CHILDREN));
   // Scrolling by four lines stays within the rows that are already rendered.
   expect(scroll(64)).toEqual(first);
-  expect(scroll(72)[0]).toBe(`n-${formatSequence(72 - 12 - 4)}`);
+  expect(scroll(72)[0]).toBe(wideChild(72 - OVERSCAN_LINES - LINES_BEFORE_WIDE_CHILDREN));
   // The new child sorts first, so the child with the number 72 moves from position 73 to 74.
   fakeTree.create("/wide/a");
   await page.advance();
   expect(rows()).toHaveLength(first.length);
-  expect(row(`n-${formatSequence(72)}`).getAttribute("aria-posinset")).toBe("74");
+  expect(row(wideChild(72)).getAttribute("aria-posinset")).toBe("74");
 });
 
 test("throttles data changes while scrolling, and shows the latest one afterwards", async () => {
@@ -182,33 +185,30 @@ test("throttles data changes while scrolling, and shows the latest one afterward
   await page.advance(1000);
   toggle("/wide");
   await page.advance();
-  const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
-  const seen = new Set<string | null>();
+  const displayedTexts = new Set<string | null>();
+  // In each frame, scroll by one pixel and make the data one byte longer. The row displays the size of the data.
   for (let at = 0; at < 60; at += 1) {
-    scroller.scrollTop = 100 * ROW_HEIGHT_PX + (at % 2);
-    scroller.dispatchEvent(new Event("scroll"));
+    scrollTo(100 * ROW_HEIGHT_PX + (at % 2));
     fakeTree.write(`/wide/n-${formatSequence(100)}`, "x".repeat(at));
     vi.advanceTimersByTime(17);
-    seen.add(row(`n-${formatSequence(100)}`).textContent);
+    displayedTexts.add(row(wideChild(100)).textContent);
   }
   // The loop takes about a second, and changes are applied every 250 ms while scrolling.
-  expect(seen.size).toBeGreaterThan(3);
-  expect(seen.size).toBeLessThan(7);
+  expect(displayedTexts.size).toBeGreaterThan(3);
+  expect(displayedTexts.size).toBeLessThan(7);
   vi.advanceTimersByTime(400);
-  expect(row(`n-${formatSequence(100)}`).textContent).toContain("59 B");
+  expect(row(wideChild(100)).textContent).toContain("59 B");
 });
 
 test("fast scrolling applies changes less often, and unsubscribes from the pages that it has passed", async () => {
   await page.advance(1000);
   toggle("/wide");
   await page.advance();
-  const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
   const countPages = (): number => [...fakeTree.open].filter((topic) => topic.includes("path=%2Fwide&")).length;
   const heights = new Set<string>();
   // Two seconds at 4,000 px/s.
   for (let frame = 1; frame <= 40; frame += 1) {
-    scroller.scrollTop = frame * 200;
-    scroller.dispatchEvent(new Event("scroll"));
+    scrollTo(frame * 200);
     fakeTree.create(`/wide/z-${frame}`);
     vi.advanceTimersByTime(50);
     heights.add(root.querySelector<HTMLElement>(".tree-canvas")!.style.height);
@@ -220,24 +220,22 @@ test("fast scrolling applies changes less often, and unsubscribes from the pages
   expect([...fakeTree.open].filter((topic) => /%2Fwide&.*offset=0\b/.test(topic))).toEqual([]);
   vi.advanceTimersByTime(400);
   // This row is visible at the final position. All 40 new children are now counted.
-  expect(row(`n-${formatSequence(290)}`).getAttribute("aria-setsize")).toBe("1040");
+  expect(row(wideChild(290)).getAttribute("aria-setsize")).toBe("1040");
 });
 
 test("does not fade highlights while scrolling, and catches up afterwards", async () => {
   await page.advance(1000);
   toggle("/wide");
   await page.advance();
-  const name = `n-${formatSequence(2)}`;
+  const name = wideChild(2);
   fakeTree.write(`/wide/${name}`, "x");
   await page.advance(100);
   // `--age` is the number of seconds since the change. The highlight fades as it grows.
   const getAge = (): number => Number(row(name).style.getPropertyValue("--age"));
   const initialAge = getAge();
-  const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
   // Scroll for 3 s.
   for (let step = 1; step <= 30; step += 1) {
-    scroller.scrollTop = step;
-    scroller.dispatchEvent(new Event("scroll"));
+    scrollTo(step);
     await page.advance(100);
   }
   expect(getAge()).toBe(initialAge);
@@ -429,9 +427,7 @@ async function goToPath(path: string): Promise<string> {
   input.value = path;
   input.dispatchEvent(new Event("input", { bubbles: true }));
   root.querySelector("form")!.dispatchEvent(new Event("submit", { bubbles: true, cancelable: true }));
-  for (let turn = 0; turn < 60; turn += 1) {
-    await page.advance(50);
-  }
+  await page.advance(3_000);
   return root.querySelector(".search-field-status")!.textContent ?? "";
 }
 
@@ -448,7 +444,7 @@ test("scrolls to a znode once its position among its siblings has loaded", async
   page.services.tree.reveal(`/wide/n-${formatSequence(90)}`);
   expect(root.querySelector(".row.active")).toBeNull();
   await page.advance(600);
-  expect(root.querySelector(".row.active .row-name")?.textContent?.trim()).toBe(`n-${formatSequence(90)}`);
+  expect(root.querySelector(".row.active .row-name")?.textContent?.trim()).toBe(wideChild(90));
 });
 
 test("reveals the selected znode despite slow responses, unless the user scrolls", async () => {
@@ -462,16 +458,14 @@ test("reveals the selected znode despite slow responses, unless the user scrolls
   page.view = { ...page.view, selection: { kind: "znode", path: `/wide/n-${formatSequence(500)}` } };
   await page.render();
   await advanceSlowly(60_000);
-  expect(root.querySelector(".row.active .row-name")?.textContent?.trim()).toBe(`n-${formatSequence(500)}`);
+  expect(root.querySelector(".row.active .row-name")?.textContent?.trim()).toBe(wideChild(500));
 
   // Select another znode, but scroll before the response arrives.
   page.view = { ...page.view, selection: { kind: "znode", path: `/wide/n-${formatSequence(900)}` } };
   await page.render();
-  const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
-  scroller.scrollTop = 28 * ROW_HEIGHT_PX;
-  scroller.dispatchEvent(new Event("scroll"));
+  scrollTo(28 * ROW_HEIGHT_PX);
   await advanceSlowly(60_000);
-  expect(scroller.scrollTop).toBe(28 * ROW_HEIGHT_PX);
+  expect(getScroller().scrollTop).toBe(28 * ROW_HEIGHT_PX);
 });
 
 test("explains an invalid or missing path", async () => {
@@ -531,9 +525,9 @@ test("unsubscribes when the panel is removed", async () => {
 // A plain click selects one znode for inspection. Separately, znodes can be "checked" for a bulk action. The active
 // line is the one with the keyboard focus.
 describe("multiple selection", () => {
-  const click = async (name: string, init: MouseEventInit = {}, at = ".row-name"): Promise<void> => {
+  const click = async (name: string, init: MouseEventInit = {}): Promise<void> => {
     row(name)
-      .querySelector(at)
+      .querySelector(".row-name")
       ?.dispatchEvent(new MouseEvent("click", { bubbles: true, ...init }));
     await page.advance();
   };
@@ -582,14 +576,11 @@ describe("multiple selection", () => {
     toggle("/wide");
     await page.advance();
     await click("n-0000000003", { ctrlKey: true });
-    const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
-    scroller.scrollTop = 800 * ROW_HEIGHT_PX;
-    scroller.dispatchEvent(new Event("scroll"));
+    scrollTo(800 * ROW_HEIGHT_PX);
     await page.advance(4000);
     expect([...fakeTree.open].some((topic) => topic.includes("wide&offset=0"))).toBe(false);
     expect(checkedPaths()).toEqual(["/wide/n-0000000003"]);
-    scroller.scrollTop = 0;
-    scroller.dispatchEvent(new Event("scroll"));
+    scrollTo(0);
     await page.advance();
     expect(row("n-0000000003").getAttribute("aria-checked")).toBe("true");
   });

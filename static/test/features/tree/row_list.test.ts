@@ -36,7 +36,7 @@ function renderRows(names: string[], from = 0): void {
   rows.render(
     names.map((name, at) => [from + at, line(name, from + at)] as [number, TreeLine]),
     context,
-    0,
+    /* shiftPx */ 0,
   );
 }
 
@@ -58,13 +58,9 @@ test("retained lines keep their element, and new lines recycle the others", () =
   const after = [...container.children];
   expect(after.slice(0, 32)).toEqual(before.slice(8));
   expect(new Set(after)).toEqual(new Set(before));
-  const touched = new Set(
-    mutations
-      .flatMap(({ target, addedNodes }) => [target, ...addedNodes])
-      .map((node) => after.find((row) => row.contains(node)))
-      .filter(Boolean),
-  );
-  expect(touched.size).toBe(8);
+  const mutatedNodes = mutations.flatMap(({ target, addedNodes }) => [target, ...addedNodes]);
+  const mutatedRows = after.filter((row) => mutatedNodes.some((node) => row.contains(node)));
+  expect(mutatedRows).toHaveLength(8);
   // The first line is now number 8, and a row is 28 px tall.
   expect((after[0] as HTMLElement).style.transform).toBe(`translateY(${8 * 28}px)`);
 });
@@ -88,19 +84,21 @@ test("only changed rows touch the DOM", async () => {
   rowsByName.delete("n7");
 });
 
+const CHANGES = ["insert", "delete", "rotate", "scroll down", "shuffle"] as const;
+
 test("rows stay in line order through random changes", () => {
   const rng = random(7);
   let order = names(0, 30);
   for (let round = 0; round < 300; round += 1) {
-    const at = rng.below(order.length + 1);
-    // 0 inserts rows, 1 deletes rows, 2 rotates the list, 3 scrolls down and 4 shuffles. New rows get unused names.
-    const step = rng.below(5);
-    if (step === 0) order.splice(at, 0, ...names(1000 + round * 10, 1000 + round * 10 + rng.below(5)));
-    else if (step === 1) order.splice(at, rng.below(6));
-    else if (step === 2) order = [...order.slice(at), ...order.slice(0, at)];
-    else if (step === 3)
-      order = order.slice(rng.below(3)).concat(names(5000 + round * 10, 5000 + round * 10 + rng.below(4)));
-    else order.sort(() => rng.below(3) - 1);
+    const index = rng.below(order.length + 1);
+    // New rows get names that no other round uses.
+    const newNames = (count: number) => names(1000 + round * 10, 1000 + round * 10 + count);
+    const change = CHANGES[rng.below(CHANGES.length)];
+    if (change === "insert") order.splice(index, 0, ...newNames(rng.below(5)));
+    else if (change === "delete") order.splice(index, rng.below(6));
+    else if (change === "rotate") order = [...order.slice(index), ...order.slice(0, index)];
+    else if (change === "scroll down") order = [...order.slice(rng.below(3)), ...newNames(rng.below(4))];
+    else if (change === "shuffle") order.sort(() => rng.below(3) - 1);
     renderRows(order, rng.below(500));
     expect(texts()).toEqual(order);
   }

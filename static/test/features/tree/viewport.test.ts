@@ -23,13 +23,13 @@ function layout(): TreeLayout {
   return new TreeLayout(new Map([[ROOT, source]]));
 }
 
-/** Returns a viewport of 20 lines, scrolled to line `at` of a list of `count` lines. */
-function createViewport(count = 1000, at = 500): Viewport {
-  names = Array.from({ length: count }, (_, number) => `n${String(number).padStart(6, "0")}`);
+/** Resets `names` to 1,000 children, and returns a viewport of 20 lines that is scrolled to `topLine`. */
+function createViewport({ topLine }: { topLine: number }): Viewport {
+  names = Array.from({ length: 1000 }, (_, number) => `n${String(number).padStart(6, "0")}`);
   const viewport = new Viewport();
   viewport.height = 20 * ROW_HEIGHT_PX;
-  viewport.setLineCount(count);
-  viewport.handleScroll(at * ROW_HEIGHT_PX);
+  viewport.setLineCount(names.length);
+  viewport.handleScroll(topLine * ROW_HEIGHT_PX);
   viewport.saveAnchors(layout());
   return viewport;
 }
@@ -41,11 +41,12 @@ function applyChanges(viewport: Viewport): void {
 }
 
 test("changes above the viewport move neither the visible rows nor the scroll offset", () => {
-  const viewport = createViewport();
+  const viewport = createViewport({ topLine: 500 });
   names.splice(100, 0, "a", "b", "c");
   applyChanges(viewport);
   expect(viewport.top).toBe(503 * ROW_HEIGHT_PX);
   expect(viewport.scrollTop).toBe(500 * ROW_HEIGHT_PX);
+  // The first visible row is now on line 503, but is still drawn where line 500 was.
   expect(503 * ROW_HEIGHT_PX + viewport.shift).toBe(500 * ROW_HEIGHT_PX);
   expect(viewport.needsSync).toBe(false);
   // Scrolling preserves the drift of three lines.
@@ -58,7 +59,7 @@ test("changes above the viewport move neither the visible rows nor the scroll of
 });
 
 test("the viewport stays in place when its first lines are deleted while others are inserted above", () => {
-  const viewport = createViewport();
+  const viewport = createViewport({ topLine: 500 });
   names = ["a", "b", ...names].filter((name) => name !== "n000500" && name !== "n000501");
   applyChanges(viewport);
   // The first surviving anchor is still on line 502, because two lines were inserted and two were deleted above it.
@@ -67,7 +68,7 @@ test("the viewport stays in place when its first lines are deleted while others 
 });
 
 test("the ends of the scroll bar are the ends of the list despite drift", () => {
-  const viewport = createViewport();
+  const viewport = createViewport({ topLine: 500 });
   names.splice(100, 0, ...Array.from({ length: 30 }, (_, at) => `n000099-${at}`));
   applyChanges(viewport);
   expect(viewport.top - viewport.scrollTop).toBe(30 * ROW_HEIGHT_PX);
@@ -82,17 +83,23 @@ test("the ends of the scroll bar are the ends of the list despite drift", () => 
   expect([viewport.top, viewport.shift]).toEqual([(names.length - 20) * ROW_HEIGHT_PX, 0]);
 });
 
-test("drift near an end of the list must be corrected at once", () => {
-  const nearStart = createViewport(1000, 10);
+test("drift near the start of the list must be corrected at once", () => {
+  const nearStart = createViewport({ topLine: 10 });
   names.splice(5, 0, "a");
   applyChanges(nearStart);
   expect(nearStart.top).toBe(11 * ROW_HEIGHT_PX);
   expect(nearStart.needsSync).toBe(true);
-  const nearEnd = createViewport(1000, 970);
+});
+
+test("drift near the end of the list must be corrected at once", () => {
+  const nearEnd = createViewport({ topLine: 970 });
   names.splice(5, 2);
   applyChanges(nearEnd);
   expect(nearEnd.needsSync).toBe(true);
-  const shrunk = createViewport(1000, 500);
+});
+
+test("the scroll offset must be corrected at once if the list shrinks to above the viewport", () => {
+  const shrunk = createViewport({ topLine: 500 });
   names = names.slice(0, 30);
   applyChanges(shrunk);
   // The viewport now shows the last 20 of 30 lines.
@@ -101,14 +108,14 @@ test("drift near an end of the list must be corrected at once", () => {
 });
 
 test("at the very top, new lines push the others down", () => {
-  const viewport = createViewport(1000, 0);
+  const viewport = createViewport({ topLine: 0 });
   names.unshift("a");
   applyChanges(viewport);
   expect(viewport.top).toBe(0);
 });
 
 test("a list that is too tall for an element scrolls without drift", () => {
-  const viewport = createViewport(1_000, 0);
+  const viewport = createViewport({ topLine: 0 });
   viewport.setLineCount(1_000_000);
   expect(viewport.isCompressed).toBe(true);
   viewport.moveTo(900_000 * ROW_HEIGHT_PX);

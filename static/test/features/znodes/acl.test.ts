@@ -35,41 +35,38 @@ describe("ACLs", () => {
 
   // A lockout is the loss of READ or of ADMIN, so an ACL causes up to two. Its scope is "everyone" if no entry grants
   // the permission, "zooscope" if no such entry matches Zooscope, and "possible" if the match cannot be determined.
-  // In these cases, Zooscope's identities are unknown.
+  const NO_LOCKOUT: string[] = [];
+  const LOSES_BOTH = ["zooscope", "zooscope"];
+  const MAY_LOSE_BOTH = ["possible", "possible"];
+  const anyone = (perms: string) => ({ scheme: "world", id: "anyone", perms });
+
   it.each([
-    [OPEN_ACL, []],
-    [READ_ONLY_ACL, []],
-    [[{ scheme: "world", id: "anyone", perms: "r" }], ["everyone"]],
-    [[{ scheme: "world", id: "anyone", perms: "cdwa" }], ["everyone"]],
-    [[{ scheme: "digest", id: "bob:•••", perms: "cdrwa" }], ["possible", "possible"]],
-    [
-      [
-        { scheme: "world", id: "anyone", perms: "r" },
-        { scheme: "ip", id: "10.0.0.1", perms: "a" },
-      ],
-      ["possible"],
-    ],
-  ])("report the lockouts of %j", (entries, scopes) => {
+    [OPEN_ACL, NO_LOCKOUT],
+    [READ_ONLY_ACL, NO_LOCKOUT],
+    [[anyone("r")], ["everyone"]], // No entry grants ADMIN.
+    [[anyone("cdwa")], ["everyone"]], // No entry grants READ.
+    [[{ scheme: "digest", id: "bob:•••", perms: "cdrwa" }], MAY_LOSE_BOTH],
+    [[anyone("r"), { scheme: "ip", id: "10.0.0.1", perms: "a" }], ["possible"]], // Only ADMIN is in doubt.
+  ])("report the lockouts of %j if Zooscope's identities are unknown", (entries, scopes) => {
     expect(findLockouts(entries).map(({ scope }) => scope)).toEqual(scopes);
   });
 
-  // Here, Zooscope is the digest user bob at 10.0.0.1. Each case is [scheme, ID, scopes of the lockouts].
+  const ZOOSCOPE_IDENTITIES = [
+    ["digest", "bob"],
+    ["ip", "10.0.0.1"],
+  ] as const;
+
   it.each([
-    ["digest", "bob:•••", ["possible", "possible"]], // The password may differ.
-    ["digest", "eve:•••", ["zooscope", "zooscope"]],
-    ["ip", "10.0.0.1", []],
-    ["ip", "10.0.0.2", ["zooscope", "zooscope"]],
-    ["ip", "10.0.0.0/8", ["possible", "possible"]], // Address ranges are not evaluated.
-    ["sasl", "bob", ["zooscope", "zooscope"]],
-    ["own", "bob", ["possible", "possible"]], // A custom scheme has unknown rules.
+    ["digest", "bob:•••", MAY_LOSE_BOTH], // The password may differ.
+    ["digest", "eve:•••", LOSES_BOTH],
+    ["ip", "10.0.0.1", NO_LOCKOUT],
+    ["ip", "10.0.0.2", LOSES_BOTH],
+    ["ip", "10.0.0.0/8", MAY_LOSE_BOTH], // Address ranges are not evaluated.
+    ["sasl", "bob", LOSES_BOTH],
+    ["own", "bob", MAY_LOSE_BOTH], // A custom scheme has unknown rules.
   ])("compare %s:%s with Zooscope's identities", (scheme, id, scopes) => {
     const entries = [{ scheme, id, perms: "cdrwa" }];
-    expect(
-      findLockouts(entries, [
-        ["digest", "bob"],
-        ["ip", "10.0.0.1"],
-      ]).map(({ scope }) => scope),
-    ).toEqual(scopes);
+    expect(findLockouts(entries, ZOOSCOPE_IDENTITIES).map(({ scope }) => scope)).toEqual(scopes);
     // The superuser is never locked out.
     expect(findLockouts(entries, [["super", ""]])).toEqual([]);
   });

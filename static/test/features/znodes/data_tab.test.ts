@@ -6,12 +6,14 @@ import { html, render } from "lit";
 import { FakeTree } from "../../../gallery/fake_tree";
 import { ZnodeFixture } from "./fixture";
 
+const GZIP_HEADER = "\x1f\x8b\x08";
 /** Returns bytes that start with gzip's magic number. They need not be valid, because the server is fake. */
-const fakeGzip = (rest: string): Uint8Array => Uint8Array.from(`\x1f\x8b\x08${rest}`, (c) => c.charCodeAt(0));
+const fakeGzip = (rest: string): Uint8Array => Uint8Array.from(GZIP_HEADER + rest, (char) => char.charCodeAt(0));
 
 describe("DataTab", () => {
   let tree: FakeTree;
   let page: ZnodeFixture;
+  /** The znode that the pane shows. A change takes effect at the next `advance`. */
   let path: string;
   /** The requests to decode data. `as` is the name of the decoder. */
   let requests: { pathname: string; body: { as: string; data?: { value: string } } | null }[];
@@ -65,6 +67,13 @@ describe("DataTab", () => {
   /** Returns the displayed data without line breaks, because each line is a separate element. */
   const codeText = (): string => page.root.querySelector(".code")?.textContent ?? "";
 
+  async function chooseDecoder(name: string): Promise<void> {
+    const select = page.find<HTMLSelectElement>(".znode-select");
+    select.value = name;
+    select.dispatchEvent(new Event("change"));
+    await advance();
+  }
+
   test("shows the server's decoding with its layers and warning", async () => {
     tree.add("/config/a", {}, fakeGzip("gz"));
     await advance();
@@ -91,22 +100,19 @@ describe("DataTab", () => {
     expect(requests).toHaveLength(1);
   });
 
+  test("lists 'auto', the suggested decoders and then the others, and disables those with a problem", async () => {
+    tree.add("/config/a", {}, fakeGzip("gz"));
+    await advance();
+    const { options } = page.find<HTMLSelectElement>(".znode-select");
+    const choices = [...options].map(({ value, disabled }) => (disabled ? "(disabled)" : value));
+    expect(choices).toEqual(["auto", "gzip", "raw", "cbor", "(disabled)"]);
+  });
+
   test("applies the chosen decoder to siblings and later values, with rate-limited requests", async () => {
     tree.add("/config/a", {}, fakeGzip("gz"));
     tree.add("/config/b", {}, fakeGzip("xx"));
     await advance();
-    const select = page.root.querySelector<HTMLSelectElement>(".znode-select") as HTMLSelectElement;
-    // The menu lists "auto", the suggested decoders and then the others. "-" stands for the disabled Acme decoder.
-    expect([...select.options].map(({ value, disabled }) => (disabled ? "-" : value))).toEqual([
-      "auto",
-      "gzip",
-      "raw",
-      "cbor",
-      "-",
-    ]);
-    select.value = "cbor";
-    select.dispatchEvent(new Event("change"));
-    await advance();
+    await chooseDecoder("cbor");
     expect(requests.at(-1)?.body?.as).toBe("cbor");
     expect(panelText()).toContain("Saved for all children of /config");
 
@@ -123,13 +129,10 @@ describe("DataTab", () => {
     await advance(600);
     expect(requests.length - earlierRequestCount).toBeLessThanOrEqual(5);
     // The last request has the last value, "19".
-    expect(requests.at(-1)?.body?.data?.value).toBe(btoa("\x1f\x8b\x0819"));
+    expect(requests.at(-1)?.body?.data?.value).toBe(btoa(`${GZIP_HEADER}19`));
 
     // The "raw" decoder shows that value as hex.
-    const newSelect = page.find<HTMLSelectElement>(".znode-select");
-    newSelect.value = "raw";
-    newSelect.dispatchEvent(new Event("change"));
-    await advance();
+    await chooseDecoder("raw");
     expect(codeText()).toContain("1f 8b 08 31 39");
   });
 });
