@@ -127,21 +127,22 @@ export class ApiClient {
     } catch {
       return failure(noResponseProblem);
     }
-    if (file && response.ok) {
-      const blob = await (onProgress ? withProgress(response, onProgress) : response).blob().catch(() => null);
-      return blob
-        ? { ok: true, problem: null, value: { file: blob, headers: response.headers } as Value, auditId: null }
-        : failure(noResponseProblem);
-    }
-    const json: unknown = await response.json().catch(() => null);
-    const value = typeof json === "object" && json !== null ? (json as Record<string, unknown>) : {};
-    if (!response.ok)
-      return failure(parseProblem(value) ?? problemForStatus(response.status, noResponseProblem), value);
-    // A body that cannot be parsed was truncated, and counts as no response. Only "204 No Content" has no body.
-    return json === null && response.status !== 204
-      ? failure(noResponseProblem)
-      : { ok: true, problem: null, value: json as Value, auditId: null };
+    if (!file || !response.ok) return readJsonOutcome<Value>(response, noResponseProblem);
+    const download = onProgress ? withProgress(response, onProgress) : response;
+    const blob = await download.blob().catch(() => null);
+    return blob ? success({ file: blob, headers: response.headers } as Value) : failure(noResponseProblem);
   }
+}
+
+async function readJsonOutcome<Value>(response: Response, noResponseProblem: Problem): Promise<Outcome<Value>> {
+  const json: unknown = await response.json().catch(() => null);
+  if (!response.ok) {
+    const errorBody = typeof json === "object" && json !== null ? (json as Record<string, unknown>) : {};
+    return failure(parseProblem(errorBody) ?? problemForStatus(response.status, noResponseProblem), errorBody);
+  }
+  // Only "204 No Content" has no body. Any other body that cannot be parsed was cut off, and counts as no response.
+  const isTruncated = json === null && response.status !== 204;
+  return isTruncated ? failure(noResponseProblem) : success(json as Value);
 }
 
 /** Wraps a response so that reading it reports the number of bytes received. */
@@ -167,6 +168,10 @@ const NO_RESPONSE: Problem = {
   message: "No response from the server.",
   hint: "Nothing was changed. Try again.",
 };
+
+function success<Value>(value: Value): Outcome<Value> {
+  return { ok: true, problem: null, value, auditId: null };
+}
 
 /** Builds a failed outcome. The second argument is the body of the error response, whose other fields are kept. */
 function failure(problem: Problem, { problem: _, ...value }: Record<string, unknown> = {}): Failure {

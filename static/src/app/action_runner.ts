@@ -32,8 +32,8 @@ export class ActionRunner {
     // Only the start of a rolling restart is confirmed. Requests for its later steps have a body.
     const continuesRestart = method === ROLLING_RESTART.method && body !== undefined;
     const pauseLosesQuorum = method === "server.pause" && getConfirmation(request, view)?.losesQuorum;
-    if ((action.needsConfirmation && !continuesRestart) || warning || pauseLosesQuorum)
-      this.confirm({ ...request, warning });
+    const losesQuorum = warning || pauseLosesQuorum;
+    if (losesQuorum || (action.needsConfirmation && !continuesRestart)) this.confirm({ ...request, warning });
     else void this.send(request);
   }
 
@@ -55,7 +55,8 @@ export class ActionRunner {
     if (!outcome) return; // The same action is already running.
     // The backend rejects an action that would lose the quorum, even if the page did not foresee that. The user can
     // then confirm and force the action, unless it was already forced or it removes a server.
-    const canForce = method !== "server.remove" && !(body && "force" in body);
+    const wasForced = body && "force" in body;
+    const canForce = method !== "server.remove" && !wasForced;
     if (outcome.problem?.code === "would-lose-quorum" && canForce)
       return this.confirm({ ...request, warning: outcome.problem.message });
     void reportOutcome(api, toasts, describeAction(method, id), outcome);
@@ -66,6 +67,7 @@ export class ActionRunner {
     const { toasts } = this.services;
     if (method === ADD_SERVER.method)
       toasts.add("done", `Server ${String(result["id"])} joined.`, `${String(result["message"] ?? "")}.`);
+    // A warning means that the action succeeded only in part.
     if (typeof result["warning"] === "string") toasts.add("problem", "Fewer nodes were started", result["warning"]);
     if (method === HEAL_ALL.method && lab) toasts.add("done", ...lab.describeHealResult(result, this.getView().lab));
     if (method === "node.dismiss") this.onNodesDismissed([id]);

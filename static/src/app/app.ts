@@ -1,10 +1,11 @@
 // The page's central controller.
 //
-// The store holds topics, which are named values that the backend keeps up to date. The first frame of a connection,
-// the hello, describes the user and the installation. A group is a znode whose children represent an application's
-// processes, and the path "" stands for the main (default) group. During time travel, the page shows a recorded past
-// state. A recording file is a standalone HTML export that has only such states. The imported `lab` module has the code
-// for the demo lab and the classroom, and is null until it has been loaded.
+// - Topic: a named value in the store, which the backend keeps up to date.
+// - Hello: the first frame of a connection, which describes the user and the installation.
+// - Group: a znode whose children represent an application's processes. The main group is the one shown by default.
+// - Time travel: showing a recorded past state. A recording file is a standalone HTML export with only such states.
+// - `lab`: the code for the demo lab and the classroom, in which students' pages can follow (mirror) the lecturer's. It
+//   is null until it has been loaded.
 import { showsApplicationList, getSummaryAt, withGroupSummary } from "../features/overview";
 import { focusTreeSearch } from "../features/tree";
 import { ExpireDialog } from "../features/sessions";
@@ -65,6 +66,8 @@ const NAVIGATION_COMMANDS = new Set<Command["type"]>([
  */
 const MINOR_CHANGE_DELAY_MS = 1_000;
 
+/** The path that stands for the main group. */
+const MAIN_GROUP = "";
 const NO_PERMISSIONS: ReadonlySet<string> = new Set();
 /** The classroom state of a user who is not in a class. */
 const NOT_PARTICIPATING = { phone: "", question: "", answer: "", address: "" };
@@ -120,7 +123,7 @@ export class App {
     // The summary changes constantly on a busy cluster. Only the overview shows it.
     store.subscribe("summary", () => (this.navigation.page === "overview" ? onChange() : this.reportMinorChange()));
     store.subscribe("groups", () => this.closeDeletedGroup());
-    this.navigation.group.switchTo("");
+    this.navigation.group.switchTo(MAIN_GROUP);
     // A live page learns from the hello frame whether it is in a lab. A recording file has no hello frame, so it
     // always loads the lab code.
     if (this.isRecordingFile) this.startLab().catch(this.reportLoadError);
@@ -162,6 +165,7 @@ export class App {
       participation: this.labController?.participation ?? NOT_PARTICIPATING,
       following: this.labController?.following ?? { isLeading: false, isFollowing: this.followOnLoad, url: "" },
       ...this.readClock(),
+      // During time travel, `connection` is the recorded status, and `playback` has the real one.
       connection: isLive ? liveStatus : statusFromTopic(status),
       playback: isLive ? null : { playing: player.playing, liveStatus: this.isRecordingFile ? null : liveStatus },
       frozen: isLive ? liveStatus.stale : !player.playing,
@@ -325,9 +329,15 @@ export class App {
   }
 
   private applyRoute(route: Route): void {
+    this.lastAppliedRoute = route;
+    this.applyRouteTime(route);
+    this.navigation.applyRoute(route);
+  }
+
+  /** Shows the route's point in time. Without one, shows the live view, or the start of a recording file. */
+  private applyRouteTime(route: Route): void {
     const { player } = this.timeTravel;
     const { play } = route;
-    this.lastAppliedRoute = route;
     if (player.playing) player.stop();
     // A route from the lecturer may describe a running playback, which has advanced since the route was sent.
     const playedMs = play ? (this.connection.serverNow - play.since) * play.speed : 0;
@@ -345,7 +355,6 @@ export class App {
     } else if (!this.timeTravel.isLive) {
       player.goLive();
     }
-    this.navigation.applyRoute(route);
   }
 
   private readonly updateUrl = (): void => {
@@ -411,7 +420,7 @@ export class App {
   private closeDeletedGroup(): void {
     const { path, isDeleted } = this.navigation.group;
     if (!isDeleted || !this.timeTravel.isLive) return;
-    this.navigation.switchGroup("");
+    this.navigation.switchGroup(MAIN_GROUP);
     const hint = showsApplicationList(this.view()) ? "" : "Showing the main group instead.";
     this.options.services.toasts.add("done", `${path} no longer exists.`, hint);
   }

@@ -9,7 +9,7 @@ import { showsApplicationList, countVoters, formatGroupKind } from "../features/
 import { escapeInvisible, renderTruncatedName } from "../format/names";
 import { pluralize, formatCount } from "../format/numbers";
 import { formatTimeOfDay } from "../format/times";
-import type { Overhead, Group } from "../live/protocol";
+import type { Overhead, Group, Node } from "../live/protocol";
 import type { ViewState } from "../live/view";
 
 const MAX_LISTED_GROUPS = 12;
@@ -26,6 +26,8 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
   const groups = Object.values(view.groups?.groups ?? {});
   const paths = groups.map(({ path }) => escapeInvisible(path));
   const omittedCount = groups.length - MAX_LISTED_GROUPS;
+  // `answered` is false until any server has responded.
+  const isQuorumKnown = ensemble && ensemble.answered !== false;
   const selectable = view.page === "znodes" || status.data_directory ? "a znode" : "a node, a server or a znode";
   return html`
     <h2 class="title">
@@ -34,7 +36,7 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
     <p class="explanation">${getExplanation(view, groups)}</p>
     <dl class="facts">
       ${
-        ensemble && ensemble.answered !== false
+        isQuorumKnown
           ? html`<dt>Quorum</dt>
               <dd>${ensemble.quorum.message}</dd>`
           : nothing
@@ -107,11 +109,6 @@ function describeLeadership(view: ViewState): TemplateResult {
     (node) => node.state !== "dead" && node.state !== "orphaned",
   );
   const leader = diagram?.leader ? diagram.nodes[diagram.leader] : undefined;
-  const successor = diagram?.next ? diagram.nodes[diagram.next] : undefined;
-  const nodeLink = (id: string, name: string) =>
-    html`<button class="name" @click=${() => view.dispatch({ type: "select", selection: { kind: "node", id } })}>
-      ${escapeInvisible(name)}
-    </button>`;
   if (view.ensemble?.answered === false) return html`No ZooKeeper server has responded yet.`;
   if (!diagram || !view.status?.znodes) return html`The tree has not been loaded yet.`;
   if (!nodes.length) return html`No nodes are running.`;
@@ -122,10 +119,26 @@ function describeLeadership(view: ViewState): TemplateResult {
     return html`${pluralize(nodes.length, "member")}. A ${group.kind === "registry" ? "registry" : "group"} has no
     leader${describeFollowedLeader(view)}.`;
   if (!leader) return html`${pluralize(nodes.length, "node")}. There is no leader.`;
-  const others = nodes.length === 1 ? "no other node" : pluralize(nodes.length - 1, "other node");
-  const leaderLink = nodeLink(leader.id, leader.name);
-  const successorLink = successor && nodeLink(successor.id, successor.name);
-  if (view.connection.state !== "LIVE" && view.connection.state !== "READ-ONLY") {
+  const successor = diagram.next ? diagram.nodes[diagram.next] : undefined;
+  return describeLeader(view, leader, successor, nodes.length - 1);
+}
+
+/** Returns a sentence such as "node-1 leads 4 other nodes; node-2 is next in line." */
+function describeLeader(
+  view: ViewState,
+  leader: Node,
+  successor: Node | undefined,
+  otherCount: number,
+): TemplateResult {
+  const nodeLink = ({ id, name }: Node) =>
+    html`<button class="name" @click=${() => view.dispatch({ type: "select", selection: { kind: "node", id } })}>
+      ${escapeInvisible(name)}
+    </button>`;
+  const others = otherCount === 0 ? "no other node" : pluralize(otherCount, "other node");
+  const leaderLink = nodeLink(leader);
+  const successorLink = successor && nodeLink(successor);
+  const isOutdated = view.connection.state !== "LIVE" && view.connection.state !== "READ-ONLY";
+  if (isOutdated) {
     const succession = successorLink ? html`, and ${successorLink} was next in line` : nothing;
     return html`At the last update, ${leaderLink} led ${others}${succession}.`;
   }
@@ -142,6 +155,7 @@ function describeFollowedLeader(view: ViewState): string {
   return followed && leader ? `; ${escapeInvisible(leader)} is the leader of ${escapeInvisible(followed)}` : "";
 }
 
+/** Renders a button that opens a group. `paths` are those of all groups, from which a truncated path must differ. */
 function renderGroupRow(view: ViewState, group: Group, paths: readonly string[]): TemplateResult {
   const isZnodesPage = view.page === "znodes";
   const usesApplicationList = showsApplicationList(view);

@@ -27,24 +27,30 @@ const MAX_TIMESTAMP_MS = 1e15;
 export function parseRoute(url: URL): Route {
   const pathname = stripClusterBasePath(url.pathname).replace(/\/+$/, "") || "/";
   const page = PAGES.find((candidate) => candidate.path === pathname)?.name ?? "overview";
-  const node = url.searchParams.get("node");
-  const server = url.searchParams.get("server");
-  const path = url.searchParams.get("znode");
-  let selection: Selection = null;
-  if (path?.startsWith("/")) selection = { kind: "znode", path };
-  else if (node && page !== "znodes") selection = { kind: "node", id: node };
-  else if (server && page !== "znodes") selection = { kind: "server", id: server };
   const group = url.searchParams.get("group");
   const at = Number(url.searchParams.get("at") ?? 0);
+  const hasTimestamp = at !== 0;
+  const isValidTimestamp = at > 0 && at < MAX_TIMESTAMP_MS;
   const [since = 0, speed = 0] = (url.searchParams.get("play") ?? "").split(",").map(Number);
   return {
     page,
-    selection,
+    selection: parseSelection(url.searchParams, page),
     ...(page === "overview" && group?.startsWith("/") ? { group } : {}),
-    ...(at === 0 ? {} : { at: at > 0 && at < MAX_TIMESTAMP_MS ? at : NaN }),
+    ...(hasTimestamp ? { at: isValidTimestamp ? at : NaN } : {}),
     ...(since > 0 && speed > 0 ? { play: { since, speed } } : {}),
     ...(url.searchParams.has("follow") ? { follow: true } : {}),
   };
+}
+
+/** Reads the selected znode, node (client process) or server. The znodes page can select only znodes. */
+function parseSelection(params: URLSearchParams, page: PageName): Selection {
+  const path = params.get("znode");
+  if (path?.startsWith("/")) return { kind: "znode", path };
+  if (page === "znodes") return null;
+  const node = params.get("node");
+  if (node) return { kind: "node", id: node };
+  const server = params.get("server");
+  return server ? { kind: "server", id: server } : null;
 }
 
 /** The inverse of `parseRoute`. */

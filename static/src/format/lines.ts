@@ -37,7 +37,9 @@ export function splitLines(text: string, matchRange: TextRange | null = null): L
 export function findMatch({ before, match, after }: SearchMatch, text: string): TextRange | null {
   const pattern = toPattern(match);
   if (!pattern) return null;
-  const result = new RegExp(`(?<=${toPattern(before)}\\s*)${pattern}(?=\\s*${toPattern(after)})`).exec(text);
+  const lookbehind = `(?<=${toPattern(before)}\\s*)`;
+  const lookahead = `(?=\\s*${toPattern(after)})`;
+  const result = new RegExp(lookbehind + pattern + lookahead).exec(text);
   return result && [result.index, result.index + result[0].length];
 }
 
@@ -49,6 +51,7 @@ function toPattern(text: string): string {
 
 function escapeLine(line: string): TextRun[] {
   if (PRINTABLE_ASCII.test(line)) return [{ text: line, isEscaped: false }];
+  // `splitEscapedRuns` would escape tabs and repeated spaces, so pass it only the text between them.
   const parts = line.split(/([\t ]+)/).filter(Boolean);
   return parts.flatMap((part) => (/^[\t ]+$/.test(part) ? [{ text: part, isEscaped: false }] : splitEscapedRuns(part)));
 }

@@ -23,19 +23,27 @@ export function splitEscapedRuns(text: string, from = 0, to = Infinity): TextRun
   const characters = Array.from(text);
   characters.forEach((character, index) => {
     if (index < from || index >= to) return;
-    // A leading, trailing or repeated space is easy to overlook.
-    const isAmbiguousSpace =
-      character === " " && (index === 0 || index === characters.length - 1 || characters[index - 1] === " ");
-    // A combining mark without a base letter, or a third mark on one letter, would overlap its neighbors.
-    const isMarkAt = (position: number): boolean => COMBINING_MARK.test(characters[position] ?? "");
-    const isStrayMark = isMarkAt(index) && (index === 0 || (isMarkAt(index - 1) && isMarkAt(index - 2)));
-    const isEscaped = isAmbiguousSpace || isStrayMark || INVISIBLE_CHARACTER.test(character);
+    const isEscaped =
+      isAmbiguousSpace(characters, index) || isStrayMark(characters, index) || INVISIBLE_CHARACTER.test(character);
     const displayed = isEscaped ? formatCodePoint(character) : character;
     const lastRun = runs.at(-1);
     if (lastRun && lastRun.isEscaped === isEscaped) lastRun.text += displayed;
     else runs.push({ text: displayed, isEscaped });
   });
   return runs;
+}
+
+/** A leading, trailing or repeated space is easy to overlook. */
+function isAmbiguousSpace(characters: readonly string[], index: number): boolean {
+  if (characters[index] !== " ") return false;
+  return index === 0 || index === characters.length - 1 || characters[index - 1] === " ";
+}
+
+/** A combining mark without a base letter, or a third mark on one letter, would overlap its neighbors. */
+function isStrayMark(characters: readonly string[], index: number): boolean {
+  const isMarkAt = (position: number): boolean => COMBINING_MARK.test(characters[position] ?? "");
+  if (!isMarkAt(index)) return false;
+  return index === 0 || (isMarkAt(index - 1) && isMarkAt(index - 2));
 }
 
 function formatCodePoint(character: string): string {
@@ -74,14 +82,17 @@ const alignToCodePoint = (text: string, index: number): number =>
   /[\udc00-\udfff]/.test(text[index] ?? "") ? index - 1 : index;
 const trimLoneSurrogates = (text: string): string => text.replace(/^[\udc00-\udfff]|[\ud800-\udbff]$/g, "");
 
+function commonPrefixLength(left: string, right: string): number {
+  let length = 0;
+  while (length < left.length && left[length] === right[length]) length++;
+  return length;
+}
+
 /** Returns the index of the word or number in which `text` first differs from its most similar sibling. */
 function findDistinctPart(text: string, siblings: readonly string[]): number {
   let commonLength = 0;
-  for (const other of siblings) {
-    let index = 0;
-    while (index < text.length && text[index] === other[index]) index++;
-    if (index > commonLength && other !== text) commonLength = index;
-  }
+  for (const sibling of siblings)
+    if (sibling !== text) commonLength = Math.max(commonLength, commonPrefixLength(text, sibling));
   // Back up to the start of that word or number, by at most 12 characters.
   const partialWord = /(\p{L}{0,12}|\d{0,12})$/u.exec(text.slice(0, commonLength))![0];
   return commonLength - partialWord.length;
@@ -91,15 +102,15 @@ function findDistinctPart(text: string, siblings: readonly string[]): number {
 export function truncateName(name: string, maxLength = 40, siblings: readonly string[] = []): string {
   const text = escapeInvisible(name);
   if (text.length <= maxLength) return text;
-  const half = Math.floor((maxLength - 1) / 2); // One character is reserved for the ellipsis.
-  const distinctStart = Math.min(findDistinctPart(text, siblings), text.length - half);
-  const restLength = text.length - distinctStart;
-  // Everything from the distinct part to the end fits: "start…distinct part and rest".
-  if (restLength < maxLength) return keepEnds(text, restLength, maxLength);
+  const minTailLength = Math.floor((maxLength - 1) / 2); // Half of what the ellipsis leaves.
+  const distinctStart = findDistinctPart(text, siblings);
+  // If everything from the distinct part to the end fits, keep it all: "start…distinct part and rest".
+  const tailLength = Math.max(text.length - distinctStart, minTailLength);
+  if (tailLength < maxLength) return keepEnds(text, tailLength, maxLength);
   // The name begins with its distinct part: "distinct part…end".
-  if (distinctStart === 0) return keepEnds(text, half, maxLength);
+  if (distinctStart === 0) return keepEnds(text, minTailLength, maxLength);
   // The distinct part is in the middle: "…distinct part…end".
-  return `…${keepEnds(text.slice(distinctStart), half, maxLength - 1)}`;
+  return `…${keepEnds(text.slice(distinctStart), minTailLength, maxLength - 1)}`;
 }
 
 /** Shortens `text` to `maxLength` characters: its start, an ellipsis, and its last `tailLength` characters. */
@@ -120,18 +131,21 @@ export function renderTruncatedName(
 ): TemplateResult {
   const text = escapeInvisible(name);
   if (text.length <= MAX_UNTRUNCATED_LENGTH) return html`<bdi>${text}</bdi>`;
-  // The second part always stays visible. It is the last path segment if that is short, and otherwise a fixed-length
-  // suffix. If the distinct part is far from the start, where CSS might cut it off, the second part includes it too.
-  const slash = text.lastIndexOf("/");
-  const tailStart = slash > 0 && text.length - slash <= MAX_LAST_SEGMENT_LENGTH ? slash : text.length - SUFFIX_LENGTH;
-  const distinctStart = findDistinctPart(text, siblings);
-  const splitIndex = alignToCodePoint(
-    text,
-    distinctStart > MAX_UNTRUNCATED_LENGTH ? Math.min(distinctStart, tailStart) : tailStart,
-  );
+  const splitIndex = alignToCodePoint(text, findVisibleTail(text, siblings));
   return html`<bdi class="truncated-name" data-tooltip=${tooltip}
     ><bdi data-begin=${text.slice(0, splitIndex)} data-end=${text.slice(splitIndex)}>${text}</bdi></bdi
   >`;
+}
+
+/** Returns the index at which the tail of a name begins. CSS truncates the text before that index first. */
+function findVisibleTail(text: string, siblings: readonly string[]): number {
+  const lastSlash = text.lastIndexOf("/");
+  const hasShortLastSegment = lastSlash > 0 && text.length - lastSlash <= MAX_LAST_SEGMENT_LENGTH;
+  const tailStart = hasShortLastSegment ? lastSlash : text.length - SUFFIX_LENGTH;
+  // Extend the tail to include the distinct part, unless that part is so near the start that it is visible anyway.
+  const distinctStart = findDistinctPart(text, siblings);
+  const isNearStart = distinctStart <= MAX_UNTRUNCATED_LENGTH;
+  return isNearStart ? tailStart : Math.min(distinctStart, tailStart);
 }
 
 /** Renders a sentence, truncating the names and paths in it that have 25 or more characters. */
@@ -165,6 +179,7 @@ export interface SequentialName {
 export function parseSequentialName(name: string): SequentialName | null {
   const number = SEQUENCE_SUFFIX.exec(name)?.[0];
   if (number === undefined) return null;
+  // A minus sign counts as part of the zeros. At least one digit is left over, so the number 0 has the digits "0".
   const zeros = /^-?0*(?=\d)/.exec(number)?.[0] ?? "";
   return { prefix: name.slice(0, -number.length), zeros, digits: number.slice(zeros.length) };
 }

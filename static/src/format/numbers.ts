@@ -14,8 +14,9 @@ export function pluralize(n: number, singular: string, plural = `${singular}s`):
 /** Formats an ordinal number: '1st', '22nd', '113th' */
 export function formatOrdinal(n: number): string {
   const lastTwoDigits = n % 100;
-  const ending = lastTwoDigits >= 11 && lastTwoDigits <= 13 ? "th" : ["th", "st", "nd", "rd"][n % 10];
-  return `${n}${ending ?? "th"}`;
+  if (lastTwoDigits >= 11 && lastTwoDigits <= 13) return `${n}th`;
+  const endingsByLastDigit: Record<number, string> = { 1: "st", 2: "nd", 3: "rd" };
+  return `${n}${endingsByLastDigit[n % 10] ?? "th"}`;
 }
 
 /** Rounds to one decimal below ten, and to an integer otherwise: '0', '3.4', '35', '1,203'. */
@@ -35,12 +36,15 @@ export function formatRate(eventCount: number, durationMs: number): string {
 export function formatBytes(bytes: number): string {
   const units = ["B", "KiB", "MiB", "GiB"];
   let value = bytes;
-  // The thresholds allow for rounding: 1023.5 would be displayed as 1024, and 99.95 as 100.
-  while (value >= 1023.5 && units.length > 1) {
+  let unitIndex = 0;
+  // From 1023.5 on, the value would round to 1024.
+  while (value >= 1023.5 && unitIndex < units.length - 1) {
     value /= 1024;
-    units.shift();
+    unitIndex += 1;
   }
-  return `${value < 99.95 ? Math.round(value * 10) / 10 : Math.round(value)} ${units[0]}`;
+  // Show one decimal, unless the value rounds to 100 or more.
+  const rounded = value < 99.95 ? Math.round(value * 10) / 10 : Math.round(value);
+  return `${rounded} ${units[unitIndex]}`;
 }
 
 /** Formats a zxid as ZooKeeper logs it: '0x500001a2f'. Malformed input is escaped and truncated. */

@@ -64,8 +64,12 @@ export class ConnectionMonitor {
   /** Returns the time that the live data describes: `serverNow`, or for stale data the time when updates stopped. */
   getDataTime(serverNow: number): number {
     const { stale, since } = this.status;
-    if (!stale) this.lastCurrentAt = serverNow;
-    return stale && this.lastCurrentAt !== 0 ? Math.min(this.lastCurrentAt, since) : serverNow;
+    if (stale) {
+      const wasEverCurrent = this.lastCurrentAt !== 0;
+      return wasEverCurrent ? Math.min(this.lastCurrentAt, since) : serverNow;
+    }
+    this.lastCurrentAt = serverNow;
+    return serverNow;
   }
 
   handleOpen(): void {
@@ -107,7 +111,8 @@ export class ConnectionMonitor {
     const previous = this.lastHeartbeat;
     this.lastHeartbeat = { frame, received: receivedAt };
     this.restartSilenceTimer();
-    if (previous?.frame.bridge === "down" && frame.bridge !== "down") {
+    const bridgeRecovered = previous?.frame.bridge === "down" && frame.bridge !== "down";
+    if (bridgeRecovered) {
       store.markOutdated();
       onBridgeRecovered();
     }

@@ -58,63 +58,50 @@ export interface ConnectionInputs {
 }
 
 /** Returns the most severe state that applies, with times on the bridge's clock. */
-export function getConnectionStatus({
-  socket,
-  heartbeat,
-  status,
-  fresh,
-  outdated,
-  offset,
-  now,
-}: ConnectionInputs): ConnectionStatus {
-  switch (socket.kind) {
-    case "connecting":
-      if (!socket.isReconnect)
-        return { state: "CONNECTING", since: socket.since + offset, reason: "Connecting to Zooscope.", stale: true };
-      return { state: "OFFLINE", since: socket.since + offset, retryAt: null, reason: socket.reason, stale: true };
-    case "waiting":
-      return {
-        state: "OFFLINE",
-        since: socket.since + offset,
-        retryAt: socket.retryAt + offset,
-        reason: socket.reason,
-        stale: true,
-      };
-    case "refused":
-      return { state: "OFFLINE", since: socket.since + offset, retryAt: null, reason: socket.reason, stale: true };
-  }
+export function getConnectionStatus(inputs: ConnectionInputs): ConnectionStatus {
+  return checkSocket(inputs) ?? checkHeartbeat(inputs) ?? checkTopics(inputs) ?? statusFromTopic(inputs.status);
+}
+
+/** Returns null if the socket is open. */
+function checkSocket({ socket, offset }: ConnectionInputs): ConnectionStatus | null {
+  if (socket.kind === "open") return null;
+  const since = socket.since + offset;
+  if (socket.kind === "connecting" && !socket.isReconnect)
+    return { state: "CONNECTING", since, reason: "Connecting to Zooscope.", stale: true };
+  const retryAt = socket.kind === "waiting" ? socket.retryAt + offset : null;
+  return { state: "OFFLINE", since, retryAt, reason: socket.reason, stale: true };
+}
+
+/** Returns null if no heartbeat is overdue and the last one reports no problem with the bridge. */
+function checkHeartbeat({ socket, heartbeat, offset, now }: ConnectionInputs): ConnectionStatus | null {
   const lastFrameAt = heartbeat?.received ?? socket.since;
-  if (now - lastFrameAt > HEARTBEAT_TIMEOUT_MS)
-    return {
-      state: "STALE",
-      since: lastFrameAt + offset,
-      reason: "The connection is open, but no data is arriving.",
-      stale: true,
-    };
-  if (heartbeat?.frame.bridge === "down")
-    return {
-      state: "BRIDGE DOWN",
-      since: heartbeat.frame.since ?? lastFrameAt + offset,
-      reason: heartbeat.frame.command
-        ? `${BRIDGE_MESSAGES.down} It has never responded. ` +
-          `If no service manager starts it, run: ${heartbeat.frame.command}`
-        : `${BRIDGE_MESSAGES.down} The state of the cluster is unknown until it recovers.`,
-      stale: true,
-    };
-  if (heartbeat?.frame.bridge === "unresponsive")
-    return {
-      state: "STALE",
-      since: heartbeat.frame.since ?? lastFrameAt + offset,
-      reason: BRIDGE_MESSAGES.unresponsive,
-      stale: true,
-    };
-  const waitingSince = Math.max(socket.since + offset, heartbeat?.frame.since ?? 0);
-  if (!status || !fresh) return { state: "CONNECTING", since: waitingSince, reason: "Waiting for data.", stale: true };
+  if (now - lastFrameAt > HEARTBEAT_TIMEOUT_MS) {
+    const reason = "The connection is open, but no data is arriving.";
+    return { state: "STALE", since: lastFrameAt + offset, reason, stale: true };
+  }
+  if (!heartbeat) return null;
+  // The heartbeat includes the command that starts the bridge only if the bridge has never responded.
+  const { bridge, command: startCommand } = heartbeat.frame;
+  const since = heartbeat.frame.since ?? lastFrameAt + offset;
+  if (bridge === "unresponsive") return { state: "STALE", since, reason: BRIDGE_MESSAGES.unresponsive, stale: true };
+  if (bridge !== "down") return null;
+  const detail = startCommand
+    ? `It has never responded. If no service manager starts it, run: ${startCommand}`
+    : "The state of the cluster is unknown until it recovers.";
+  return { state: "BRIDGE DOWN", since, reason: `${BRIDGE_MESSAGES.down} ${detail}`, stale: true };
+}
+
+/** Returns null if the page is not waiting for topics to be sent. */
+function checkTopics(inputs: ConnectionInputs): ConnectionStatus | null {
+  const { socket, heartbeat, status, fresh, outdated, offset } = inputs;
+  // The wait began when the socket opened or when the bridge's state last changed, whichever was later.
+  const since = Math.max(socket.since + offset, heartbeat?.frame.since ?? 0);
+  if (!status || !fresh) return { state: "CONNECTING", since, reason: "Waiting for data.", stale: true };
   // These states would tell the user that the page is current, which is untrue until every topic has been resent.
   const impliesCurrentData = ["live", "catching-up", "read-only", "data-directory"].includes(status.state);
   if (outdated && impliesCurrentData)
-    return { state: "CONNECTING", since: waitingSince, reason: "Waiting for current data.", stale: true };
-  return statusFromTopic(status);
+    return { state: "CONNECTING", since, reason: "Waiting for current data.", stale: true };
+  return null;
 }
 
 /** Returns the status according to the `status` topic alone. */

@@ -44,6 +44,7 @@ export class LiveSocket {
   state: SocketState;
   private socket: WebSocket | null = null;
   private failedAttempts = 0;
+  /** The frames received on this connection. An "ack" frame reports this count to the server. */
   private receivedCount = 0;
   private acknowledgedCount = 0;
   private lastAckAt = 0;
@@ -112,12 +113,7 @@ export class LiveSocket {
     const socket = new WebSocket(this.url);
     this.socket = socket;
     socket.onopen = () => {
-      if (socket !== this.socket) return;
-      this.receivedCount = this.acknowledgedCount = 0;
-      this.serverCloseReason = "";
-      this.lastFrameAt = this.lastAckAt = this.clock();
-      this.setState({ kind: "open", since: this.lastFrameAt });
-      this.events.opened();
+      if (socket === this.socket) this.handleOpen();
     };
     socket.onmessage = (message) => {
       if (socket === this.socket) this.handleMessage(message.data);
@@ -129,15 +125,24 @@ export class LiveSocket {
     };
   }
 
+  private handleOpen(): void {
+    const now = this.clock();
+    this.receivedCount = 0;
+    this.acknowledgedCount = 0;
+    this.serverCloseReason = "";
+    this.lastFrameAt = now;
+    this.lastAckAt = now;
+    this.setState({ kind: "open", since: now });
+    this.events.opened();
+  }
+
   private handleMessage(text: unknown): void {
     this.lastFrameAt = this.clock();
     this.receivedCount += 1;
     // Besides the frame count, check the time, because browsers throttle the `tick` timer in hidden pages.
-    if (
-      this.receivedCount - this.acknowledgedCount >= MAX_UNACKNOWLEDGED_FRAMES ||
-      this.lastFrameAt - this.lastAckAt >= ACK_INTERVAL_MS
-    )
-      this.acknowledge();
+    const unacknowledgedCount = this.receivedCount - this.acknowledgedCount;
+    const isAckOverdue = this.lastFrameAt - this.lastAckAt >= ACK_INTERVAL_MS;
+    if (unacknowledgedCount >= MAX_UNACKNOWLEDGED_FRAMES || isAckOverdue) this.acknowledge();
     let frame: ServerFrame;
     try {
       frame = JSON.parse(String(text)) as ServerFrame;
@@ -164,15 +169,17 @@ export class LiveSocket {
     this.lastAckAt = this.clock();
   }
 
-  /** Gives up or schedules a reconnect. `code` is 0 if the page itself dropped an idle connection. */
-  private handleClose(reason: string, code = 0): void {
+  /** Gives up or schedules a reconnect. There is no close code if the page itself dropped an idle connection. */
+  private handleClose(reason: string, code?: number): void {
     const since = this.state.kind === "open" ? this.lastFrameAt : this.state.since;
     const wasOpen = this.state.kind === "open";
     this.discardSocket();
-    if (code === CLOSE_BAD_ORIGIN || (code === CLOSE_UNAUTHENTICATED && !this.wasAuthenticated)) {
+    const isPermanent = code === CLOSE_BAD_ORIGIN || (code === CLOSE_UNAUTHENTICATED && !this.wasAuthenticated);
+    if (isPermanent) {
       this.setState({ kind: "refused", since, reason });
     } else {
       const delay = this.nextReconnectDelayMs(code);
+      // This limits the retries to one: a second rejection is permanent.
       if (code === CLOSE_UNAUTHENTICATED) this.wasAuthenticated = false;
       this.setState({ kind: "waiting", since, retryAt: this.clock() + delay, reason });
       this.reconnectTimer = setTimeout(() => this.connect(), delay);
@@ -180,7 +187,7 @@ export class LiveSocket {
     if (wasOpen) this.events.closed();
   }
 
-  private nextReconnectDelayMs(closeCode: number): number {
+  private nextReconnectDelayMs(closeCode?: number): number {
     if (closeCode === CLOSE_UNAUTHENTICATED) return REAUTHENTICATION_DELAY_MS;
     if (closeCode === CLOSE_SERVICE_RESTART) return MIN_RECONNECT_DELAY_MS + Math.random() * RESTART_JITTER_MS;
     return backoffDelayMs(this.failedAttempts++, Math.random());

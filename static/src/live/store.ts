@@ -66,6 +66,7 @@ export class TopicStore {
   /** True while paused or time traveling, when `value` can differ from `latest`. */
   frozen = false;
   private isConnected = false;
+  /** Set only while the store is frozen. See `freeze`. */
   private onNewTopic: ((topic: string) => void) | null = null;
 
   constructor(private readonly sendRequest: SendRequest) {}
@@ -89,21 +90,7 @@ export class TopicStore {
     listener: TopicListener<Key>,
     listenerSet: "listeners" | "liveListeners",
   ): () => void {
-    let entry = this.entries.get(topic);
-    if (!entry) {
-      entry = {
-        value: null,
-        pinned: undefined,
-        epoch: 0,
-        seq: 0,
-        awaitingSnapshot: true,
-        problem: null,
-        listeners: new Set(),
-        liveListeners: new Set(),
-      };
-      this.entries.set(topic, entry);
-      if (this.isConnected) this.sendRequest("subscribe", topic);
-    }
+    const entry = this.entries.get(topic) ?? this.addEntry(topic);
     if (listenerSet === "listeners" && !entry.pinned) this.onNewTopic?.(topic);
     // A new wrapper for each subscription lets the same function be in the set twice.
     const wrapper: Listener = (value) => listener(value as TopicValue<Key> | null);
@@ -118,6 +105,22 @@ export class TopicStore {
       this.entries.delete(topic);
       if (this.isConnected) this.sendRequest("unsubscribe", topic);
     };
+  }
+
+  private addEntry(topic: string): Entry {
+    const entry: Entry = {
+      value: null,
+      pinned: undefined,
+      epoch: 0,
+      seq: 0,
+      awaitingSnapshot: true,
+      problem: null,
+      listeners: new Set(),
+      liveListeners: new Set(),
+    };
+    this.entries.set(topic, entry);
+    if (this.isConnected) this.sendRequest("subscribe", topic);
+    return entry;
   }
 
   /** Returns the displayed value: the latest one, or the pinned one while the store is frozen. */
@@ -175,33 +178,43 @@ export class TopicStore {
 
   /** Applies a frame. Frames of topics without subscribers are ignored. */
   handleFrame(frame: Snapshot | Delta | ErrorFrame): void {
-    const entry = frame.topic === undefined ? undefined : this.entries.get(frame.topic);
-    if (!entry || frame.topic === undefined) return;
-    if (frame.type === "error") {
-      entry.problem = frame.problem;
-      // The subscription continues after an error with the code "failed". Every other error ends it.
-      if (frame.problem.code !== "failed") this.handleUnsubscribed(frame.topic, entry);
-      this.notifyListeners(entry);
-    } else if (frame.type === "snapshot") {
-      if (!isObject(frame.data)) return;
-      entry.value = frame.data;
-      entry.epoch = frame.epoch;
-      entry.seq = frame.seq;
-      entry.awaitingSnapshot = false;
-      entry.problem = null;
-      this.notifyListeners(entry);
-    } else if (!entry.awaitingSnapshot) {
-      const isNextInSequence = frame.epoch === entry.epoch && frame.seq === entry.seq + 1;
-      if (!isNextInSequence || !entry.value || !isObject(frame.patch)) {
-        // Subscribing again makes the server send a new snapshot.
-        entry.awaitingSnapshot = true;
-        this.sendRequest("subscribe", frame.topic);
-        return;
-      }
-      entry.value = applyPatch(entry.value, frame.patch);
-      entry.seq = frame.seq;
-      if (!changesOnlyGauges(frame.patch)) this.notifyListeners(entry);
+    if (frame.topic === undefined) return;
+    const entry = this.entries.get(frame.topic);
+    if (!entry) return;
+    if (frame.type === "snapshot") this.applySnapshot(entry, frame);
+    else if (frame.type === "error") this.applyError(frame.topic, entry, frame.problem);
+    else this.applyDelta(entry, frame);
+  }
+
+  private applySnapshot(entry: Entry, { data, epoch, seq }: Snapshot): void {
+    if (!isObject(data)) return;
+    entry.value = data;
+    entry.epoch = epoch;
+    entry.seq = seq;
+    entry.awaitingSnapshot = false;
+    entry.problem = null;
+    this.notifyListeners(entry);
+  }
+
+  private applyDelta(entry: Entry, { topic, patch, epoch, seq }: Delta): void {
+    if (entry.awaitingSnapshot) return;
+    const isNextInSequence = epoch === entry.epoch && seq === entry.seq + 1;
+    if (!isNextInSequence || !entry.value || !isObject(patch)) {
+      // Subscribing again makes the server send a new snapshot.
+      entry.awaitingSnapshot = true;
+      this.sendRequest("subscribe", topic);
+      return;
     }
+    entry.value = applyPatch(entry.value, patch);
+    entry.seq = seq;
+    if (!changesOnlyGauges(patch)) this.notifyListeners(entry);
+  }
+
+  private applyError(topic: string, entry: Entry, problem: Problem): void {
+    entry.problem = problem;
+    // The subscription continues after an error with the code "failed". Every other error ends it.
+    if (problem.code !== "failed") this.handleUnsubscribed(topic, entry);
+    this.notifyListeners(entry);
   }
 
   /** Handles a subscription that the server has ended. If the subscription limit was the cause, retries later. */
@@ -233,7 +246,9 @@ export class TopicStore {
    */
   pin(topic: string, value: JsonObject | null, problem: Problem | null, { isJump }: { isJump: boolean }): void {
     const entry = this.entries.get(topic);
-    if (!this.frozen || !entry || (entry.pinned?.value === value && entry.pinned.problem === problem)) return;
+    if (!this.frozen || !entry) return;
+    const isUnchanged = entry.pinned?.value === value && entry.pinned.problem === problem;
+    if (isUnchanged) return;
     entry.pinned = { value, problem };
     callListeners(entry.listeners, value, isJump);
   }
@@ -250,8 +265,11 @@ export class TopicStore {
 
   private notifyListeners(entry: Entry): void {
     callListeners(entry.liveListeners, entry.value);
-    if (this.frozen && entry.pinned) return;
-    if (this.frozen) entry.pinned = { value: entry.value, problem: entry.problem };
+    if (this.frozen) {
+      // The displayed value must not change, but a topic that has none yet is pinned to the first one that arrives.
+      if (entry.pinned) return;
+      entry.pinned = { value: entry.value, problem: entry.problem };
+    }
     callListeners(entry.listeners, entry.value);
   }
 }

@@ -48,6 +48,12 @@ const LIVE_ONLY_RESULT = {
   },
 };
 
+interface SeekTarget {
+  at: number;
+  /** Whether to show the first frame that includes the event at `at`, instead of `at` itself. */
+  after: boolean;
+}
+
 export interface PlayerOptions {
   store: TopicStore;
   recording: Recording;
@@ -63,19 +69,25 @@ export interface PlayerOptions {
 
 /**
  * Plays the recording by pinning recorded values in the store, so that components need not know about time travel.
- * Pausing pins the current values, and works without a recording.
+ *
+ * The player is in one of three states:
+ * - Live: `at` is null.
+ * - Paused on the values that were live: `at` is set, but `currentSegment` is null. This works without a recording.
+ * - Showing the recording, whether `playing` or not: `at` and `currentSegment` are both set.
  */
 export class Player {
   /** The displayed time in ms on the bridge's clock, or null in the live view. */
   at: number | null = null;
-  /** The time that was requested but is not displayed yet. See `seekTo` for `after`. */
-  seekTarget: { at: number; after: boolean } | null = null;
+  /** The time that was requested but is not displayed yet. */
+  seekTarget: SeekTarget | null = null;
   /** If the last seek went to an event, the time of that event. It is reset when the displayed time changes. */
   eventAt: number | null = null;
   playing = false;
   speed = 1;
-  private segments: readonly Segment[] = [];
+  /** Most recently loaded first. */
+  private cachedSegments: readonly Segment[] = [];
   private currentSegment: Segment | null = null;
+  /** Set while `processSeeks` runs. Concurrent seeks share it. */
   private seekPromise: Promise<void> | null = null;
   /** The start of the segment that was last prefetched. */
   private prefetchedAt = 0;
@@ -83,10 +95,10 @@ export class Player {
   private playLoopId: symbol | null = null;
   private isLoadingHistory = false;
   /**
-   * The zxid and the timeline at the displayed time. The array is replaced whenever either changes, so comparing it by
-   * identity shows whether the tree has changed. The zxid alone is not enough, because it lags behind events.
+   * The zxid and the value of the "timeline" topic (the recent events) at the displayed time. The object is replaced
+   * only if either changes, so its identity shows whether the tree has changed. The zxid alone lags behind events.
    */
-  private treeVersion: readonly unknown[] = [];
+  private treeVersion: { zxid?: unknown; timeline?: unknown } = {};
   /** The `historyVersion` at which each topic was last loaded, least recently loaded first. */
   private readonly loadedVersions = new Map<string, unknown>();
   private staleValueTimer: ReturnType<typeof setTimeout> | undefined;
@@ -98,7 +110,7 @@ export class Player {
     if (this.at === null) this.pause(now, { hasRecording });
     else if (this.playing) this.stop();
     else if (this.currentSegment) this.play();
-    else this.goLive();
+    else this.goLive(); // The page was only paused, so resume the live view.
   }
 
   /** Freezes the page at `now`. With a recording, topics that are subscribed to later are loaded from it. */
@@ -154,7 +166,10 @@ export class Player {
         const displayAt = seekTarget.after ? segment.getEventDisplayTime(seekTarget.at) : seekTarget.at;
         this.show(segment, displayAt, { isJump: true });
         this.eventAt = seekTarget.after ? seekTarget.at : null;
-      } else if (!this.currentSegment) this.goLive();
+      } else if (!this.currentSegment) {
+        // Loading failed, and there is no earlier point in the recording to stay at.
+        this.goLive();
+      }
     }
     this.seekPromise = null;
   }
@@ -165,16 +180,17 @@ export class Player {
   }
 
   /** Loads the segment for a time. On a busy machine the recording lags by some seconds, so this waits for it. */
-  private async loadWhenRecorded(seekTarget: NonNullable<Player["seekTarget"]>): Promise<Segment | null> {
+  private async loadWhenRecorded(seekTarget: SeekTarget): Promise<Segment | null> {
     const deadline = performance.now() + RECORDING_LAG_TIMEOUT_MS;
     for (;;) {
       const segment = this.findCached(seekTarget.at) ?? (await this.load(seekTarget.at));
+      if (!segment) return null;
       // A segment is not `complete` while it is still being recorded.
-      const isNotRecordedYet =
-        segment &&
-        !segment.data.complete &&
-        segment.data.end < Math.min(seekTarget.at, this.options.getServerNow() - LIVE_EDGE_MS);
-      if (!isNotRecordedYet || this.seekTarget !== seekTarget || performance.now() > deadline) return segment;
+      const { complete, end } = segment.data;
+      const requiredEnd = Math.min(seekTarget.at, this.options.getServerNow() - LIVE_EDGE_MS);
+      const isRecorded = complete || end >= requiredEnd;
+      const isSuperseded = this.seekTarget !== seekTarget;
+      if (isRecorded || isSuperseded || performance.now() > deadline) return segment;
       await sleep(HISTORY_POLL_INTERVAL_MS);
     }
   }
@@ -228,7 +244,7 @@ export class Player {
   }
 
   private findCached(at: number): Segment | null {
-    return this.segments.find((candidate) => candidate.covers(at)) ?? null;
+    return this.cachedSegments.find((candidate) => candidate.covers(at)) ?? null;
   }
 
   private async load(at: number): Promise<Segment | null> {
@@ -237,8 +253,8 @@ export class Player {
       this.options.onError(problem);
       return null;
     }
-    const otherSegments = this.segments.filter(({ data }) => data.begin !== segment.data.begin);
-    this.segments = [segment, ...otherSegments].slice(0, MAX_CACHED_SEGMENTS);
+    const otherSegments = this.cachedSegments.filter(({ data }) => data.begin !== segment.data.begin);
+    this.cachedSegments = [segment, ...otherSegments].slice(0, MAX_CACHED_SEGMENTS);
     return segment;
   }
 
@@ -249,8 +265,9 @@ export class Player {
     this.at = displayedAt;
     this.eventAt = null;
     this.currentSegment = segment;
-    const treeVersion = [segment.value("status", displayedAt)?.["zxid"], segment.value("timeline", displayedAt)];
-    if (treeVersion.some((value, i) => value !== this.treeVersion[i])) this.treeVersion = treeVersion;
+    const zxid = segment.value("status", displayedAt)?.["zxid"];
+    const timeline = segment.value("timeline", displayedAt);
+    if (zxid !== this.treeVersion.zxid || timeline !== this.treeVersion.timeline) this.treeVersion = { zxid, timeline };
     for (const topic of this.options.store.topics)
       if (segment.has(topic)) this.options.store.pin(topic, segment.value(topic, displayedAt), null, { isJump });
     if (isJump) {
@@ -286,15 +303,18 @@ export class Player {
     const isCurrent = (topic: string): boolean =>
       this.loadedVersions.has(topic) && this.loadedVersions.get(topic) === this.historyVersion;
     const topics = this.options.store.topics.filter((topic) => !this.currentSegment?.has(topic) && !isCurrent(topic));
-    const order = [...this.loadedVersions.keys()];
-    return topics.sort((a, b) => order.indexOf(a) - order.indexOf(b));
+    // A topic that was never loaded has the index -1, so it comes first.
+    const loadOrder = [...this.loadedVersions.keys()];
+    return topics.sort((a, b) => loadOrder.indexOf(a) - loadOrder.indexOf(b));
   }
 
   /** Loads the pending topics one at a time, because history queries can be slow. */
   private async loadHistoryTopics(): Promise<void> {
     if (this.isLoadingHistory) return;
     this.isLoadingHistory = true;
-    for (let topic = this.pendingTopics[0]; topic !== undefined && this.at !== null; topic = this.pendingTopics[0]) {
+    while (this.at !== null) {
+      const [topic] = this.pendingTopics;
+      if (topic === undefined) break;
       const { at, historyVersion } = this;
       const { value, problem } = HISTORY_TOPICS.test(topic)
         ? await this.options.recording.topic(topic, at)

@@ -16,7 +16,8 @@ const DAY_MS = 86_400_000;
  */
 export function formatExactTime(at: number, now: number): string {
   if (isSameDay(at, now)) return formatTimeOfDay(at);
-  const day = isSameDay(at, now - DAY_MS) ? "yesterday" : formatPointInTime(at, now).split(",")[0];
+  if (isSameDay(at, now - DAY_MS)) return `yesterday ${formatTimeOfDay(at)}`;
+  const [day] = formatPointInTime(at, now).split(","); // "3 Mar, 03:12" or "3 Mar 2025"
   return `${day} ${formatTimeOfDay(at)}`;
 }
 
@@ -42,7 +43,7 @@ export function parsePointInTime(text: string, now: number): number | null {
   const date = parseDay(day.toLowerCase(), now);
   if (!date || Number(hours) > 23 || Number(minutes) > 59 || Number(seconds) >= 60) return null;
   date.setUTCHours(Number(hours), Number(minutes), 0, Number(seconds) * 1000);
-  const meansMostRecent = /^(last night)?$/i.test(day);
+  const meansMostRecent = day === "" || day.toLowerCase() === "last night";
   if (meansMostRecent && fromWallClock(date) > now) date.setUTCDate(date.getUTCDate() - 1);
   return fromWallClock(date);
 }
@@ -52,17 +53,19 @@ export function parsePointInTime(text: string, now: number): number | null {
  */
 function parseDay(text: string, now: number): Date | null {
   const today = toWallClock(now);
-  const year = today.getUTCFullYear();
   if (["", "today", "last night"].includes(text)) return today;
   if (text === "yesterday") return new Date(today.getTime() - DAY_MS);
-  const iso = /^(\d{4})-(\d\d)-(\d\d)$/.exec(text);
-  if (iso) return new Date(Date.UTC(Number(iso[1]), Number(iso[2]) - 1, Number(iso[3])));
-  const dayAndMonth = /^(\d{1,2})\.? ([a-z]{3})[a-z]*(?: (\d{4}))?$/.exec(text);
-  const month = MONTHS.findIndex((name) => name.toLowerCase() === dayAndMonth?.[2]);
-  if (!dayAndMonth || month < 0) return null;
-  const date = new Date(Date.UTC(Number(dayAndMonth[3] ?? year), month, Number(dayAndMonth[1])));
+  const [, isoYear, isoMonth, isoDay] = /^(\d{4})-(\d\d)-(\d\d)$/.exec(text) ?? [];
+  if (isoYear) return new Date(Date.UTC(Number(isoYear), Number(isoMonth) - 1, Number(isoDay)));
+  // For example "3 mar", "3. march" or "3 mar 2025".
+  const [, day, monthName, year] = /^(\d{1,2})\.? ([a-z]{3})[a-z]*(?: (\d{4}))?$/.exec(text) ?? [];
+  const month = MONTHS.findIndex((name) => name.toLowerCase() === monthName);
+  if (month < 0) return null;
+  const dateIn = (fullYear: number): Date => new Date(Date.UTC(fullYear, month, Number(day)));
+  if (year) return dateIn(Number(year));
   // A day without a year means its most recent occurrence.
-  return dayAndMonth[3] || date <= today ? date : new Date(Date.UTC(year - 1, month, Number(dayAndMonth[1])));
+  const thisYear = today.getUTCFullYear();
+  return dateIn(thisYear) <= today ? dateIn(thisYear) : dateIn(thisYear - 1);
 }
 
 /** Returns the label of a button that ends time travel. */

@@ -14,6 +14,7 @@ import type { Outcome } from "../api/types";
  * that seeking backward does not replay all patches from the start.
  */
 const KEYFRAME_INTERVAL = 50;
+const isKeyframe = (index: number): boolean => index % KEYFRAME_INTERVAL === 0;
 
 /** A frame that comes this long after an event, or later, is assumed to be unrelated to it. */
 const MAX_EVENT_DISPLAY_DELAY_MS = 2_000;
@@ -25,25 +26,27 @@ class Track {
   private readonly values = new Map<number, JsonObject>();
   private lastReadIndex = -1;
 
-  /**
-   * Computes the value at a time: finds the nearest earlier full or cached value, and applies the patches after it.
-   */
+  /** Computes the value at a time, by applying patches to the nearest earlier value that is known. */
   value(at: number): JsonObject | null {
     const targetIndex = lastFrameIndexAt(this.frames, at);
     let baseIndex = targetIndex;
-    while (baseIndex >= 0 && !this.values.has(baseIndex) && !this.frames[baseIndex]!.data) baseIndex--;
+    while (baseIndex >= 0 && !this.knownValue(baseIndex)) baseIndex--;
     if (baseIndex < 0) return null;
-    let value = this.values.get(baseIndex) ?? (this.frames[baseIndex]!.data as JsonObject);
+    let value = this.knownValue(baseIndex)!;
     for (let i = baseIndex + 1; i <= targetIndex; i++) {
       value = applyPatch(value, (this.frames[i]!.patch ?? {}) as JsonObject);
-      if (i % KEYFRAME_INTERVAL === 0) this.values.set(i, value);
+      if (isKeyframe(i)) this.values.set(i, value);
     }
     // Of the computed values, keep only the keyframes and the one that was read last.
-    const wasKeyframe = this.lastReadIndex % KEYFRAME_INTERVAL === 0;
-    if (!wasKeyframe) this.values.delete(this.lastReadIndex);
+    if (!isKeyframe(this.lastReadIndex)) this.values.delete(this.lastReadIndex);
     this.lastReadIndex = targetIndex;
     this.values.set(targetIndex, value);
     return value;
+  }
+
+  /** Returns a frame's value if it is cached, or if the frame has the full value. */
+  private knownValue(index: number): JsonObject | undefined {
+    return this.values.get(index) ?? (this.frames[index]!.data as JsonObject | undefined);
   }
 }
 

@@ -6,7 +6,7 @@ import type { Children, Row } from "../live/protocol";
 import { sequenceNumber } from "../format/names";
 import { isUnder } from "../format/paths";
 import { type PastChange, Segment } from "./recording";
-import { type ChildOrder, encode, znodeTopic } from "../live/topics";
+import { CHILD_ROWS, type ChildOrder, encode, znodeTopic } from "../live/topics";
 
 interface Header {
   version: string;
@@ -47,8 +47,8 @@ export class RecordingFile {
   ) {}
 
   /**
-   * Parses the embedded data: a header line, a line with the tree, one line per segment, and the line "end". Returns
-   * null if the data is truncated.
+   * Parses the embedded data: a header line, a line with the tree, one "begin,end,data" line per segment, and the line
+   * "end". Returns null if the data is truncated.
    */
   static async read(text: string): Promise<RecordingFile | null> {
     const lines = text.trim().split("\n");
@@ -84,13 +84,13 @@ export class RecordingFile {
     return match ? decompress(match.line) : notFound("Nothing was recorded in this time range.");
   }
 
-  /** Returns the events from `from` to `to`, and a histogram of the changes that has `parts` buckets. */
-  private overview(from: number, to: number, parts: number): Overview {
+  /** Returns the events from `from` to `to`, and a histogram of the changes (`parts`). */
+  private overview(from: number, to: number, bucketCount: number): Overview {
     const { overview, changes, from: recordingStart } = this.header;
-    const counts = Array.from({ length: parts }, () => 0);
+    const counts = Array.from({ length: bucketCount }, () => 0);
     for (const { at, kind, writes } of changes) {
-      const bucket = Math.floor(((at - from) / (to - from)) * parts);
-      const isInRange = at > recordingStart && bucket >= 0 && bucket < parts;
+      const bucket = Math.floor(((at - from) / (to - from)) * bucketCount);
+      const isInRange = at > recordingStart && bucket >= 0 && bucket < bucketCount;
       if (isInRange && kind !== "gap") counts[bucket]! += writes;
     }
     return {
@@ -112,16 +112,7 @@ export class RecordingFile {
     if (name === "znode") return Response.json({ value: tree.value(znodeTopic(path), at) ?? { path, exists: false } });
     if (name !== "children") return notFound("This is not in the recording.");
     const allChildren = tree.value(`children?path=${encode(path)}`, at) as AllChildren | null;
-    const order = (query.get("order") ?? "name") as ChildOrder;
-    return Response.json({
-      value: paginate(
-        allChildren ?? { path, exists: false, total: 0, rows: {} },
-        order,
-        query.get("filter") ?? "",
-        Number(query.get("offset") ?? 0),
-        Number(query.get("limit") ?? 200),
-      ),
-    });
+    return Response.json({ value: paginate(allChildren ?? { path, exists: false, total: 0, rows: {} }, query) });
   }
 
   /**
@@ -146,7 +137,8 @@ export class RecordingFile {
     const text = q.toLowerCase();
     const matches = this.header.changes.filter((change) => {
       // If the exact time of a change is unknown, it happened between `change.from` and `change.at`.
-      if (change.at < Number(from) || (change.from ?? change.at) > Number(to)) return false;
+      const earliestAt = change.from ?? change.at;
+      if (change.at < Number(from) || earliestAt > Number(to)) return false;
       if (before && BigInt(change.zxid) >= BigInt(before)) return false;
       if (change.kind === "gap") return gaps === "true";
       return (
@@ -171,14 +163,11 @@ const SORT_KEYS: Record<ChildOrder, (row: Row) => number | bigint> = {
 };
 
 /** Filters, sorts and paginates children in the same way as the `children` topic. */
-function paginate(
-  allChildren: AllChildren,
-  order: ChildOrder,
-  filter: string,
-  offset: number,
-  limit: number,
-): Children {
-  const getSortKey = SORT_KEYS[order];
+function paginate(allChildren: AllChildren, query: URLSearchParams): Children {
+  const getSortKey = SORT_KEYS[(query.get("order") ?? "name") as ChildOrder];
+  const filter = query.get("filter") ?? "";
+  const offset = Number(query.get("offset") ?? 0);
+  const limit = Number(query.get("limit") ?? CHILD_ROWS);
   const rows = Object.values(allChildren.rows).filter(({ name }) => name.includes(filter));
   const sorted = rows
     .map((row) => ({ row, key: getSortKey(row) }))

@@ -31,8 +31,9 @@ export class TimeBarModel {
   /** The start of the window, or null if it ends at the current time. */
   private windowStart: number | null = null;
   private isLoading = false;
-  /** The IDs of the recent groups of events, joined into one string. When it changes, a new event has occurred. */
+  /** The IDs of the recent chains of events, joined into one string. When it changes, a new event has occurred. */
   private eventChainIds = "";
+  /** When `eventChainIds` last changed. */
   private lastEventAt = 0;
   /**
    * Whether Zooscope is still reading the history from a ZooKeeper data directory. When it finishes, the overview is
@@ -50,18 +51,21 @@ export class TimeBarModel {
   /** Moves the handle to the displayed time and reloads an outdated overview. A hidden bar loads it only once. */
   update(view: ViewState, isVisible: boolean): void {
     this.followHandle(view);
+    // The `summary` topic groups related events into chains, and lists their IDs in `order`.
     const eventChainIds = view.summary?.order.join() ?? "";
     if (eventChainIds !== this.eventChainIds) {
       this.eventChainIds = eventChainIds;
       this.lastEventAt = view.serverNow;
     }
     this.isHistoryLoading = Boolean(view.status?.data_directory?.loading);
+    // During time travel, `view.connection` is the recorded status. A recording file has no live status.
     const connection = view.playback ? view.playback.liveStatus : view.connection;
     const isReachable = !connection || !UNREACHABLE_STATES.has(connection.state);
     if (isReachable && (isVisible || !this.overview)) void this.loadOverview(view.serverNow);
   }
 
   getWindow(now: number): TimeWindow {
+    // A window that starts at `now` is shifted back into the bounds, so that it ends at `now`.
     return clampWindow(this.windowStart ?? now, this.durationMs, this.getBounds(now));
   }
 
@@ -86,25 +90,29 @@ export class TimeBarModel {
   async findEvent(direction: -1 | 1, now: number): Promise<RecordedMarker | null> {
     // Search from the event that the user last jumped to, or else from the displayed time.
     const origin = this.player.eventAt ?? this.player.at ?? now;
+    const isBackward = direction < 0;
     // Start with a short range, because the overview of a long one includes only the most severe events.
     for (let rangeMs = MINUTE_MS; ; rangeMs *= 10) {
-      const [from, to] = direction < 0 ? [origin - rangeMs, origin] : [origin, origin + rangeMs];
+      const [from, to] = isBackward ? [origin - rangeMs, origin] : [origin, origin + rangeMs];
       const bucketCount = 1; // Only the events are needed, not the histogram.
       const { value: overview } = await this.recording.overview(from, to, bucketCount);
       if (!overview) return null;
+      // The distance is positive for events in the search direction.
+      const distanceMs = ({ at }: RecordedMarker): number => (at - origin) * direction;
       const [nearest] = overview.marks
-        .filter(({ at }) => (at - origin) * direction > 0)
-        .sort((a, b) => (a.at - b.at) * direction);
+        .filter((event) => distanceMs(event) > 0)
+        .sort((a, b) => distanceMs(a) - distanceMs(b));
       if (nearest) return nearest;
       // `overview.first` is the start of the whole recording.
-      const hasSearchedEverything = direction < 0 ? from < overview.first : to > now;
+      const hasSearchedEverything = isBackward ? from < overview.first : to > now;
       if (hasSearchedEverything) return null;
     }
   }
 
   /** Returns the range that the window can cover: the whole recording, but at least the last minute. */
   private getBounds(now: number): TimeWindow {
-    return { from: Math.min(this.overview?.first ?? now - DAY_MS, now - MINUTE_MS), to: now };
+    const recordingStart = this.overview?.first ?? now - DAY_MS;
+    return { from: Math.min(recordingStart, now - MINUTE_MS), to: now };
   }
 
   /** Keeps the handle within the window. During time travel, a short window stops moving with the current time. */
@@ -114,31 +122,37 @@ export class TimeBarModel {
     if (at === this.handleAt) return;
     this.handleAt = at;
     const { from, to } = this.getWindow(serverNow);
+    const visibleMs = to - from;
     if (at === null) this.windowStart = null;
-    else if (at < from || at > to) this.windowStart = at - (to - from) / 2;
-    else if (to - from < HOUR_MS) this.windowStart = from;
+    else if (at < from || at > to) this.windowStart = at - visibleMs / 2;
+    else if (visibleMs < HOUR_MS) this.windowStart = from;
   }
 
   private async loadOverview(now: number): Promise<void> {
     if (this.isRecordingDisabled || this.isLoading) return;
     const window = this.getWindow(now);
     const bucketMs = chooseStepMs(window, MAX_BUCKETS);
+    // Widen the range to whole buckets.
     const from = Math.floor(window.from / bucketMs) * bucketMs;
     const to = Math.ceil(window.to / bucketMs) * bucketMs;
     const includesNow = to >= now;
-    // A window that includes the present moves constantly, so its position is not part of the key.
-    const key = `${bucketMs} ${includesNow ? "" : from} ${this.isHistoryLoading}`;
-    const last = this.lastRequest;
-    if (last?.key === key) {
+    // A window that includes the present moves constantly, so its start does not count as a change of position.
+    const position = includesNow ? "" : from;
+    const key = `${bucketMs} ${position} ${this.isHistoryLoading}`;
+    if (this.lastRequest?.key === key) {
       // The past does not change, so only a window that includes the present needs refreshing.
-      if (!includesNow || now - last.sentAt < this.getRefreshIntervalMs(last.sentAt, bucketMs)) return;
+      const { sentAt } = this.lastRequest;
+      const isRefreshDue = includesNow && now - sentAt >= this.getRefreshIntervalMs(sentAt, bucketMs);
+      if (!isRefreshDue) return;
     }
     this.isLoading = true;
-    const { value: overview } = await this.recording.overview(from, to, Math.round((to - from) / bucketMs));
+    const bucketCount = Math.round((to - from) / bucketMs);
+    const { value: overview } = await this.recording.overview(from, to, bucketCount);
     this.isLoading = false;
     this.isRecordingDisabled = overview?.enabled === false;
     this.lastRequest = { from, to, key, sentAt: now };
-    this.overview = this.isRecordingDisabled ? null : (overview ?? this.overview);
+    if (this.isRecordingDisabled) this.overview = null;
+    else if (overview) this.overview = overview;
     this.onChange();
   }
 
@@ -149,7 +163,8 @@ export class TimeBarModel {
    */
   private getRefreshIntervalMs(lastSentAt: number, bucketMs: number): number {
     if (this.isHovered) return HOVER_REFRESH_INTERVAL_MS;
-    if (lastSentAt < this.lastEventAt + EVENT_DELAY_MS) return EVENT_DELAY_MS / 2;
+    const mayLackLastEvent = lastSentAt < this.lastEventAt + EVENT_DELAY_MS;
+    if (mayLackLastEvent) return EVENT_DELAY_MS / 2;
     return Math.max(MIN_REFRESH_INTERVAL_MS, bucketMs / 10);
   }
 }

@@ -33,7 +33,8 @@ export function clampWindow(from: number, durationMs: number, bounds: TimeWindow
 /** Scales a window's duration by `factor`, keeping the time `anchor` at the same position. */
 export function zoomWindow({ from, to }: TimeWindow, factor: number, anchor: number, bounds: TimeWindow): TimeWindow {
   const durationMs = clampDuration((to - from) * factor, bounds);
-  return clampWindow(anchor - ((anchor - from) / (to - from)) * durationMs, durationMs, bounds);
+  const fractionBeforeAnchor = (anchor - from) / (to - from);
+  return clampWindow(anchor - fractionBeforeAnchor * durationMs, durationMs, bounds);
 }
 
 /** Returns the smallest round step that divides the window into at most `maxCount` parts. */
@@ -46,9 +47,9 @@ export function getTicks(window: TimeWindow, maxCount: number): { at: number; la
   const stepMs = chooseStepMs(window, maxCount);
   // Ticks are whole steps away from `origin`, which is midnight of January 1, 1970 in the selected time zone.
   const origin = -utcOffsetMs(window.from);
+  const firstTickAt = origin + Math.ceil((window.from - origin) / stepMs) * stepMs;
   const ticks = [];
-  for (let at = Math.ceil((window.from - origin) / stepMs) * stepMs + origin; at <= window.to; at += stepMs)
-    ticks.push({ at, label: formatTick(at, stepMs) });
+  for (let at = firstTickAt; at <= window.to; at += stepMs) ticks.push({ at, label: formatTick(at, stepMs) });
   return ticks;
 }
 
@@ -57,7 +58,8 @@ function clampDuration(durationMs: number, bounds: TimeWindow): number {
 }
 
 function formatTick(at: number, stepMs: number): string {
-  if (stepMs < MINUTE_MS) return formatTimeOfDay(at, stepMs < SECOND_MS ? 1 : 0);
+  const secondDecimals = stepMs < SECOND_MS ? 1 : 0;
+  if (stepMs < MINUTE_MS) return formatTimeOfDay(at, secondDecimals);
   // The UTC fields of `date` hold the time in the selected zone.
   const date = toWallClock(at);
   const isMidnight = date.getUTCHours() === 0 && date.getUTCMinutes() === 0;

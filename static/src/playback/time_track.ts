@@ -36,6 +36,12 @@ const SMALL_STEP_FRACTION = 1 / 120;
 /** Page Up and Page Down move the handle by this fraction of the visible time range. */
 const PAGE_STEP_FRACTION = 0.1;
 
+/** The time under the pointer, and the nearest event within the snap distance. */
+interface PointerTarget {
+  at: number;
+  event: RecordedMarker | null;
+}
+
 /**
  * The slider that selects a past point in time, with a histogram of changes and markers for events.
  *
@@ -46,7 +52,7 @@ const PAGE_STEP_FRACTION = 0.1;
 @customElement("zs-time-track")
 export class TimeTrack extends AppComponent {
   @property({ attribute: false }) model!: TimeBarModel;
-  @state() private hover: { at: number; event: RecordedMarker | null } | null = null;
+  @state() private hover: PointerTarget | null = null;
 
   constructor() {
     super();
@@ -62,12 +68,9 @@ export class TimeTrack extends AppComponent {
     if (!overview) return nothing;
     const layout = matchMedia(COMPACT_MEDIA_QUERY).matches ? COMPACT_LAYOUT : REGULAR_LAYOUT;
     const initialSize = { width: INITIAL_WIDTH_PX, height: layout.height };
+    const createState = () => ({}); // The track keeps no state in `sized`.
     return html`<div class="time-track">
-      ${sized(
-        initialSize,
-        () => ({}),
-        ({ width }) => this.renderSvg(overview, width, layout),
-      )}
+      ${sized(initialSize, createState, ({ width }) => this.renderSvg(overview, width, layout))}
     </div>`;
   }
 
@@ -82,6 +85,8 @@ export class TimeTrack extends AppComponent {
     const ticks = getTicks(window, width / MIN_TICK_SPACING_PX)
       .filter(({ at }) => toX(at) > TICK_MARGIN_PX && toX(at) < width - TICK_MARGIN_PX)
       .map(({ at, label }) => svg`<text x=${round(toX(at))} y=${layout.tickLabelY}>${label}</text>`);
+    const handleX = handleAt === null ? width : toX(handleAt);
+    const isHandleVisible = handleAt !== null && isInWindow(handleAt);
     return html`<svg
       class="time-svg"
       width=${width}
@@ -107,30 +112,30 @@ export class TimeTrack extends AppComponent {
       </defs>
       <rect class="time-hit-area" width=${width} height=${layout.height}></rect>
       ${overview.gaps.map(([start, end]) => drawGap(Math.max(0, toX(start)), Math.min(width, toX(end)), layout))}
-      ${drawHistogram(overview.parts, getBucketX, width, handleAt === null ? width : toX(handleAt), layout)}
+      ${drawHistogram(overview.parts, getBucketX, width, handleX, layout)}
       <path class="time-base" d="M0 ${layout.baseline + 0.5}H${width}"></path>
       ${ticks}
       ${overview.marks.filter(({ at }) => isInWindow(at)).map((event) => drawEventMarker(event, round(toX(event.at))))}
-      ${handleAt !== null && isInWindow(handleAt) ? drawHandle(toX(handleAt), layout) : nothing}
+      ${isHandleVisible ? drawHandle(handleX, layout) : nothing}
       ${hover ? drawHoverLabel(this.formatHoverLabel(hover), toX(hover.event?.at ?? hover.at), width) : nothing}
     </svg>`;
   }
 
-  private formatHoverLabel({ at, event }: NonNullable<TimeTrack["hover"]>): string {
+  private formatHoverLabel({ at, event }: PointerTarget): string {
     return event
       ? `${formatTimeOfDay(event.at)} ${escapeInvisible(event.message)}`
       : formatDisplayedTime(at, this.view);
   }
 
-  private setHover(hover: TimeTrack["hover"]): void {
+  private setHover(hover: PointerTarget | null): void {
     this.hover = hover;
     this.model.isHovered = hover !== null;
   }
 
-  /** Returns the time under the pointer, and the nearest event within the snap distance. */
-  private hitTest({ clientX, currentTarget }: MouseEvent, width: number, { from, to } = this.window) {
+  private hitTest({ clientX, currentTarget }: MouseEvent, width: number, { from, to } = this.window): PointerTarget {
     const { left } = (currentTarget as Element).getBoundingClientRect();
-    const at = from + Math.min(1, Math.max(0, (clientX - left) / width)) * (to - from);
+    const fractionOfWidth = Math.min(1, Math.max(0, (clientX - left) / width));
+    const at = from + fractionOfWidth * (to - from);
     const distancePx = (event: RecordedMarker): number => (Math.abs(event.at - at) / (to - from)) * width;
     const [event = null] = (this.model.overview?.marks ?? [])
       .filter((candidate) => distancePx(candidate) <= EVENT_SNAP_DISTANCE_PX)
@@ -154,9 +159,10 @@ export class TimeTrack extends AppComponent {
     const handleEnd = (up: PointerEvent): void => {
       listeners.abort();
       const { at } = this.hitTest(up, width, window);
+      const isAtPresent = at === window.to && at >= view.serverNow;
       // A click near an event shows the state just after it. Releasing the handle at the present goes live.
       if (snappedEvent && !hasMoved) view.dispatch({ type: "seek", at: snappedEvent.at, after: true });
-      else if (at === window.to && at >= view.serverNow) view.dispatch({ type: "go-live" });
+      else if (isAtPresent) view.dispatch({ type: "go-live" });
       else view.dispatch({ type: "seek", at });
     };
     track.setPointerCapture(down.pointerId);

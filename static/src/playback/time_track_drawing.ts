@@ -21,6 +21,7 @@ const MIN_FULL_SCALE_COUNT = 4;
 /** Rounds a coordinate to one decimal place, which keeps the SVG markup short. */
 export const round = (value: number): number => Math.round(value * 10) / 10;
 
+/** Hatches a period that was not recorded. */
 export function drawGap(left: number, right: number, { baseline, maxBarHeight }: TrackLayout): unknown {
   if (right - left < 1) return nothing;
   return svg`<rect class="time-gap" fill="url(#time-gap)" x=${round(left)} y=${baseline - maxBarHeight}
@@ -43,12 +44,16 @@ export function drawHistogram(
   const maxCount = Math.max(MIN_FULL_SCALE_COUNT, ...counts);
   const paths = { before: "", after: "" };
   counts.forEach((count, index) => {
-    const left = Math.max(0, getBucketX(index));
+    const bucketLeft = getBucketX(index);
+    const bucketRight = getBucketX(index + 1);
     // A bar is at least 1 px wide, and otherwise leaves a 1 px gap before the next one.
-    const right = Math.min(width, Math.max(getBucketX(index) + 1, getBucketX(index + 1) - 1));
+    const barRight = Math.max(bucketLeft + 1, bucketRight - 1);
+    const left = Math.max(0, bucketLeft);
+    const right = Math.min(width, barRight);
     if (count === 0 || left >= right) return;
     const height = Math.max(MIN_BAR_HEIGHT, Math.sqrt(count / maxCount) * maxBarHeight);
-    const side = getBucketX(index + 0.5) <= handleX ? "before" : "after";
+    const bucketCenter = getBucketX(index + 0.5);
+    const side = bucketCenter <= handleX ? "before" : "after";
     paths[side] += `M${round(left)} ${baseline}v${round(-height)}H${round(right)}V${baseline}z`;
   });
   return svg`<path class="time-bars" d=${paths.before}></path><path class="time-bars after" d=${paths.after}></path>`;
@@ -68,6 +73,7 @@ export function drawHandle(x: number, { baseline }: TrackLayout): SVGTemplateRes
   </g>`;
 }
 
+/** Draws a label above the track. It is centered on `x`, but does not extend past either end of the track. */
 export function drawHoverLabel(label: string, x: number, trackWidth: number): SVGTemplateResult {
   const text = truncateToWidth(label, trackWidth - 20, LABEL_FONT_SIZE);
   const width = textWidth(text, LABEL_FONT_SIZE) + 2 * LABEL_PADDING;

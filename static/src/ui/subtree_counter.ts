@@ -52,6 +52,7 @@ export class SubtreeCounter implements ReactiveController {
   }
 
   hostConnected(): void {
+    // The first round counts the missing sizes even if refreshing is off.
     void this.poll((path) => !this.sizes.has(path) || this.shouldRefresh());
   }
 
@@ -73,6 +74,7 @@ export class SubtreeCounter implements ReactiveController {
     return subtreeSummary(total, this.host.view);
   }
 
+  /** Counts the paths that `shouldCount` accepts, and schedules the next round, in which `shouldRefresh` decides. */
   private async poll(shouldCount: (path: string) => boolean): Promise<void> {
     const startMs = performance.now();
     await this.countAll(shouldCount);

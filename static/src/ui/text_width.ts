@@ -35,8 +35,8 @@ const SYMBOL_WIDTHS: Record<string, number> = {
   Δ: 0.58,
 };
 
-/** A name is shortened in the middle only if more characters than this remain. Otherwise, its end is cut off. */
-const TOO_SHORT_NAME_LENGTH = 4;
+/** A name is shortened in the middle only if at least this many characters remain. Otherwise, its end is cut off. */
+const MIN_MIDDLE_TRUNCATED_LENGTH = 5;
 
 /** A text of this many characters is wider than any drawing, so the rest of a longer text is not measured. */
 const MAX_MEASURED_LENGTH = 400;
@@ -78,11 +78,9 @@ export function truncateNameToWidth(
   { bold = false } = {},
 ): string {
   if (name.length < MAX_MEASURED_LENGTH && textWidth(name, fontSize, { bold }) <= width) return name;
-  for (
-    let maxLength = Math.ceil(width / (NARROW_WIDTH_EM * fontSize));
-    maxLength > TOO_SHORT_NAME_LENGTH;
-    maxLength--
-  ) {
+  // Start with an upper estimate of the characters that fit, and remove one at a time.
+  const initialLength = Math.ceil(width / (NARROW_WIDTH_EM * fontSize));
+  for (let maxLength = initialLength; maxLength >= MIN_MIDDLE_TRUNCATED_LENGTH; maxLength--) {
     const shortName = truncateName(name, maxLength, otherNames);
     if (textWidth(shortName, fontSize, { bold }) <= width) return shortName;
   }

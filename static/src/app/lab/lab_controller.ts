@@ -92,11 +92,19 @@ export class LabController {
     const { playing, speed } = this.options.timeTravel.player;
     if (!playing || route.at === undefined) return this.following.setLocalUrl(formatRoute(route));
     const now = Math.round(this.options.getServerNow());
-    const { at = 0, play } = this.sharedPlayback;
-    // Followers extrapolate from the last shared position. The drift is their error, converted to real time.
-    const driftMs = play?.speed === speed ? (route.at - at) / speed - (now - play.since) : Infinity;
-    if (Math.abs(driftMs) > MAX_PLAYBACK_DRIFT_MS) this.sharedPlayback = { at: route.at, play: { since: now, speed } };
+    if (this.haveFollowersDrifted(route.at, speed, now))
+      this.sharedPlayback = { at: route.at, play: { since: now, speed } };
     this.following.setLocalUrl(formatRoute({ ...route, ...this.sharedPlayback }));
+  }
+
+  /** Compares the lecturer's playback position with the one that followers extrapolate from `sharedPlayback`. */
+  private haveFollowersDrifted(position: number, speed: number, now: number): boolean {
+    const { at: sharedPosition = 0, play } = this.sharedPlayback;
+    if (!play || play.speed !== speed) return true;
+    // How long each side has played since the position was shared, in real time.
+    const lecturerPlayedMs = (position - sharedPosition) / speed;
+    const followerPlayedMs = now - play.since;
+    return Math.abs(lecturerPlayedMs - followerPlayedMs) > MAX_PLAYBACK_DRIFT_MS;
   }
 
   /** Renders the page now, and again when a finished run must be hidden. The topic does not change at that time. */

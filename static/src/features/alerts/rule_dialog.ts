@@ -92,9 +92,17 @@ export class RuleDialog extends Dialog {
     return String(this.draft[setting] ?? "");
   }
 
-  private edit(changes: Partial<RuleConfig>, name = this.name): void {
+  private rename(name: string): void {
     this.name = name;
+    this.markEdited();
+  }
+
+  private edit(changes: Partial<RuleConfig>): void {
     this.draft = { ...this.draft, ...changes };
+    this.markEdited();
+  }
+
+  private markEdited(): void {
     this.isEdited = true;
     this.testResult = null;
   }
@@ -117,7 +125,8 @@ export class RuleDialog extends Dialog {
   private buildRules(): AlertRules["rules"] {
     const entries = Object.entries(this.ruleSet.rules);
     const index = entries.findIndex(([name]) => name === this.originalName);
-    entries[index < 0 ? entries.length : index] = [this.name.trim(), this.buildRule()];
+    const isNewRule = index < 0;
+    entries[isNewRule ? entries.length : index] = [this.name.trim(), this.buildRule()];
     return Object.fromEntries(entries);
   }
 
@@ -152,7 +161,7 @@ export class RuleDialog extends Dialog {
       autofocus: true,
       mono: false,
       hint: "Appears in the title of notifications.",
-      onInput: (name) => this.edit({}, name),
+      onInput: (name) => this.rename(name),
     });
     const additionalTextField = textField({
       label: "Additional text",

@@ -45,9 +45,10 @@ export class ApplicationList extends AppComponent {
   @state() private expandedLayouts: readonly string[] = [];
   private readonly filter = new QueryParam<string>(this, "application", "");
   private rows: readonly ApplicationRow[] = [];
-  /** The filter and the expanded layouts that `rows` was built for. */
-  private rowOptions = "";
+  /** The filter and the expanded layouts that `rows` was built for, as JSON. */
+  private rowOptionsKey = "";
   private lastInteractionAt = -Infinity;
+  /** The values that the last render depended on. See `shouldUpdate`. */
   private renderedInputs: unknown[] = [];
 
   constructor() {
@@ -70,13 +71,13 @@ export class ApplicationList extends AppComponent {
 
   /** Skips the render unless an input of the list has changed, because a long list is expensive to render. */
   protected override shouldUpdate(): boolean {
-    const { groups, group, connection, now, status } = this.view;
-    const tick = Math.floor(now / LEADER_BAR_INTERVAL_MS);
+    const { groups, group: openGroupPath, connection, now, status } = this.view;
+    const leaderBarTick = Math.floor(now / LEADER_BAR_INTERVAL_MS);
     const inputs = [
       groups,
-      group,
+      openGroupPath,
       connection.state,
-      tick,
+      leaderBarTick,
       this.filter.value,
       this.expandedLayouts,
       this.isOrderFrozen,
@@ -91,10 +92,10 @@ export class ApplicationList extends AppComponent {
 
   protected override willUpdate(): void {
     const rows = buildRows(this.groups, this.filter.value, this.expandedLayouts);
-    const rowOptions = JSON.stringify([this.filter.value, this.expandedLayouts]);
+    const rowOptionsKey = JSON.stringify([this.filter.value, this.expandedLayouts]);
     // Keep the order while the user interacts with the list, unless they have changed the filter or toggled a layout.
-    this.rows = this.isOrderFrozen && rowOptions === this.rowOptions ? keepRowOrder(rows, this.rows) : rows;
-    this.rowOptions = rowOptions;
+    this.rows = this.isOrderFrozen && rowOptionsKey === this.rowOptionsKey ? keepRowOrder(rows, this.rows) : rows;
+    this.rowOptionsKey = rowOptionsKey;
   }
 
   protected override render(): TemplateResult {
@@ -132,10 +133,10 @@ export class ApplicationList extends AppComponent {
     const problem = store.problem("groups");
     const reason = problem?.message ?? "The tree has not been loaded yet.";
     // `status.znodes` is the number of znodes, which is known once the tree has been loaded.
-    const message =
-      groups && status?.znodes
-        ? "No known application was detected. The Sessions page lists ephemeral znodes by owner."
-        : reason;
+    const isLoaded = groups && status?.znodes;
+    const message = isLoaded
+      ? "No known application was detected. The Sessions page lists ephemeral znodes by owner."
+      : reason;
     return html`<section class="applications" aria-label="Applications">
       <header class="status-header"><h2>Applications</h2></header>
       <p class="applications-note">${message}</p>
@@ -155,6 +156,7 @@ export class ApplicationList extends AppComponent {
     </label>`;
   }
 
+  /** `hours` is the time span that the leader bars show. */
   private renderRows(hours: number): unknown {
     const rows = this.rows.slice(0, MAX_RENDERED_ROWS);
     const allNames = this.groups.map((group) => escapeInvisible(getApplicationName(group)));

@@ -34,11 +34,14 @@ export function buildRows(
     .filter((group) => keywords.every((keyword) => getSearchText(group).includes(keyword)))
     .sort(compareApplications);
   const hasSingleLayout = matches.every(({ layout }) => layout === matches[0]!.layout);
-  if (keywords.length || hasSingleLayout) return matches.map(toRow);
+  return keywords.length || hasSingleLayout ? matches.map(toRow) : collapseByLayout(matches, expandedLayouts);
+}
 
-  const collapsibleByLayout = new Map<string, Group[]>(matches.map(({ layout }) => [layout, []]));
-  for (const group of matches) if (!needsAttention(group)) collapsibleByLayout.get(group.layout)!.push(group);
-  return matches.flatMap((group): ApplicationRow[] => {
+/** Collapses the applications of each large layout into one row. Applications with problems keep their own rows. */
+function collapseByLayout(groups: readonly Group[], expandedLayouts: readonly string[]): ApplicationRow[] {
+  const collapsibleByLayout = new Map<string, Group[]>(groups.map(({ layout }) => [layout, []]));
+  for (const group of groups) if (!needsAttention(group)) collapsibleByLayout.get(group.layout)!.push(group);
+  return groups.flatMap((group): ApplicationRow[] => {
     const { layout } = group;
     const collapsible = collapsibleByLayout.get(layout)!;
     if (needsAttention(group) || collapsible.length <= MAX_ROWS_PER_LAYOUT) return [toRow(group)];
@@ -86,7 +89,9 @@ function compareApplications(a: Group, b: Group): number {
  * are short-lived. Groups whose layout is not recognized, and which therefore have no `kind`, come last.
  */
 function getRank(group: Group): number {
-  if (!group.kind) return 2 * STATE_ORDER.length;
-  const offset = group.kind === "lock" && !needsAttention(group) ? STATE_ORDER.length : 0;
-  return offset + STATE_ORDER.indexOf(getApplicationState(group));
+  const stateCount = STATE_ORDER.length;
+  if (!group.kind) return 2 * stateCount;
+  const stateRank = STATE_ORDER.indexOf(getApplicationState(group));
+  const isLockWithoutProblems = group.kind === "lock" && !needsAttention(group);
+  return isLockWithoutProblems ? stateCount + stateRank : stateRank;
 }

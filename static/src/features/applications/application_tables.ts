@@ -55,6 +55,7 @@ interface TableResult {
 export class ApplicationTables extends AppComponent {
   /** The application, which the protocol calls a group. */
   @property({ attribute: false }) group!: Group;
+  // These fields are stored in the page's URL. Each takes a parameter name and a default value.
   private readonly table = new QueryParam<string>(this, "table", DEFAULT_TABLE_ID);
   private readonly filter = new QueryParam<string>(this, "filter", "");
   private readonly problems = new QueryParam(this, "problems", "no", ["no", "yes"]);
@@ -63,7 +64,8 @@ export class ApplicationTables extends AppComponent {
 
   /** The last result, which stays on screen while another one loads, and after an error. */
   private result: TableResult | null = null;
-  private problem: Problem | null = null;
+  /** Why the last request failed. */
+  private requestError: Problem | null = null;
   /** When the last request was sent, and the application's status message at that time. */
   private lastRequest = { at: 0, groupMessage: "" };
   private lastInteractionAt = -Infinity;
@@ -93,7 +95,7 @@ export class ApplicationTables extends AppComponent {
   private get isRefreshDue(): boolean {
     if (this.task.status === TaskStatus.PENDING || document.hidden) return false;
     const ageMs = performance.now() - this.lastRequest.at;
-    if (this.problem) return ageMs >= REFRESH_INTERVAL_MS;
+    if (this.requestError) return ageMs >= REFRESH_INTERVAL_MS;
     // The backend is still building the table, so keep polling.
     if (this.result?.page.progress !== undefined) return true;
     if (performance.now() - this.lastInteractionAt < INTERACTION_PAUSE_MS) return ageMs >= MAX_REFRESH_DELAY_MS;
@@ -109,11 +111,13 @@ export class ApplicationTables extends AppComponent {
       signal,
     });
     if (signal.aborted) return;
-    this.problem = outcome.problem;
+    this.requestError = outcome.problem;
     if (!outcome.ok) return;
     const page = outcome.value;
     const isPastLastPage = query.offset > 0 && !page.rows.length && page.progress === undefined;
-    if (isPastLastPage) this.goToPage(Math.ceil(page.matching / PAGE_ROWS));
+    // `matching` counts the rows that match the query, on all pages.
+    const lastPageNumber = Math.ceil(page.matching / PAGE_ROWS);
+    if (isPastLastPage) this.goToPage(lastPageNumber);
     else this.result = { page, query, loadedAt: this.view.serverNow };
   }
 
@@ -142,13 +146,14 @@ export class ApplicationTables extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    const { result, problem } = this;
+    const { result, requestError } = this;
     const openDefault = () => this.openTable(DEFAULT_TABLE_ID);
-    const reset = html`<button class="btn-quiet" @click=${openDefault}>Show the default table</button>`;
-    const error = html`${problemNote(problem)} ${problem?.code === "bad-request" ? reset : nothing}`;
-    if (!result) return problem ? error : html`<p class="table-note">Loading…</p>`;
+    const resetButton = html`<button class="btn-quiet" @click=${openDefault}>Show the default table</button>`;
+    const error = html`${problemNote(requestError)} ${requestError?.code === "bad-request" ? resetButton : nothing}`;
+    if (!result) return requestError ? error : html`<p class="table-note">Loading…</p>`;
     const { page, loadedAt } = result;
-    const staleSince = page.stale_since ?? (problem ? loadedAt : null);
+    // The rows are out of date if the backend says so, or if the last refresh failed.
+    const staleSince = page.stale_since ?? (requestError ? loadedAt : null);
     return html`${this.renderToolbar(page)} ${error}
       ${staleSince === null ? nothing : html`<p class="table-note">These rows are from ${formatTimeOfDay(staleSince)}.</p>`}
       ${page.warning ? html`<p class="table-note">${icon("i-warn")}${page.warning}</p>` : nothing}
@@ -228,19 +233,20 @@ export class ApplicationTables extends AppComponent {
     if (!rows.length) return nothing;
     if (matching <= PAGE_ROWS) return html`<p class="table-note" role="status">${pluralize(matching, "row")}</p>`;
     const end = offset + rows.length;
+    const pageNumber = offset / PAGE_ROWS + 1;
     // The buttons use `aria-disabled`, because a button that became `disabled` would lose the keyboard focus.
-    const renderButton = (label: unknown, step: number, isEnabled: boolean) => {
+    const renderButton = (label: unknown, targetPageNumber: number, isEnabled: boolean) => {
       const move = (): void => {
         if (!isEnabled) return;
-        this.goToPage(offset / PAGE_ROWS + 1 + step);
+        this.goToPage(targetPageNumber);
         this.querySelector(".table-toolbar")?.scrollIntoView({ block: "nearest" });
       };
       return html`<button class="btn-quiet" aria-disabled=${!isEnabled} @click=${move}>${label}</button>`;
     };
     return html`<nav class="table-pagination" aria-label="Pagination">
-      ${renderButton(html`${icon("i-left")}Previous`, -1, offset > 0)}
+      ${renderButton(html`${icon("i-left")}Previous`, pageNumber - 1, offset > 0)}
       <span role="status">${formatCount(offset + 1)}–${formatCount(end)} of ${formatCount(matching)}</span>
-      ${renderButton(html`Next${icon("i-right")}`, 1, end < matching)}
+      ${renderButton(html`Next${icon("i-right")}`, pageNumber + 1, end < matching)}
     </nav>`;
   }
 

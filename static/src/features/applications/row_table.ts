@@ -48,11 +48,10 @@ function renderHeader(column: TableColumn, { sort, onSort }: RowTableOptions): T
   const { id, title } = column;
   const direction = { [id]: "ascending", [`-${id}`]: "descending" }[sort];
   // The largest measurements are the interesting ones, so they come first.
-  const [firstSort, secondSort] = isMeasurement(column) ? [`-${id}`, id] : [id, `-${id}`];
+  const [initialSort, reversedSort] = isMeasurement(column) ? [`-${id}`, id] : [id, `-${id}`];
+  const sortAfterClick = sort === initialSort ? reversedSort : initialSort;
   return html`<th scope="col" data-numeric=${isMeasurement(column)} aria-sort=${direction ?? nothing}>
-    <button @click=${() => onSort(sort === firstSort ? secondSort : firstSort)}>
-      ${title}${direction ? icon("i-down") : nothing}
-    </button>
+    <button @click=${() => onSort(sortAfterClick)}>${title}${direction ? icon("i-down") : nothing}</button>
   </th>`;
 }
 
@@ -68,8 +67,7 @@ function renderRow(row: TableRow, isTabStop: boolean, options: RowTableOptions):
     if (column === nameColumn) {
       return html`<th scope="row" data-label=${column.title}>${renderZnodeLink(view, row.path, text, tabIndex)}</th>`;
     }
-    // A column that has the same ID as another table counts rows of that table.
-    const isLinked = Boolean(value) && page.tables.some(({ id }) => id === column.id && id !== page.table);
+    const isLinked = Boolean(value) && countsRowsOfOtherTable(column, page);
     const content = isLinked ? renderDetailsLink(row, column, text, tabIndex, options) : text;
     return html`<td data-label=${column.title} data-numeric=${isMeasurement(column)} data-empty=${value === undefined}>
       ${content}
@@ -79,6 +77,14 @@ function renderRow(row: TableRow, isTabStop: boolean, options: RowTableOptions):
     <td class="row-status"><span>${renderStateIcon(view, row)}${row.status}</span></td>
     ${page.columns.map(renderCell)}
   </tr>`;
+}
+
+/**
+ * Whether a column counts rows of another table, and therefore has that table's ID. For example, the table of topics
+ * has a column "partitions", and there is also a table "partitions".
+ */
+function countsRowsOfOtherTable(column: TableColumn, page: ApplicationTable): boolean {
+  return column.id !== page.table && page.tables.some(({ id }) => id === column.id);
 }
 
 function renderZnodeLink(view: ViewState, path: string, text: string, tabIndex: number): TemplateResult {
@@ -91,10 +97,7 @@ function renderZnodeLink(view: ViewState, path: string, text: string, tabIndex: 
   >`;
 }
 
-/**
- * Renders a count as a link to the rows that it counts, such as the partitions of a topic. Those rows are in the table
- * that has the same ID as the column.
- */
+/** Renders a count as a link to the rows that it counts, such as the partitions of a topic. */
 function renderDetailsLink(
   row: TableRow,
   { id, title }: TableColumn,

@@ -1,7 +1,10 @@
 // Describes the latest event in the classroom's leader election, in which each student's phone is a candidate.
 //
 // A phone's state is "in" (a connected candidate), "unresponsive" or "gone", and `since` is when that state began. A
-// departure is the deletion of a phone's znode. A sentence is a list of parts: plain text, names and step numbers.
+// departure is the deletion of a phone's znode.
+//
+// A description is a list of parts, which the `text` template tag builds from plain text, names and step numbers. The
+// diagram shows the same numbers on the phones: "Ada left (1). […] Bob was notified and took over (2)."
 
 import { formatCount, formatOrdinal, pluralize } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
@@ -57,18 +60,10 @@ export function describeLatestEvent(classroom: Classroom, now: number): ClassEve
   return { parts: describeQueue(classroom, queue), steps: NO_STEPS, at: changedAt || now };
 }
 
-/** Returns the latest event as a summary for the overview, whose diagram identifies phones by node ID. */
+/** Converts the latest event to the overview page's format. That page draws each phone as a node with its own ID. */
 export function getClassSummary(classroom: Classroom, diagram: Diagram, now: number): Summary {
   const { parts, steps, at, isOngoing = false } = describeLatestEvent(classroom, now);
-  const findNode = (name: string) => {
-    const phone = classroom.phones?.[name];
-    if (!phone) return undefined;
-    // Sequence numbers restart with each class, so a dead node of the previous class can have the same number. Check
-    // that both are alive or both are gone.
-    return Object.values(diagram.nodes).find(
-      (node) => node.number === phone.number && (node.state === "dead") === (phone.state === "gone"),
-    );
-  };
+  const findNode = (name: string) => findPhoneNode(diagram, classroom.phones?.[name]);
   const linkedParts = parts.map((part) =>
     part.kind === "node" ? { ...part, ref: findNode(part.text)?.id ?? "" } : part,
   );
@@ -82,6 +77,17 @@ export function getClassSummary(classroom: Classroom, diagram: Diagram, now: num
   return { entries: { class: entry }, order: ["class"] };
 }
 
+/** Finds the diagram's node for a phone, by the sequence number of its znode. */
+function findPhoneNode(diagram: Diagram, phone: Phone | undefined) {
+  if (!phone) return undefined;
+  // Sequence numbers restart with each class, so a dead node of the previous class can have the same number.
+  const hasDeparted = phone.state === "gone";
+  return Object.values(diagram.nodes).find((node) => {
+    const isDead = node.state === "dead";
+    return node.number === phone.number && isDead === hasDeparted;
+  });
+}
+
 /** Describes the current candidates when there is no event to report. */
 function describeQueue({ phones = {}, leader, admission, last }: Classroom, queue: readonly string[]): Part[] {
   if (!queue.length && admission === "closed")
@@ -91,8 +97,8 @@ function describeQueue({ phones = {}, leader, admission, last }: Classroom, queu
     ? text`${namePart(leader)} leads, because its znode has the lowest sequence number.`
     : text`${pluralize(queue.length, "phone")} in line.`;
   const watcherCount = queue.filter((name) => phones[name]!.watches).length;
-  // Mention the watches only if there are several, and every phone except the first has one.
-  if (watcherCount < 2 || watcherCount !== queue.length - 1) return firstSentence;
+  const areAllOthersWatching = watcherCount === queue.length - 1;
+  if (watcherCount < 2 || !areAllOthersWatching) return firstSentence;
   return text`${firstSentence} Each of the other ${formatCount(watcherCount)} phones watches its predecessor.`;
 }
 
@@ -114,7 +120,8 @@ function describeUnresponsive(classroom: Classroom, names: readonly string[], qu
 
 function describeDeparture(classroom: Classroom, departure: Departure, now: number): ClassEvent {
   // `silent_since` is set only if the session expired. `notified` lists the phones whose watches fired.
-  const { name, at, silent_since: silentSince, notified: [notifiedName] = [] } = departure;
+  const { name, at, silent_since: silentSince } = departure;
+  const notifiedName = departure.notified?.[0];
   // The step numbers disappear together with the departed phone, shortly after the departure.
   const steps = new Map<string, number>();
   if (hasRecentlyDeparted(classroom.phones?.[name], now)) {
@@ -129,11 +136,15 @@ function describeDeparture(classroom: Classroom, departure: Departure, now: numb
   const notification = notifiedName
     ? describeNotification(classroom, departure, notifiedName, steps.get(notifiedName))
     : "No watch fired.";
-  const position = getQueue(classroom).indexOf(name) + 1;
-  const rejoin = position > 0 ? text` ${namePart(name)} has rejoined and is ${formatOrdinal(position)} in line.` : "";
+  const queueIndex = getQueue(classroom).indexOf(name);
+  const hasRejoined = queueIndex >= 0;
+  const rejoin = hasRejoined
+    ? text` ${namePart(name)} has rejoined and is ${formatOrdinal(queueIndex + 1)} in line.`
+    : "";
   return { parts: text`${cause} ${deletion} ${notification}${rejoin}`, steps, at };
 }
 
+/** Describes how the phone `name` reacted when `departure` fired its watch. */
 function describeNotification(classroom: Classroom, departure: Departure, name: string, step?: number): Part[] {
   const watchedName = classroom.phones?.[name]?.watches;
   const newWatch = watchedName ? text` and now watches ${namePart(watchedName)}` : "";

@@ -19,6 +19,7 @@ export class LecturerSync {
   url = "";
   /** The URL that this browser displays. */
   private localUrl = "";
+  /** The URL that the class is assumed to have, so that it is not sent twice. */
   private publishedUrl = "";
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
 
@@ -37,18 +38,15 @@ export class LecturerSync {
     this.localUrl = url;
     if (!this.isLeading) return;
     clearTimeout(this.debounceTimer);
-    this.debounceTimer = setTimeout(() => this.publish(this.localUrl), PUBLISH_DEBOUNCE_MS);
+    this.debounceTimer = setTimeout(() => this.publishIfChanged(this.localUrl), PUBLISH_DEBOUNCE_MS);
   }
 
   setLeading(isLeading: boolean): void {
     this.isLeading = isLeading;
     this.isFollowing = false;
     clearTimeout(this.debounceTimer);
-    // `publish` skips a URL that equals `publishedUrl`, but another lecturer may have published a different one since.
-    // When starting, compare with the URL that the class currently has. When stopping, compare with the local URL,
-    // which ensures that "" is sent.
-    this.publishedUrl = isLeading ? this.url : this.localUrl;
-    this.publish(isLeading ? this.localUrl : "");
+    if (isLeading) this.startPresentation();
+    else this.endPresentation();
   }
 
   setFollowing(isFollowing: boolean): void {
@@ -56,7 +54,19 @@ export class LecturerSync {
     if (isFollowing && this.url) this.options.navigate(this.url);
   }
 
-  private publish(url: string): void {
+  private startPresentation(): void {
+    // Another lecturer may have published a URL since this browser last did.
+    this.publishedUrl = this.url;
+    this.publishIfChanged(this.localUrl);
+  }
+
+  private endPresentation(): void {
+    // Assume that the class has the local URL, so that "" counts as a change even if nothing was published yet.
+    this.publishedUrl = this.localUrl;
+    this.publishIfChanged("");
+  }
+
+  private publishIfChanged(url: string): void {
     if (url === this.publishedUrl) return;
     this.publishedUrl = url;
     this.options.publish(url);

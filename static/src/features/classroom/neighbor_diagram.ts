@@ -3,6 +3,7 @@ import { formatOrdinal } from "../../format/numbers";
 import type { Classroom } from "../../live/protocol";
 import type { QueuePosition } from "./queue";
 
+// The centers of the three circles, which are in one row.
 const PREDECESSOR_X = 64;
 const OWN_X = 174;
 const SUCCESSOR_X = 284;
@@ -27,14 +28,19 @@ export function renderNeighborDiagram(classroom: Classroom, position: QueuePosit
   </svg>`;
 }
 
+/** Draws a watch as an arrow that arches from the top of one circle to the upper right of the circle on its left. */
 function renderArrow(fromX: number, toX: number): SVGTemplateResult {
-  return svg`<path class="arc" d="M${fromX} 62C${fromX - 6} 28 ${toX + 20} 28 ${toX + 15} 56"></path>
-    <path class="tip" d="M${toX + 14} 62L${toX + 9} 50L${toX + 21} 51Z"></path>`;
+  const tipX = toX + 14;
+  const curve = `M${fromX} 62C${fromX - 6} 28 ${tipX + 6} 28 ${tipX + 1} 56`;
+  const arrowhead = `M${tipX} 62L${tipX - 5} 50L${tipX + 7} 51Z`;
+  return svg`<path class="arc" d=${curve}></path>
+    <path class="tip" d=${arrowhead}></path>`;
 }
 
 function renderNeighbor(classroom: Classroom, name: string, index: number, x: number): SVGTemplateResult {
   const roleClass = classroom.leader === name ? "is-leader" : "";
-  return svg`<g class=${classroom.phones?.[name]?.state === "unresponsive" ? "is-unresponsive" : roleClass}>
+  const isUnresponsive = classroom.phones?.[name]?.state === "unresponsive";
+  return svg`<g class=${isUnresponsive ? "is-unresponsive" : roleClass}>
     <circle cx=${x} cy="92" r="25"></circle>
     <text class="queue-position" x=${x} y="99">${formatOrdinal(index + 1)}</text>
     <text x=${x} y="140">${name}</text>

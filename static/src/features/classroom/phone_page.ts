@@ -2,7 +2,10 @@
 //
 // Each phone takes part in a leader election with its own session and sequential znode, and watches its predecessor.
 // A phone's state is "in" normally, "unresponsive" once its heartbeats have stopped, and "gone" once its znode has been
-// deleted. `phone.fired_at` is when its watch last fired, and `classroom.last` is the latest departure of any phone.
+// deleted, which is called a departure. `classroom.last` is the latest departure of any phone.
+//
+// Of a phone's other fields, `since` is when its state began, `number` is its znode's sequence number, and `watches`
+// names the phone that it watches. Its watch last fired at `fired_at`, when the phone named `fired_by` departed.
 //
 // Hundreds of students load this page at once, so it avoids the dashboard's components, icons and fonts.
 
@@ -48,8 +51,8 @@ export interface PhoneView {
 export function renderPhonePage(view: PhoneView): TemplateResult {
   const { classroom, name, offlineReason, problem } = view;
   const position = classroom && getQueuePosition(classroom, name);
-  // The index is negative if the phone is no longer in the election.
-  const showsPosition = position !== null && position.index >= 0 && !offlineReason && !classroom?.question?.open;
+  const isInQueue = position !== null && position.index >= 0;
+  const showsPosition = isInQueue && !offlineReason && !classroom?.question?.open;
   const showsLeader = showsPosition && position.isLeader && !classroom?.unreachable;
   const identity = name ? `you are ${name}` : "";
   const status = showsPosition && !showsLeader ? `${formatCount(position.queueLength)} in class` : identity;
@@ -98,7 +101,9 @@ function renderNotJoined(view: PhoneView, classroom: Classroom): unknown {
   if (view.isBusy || view.wantsSession) return renderMessage("Joining…", "Your phone is opening a session.");
   const isClosed = classroom.admission === "closed";
   const detail = isClosed ? "The class is closed, so no more phones can join." : "Join, and your phone becomes a node.";
-  return [renderMessage("You are not in line", detail), isClosed && !view.name ? nothing : renderJoin(view, "Join")];
+  const hasJoinedBefore = view.name !== "";
+  const offersJoin = !isClosed || hasJoinedBefore;
+  return [renderMessage("You are not in line", detail), offersJoin ? renderJoin(view, "Join") : nothing];
 }
 
 function renderQueued(view: PhoneView, classroom: Classroom, position: QueuePosition): TemplateResult {
@@ -121,7 +126,9 @@ function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone
   const isRecent = (at: number | undefined) => at !== undefined && now - at < RECENT_EVENT_MS;
   const { last: departure } = classroom;
   if (departure && isRecent(departure.at)) {
-    const hasMovedUp = departure.number < phone.number && departure.at > Math.max(phone.since, phone.fired_at ?? 0);
+    const wasAhead = departure.number < phone.number;
+    const lastOwnEventAt = Math.max(phone.since, phone.fired_at ?? 0);
+    const hasMovedUp = wasAhead && departure.at > lastOwnEventAt;
     // The departure can be published before this phone's watch fires, so also check whom it watches.
     const wasWatching = phone.watches === departure.name || departure.notified?.includes(name);
     if (hasMovedUp && !wasWatching) return html`<b>${departure.name}</b> left, so you moved up. You were not notified.`;
@@ -141,6 +148,7 @@ function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone
 function describeWatchTrigger({ last: departure }: Classroom, { fired_by: name = "" }: Phone): string {
   if (departure?.name !== name) return `${name}'s znode was deleted.`;
   if (departure.reason === "left") return `${name} left, and its znode was deleted immediately.`;
+  // `silent_since` is set only if the session expired.
   if (departure.silent_since === undefined) return `${name}'s session ended, and its znode was deleted.`;
   const duration = formatDuration(departure.at - departure.silent_since);
   return `${name} was silent for ${duration}. Then its session expired, and its znode was deleted.`;
@@ -148,14 +156,15 @@ function describeWatchTrigger({ last: departure }: Classroom, { fired_by: name =
 
 function renderLeader({ name }: PhoneView, classroom: Classroom, phone: Phone): TemplateResult {
   const { last: departure } = classroom;
-  const wasOnlyRecipient =
-    departure?.name === phone.fired_by && departure?.notified?.length === 1 && departure.notified[0] === name;
-  const phoneCount = wasOnlyRecipient ? (departure.remaining_count ?? 0) : 0;
+  const tookOverFromDeparted = departure?.name === phone.fired_by;
+  const wasOnlyRecipient = departure?.notified?.length === 1 && departure.notified[0] === name;
+  const phoneCount = departure?.remaining_count ?? 0;
+  const mentionsOthers = tookOverFromDeparted && wasOnlyRecipient && phoneCount > 1;
   const explanation =
     phone.fired_at === undefined
       ? html`Your znode <b>${formatPhoneZnode(phone)}</b> has the lowest sequence number. No vote was needed.`
       : html`${describeWatchTrigger(classroom, phone)} Your watch fired, and you now have the lowest sequence number.
-        ${phoneCount > 1 ? html`Of ${formatCount(phoneCount)} phones, <b>only yours was notified</b>.` : nothing}`;
+        ${mentionsOthers ? html`Of ${formatCount(phoneCount)} phones, <b>only yours was notified</b>.` : nothing}`;
   return html`<svg class="phone-crown" viewBox="-1 -1 30 19" aria-hidden="true">
       <path d="M3 16L1 5L8.2 9.6L14 1L19.8 9.6L27 5L25 16Z" />
     </svg>
@@ -164,7 +173,8 @@ function renderLeader({ name }: PhoneView, classroom: Classroom, phone: Phone): 
 }
 
 function renderUnresponsive(view: PhoneView, classroom: Classroom, { phone, successor }: QueuePosition): unknown {
-  const secondsLeft = Math.ceil((phone.since + (classroom.timeout ?? 0) - view.now) / 1000);
+  const sessionExpiresAt = phone.since + (classroom.timeout ?? 0);
+  const secondsLeft = Math.ceil((sessionExpiresAt - view.now) / 1000);
   const countdown = secondsLeft > 0 ? html`In about <b>${secondsLeft} s</b>` : "Any moment now";
   const detail = html`Your heartbeats have stopped. ${countdown} your session expires, and your znode
     <b>${formatPhoneZnode(phone)}</b> is deleted. ${successor ? html`Then <b>${successor}</b> is notified.` : nothing}`;

@@ -25,7 +25,8 @@ export function renderQuestionPanel(view: ViewState, { isCompact = false } = {})
   const question = getOpenQuestion(view) ?? view.classroom?.question;
   if (!question) return nothing;
   const access = getAccess(view);
-  const showsOptions = !isCompact || question.open || (access === "moderate" && needsCorrectAnswer(question));
+  const isChoicePending = question.open || (access === "moderate" && needsCorrectAnswer(question));
+  const showsOptions = !isCompact || isChoicePending;
   const correctAnswer = isCompact && question.correct ? html`<b>${question.options[question.correct]}</b>. ` : nothing;
   const options = Object.keys(question.options).map(
     (optionId) =>
@@ -68,6 +69,7 @@ function needsCorrectAnswer({ open, correct, source }: Question): boolean {
   return !open && !correct && source !== "scenario";
 }
 
+/** Renders the progress or the result of the vote. `question.answers` maps each option's ID to its number of votes. */
 function renderStatus(question: Question): unknown {
   const { correct, explanation = "", participant_count: participantCount = 0, answers = {} } = question;
   const voteCount = countVotes(question);

@@ -27,6 +27,13 @@ const FEATURED_HEIGHT = 242;
 const GRID_CAPTION_HEIGHT = 44;
 const MIN_SPACING_FOR_DOT_LABELS = 38;
 
+// A watch is an arc that starts just above the watcher's circle, and ends above the watched circle on its left.
+const ARC_START_Y = CIRCLE_Y - 44;
+/** The height of an arc between neighbors. Each skipped slot raises it, but not beyond the top of the diagram. */
+const ARC_PEAK_Y = CIRCLE_Y - 84;
+const ARC_RISE_PER_SKIPPED_SLOT = 12;
+const MIN_ARC_PEAK_Y = 4;
+
 interface QueueDiagramOptions {
   isNarrow: boolean;
   /** The name of the viewer's own phone, or "" if the viewer has not joined. */
@@ -65,10 +72,13 @@ export function renderQueueDiagram(classroom: Classroom, now: number, options: Q
   const others = names.others.map(toEntry);
 
   // The margin to the right of the last slot equals the margin to the left of the first.
-  const featuredWidth = getSlotX(Math.max(MIN_SLOTS, featured.length) - 1) + FIRST_SLOT_X;
+  const lastSlot = Math.max(MIN_SLOTS, featured.length) - 1;
+  const featuredWidth = getSlotX(lastSlot) + FIRST_SLOT_X;
   const width = others.length ? layout.maxWidth : Math.min(layout.maxWidth, featuredWidth);
-  const grid = fitDotGrid(others.length, width, question ? layout.gridHeightWithQuestion : layout.gridHeight);
-  const gridHeight = others.length ? GRID_CAPTION_HEIGHT + Math.ceil(others.length / grid.columns) * grid.spacing : 0;
+  const availableHeight = question ? layout.gridHeightWithQuestion : layout.gridHeight;
+  const grid = fitDotGrid(others.length, width, availableHeight);
+  const rowCount = Math.ceil(others.length / grid.columns);
+  const gridHeight = others.length ? GRID_CAPTION_HEIGHT + rowCount * grid.spacing : 0;
   const caption = describeOthers(others, question?.open === true);
 
   return html`<svg
@@ -103,6 +113,7 @@ function describeOthers(others: readonly DiagramEntry[], hidesWatches: boolean):
   return `and ${formatCount(queued.length)} more in line${mentionsWatches ? "; each watches its predecessor" : ""}`;
 }
 
+/** Draws a phone in the top row. The coordinates of its parts are relative to the center of its circle. */
 function renderFeatured(entry: DiagramEntry, slot: number): SVGTemplateResult {
   const { name, phone, step, isOwn, isLeader } = entry;
   const hasDeparted = phone.state === "gone";
@@ -141,13 +152,12 @@ function renderStepMarker(step: number, transform: string): SVGTemplateResult {
 
 /** Draws a phone's current watch, and the watch that fired when its predecessor departed. */
 function renderWatches(featured: readonly DiagramEntry[], slot: number): SVGTemplateResult[] {
-  // `watches` names the watched phone, and `firedBy` the one whose departure last fired the watch. A slot of -1 means
-  // that there is no arc to draw.
-  const { watches, fired_by: firedBy, state } = featured[slot]!.phone;
-  const firedSlot = featured.findIndex(({ name, phone }) => name === firedBy && phone.state === "gone");
-  const watchedSlot = state === "gone" ? -1 : featured.findIndex(({ name }) => name === watches);
+  const { watches: watchedName, fired_by: departedName, state } = featured[slot]!.phone;
   const arcs = [];
-  if (firedSlot >= 0 && firedSlot < slot) arcs.push(renderArc(slot, firedSlot, { hasFired: true }));
+  const departedSlot = featured.findIndex(({ name, phone }) => name === departedName && phone.state === "gone");
+  if (departedSlot >= 0 && departedSlot < slot) arcs.push(renderArc(slot, departedSlot, { hasFired: true }));
+  if (state === "gone") return arcs;
+  const watchedSlot = featured.findIndex(({ name }) => name === watchedName);
   if (watchedSlot >= 0) arcs.push(renderArc(slot, watchedSlot, { avoidsCrown: featured[watchedSlot]!.isLeader }));
   return arcs;
 }
@@ -157,12 +167,12 @@ function renderWatches(featured: readonly DiagramEntry[], slot: number): SVGTemp
  */
 function renderArc(fromSlot: number, toSlot: number, { hasFired = false, avoidsCrown = false }): SVGTemplateResult {
   const startX = getSlotX(fromSlot) - 12;
-  const startY = CIRCLE_Y - 44;
   const endX = getSlotX(toSlot) + (avoidsCrown ? 42 : 14);
-  const endY = startY + (avoidsCrown ? 14 : 0);
-  // An arc is higher for each slot that it skips, up to the top of the diagram.
-  const peakY = Math.max(4, CIRCLE_Y - 84 - 12 * (fromSlot - toSlot - 1));
-  const curve = `M${startX} ${startY}C${startX - 8} ${peakY} ${endX + 8} ${peakY} ${endX + 1} ${endY - 8}`;
+  const endY = ARC_START_Y + (avoidsCrown ? 14 : 0);
+  const skippedSlots = fromSlot - toSlot - 1;
+  const peakY = Math.max(MIN_ARC_PEAK_Y, ARC_PEAK_Y - ARC_RISE_PER_SKIPPED_SLOT * skippedSlots);
+  // A Bézier curve with both control points at `peakY`. It stops short of the end, to leave room for the arrowhead.
+  const curve = `M${startX} ${ARC_START_Y}C${startX - 8} ${peakY} ${endX + 8} ${peakY} ${endX + 1} ${endY - 8}`;
   const decoration = hasFired
     ? svg`<text class="fired" x=${(startX + endX) / 2} y=${peakY + 2}>fired</text>`
     : svg`<path class="tip" d="M${endX} ${endY}l-6 -13l12 1z"></path>`;
@@ -171,8 +181,10 @@ function renderArc(fromSlot: number, toSlot: number, { hasFired = false, avoidsC
 
 function renderDot(entry: DiagramEntry, index: number, { columns, spacing }: ReturnType<typeof fitDotGrid>): unknown {
   const { name, phone, position, step, isOwn } = entry;
-  const x = (0.5 + (index % columns)) * spacing;
-  const y = FEATURED_HEIGHT + GRID_CAPTION_HEIGHT + (0.5 + Math.floor(index / columns)) * spacing;
+  const column = index % columns;
+  const row = Math.floor(index / columns);
+  const x = (column + 0.5) * spacing;
+  const y = FEATURED_HEIGHT + GRID_CAPTION_HEIGHT + (row + 0.5) * spacing;
   // There are hundreds of dots, and few of them change between renders.
   return guard(
     [phone.state, name, position, x, y, spacing, isOwn, step],

@@ -16,22 +16,25 @@ export function compactJson(text: string, originalLine = ""): FormatResult {
   const issue = findJsonIssue(text);
   if (issue) return { error: issue.message };
   const tokens: string[] = text.match(TOKEN) ?? [];
-  const originalTokens: string[] = originalLine.match(TOKEN_WITH_WHITESPACE) ?? [];
+  const originalTokensWithSpace: string[] = originalLine.match(TOKEN_WITH_WHITESPACE) ?? [];
   // New commas and colons are followed by the same whitespace as the first colon of the original.
-  const separatorSpace = originalTokens.find((token) => token.startsWith(":"))?.slice(1) ?? "";
+  const firstColonWithSpace = originalTokensWithSpace.find((token) => token.startsWith(":"));
+  const separatorSpace = firstColonWithSpace?.slice(1) ?? "";
   const addSpace = (token: string): string => (token === "," || token === ":" ? token + separatorSpace : token);
-  const trimmedTokens = originalTokens.map((token) => token.trimEnd());
-  // If the diff times out, treat every token as new.
-  const parts = diffTokens(trimmedTokens, tokens) ?? [{ added: true, removed: false, value: tokens }];
+  const originalTokens = originalTokensWithSpace.map((token) => token.trimEnd());
+  // The diff consists of runs of added, removed or unchanged tokens. If it times out, treat every token as added.
+  const runs = diffTokens(originalTokens, tokens) ?? [{ added: true, removed: false, value: tokens }];
   let line = "";
   let originalIndex = 0;
-  for (const { added, removed, value } of parts) {
+  for (const { added, removed, value: runTokens } of runs) {
     if (added) {
-      line += value.map(addSpace).join("");
-      continue;
+      line += runTokens.map(addSpace).join("");
+    } else if (removed) {
+      originalIndex += runTokens.length;
+    } else {
+      line += originalTokensWithSpace.slice(originalIndex, originalIndex + runTokens.length).join("");
+      originalIndex += runTokens.length;
     }
-    if (!removed) line += originalTokens.slice(originalIndex, originalIndex + value.length).join("");
-    originalIndex += value.length;
   }
   const trailingWhitespace = text.slice(text.trimEnd().length);
   return { text: line.trimEnd() + trailingWhitespace };

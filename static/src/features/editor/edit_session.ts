@@ -33,8 +33,14 @@ const NOT_FOUND: Problem = {
  * Loads and saves the data of one znode, and tracks concurrent changes to it.
  *
  * An edit session handles bytes rather than text. It never overwrites a version that the user has not seen.
+ *
+ * A write by another client passes through three fields:
+ * 1. `remoteChange`, when the subscription reports the write. Only the new version number is known.
+ * 2. `conflict`, once `loadConflict` or a rejected save has supplied the data. The user can now review it.
+ * 3. `base`, once the user has accepted it as the starting point for further edits (`acknowledgeConflict`).
  */
 export class EditSession {
+  /** "saving" also covers loading a conflict. A failed request returns to "editing", and "saved" is final. */
   phase: "opening" | "editing" | "saving" | "saved" = "opening";
   /** The version on which the user's edits are based. */
   base: VersionedData | null = null;
@@ -69,8 +75,11 @@ export class EditSession {
     this.phase = "opening";
     this.remoteChange = null;
     const current = await this.fetchCurrent();
-    if (current === "deleted") this.problem = NOT_FOUND;
-    if (current === "deleted" || current === null) return false;
+    if (current === null) return false;
+    if (current === "deleted") {
+      this.problem = NOT_FOUND;
+      return false;
+    }
     this.resume(current);
     return true;
   }
@@ -172,8 +181,8 @@ export class EditSession {
     // The subscription can lag behind a version that was just fetched, so ignore updates that are not newer.
     if (!isLaterZxid(stat.mzxid, target.mzxid)) return;
     const isRecreated = wasRecreated(stat, target);
-    if (this.remoteChange?.version !== stat.version || this.remoteChange.isRecreated !== isRecreated)
-      this.remoteChange = { version: stat.version, noticedAtMs: nowMs, isRecreated };
+    const isAlreadyKnown = this.remoteChange?.version === stat.version && this.remoteChange.isRecreated === isRecreated;
+    if (!isAlreadyKnown) this.remoteChange = { version: stat.version, noticedAtMs: nowMs, isRecreated };
   }
 
   /** Records the deletion, and forgets concurrent versions, which no longer exist. */
@@ -230,7 +239,8 @@ export class EditSession {
     if (verdict?.verdict === "applied") {
       // Another client may have written after this save, so compare the current data.
       const current = await this.fetchCurrent();
-      if (current === null || current === "deleted") this.isDeleted = current === "deleted";
+      if (current === "deleted") this.isDeleted = true;
+      else if (current === null) this.isDeleted = false;
       else if (bytesEqual(current.data, data)) this.markSaved(current);
       else this.conflict = current;
     }
@@ -270,12 +280,10 @@ function toVersionedData({ stat }: Pick<Changed, "stat">, data: Uint8Array): Ver
   return { version: stat?.version ?? 0, mzxid: stat?.mzxid ?? "", czxid: stat?.czxid ?? "", data };
 }
 
+/** Returns the znode's current version from the response to a rejected save, or null if the response lacks it. */
 function parseConflict(response: Failure["value"]): VersionedData | null {
-  const {
-    version,
-    mzxid = "",
-    data,
-  } = (response["current"] ?? {}) as { version?: number; mzxid?: string; data?: string };
+  const current = (response["current"] ?? {}) as { version?: number; mzxid?: string; data?: string };
+  const { version, mzxid = "", data } = current;
   return typeof version === "number" && typeof data === "string" ? { version, mzxid, data: fromBase64(data) } : null;
 }
 

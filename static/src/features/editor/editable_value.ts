@@ -46,23 +46,25 @@ export async function openValue(
   decoded: DecodedData | null,
   encodeCharset: CharsetEncoder,
 ): Promise<OpenedValue> {
-  const outerLayers = decoded?.layers.slice(0, -1) ?? [];
-  const innerLayer = decoded?.layers.at(-1);
-  const content = await removeEncodings(data, outerLayers, encodeCharset);
+  const encodingLayers = decoded?.layers.slice(0, -1) ?? [];
+  const formatLayer = decoded?.layers.at(-1);
+  // `content` is null if an encoding cannot be reproduced, and `contentLayout` also if the content is not UTF-8.
+  const content = await removeEncodings(data, encodingLayers, encodeCharset);
   const contentLayout = content && decodeText(content.bytes);
   // Encodings are removed only if the content is a text format. Without encodings, any printable data can be edited.
-  const isTextFormat = !innerLayer || TEXT_DECODERS.has(innerLayer.name) || !outerLayers.length;
-  if (content && contentLayout && isPrintable(contentLayout) && isTextFormat) {
+  const isTextFormat = !formatLayer || TEXT_DECODERS.has(formatLayer.name);
+  const allowsTextEditing = isTextFormat || encodingLayers.length === 0;
+  if (content && contentLayout && isPrintable(contentLayout) && allowsTextEditing) {
     const syntax = detectSyntax(decoded);
     const layout = syntax === "json" ? expandSingleLineJson(contentLayout) : contentLayout;
-    const notice = readOnlyNotice(innerLayer, "the raw text");
+    const notice = readOnlyNotice(formatLayer, "the raw text");
     return { text: layout.text, syntax, layout, encodings: content.encodings, notice };
   }
   // The content cannot be edited as text, so show the stored data instead: as text if possible, or else as hex.
   const layout = decodeText(data);
   if (layout && isPrintable(layout))
-    return { text: layout.text, syntax: "text", layout, encodings: [], notice: encodedNotice(outerLayers) };
-  const notice = content ? readOnlyNotice(innerLayer, "the raw bytes") : encodedNotice(outerLayers);
+    return { text: layout.text, syntax: "text", layout, encodings: [], notice: encodedNotice(encodingLayers) };
+  const notice = content ? readOnlyNotice(formatLayer, "the raw bytes") : encodedNotice(encodingLayers);
   return { text: formatHexLines(data), syntax: "hex", layout: null, encodings: [], notice };
 }
 
@@ -80,18 +82,25 @@ export function toContentBytes({ text, syntax, layout }: ValueText): Uint8Array 
 export function convertSyntax(value: ValueText, target: Syntax): Pick<EditableValue, "text" | "layout"> | null {
   const { text, syntax, layout } = value;
   if (syntax === target) return { text, layout };
-  const bytes = toContentBytes(value);
-  if (target === "hex") return bytes && { text: formatHexLines(bytes), layout: null };
-  let storedLayout: TextLayout | null;
-  if (syntax !== "hex" && layout) {
-    // Start from the text as it would be saved. Invalid JSON cannot be joined into one line, so it stays as typed.
-    storedLayout = { ...layout, text: toStoredText(text, layout) ?? text, singleLine: null };
-  } else {
-    storedLayout = bytes && decodeText(bytes);
+  if (target === "hex") {
+    const bytes = toContentBytes(value);
+    return bytes && { text: formatHexLines(bytes), layout: null };
   }
+  const storedLayout = toStoredLayout(value);
   if (!storedLayout) return null;
   const converted = target === "json" ? expandSingleLineJson(storedLayout) : storedLayout;
   return { text: converted.text, layout: converted };
+}
+
+/** Returns the text as it would be saved, with its layout. Returns null for hex that does not decode to UTF-8 text. */
+function toStoredLayout(value: ValueText): TextLayout | null {
+  const { text, syntax, layout } = value;
+  if (syntax === "hex" || !layout) {
+    const bytes = toContentBytes(value);
+    return bytes && decodeText(bytes);
+  }
+  // Invalid JSON cannot be joined into one line, so it stays as typed.
+  return { ...layout, text: toStoredText(text, layout) ?? text, singleLine: null };
 }
 
 function detectSyntax(decoded: DecodedData | null): Syntax {

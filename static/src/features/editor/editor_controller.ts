@@ -14,7 +14,7 @@ import { createReview, type Review } from "./review";
 import type { Syntax } from "./syntax";
 
 /** How long after a keystroke the draft and the byte count are updated. */
-const SYNC_DELAY_MS = 300;
+const REFRESH_DELAY_MS = 300;
 
 interface EditorHost extends ReactiveControllerHost {
   close(): void;
@@ -30,6 +30,10 @@ interface EditorHost extends ReactiveControllerHost {
  * `session.base` is the version of the znode on which the edits are based. If another client writes the znode in the
  * meantime, that version becomes `session.conflict`. `session.target` is whichever of the two a save would replace.
  * In a review, `theirs` is the editable form of the target, and `mine` is the value that would be saved.
+ *
+ * A "value" is the editable form of a znode's bytes: text, together with what is needed to convert it back. There are
+ * three. `baseValue` is what the user started from, `editedValue` is what the editor holds now, and `value` supplies
+ * the options for converting it back.
  */
 export class EditorController implements ReactiveController {
   readonly session: EditSession;
@@ -50,6 +54,7 @@ export class EditorController implements ReactiveController {
   prompt: "close" | "syntax-error" | null = null;
   /** The footer's feedback on the last command, or "" if there is none. */
   message = "";
+  /** The draft from which the text was restored on opening, if there was one. */
   restoredDraft: EditorDraft | null = null;
   /** Whether saving reapplies the encodings, such as gzip, that were removed for editing. */
   keepsEncodings = true;
@@ -61,7 +66,8 @@ export class EditorController implements ReactiveController {
   private baseValue: EditableValue | null = null;
   /** When reverting, the editable text of the old value (`earlierData`). */
   private earlierText: string | null = null;
-  private syncTimer: ReturnType<typeof setTimeout> | undefined;
+  /** Set from a keystroke until `refreshEditState` has run. */
+  private refreshTimer: ReturnType<typeof setTimeout> | undefined;
   private unsubscribe: (() => void) | undefined;
   private isClosed = false;
 
@@ -86,7 +92,7 @@ export class EditorController implements ReactiveController {
   hostDisconnected(): void {
     if (this.isDirty) this.saveDraft();
     this.isClosed = true;
-    this.cancelSync();
+    this.cancelRefresh();
     this.unsubscribe?.();
     this.codeEditor?.destroy();
   }
@@ -105,7 +111,9 @@ export class EditorController implements ReactiveController {
    */
   get overwritesChanges(): boolean {
     const { review, session } = this;
-    return review !== null && session.conflict !== null && (!review.isMerged || review.conflictLines.length > 0);
+    if (!review || !session.conflict) return false;
+    const isMergedCleanly = review.isMerged && review.conflictLines.length === 0;
+    return !isMergedCleanly;
   }
 
   async handleSaveShortcut(): Promise<void> {
@@ -113,10 +121,11 @@ export class EditorController implements ReactiveController {
     else if (!this.overwritesChanges) await this.confirmSave();
   }
 
+  /** Opens the review, unless nothing has changed or a syntax error needs the user's attention first. */
   async startReview({ ignoreIssues = false } = {}): Promise<void> {
     const { session } = this;
     if (!this.codeEditor || this.review || session.phase !== "editing" || session.isDeleted) return;
-    if (this.syncTimer !== undefined) this.syncWithText();
+    if (this.refreshTimer !== undefined) this.refreshEditState();
     if (!this.isDirty) return this.showMessage("There are no changes to save.");
     const isInvalid = this.byteLength === null || (this.issues.length > 0 && !ignoreIssues);
     this.prompt = isInvalid ? "syntax-error" : null;
@@ -129,7 +138,9 @@ export class EditorController implements ReactiveController {
 
   async confirmSave(): Promise<void> {
     const { review, session } = this;
-    if (review && !review.isIdentical && review.target === session.target) await session.save(review.data);
+    if (!review || review.isIdentical) return;
+    // If a newer version has arrived, the review shows an outdated diff.
+    if (review.target === session.target) await session.save(review.data);
   }
 
   /** Replaces the user's edits with the other client's conflicting version. */
@@ -138,7 +149,10 @@ export class EditorController implements ReactiveController {
     const conflict = this.session.acknowledgeConflict();
     if (!review || !conflict) return;
     this.replaceValue(review.theirs);
-    this.closeReview(review.theirs, `Loaded version ${conflict.version}. Undo restores your edits.`);
+    this.closeReview({
+      baseValue: review.theirs,
+      message: `Loaded version ${conflict.version}. Undo restores your edits.`,
+    });
   }
 
   /** Returns from the review. After a conflict, editing continues with the merged text. */
@@ -146,12 +160,13 @@ export class EditorController implements ReactiveController {
     const { review } = this;
     const conflict = this.session.acknowledgeConflict();
     if (!review) return;
-    if (!conflict) return this.closeReview(this.baseValue, "");
+    if (!conflict) return this.closeReview({ baseValue: this.baseValue, message: "" });
     this.replaceValue(review.mine);
     const action = review.isMerged ? "Merged the changes from" : "Saving will overwrite";
-    this.closeReview(review.theirs, `${action} version ${conflict.version}.`);
+    this.closeReview({ baseValue: review.theirs, message: `${action} version ${conflict.version}.` });
   }
 
+  /** Creates the znode again with the edited value, after another client has deleted it. */
   async recreate(): Promise<void> {
     const { editedValue } = this;
     const content = editedValue && toContentBytes(editedValue);
@@ -187,29 +202,30 @@ export class EditorController implements ReactiveController {
       this.value = { ...value, layout: converted.layout };
       if (converted.text === editedValue.text) codeEditor.setSyntax(syntax);
       else codeEditor.reset(converted.text, syntax, converted.layout?.eol ?? "\n");
-      this.setBaseValue(this.baseValue);
+      this.convertBaseValue();
       this.issues = [];
     } else {
       this.message = editedValue.syntax === "hex" ? "These bytes are not valid UTF-8 text." : "";
     }
-    this.syncWithText();
+    this.refreshEditState();
     void this.renderAndFocus();
   }
 
   /** Whether JSON that is indented for editing is saved on one line. */
   get savesOnOneLine(): boolean {
-    // `singleLine` is the original line, whose spacing is reused, or "" if there was none. It is null if disabled.
+    // `singleLine` is null if the option is off. See `setSingleLine`.
     return typeof this.value?.layout?.singleLine === "string";
   }
 
   setSavesOnOneLine(isEnabled: boolean): void {
-    this.setSingleLine(isEnabled ? (this.baseValue?.layout?.singleLine ?? "") : null);
-    this.syncWithText();
+    const originalLine = this.baseValue?.layout?.singleLine ?? "";
+    this.setSingleLine(isEnabled ? originalLine : null);
+    this.refreshEditState();
   }
 
   setKeepsEncodings(isEnabled: boolean): void {
     this.keepsEncodings = isEnabled;
-    this.syncWithText();
+    this.refreshEditState();
   }
 
   /** Handles Escape and Cancel: leaves the review, toggles the close prompt, or closes the dialog. */
@@ -218,14 +234,15 @@ export class EditorController implements ReactiveController {
     if (session.phase === "saving") return;
     if (this.isUnmodifiedRevert) return this.close();
     if (review && this.prompt !== "close") return review.isIdentical ? this.close() : this.resumeEditing();
-    if (!this.isDirty || session.phase !== "editing") return this.close();
+    const hasUnsavedEdits = this.isDirty && session.phase === "editing";
+    if (!hasUnsavedEdits) return this.close();
     if (this.prompt === "close") return this.dismissPrompt();
     this.prompt = "close";
     this.host.requestUpdate();
   }
 
   close({ keepDraft = false } = {}): void {
-    this.cancelSync();
+    this.cancelRefresh();
     if (keepDraft) this.saveDraft();
     else deleteDraft(this.path);
     this.isDirty = false;
@@ -261,7 +278,7 @@ export class EditorController implements ReactiveController {
   /** Deletes the draft and reloads the current version of the znode. */
   async discardDraft(): Promise<void> {
     deleteDraft(this.path);
-    this.cancelSync();
+    this.cancelRefresh();
     this.codeEditor?.destroy();
     this.codeEditor = null;
     this.keepsEncodings = true;
@@ -275,6 +292,7 @@ export class EditorController implements ReactiveController {
     return { text: codeEditor.text, syntax: codeEditor.syntax, layout: value.layout, encodings };
   }
 
+  /** Creates the code editor from the draft if there is one, and otherwise from the znode's current data. */
   private async load(): Promise<void> {
     const { session } = this;
     const draft = readDraft(this.path);
@@ -295,7 +313,7 @@ export class EditorController implements ReactiveController {
     void this.renderAndFocus();
     if (draft) this.applyDraft(draft);
     if (this.earlierData) await this.revertTo(this.earlierData);
-    else this.syncWithText();
+    else this.refreshEditState();
   }
 
   private decode(data: Uint8Array): Promise<OpenedValue> {
@@ -328,7 +346,7 @@ export class EditorController implements ReactiveController {
     // While the text equals `earlierText`, canceling closes the dialog without asking, and deletes the draft. If a
     // draft was restored, leave `earlierText` unset, so that the user is asked first.
     if (!this.restoredDraft) this.earlierText = this.text;
-    this.syncWithText();
+    this.refreshEditState();
     await this.startReview({ ignoreIssues: true });
   }
 
@@ -353,49 +371,49 @@ export class EditorController implements ReactiveController {
     if (this.value?.layout) this.value = { ...this.value, layout: { ...this.value.layout, singleLine } };
   }
 
-  /** Sets `baseValue`, converted to the current syntax if possible, so that switching the syntax is not an edit. */
-  private setBaseValue(value: EditableValue | null): void {
-    const syntax = this.codeEditor?.syntax;
-    const converted = value && syntax && convertSyntax(value, syntax);
-    this.baseValue = converted ? { ...value, ...converted, syntax } : value;
+  /** Converts `baseValue` to the current syntax if possible, so that switching the syntax is not an edit. */
+  private convertBaseValue(): void {
+    const { baseValue, codeEditor } = this;
+    if (!baseValue || !codeEditor) return;
+    const converted = convertSyntax(baseValue, codeEditor.syntax);
+    if (converted) this.baseValue = { ...baseValue, ...converted, syntax: codeEditor.syntax };
   }
 
   private handleTextChange(): void {
     const needsRender = !this.isDirty;
     this.message = "";
     this.prompt = null;
-    // Assume a change until `syncWithText` has compared the text, so that closing cannot lose the edit.
+    // Assume a change until `refreshEditState` has compared the text, so that closing cannot lose the edit.
     this.isDirty = true;
-    this.syncTimer ??= setTimeout(() => this.syncWithText(), SYNC_DELAY_MS);
+    this.refreshTimer ??= setTimeout(() => this.refreshEditState(), REFRESH_DELAY_MS);
     if (needsRender) this.host.requestUpdate();
   }
 
   /** Updates `isDirty`, `byteLength` and the draft. This is slow for large values, so it is delayed while typing. */
-  private syncWithText(): void {
-    this.cancelSync();
+  private refreshEditState(): void {
+    this.cancelRefresh();
     const { editedValue, value, baseValue } = this;
     if (!editedValue || !value) return;
-    this.isDirty =
-      editedValue.text !== baseValue?.text ||
-      editedValue.syntax !== baseValue.syntax ||
-      editedValue.layout?.singleLine !== baseValue.layout?.singleLine ||
-      (value.encodings.length > 0 && !this.keepsEncodings);
+    const removesEncodings = value.encodings.length > 0 && !this.keepsEncodings;
+    this.isDirty = !baseValue || !hasSameContent(editedValue, baseValue) || removesEncodings;
     this.byteLength = toContentBytes(editedValue)?.length ?? null;
     if (this.isDirty) this.saveDraft();
     else deleteDraft(this.path);
     this.host.requestUpdate();
   }
 
-  private cancelSync(): void {
-    clearTimeout(this.syncTimer);
-    this.syncTimer = undefined;
+  private cancelRefresh(): void {
+    clearTimeout(this.refreshTimer);
+    this.refreshTimer = undefined;
   }
 
   private handleSessionChange(): void {
     const { session } = this;
     if (session.phase === "saved") return this.handleSaved();
     this.codeEditor?.setReadOnly(session.phase === "saving");
-    if (session.conflict && this.review?.target !== session.conflict) void this.showReview(session.conflict);
+    const { conflict } = session;
+    const isNewConflict = conflict !== null && conflict !== this.review?.target;
+    if (isNewConflict) void this.showReview(conflict);
     else if (session.isDeleted) this.review = null;
     this.host.requestUpdate();
   }
@@ -408,14 +426,14 @@ export class EditorController implements ReactiveController {
     this.close();
   }
 
+  /** Shows the diff for saving over `target`. If that is a conflict, the other client's changes are merged first. */
   private async showReview(target: VersionedData): Promise<void> {
     const { editedValue, baseValue, session } = this;
     const isConflict = target !== session.base;
     const theirs = isConflict ? await this.decode(target.data) : baseValue;
     if (!editedValue || !theirs) return;
-    const review = await this.catchEncodeError(
-      createReview(target, theirs, editedValue, isConflict ? baseValue : null),
-    );
+    const mergeBase = isConflict ? baseValue : null;
+    const review = await this.catchEncodeError(createReview(target, theirs, editedValue, mergeBase));
     if (!review || this.isClosed || target !== session.target) return;
     // The review must include anything that the user typed while it was being prepared.
     if (this.text !== editedValue.text) return this.showReview(target);
@@ -423,12 +441,13 @@ export class EditorController implements ReactiveController {
     this.host.requestUpdate();
   }
 
-  private closeReview(baseValue: EditableValue | null, message: string): void {
+  private closeReview({ baseValue, message }: { baseValue: EditableValue | null; message: string }): void {
     this.review = null;
     this.prompt = null;
     this.message = message;
-    this.setBaseValue(baseValue);
-    this.syncWithText();
+    this.baseValue = baseValue;
+    this.convertBaseValue();
+    this.refreshEditState();
     void this.renderAndFocus();
   }
 
@@ -450,4 +469,9 @@ export class EditorController implements ReactiveController {
     await this.host.updateComplete;
     this.codeEditor?.focus();
   }
+}
+
+/** Whether two values have the same text, the same syntax and the same "Save on one line" setting. */
+function hasSameContent(a: EditableValue, b: EditableValue): boolean {
+  return a.text === b.text && a.syntax === b.syntax && a.layout?.singleLine === b.layout?.singleLine;
 }

@@ -26,6 +26,8 @@ export function renderEditorHeader(editor: EditorController): TemplateResult {
 function summarize({ session: { base, conflict }, value, keepsEncodings, byteLength }: EditorController): string {
   if (!base || !value) return "";
   if (conflict) return summarizeConflict(conflict, base);
+  // `encodings` are layers such as gzip, which are removed for editing. `layout` describes the text, such as its line
+  // endings, and is null for binary data.
   const { encodings, layout } = value;
   const isEncoded = keepsEncodings && encodings.length > 0;
   // A charset other than UTF-8 counts as an encoding. `byteLength` assumes UTF-8, so it is omitted in that case.
@@ -38,6 +40,7 @@ function summarize({ session: { base, conflict }, value, keepsEncodings, byteLen
   return parts.join(" · ");
 }
 
+/** `base` is the version that the user edited, and `conflict` is the one that another client has written since. */
 function summarizeConflict(conflict: VersionedData, base: VersionedData): string {
   if (!wasRecreated(conflict, base))
     return `The znode is now at version ${conflict.version}. You edited version ${base.version}.`;
@@ -61,13 +64,16 @@ function renderToolbar(editor: EditorController, syntax: Syntax, { encodings }: 
   >
     Format
   </button>`;
-  const singleLineOption = renderCheckbox("Save on one line", editor.savesOnOneLine, isBusy, (isChecked) =>
-    editor.setSavesOnOneLine(isChecked),
-  );
-  const encodingLabel = `Re-encode as ${describeEncodings(encodings)}`;
-  const encodingOption = renderCheckbox(encodingLabel, editor.keepsEncodings, isBusy, (isChecked) =>
-    editor.setKeepsEncodings(isChecked),
-  );
+  const singleLineOption = renderCheckbox("Save on one line", {
+    isChecked: editor.savesOnOneLine,
+    isDisabled: isBusy,
+    onChange: (isChecked) => editor.setSavesOnOneLine(isChecked),
+  });
+  const encodingOption = renderCheckbox(`Re-encode as ${describeEncodings(encodings)}`, {
+    isChecked: editor.keepsEncodings,
+    isDisabled: isBusy,
+    onChange: (isChecked) => editor.setKeepsEncodings(isChecked),
+  });
   return html`<div class="edit-tools">
     <label class="edit-syntax">
       <span>Syntax</span>
@@ -80,12 +86,13 @@ function renderToolbar(editor: EditorController, syntax: Syntax, { encodings }: 
   </div>`;
 }
 
-function renderCheckbox(
-  label: string,
-  isChecked: boolean,
-  isDisabled: boolean,
-  onChange: (isChecked: boolean) => void,
-): TemplateResult {
+interface CheckboxOptions {
+  isChecked: boolean;
+  isDisabled: boolean;
+  onChange: (isChecked: boolean) => void;
+}
+
+function renderCheckbox(label: string, { isChecked, isDisabled, onChange }: CheckboxOptions): TemplateResult {
   const handleChange = (event: Event) => onChange((event.target as HTMLInputElement).checked);
   return html`<label class="edit-option">
     <input type="checkbox" .checked=${live(isChecked)} ?disabled=${isDisabled} @change=${handleChange} />

@@ -20,7 +20,7 @@ interface Hunk {
   lines: string[];
 }
 
-/** Compares two lists of tokens or lines. Returns undefined on timeout. */
+/** Compares lists of tokens or lines. Returns runs of added, removed or unchanged items, or undefined on timeout. */
 export function diffTokens(oldTokens: string[], newTokens: string[]) {
   return diffArrays(oldTokens, newTokens, { timeout: DIFF_TIMEOUT_MS });
 }
@@ -38,14 +38,21 @@ export function merge(base: string, theirs: string, mine: string): MergeResult |
   const incomingLines: number[] = [];
   let lines: string[] = [];
   let baseIndex = 0;
+  // Each iteration copies the unchanged lines before the next changed region, and then one side's version of it.
   while (theirQueue.length || myQueue.length) {
     const { from, to, theirHunks, myHunks } = takeRegion(theirQueue, myQueue);
     const theirLines = applyHunks(baseLines, from, to, theirHunks);
     const myLines = applyHunks(baseLines, from, to, myHunks);
     lines = lines.concat(baseLines.slice(baseIndex, from));
-    if (!myHunks.length) incomingLines.push(lines.length + 1);
-    else if (theirHunks.length && theirLines.join("\n") !== myLines.join("\n")) conflictLines.push(lines.length + 1);
-    lines = lines.concat(myHunks.length ? myLines : theirLines);
+    const lineNumber = lines.length + 1;
+    if (myHunks.length) {
+      const isConflict = theirHunks.length > 0 && theirLines.join("\n") !== myLines.join("\n");
+      if (isConflict) conflictLines.push(lineNumber);
+      lines = lines.concat(myLines);
+    } else {
+      incomingLines.push(lineNumber);
+      lines = lines.concat(theirLines);
+    }
     baseIndex = to;
   }
   return { text: lines.concat(baseLines.slice(baseIndex)).join("\n"), conflictLines, incomingLines };
@@ -60,11 +67,12 @@ function takeRegion(theirQueue: Hunk[], myQueue: Hunk[]) {
   const theirHunks: Hunk[] = [];
   const myHunks: Hunk[] = [];
   let to = from;
-  // Returns a queue whose next hunk overlaps or touches the region collected so far.
-  const findQueue = () => [theirQueue, myQueue].find(([next]) => next && next.from <= to);
-  for (let queue = findQueue(); queue; queue = findQueue()) {
-    const hunk = queue.shift()!;
-    (queue === theirQueue ? theirHunks : myHunks).push(hunk);
+  const touchesRegion = (hunk: Hunk | undefined) => hunk !== undefined && hunk.from <= to;
+  while (touchesRegion(theirQueue[0]) || touchesRegion(myQueue[0])) {
+    const isTheirs = touchesRegion(theirQueue[0]);
+    const hunk = isTheirs ? theirQueue.shift()! : myQueue.shift()!;
+    if (isTheirs) theirHunks.push(hunk);
+    else myHunks.push(hunk);
     to = Math.max(to, hunk.to);
   }
   return { from, to, theirHunks, myHunks };
@@ -72,24 +80,28 @@ function takeRegion(theirQueue: Hunk[], myQueue: Hunk[]) {
 
 /** Returns the changes from `baseLines` to `newLines` in order, or null on timeout. */
 function findHunks(baseLines: string[], newLines: string[]): Hunk[] | null {
-  const parts = diffTokens(baseLines, newLines);
-  if (!parts) return null;
+  const runs = diffTokens(baseLines, newLines);
+  if (!runs) return null;
   const hunks: Hunk[] = [];
   let baseIndex = 0;
-  let hunk: Hunk | null = null;
-  for (const { added, removed, value } of parts) {
-    const startIndex = baseIndex;
-    if (!added) baseIndex += value.length;
+  // Adjacent runs of removed and added lines form one hunk, which the next run of unchanged lines ends.
+  let openHunk: Hunk | null = null;
+  for (const { added, removed, value: runLines } of runs) {
     if (!added && !removed) {
-      hunk = null;
+      baseIndex += runLines.length;
+      openHunk = null;
       continue;
     }
-    if (!hunk) {
-      hunk = { from: startIndex, to: baseIndex, lines: [] };
-      hunks.push(hunk);
+    if (!openHunk) {
+      openHunk = { from: baseIndex, to: baseIndex, lines: [] };
+      hunks.push(openHunk);
     }
-    hunk.to = baseIndex;
-    if (added) hunk.lines = value;
+    if (added) {
+      openHunk.lines = runLines;
+    } else {
+      baseIndex += runLines.length;
+      openHunk.to = baseIndex;
+    }
   }
   return hunks;
 }

@@ -80,12 +80,19 @@ export function chooseDiffTexts(
 ): DiffTexts {
   const converted = convertSyntax(theirs, mine.syntax);
   if (converted?.layout && mine.layout) {
-    // Try the text in the editor, and then the text as saved, in which JSON may be joined into one line.
-    for (const toText of [(text: string) => text, toStoredText]) {
-      const left = normalizeEol(toText(converted.text, converted.layout) ?? "", converted.layout);
-      const right = normalizeEol(toText(mine.text, mine.layout) ?? "", mine.layout);
-      if (left.replaceAll("\r\n", "\n") !== right.replaceAll("\r\n", "\n")) return { left, right, syntax: mine.syntax };
-    }
+    const editorTexts = {
+      left: normalizeEol(converted.text, converted.layout),
+      right: normalizeEol(mine.text, mine.layout),
+      syntax: mine.syntax,
+    };
+    if (hasVisibleDifference(editorTexts)) return editorTexts;
+    // The saved text differs from the text in the editor if JSON is joined into one line.
+    const savedTexts = {
+      left: normalizeEol(toStoredText(converted.text, converted.layout) ?? "", converted.layout),
+      right: normalizeEol(toStoredText(mine.text, mine.layout) ?? "", mine.layout),
+      syntax: mine.syntax,
+    };
+    if (hasVisibleDifference(savedTexts)) return savedTexts;
   }
   const theirContent = toContentBytes(theirs) ?? new Uint8Array();
   const myContent = toContentBytes(mine) ?? new Uint8Array();
@@ -97,6 +104,11 @@ export function chooseDiffTexts(
   };
 }
 
+/** Whether the texts differ in more than their line endings. */
+function hasVisibleDifference({ left, right }: DiffTexts): boolean {
+  return left.replaceAll("\r\n", "\n") !== right.replaceAll("\r\n", "\n");
+}
+
 /**
  * Merges the user's edits with another client's. Returns null for binary values, on timeout, and if the result would
  * be invalid JSON.
@@ -106,12 +118,12 @@ function mergeValues(
   theirs: EditableValue,
   mine: EditableValue,
 ): Pick<Review, "mine" | "conflictLines" | "incomingLines"> | null {
-  const theirText = convertSyntax(theirs, mine.syntax);
-  const baseText = convertSyntax(base, mine.syntax);
-  if (!theirText?.layout || !baseText?.layout || !mine.layout) return null;
+  const convertedTheirs = convertSyntax(theirs, mine.syntax);
+  const convertedBase = convertSyntax(base, mine.syntax);
+  if (!convertedTheirs?.layout || !convertedBase?.layout || !mine.layout) return null;
   const result = merge(
-    normalizeEol(baseText.text, baseText.layout),
-    normalizeEol(theirText.text, theirText.layout),
+    normalizeEol(convertedBase.text, convertedBase.layout),
+    normalizeEol(convertedTheirs.text, convertedTheirs.layout),
     normalizeEol(mine.text, mine.layout),
   );
   if (!result) return null;
@@ -120,8 +132,9 @@ function mergeValues(
   if (breaksJson) return null;
   // Adopt the other client's layout and encodings, except where the user has changed those options. `singleLine` is
   // null unless the option "Save on one line" is on.
-  const hasToggledSingleLine = (mine.layout.singleLine === null) !== (baseText.layout.singleLine === null);
-  const layout = hasToggledSingleLine ? { ...theirText.layout, singleLine: mine.layout.singleLine } : theirText.layout;
+  const hasToggledSingleLine = (mine.layout.singleLine === null) !== (convertedBase.layout.singleLine === null);
+  const theirLayout = convertedTheirs.layout;
+  const layout = hasToggledSingleLine ? { ...theirLayout, singleLine: mine.layout.singleLine } : theirLayout;
   const hasRemovedEncodings = base.encodings.length > 0 && !mine.encodings.length;
   const encodings = hasRemovedEncodings ? [] : theirs.encodings;
   const { text, conflictLines, incomingLines } = result;

@@ -72,7 +72,8 @@ export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, 
   const bucketCount = Math.round(length / step);
   // The bucket that contains `now` is incomplete, so end with the previous one, unless `rows` has a newer one.
   const receivedBuckets = Object.keys(rows).map(Number).filter(Number.isFinite);
-  const lastBucket = Math.max(0, Math.floor(now / step) - 1, ...receivedBuckets);
+  const lastCompleteBucket = Math.floor(now / step) - 1;
+  const lastBucket = Math.max(0, lastCompleteBucket, ...receivedBuckets);
   const firstBucket = lastBucket - bucketCount + 1;
   const times = Array.from({ length: bucketCount }, (_, index) => ((firstBucket + index) * step) / 1000);
   const createValues = (): BucketValues => times.map(() => null);
@@ -85,17 +86,10 @@ export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, 
   const hasData = times.map(() => false);
   for (const [bucket, row] of Object.entries(rows)) {
     const index = Number(bucket) - firstBucket;
-    // Skip the buckets outside the time range.
-    if (!(index in times)) continue;
+    const isInTimeRange = index in times;
+    if (!isInTimeRange) continue;
     hasData[index] = true;
-    for (const [column, cell] of row.split(" ").entries()) {
-      const series = allSeries[column];
-      if (!series || cell === "-" || cell === "") continue;
-      const [min = null, mean = min, max = min] = cell.split("/").map(Number);
-      series.min[index] = min;
-      series.mean[index] = mean;
-      series.max[index] = max;
-    }
+    parseRowInto(allSeries, index, row);
   }
   const metrics = METRIC_ORDER.map((kind) => ({
     kind,
@@ -104,6 +98,19 @@ export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, 
       .sort((a, b) => compareServerIds(a.serverId, b.serverId)),
   }));
   return { times, stepMs: step, metrics: metrics.filter(({ series }) => series.length), hasData };
+}
+
+/** Stores each cell of a row, such as "1/2/5 3 -", in the series of its column. */
+function parseRowInto(allSeries: readonly TimeSeries[], bucketIndex: number, row: string): void {
+  for (const [column, cell] of row.split(" ").entries()) {
+    const series = allSeries[column];
+    if (!series || cell === "-" || cell === "") continue;
+    // A single value serves as the minimum, the mean and the maximum.
+    const [min = null, mean = min, max = min] = cell.split("/").map(Number);
+    series.min[bucketIndex] = min;
+    series.mean[bucketIndex] = mean;
+    series.max[bucketIndex] = max;
+  }
 }
 
 export function compareServerIds(a: string, b: string): number {
@@ -146,7 +153,9 @@ export function findGaps(hasData: readonly boolean[]): { start: number; end: num
 export function formatMetricValue(value: number | null | undefined): string {
   if (value === null || value === undefined) return "–";
   if (Number.isInteger(value) || Math.abs(value) >= 100) return formatCount(Math.round(value));
-  return String(Number(value.toPrecision(Math.abs(value) >= 10 ? 3 : 2)));
+  const significantDigits = Math.abs(value) >= 10 ? 3 : 2;
+  // The conversion to a number removes trailing zeros.
+  return String(Number(value.toPrecision(significantDigits)));
 }
 
 export function getValueFormatter(kind: MetricKind): typeof formatMetricValue {

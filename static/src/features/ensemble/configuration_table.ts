@@ -28,9 +28,12 @@ export function renderConfiguration(view: ViewState, servers: Servers | null): T
   const configurations = servers?.configurations ?? {};
   const serverIds = Object.keys(configurations).sort(compareServerIds);
   if (!servers || !serverIds.length) return nothing;
-  const reports = Object.fromEntries(serverIds.map((id) => [id, { missing: configurations[id]!.missing ?? [] }]));
+  // `missing` holds the reasons why a server did not report its settings.
+  const missingByServer = Object.fromEntries(
+    serverIds.map((id) => [id, { missing: configurations[id]!.missing ?? [] }]),
+  );
   const hasValues = serverIds.some((id) => Object.keys(configurations[id]!.values).length > 0);
-  const missingNote = renderMissingSource(serverIds, reports, "conf");
+  const missingNote = renderMissingSource(serverIds, missingByServer, "conf");
   return html`<section class="configuration" aria-labelledby="configuration-title">
     <header class="status-header">
       <h2 id="configuration-title">Configuration</h2>
@@ -49,13 +52,15 @@ function renderTable(
 ): TemplateResult {
   const columns = serverIds.map((id) => configurations[id]!);
   const reportedNames = new Set(columns.flatMap(({ values }) => Object.keys(values)));
-  const names = new Set([...SHARED_SETTINGS.filter((name) => reportedNames.has(name)), ...[...reportedNames].sort()]);
+  const sharedNames = SHARED_SETTINGS.filter((name) => reportedNames.has(name));
+  const otherNames = [...reportedNames].filter((name) => !SHARED_SETTINGS.includes(name)).sort();
+  const names = [...sharedNames, ...otherNames];
   const headers = serverIds.map((id) => {
-    // `details` has no entry for a server that is not serving. Such a server may restart with different settings, so
-    // its header shows when the settings were read.
+    // A server that is not serving may restart with different settings, so its header shows when they were read.
+    const isServing = Boolean(details[id]);
     const age = html`<small>as of ${formatPointInTime(configurations[id]!.at, view.now)}</small>`;
     const name = isNumericServerId(id) ? `server ${id}` : escapeInvisible(id);
-    return html`<th scope="col">${name} ${details[id] ? nothing : age}</th>`;
+    return html`<th scope="col">${name} ${isServing ? nothing : age}</th>`;
   });
   return html`<div class="configuration-scroll" role="group" aria-labelledby="configuration-title" tabindex="0">
     <table>
@@ -66,7 +71,7 @@ function renderTable(
         </tr>
       </thead>
       <tbody>
-        ${[...names].map((name) => renderRow(name, columns))}
+        ${names.map((name) => renderRow(name, columns))}
       </tbody>
     </table>
   </div>`;

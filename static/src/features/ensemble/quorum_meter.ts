@@ -34,6 +34,7 @@ interface MeterVote {
 /** All values are in pixels. */
 interface QuorumMeterLayout {
   boxes: { left: number; width: number }[];
+  /** Null if the votes do not add up to the required weight. */
   thresholdLeft: number | null;
   width: number;
 }
@@ -68,17 +69,20 @@ export function getSortedVotes(group: QuorumGroup, servers: Ensemble["servers"])
 
 /** Positions a box for each vote, and the threshold bar at the point where the weights add up to `requiredWeight`. */
 export function layoutVotes(votes: readonly MeterVote[], requiredWeight: number): QuorumMeterLayout {
-  const scale = Math.min(1, MAX_DRAWN_WEIGHT / Math.max(1, ...votes.map(({ weight }) => weight)));
+  const largestWeight = Math.max(1, ...votes.map(({ weight }) => weight));
+  const scale = Math.min(1, MAX_DRAWN_WEIGHT / largestWeight);
   const boxes: QuorumMeterLayout["boxes"] = [];
   let thresholdLeft: number | null = null;
   let remainingWeight = requiredWeight;
   let left = 0;
   for (const { weight } of votes) {
     // A vote of weight 3 is as wide as three votes of weight 1, including the gaps between them.
-    const width = Math.round(Math.max(VOTE_SIZE_PX, (VOTE_SIZE_PX + VOTE_GAP_PX) * weight * scale - VOTE_GAP_PX));
+    const proportionalWidth = (VOTE_SIZE_PX + VOTE_GAP_PX) * weight * scale - VOTE_GAP_PX;
+    const width = Math.round(Math.max(VOTE_SIZE_PX, proportionalWidth));
     boxes.push({ left, width });
-    if (thresholdLeft === null && weight > 0 && weight >= remainingWeight) {
-      // This vote completes the majority. The bar goes after its box if its whole weight is needed, or else inside it.
+    const reachesMajority = weight > 0 && weight >= remainingWeight;
+    if (thresholdLeft === null && reachesMajority) {
+      // The bar goes in the gap after the box if the vote's whole weight is needed, or else inside the box.
       const offset = weight === remainingWeight ? width + VOTE_GAP_PX / 2 : (width * remainingWeight) / weight;
       thresholdLeft = Math.round(left + offset);
     }

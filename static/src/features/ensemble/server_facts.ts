@@ -48,11 +48,11 @@ export function renderServerFacts(
 /** Formats when the server's role began. This is exact only if Zooscope saw the change or the server reports it. */
 export function formatRoleStart(server: Server, detail: ServerDetail, now: number): string {
   if (server.role === "unknown") return "";
-  // `detail.serving` is when the server says that it began to serve. `since_or_earlier` means that Zooscope did not see
-  // the change, so `since` is only an upper bound.
+  // If Zooscope did not see the role change, `since` is only an upper bound, so use the time that the server reports.
+  const { since, since_or_earlier: isUpperBound } = server;
   const reportedStart = isServing(server) ? detail.serving : undefined;
-  const start = server.since_or_earlier ? reportedStart : server.since;
-  if (start === undefined) return `since ${formatTimeOfDay(server.since)} or earlier`;
+  const start = isUpperBound ? reportedStart : since;
+  if (start === undefined) return `since ${formatTimeOfDay(since)} or earlier`;
   return `since ${formatTimeOfDay(start)}, ${formatTimeAgo(now - start)}`;
 }
 
@@ -68,14 +68,17 @@ export function renderLastSeen({ zxid, at }: LastSeen, now: number): TemplateRes
 }
 
 function formatLatency(server: Server, { latency_min: min, latency_max: max }: ServerDetail): string {
-  if (server.latency === undefined) return "";
-  const round = (ms: number) => ms.toFixed(ms < 10 ? 1 : 0);
-  const range = min === undefined || max === undefined ? "" : `, ${Number(round(min))} to ${Number(round(max))}`;
-  const overall = `${round(server.latency)} ms on average since it started serving${range}`;
-  // `requests` counts the requests between the last two polls. The recent latency cannot be computed without it.
-  if (server.requests === undefined) return overall;
-  if (server.recent_latency === undefined) return `no recent requests; ${overall}`;
-  return `${round(server.recent_latency)} ms recently, over ${pluralize(server.requests, "request")}; ${overall}`;
+  // "Recent" refers to the interval between the last two polls of the server.
+  const { latency: average, recent_latency: recentAverage, requests: recentRequestCount } = server;
+  if (average === undefined) return "";
+  const formatMs = (ms: number) => ms.toFixed(ms < 10 ? 1 : 0);
+  // `Number` drops a trailing ".0".
+  const range = min === undefined || max === undefined ? "" : `, ${Number(formatMs(min))} to ${Number(formatMs(max))}`;
+  const overall = `${formatMs(average)} ms on average since it started serving${range}`;
+  // The recent latency cannot be computed without a request count.
+  if (recentRequestCount === undefined) return overall;
+  if (recentAverage === undefined) return `no recent requests; ${overall}`;
+  return `${formatMs(recentAverage)} ms recently, over ${pluralize(recentRequestCount, "request")}; ${overall}`;
 }
 
 function formatClients({ connections }: Server, { watches }: ServerDetail): string {

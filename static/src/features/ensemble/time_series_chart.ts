@@ -19,18 +19,50 @@ import { formatLineLabel, groupLineEnds, spreadLabels } from "./line_labels";
 import { HUE_COUNT, type LineStyle } from "./line_styles";
 
 const PLOT_HEIGHT_PX = 82;
-const TIME_AXIS_HEIGHT_PX = 26;
-// A line label is the server ID at the right end of a line. Lines that end within the merge distance share a label.
-const LABEL_WIDTH_PX = 44;
-const LABEL_SPACING_PX = 14;
-const LABEL_MERGE_DISTANCE_PX = 5;
-const HATCH_SPACING_PX = 7;
+const TOP_PADDING_PX = 8;
+const FONT_SIZE_PX = 13;
 /** uPlot hides the cursor at a negative position. */
 const HIDDEN_CURSOR = { left: -10, top: -10 };
+
+// The axes.
+const TIME_AXIS_HEIGHT_PX = 26;
+const TIME_LABEL_GAP_PX = 6;
+const MIN_TIME_TICK_SPACING_PX = 70;
+const VALUE_AXIS_WIDTH_PX = 52;
+const VALUE_LABEL_GAP_PX = 8;
+const MIN_VALUE_TICK_SPACING_PX = 26;
+/** With buckets of at least this length, the time axis omits the seconds. */
+const MIN_BUCKET_MS_WITHOUT_SECONDS = 5_000;
 /** The tick intervals 1, 2, 5, 10, 20, 50 and so on, for counts, which must not have fractional ticks. */
 const INTEGER_STEPS = [...Array(12).keys()].flatMap((power) => [1, 2, 5].map((factor) => factor * 10 ** power));
 
+// The lines.
+const THIN_LINE_WIDTH_PX = 1.3;
+const LINE_WIDTH_PX = 1.8;
+const SELECTED_LINE_WIDTH_PX = 3;
+/** uPlot's series 0 is the time. Each line then takes three series: its minimum, its mean and its maximum. */
+const UPLOT_SERIES_PER_LINE = 3;
+
+// The gaps, which are hatched and have a caption such as "no data".
+const HATCH_SPACING_PX = 7;
+/** A caption is drawn only if the gap is at least this much wider than the text. */
+const CAPTION_MARGINS_PX = 16;
+const CAPTION_PADDING_PX = 5;
+const CAPTION_HEIGHT_PX = 20;
+
+// A line label is the server ID at the right end of a line. Lines that end within the merge distance share a label.
+// The `_X_PX` constants are distances from the right edge of the plot.
+const LABEL_WIDTH_PX = 44;
+const LABEL_SPACING_PX = 14;
+const LABEL_MERGE_DISTANCE_PX = 5;
+const LIMIT_LABEL_X_PX = 8;
+const CONNECTOR_START_X_PX = 2;
+const CONNECTOR_END_X_PX = 8;
+const LINE_LABEL_X_PX = 11;
+const MAX_LINE_LABEL_WIDTH_PX = LABEL_WIDTH_PX - LINE_LABEL_X_PX - 1;
+
 interface TimeSeriesChartState {
+  /** The buckets: their `times` in seconds, their length (`stepMs`), and whether each one `hasData`. */
   data: Omit<ChartData, "metrics">;
   series: readonly TimeSeries[];
   /** Whether the value axis may have ticks between integers. */
@@ -42,30 +74,6 @@ interface TimeSeriesChartState {
   width: number;
   selectedServerId: string | null;
 }
-
-const TIME_LABEL_GAP_PX = 6;
-const MIN_TIME_TICK_SPACING_PX = 70;
-const VALUE_AXIS_WIDTH_PX = 52;
-const VALUE_LABEL_GAP_PX = 8;
-const MIN_VALUE_TICK_SPACING_PX = 26;
-const TOP_PADDING_PX = 8;
-const THIN_LINE_WIDTH_PX = 1.3;
-const LINE_WIDTH_PX = 1.8;
-const SELECTED_LINE_WIDTH_PX = 3;
-/** A caption, such as "no data", is drawn only if the gap is at least this much wider than the text. */
-const CAPTION_MARGINS_PX = 16;
-const CAPTION_PADDING_PX = 5;
-const CAPTION_HEIGHT_PX = 20;
-const FONT_SIZE_PX = 13;
-/** With buckets of at least this length, the time axis omits the seconds. */
-const MIN_BUCKET_MS_WITHOUT_SECONDS = 5_000;
-
-// Distances from the right edge of the plot.
-const LIMIT_LABEL_X_PX = 8;
-const CONNECTOR_START_X_PX = 2;
-const CONNECTOR_END_X_PX = 8;
-const LINE_LABEL_X_PX = 11;
-const MAX_LINE_LABEL_WIDTH_PX = LABEL_WIDTH_PX - LINE_LABEL_X_PX - 1;
 
 /** Draws a metric with uPlot. Each series is a line for the mean and a band from the minimum to the maximum. */
 export class TimeSeriesChart {
@@ -120,9 +128,8 @@ export class TimeSeriesChart {
     return [data.times, ...series.flatMap(({ min, mean, max }) => [min, mean, max])];
   }
 
-  /** Returns the uPlot options. Colors are given as functions, so that a redraw picks up a new theme. */
-  private buildOptions(): uPlot.Options {
-    const { series, isFractional, width } = this.state;
+  private buildAxes(): uPlot.Axis[] {
+    const { isFractional } = this.state;
     const axisStyle: uPlot.Axis = {
       font: getFont(1),
       stroke: () => this.state.colors.text,
@@ -144,6 +151,13 @@ export class TimeSeriesChart {
       space: MIN_VALUE_TICK_SPACING_PX,
       values: (_, ticks) => ticks.map(formatAxisValue),
     };
+    return [timeAxis, valueAxis];
+  }
+
+  /** Returns the uPlot options. Colors are given as functions, so that a redraw picks up a new theme. */
+  private buildOptions(): uPlot.Options {
+    const { series, width } = this.state;
+    const timestamps: uPlot.Series = {};
     return {
       width,
       height: PLOT_HEIGHT_PX + TIME_AXIS_HEIGHT_PX,
@@ -160,14 +174,9 @@ export class TimeSeriesChart {
         x: { time: true },
         y: { range: (_plot, _min, max) => [0, getAxisMax(Math.max(max, this.state.limit ?? 0))] },
       },
-      axes: [timeAxis, valueAxis],
-      series: [{}, ...series.flatMap(({ serverId }) => this.buildSeries(serverId))],
-      // A band fills the area between two uPlot series, here from the maximum down to the minimum. Series 0 is the
-      // time. It is followed by three series for each line: the minimum, the mean and the maximum.
-      bands: series.map(({ serverId }, index) => ({
-        series: [index * 3 + 3, index * 3 + 1],
-        fill: () => this.getColor("band", serverId),
-      })),
+      axes: this.buildAxes(),
+      series: [timestamps, ...series.flatMap(({ serverId }) => this.buildSeries(serverId))],
+      bands: series.map(({ serverId }, lineIndex) => this.buildBand(serverId, lineIndex)),
       hooks: {
         drawClear: [(plot) => this.hatchGaps(plot)],
         draw: [
@@ -196,6 +205,14 @@ export class TimeSeriesChart {
     return [bandEdge, line, bandEdge];
   }
 
+  /** Fills the area between a line's maximum and its minimum. */
+  private buildBand(serverId: string, lineIndex: number): uPlot.Band {
+    const minSeriesIndex = 1 + lineIndex * UPLOT_SERIES_PER_LINE;
+    const maxSeriesIndex = minSeriesIndex + 2;
+    return { series: [maxSeriesIndex, minSeriesIndex], fill: () => this.getColor("band", serverId) };
+  }
+
+  /** Returns the color for a server's hue, or the default color if the server has no line style. */
   private getColor(part: "line" | "band", serverId: string): string {
     const style = this.state.lineStyles.get(serverId);
     return this.state.colors[style ? (`${part}-${style.hue}` as const) : part]!;
@@ -228,6 +245,7 @@ export class TimeSeriesChart {
       ctx.clip();
       ctx.strokeStyle = this.state.colors.grid;
       ctx.lineWidth = devicePixelRatio;
+      // The strokes rise at 45°, so each is as wide as the plot is high. Those that start left of the gap are clipped.
       for (let x = left - bbox.height; x < right; x += HATCH_SPACING_PX * devicePixelRatio) {
         ctx.beginPath();
         ctx.moveTo(x, bbox.top + bbox.height);
@@ -336,6 +354,7 @@ function findIsolated(values: ArrayLike<number | null | undefined>): number[] {
 }
 
 function formatTimeTick(seconds: number, stepMs: number): string {
-  const format = stepMs < MIN_BUCKET_MS_WITHOUT_SECONDS && seconds % 60 !== 0 ? "hh:mm:ss" : "hh:mm";
+  const showsSeconds = stepMs < MIN_BUCKET_MS_WITHOUT_SECONDS && seconds % 60 !== 0;
+  const format = showsSeconds ? "hh:mm:ss" : "hh:mm";
   return formatTimeOfDay(seconds * 1000).slice(0, format.length);
 }

@@ -35,6 +35,8 @@ export class FindingDetails extends AppComponent {
   protected override render(): TemplateResult {
     const { finding } = this;
     const { id, severity, title, message, measurement, impact, remedy, snippet, silence } = finding;
+    // `keyed` recreates the chart and the copy button, so that they keep no state from the previous finding. The chart
+    // is also recreated for a new severity, which determines its color.
     return html`<section class="finding-details" aria-label="Finding details" data-severity=${severity}>
       <header>
         <p>${renderSeverity(severity)}</p>

@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { pluralize } from "../../format/numbers";
 import { formatList } from "../../format/text";
-import type { Finding } from "../../live/protocol";
+import type { Finding, Health, SkippedCheck } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { QueryParam } from "../../ui/query_param";
@@ -73,12 +73,9 @@ export class HealthPage extends AppComponent {
     const passed = reports.flatMap((report) => report.passed ?? []);
     const skipped = reports.flatMap((report) => report.skipped ?? []);
     const incidents = reports.flatMap((report) => report.incidents ?? []);
-    // A scan that a skipped check is waiting for appears in the row of that check. The other scans get their own list.
-    const scanNames = new Set(reports.flatMap(({ scans = {} }) => Object.keys(scans) as ScanName[]));
-    const completedScans = [...scanNames].filter((name) => !skipped.some(({ scan }) => scan === name));
+    const listedScans = getListedScans(reports, skipped);
 
-    // A wide page selects the first finding by default. "" means that no finding is selected.
-    const selectedId = this.selectedId.value || (isWide && findings[0]?.id) || "";
+    const selectedId = this.getSelectedId(findings, isWide);
     const selected = findings.find(({ id }) => id === selectedId);
     const details = selected ? html`<zs-finding-details .finding=${selected}></zs-finding-details>` : null;
     const table = renderFindingsTable({
@@ -93,30 +90,38 @@ export class HealthPage extends AppComponent {
       this.renderHeadline(findings, passed.length),
       `${this.describeChecks(findings, passed.length, skipped)} ${this.describeSecurityChecks()}`,
     );
+    const expandsPassedChecks = findings.length === 0;
     const missingNote = html`<p class="health-missing">The selected finding is not currently reported.</p>`;
     return html`<div class="health-layout" data-wide=${isWide}>
       <div>${header} ${selectedId && !selected ? missingNote : nothing} ${findings.length ? table : nothing}</div>
       ${isWide && details ? html`<div class="health-side">${details}</div>` : nothing}
       <div class="health-sections">
-        ${renderIncidents(view, incidents)} ${renderSkippedChecks(skipped, findings)} ${renderScans(completedScans)}
-        ${renderPassedChecks(passed, this.isCurrent, !findings.length)}
+        ${renderIncidents(view, incidents)} ${renderSkippedChecks(skipped, findings)} ${renderScans(listedScans)}
+        ${renderPassedChecks(passed, this.isCurrent, expandsPassedChecks)}
       </div>
     </div>`;
   }
 
+  /** Returns the ID of the selected finding, or "" if there is none. A wide page selects the first one by default. */
+  private getSelectedId(findings: readonly Finding[], isWide: boolean): string {
+    const defaultId = isWide ? (findings[0]?.id ?? "") : "";
+    return this.selectedId.value || defaultId;
+  }
+
   /** Summarizes the findings by severity. Silenced findings are counted too, because their problems remain. */
   private renderHeadline(findings: readonly Finding[], passedCount: number): unknown {
-    // The counts for the two highest severities that have findings.
-    const [first, second] = SEVERITIES.flatMap((severity) => {
+    // Each of these is a count such as "2 warnings", or "" if there are no findings of that severity.
+    const [criticalText, warningText] = SEVERITIES.map((severity) => {
       const count = findings.filter((finding) => finding.severity === severity).length;
-      return count > 0 ? [{ severity, text: formatFindingCount(count, severity) }] : [];
+      return count > 0 ? formatFindingCount(count, severity) : "";
     });
-    if (first && first.severity !== "info") {
-      return html`<b>${first.text}</b>${second?.severity === "warning" ? ` and ${second.text}` : nothing}`;
+    if (criticalText || warningText) {
+      const suffix = criticalText && warningText ? ` and ${warningText}` : nothing;
+      return html`<b>${criticalText || warningText}</b>${suffix}`;
     }
-    // Report good health only if checks have passed, and `current` confirms that they examined an up-to-date tree.
-    if (!this.isCurrent || !this.view.store.value("health")?.current || passedCount === 0) return "Health unknown";
-    return first ? "No critical findings or warnings" : "No findings";
+    const examinedCurrentTree = this.view.store.value("health")?.current;
+    if (!this.isCurrent || !examinedCurrentTree || passedCount === 0) return "Health unknown";
+    return findings.length ? "No critical findings or warnings" : "No findings";
   }
 
   private describeChecks(findings: readonly Finding[], passedCount: number, skipped: readonly { check: string }[]) {
@@ -146,6 +151,12 @@ export class HealthPage extends AppComponent {
       ? "The security checks have not been loaded."
       : "Security checks are not shown to your role.";
   }
+}
+
+/** Returns the scans for the Scans section. A scan that a skipped check needs appears in that check's row instead. */
+function getListedScans(reports: readonly Health[], skipped: readonly SkippedCheck[]): ScanName[] {
+  const names = new Set(reports.flatMap(({ scans = {} }) => Object.keys(scans) as ScanName[]));
+  return [...names].filter((name) => !skipped.some(({ scan }) => scan === name));
 }
 
 function renderHeader(headline: unknown, description: string): TemplateResult {

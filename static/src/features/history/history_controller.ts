@@ -19,6 +19,8 @@ export interface HistoryQuery {
   range: TimeRange | null;
 }
 
+type LoadResult = { changes: RecordedChange[]; hasOlder: boolean } | { problem: Problem | null };
+
 /**
  * Loads the recorded changes of a znode or subtree, and reloads them when there may be new ones.
  *
@@ -31,6 +33,7 @@ export class HistoryController implements ReactiveController {
   problem: Problem | null = null;
   hasOlder = false;
   private pageCount = 1;
+  /** The current query as JSON, to detect when it changes. */
   private queryKey = "";
   /** The revision and page count of the last load. */
   private loadedKey = "";
@@ -76,24 +79,26 @@ export class HistoryController implements ReactiveController {
     const result = await this.fetchPages(query, this.pageCount);
     // If the query changed during the request, `reset` has dropped the token and this result is obsolete.
     if (this.currentLoad !== load) return;
-    // After an error, the previous entries stay visible.
+    this.applyResult(result);
+    const pauseMs = query.recursive ? MIN_RECURSIVE_RELOAD_INTERVAL_MS : MIN_RELOAD_INTERVAL_MS;
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    if (this.currentLoad !== load) return;
+    this.currentLoad = null;
+    // Catch up with any change that happened during the request or the pause.
+    void this.loadIfStale();
+  }
+
+  /** Stores the result of a load. After an error, the previous entries stay visible. */
+  private applyResult(result: LoadResult): void {
     this.problem = "problem" in result ? result.problem : null;
     if ("changes" in result) {
       this.entries = buildEntries(result.changes, this.entries ?? []);
       this.hasOlder = result.hasOlder;
     }
     this.host.requestUpdate();
-    const pauseMs = query.recursive ? MIN_RECURSIVE_RELOAD_INTERVAL_MS : MIN_RELOAD_INTERVAL_MS;
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
-    if (this.currentLoad !== load) return;
-    this.currentLoad = null;
-    void this.loadIfStale();
   }
 
-  private async fetchPages(
-    { path, recursive, range }: HistoryQuery,
-    pageCount: number,
-  ): Promise<{ changes: RecordedChange[]; hasOlder: boolean } | { problem: Problem | null }> {
+  private async fetchPages({ path, recursive, range }: HistoryQuery, pageCount: number): Promise<LoadResult> {
     const changes: RecordedChange[] = [];
     let hasOlder = true;
     for (let pageIndex = 0; hasOlder && pageIndex < pageCount; pageIndex += 1) {

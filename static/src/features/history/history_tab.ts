@@ -117,15 +117,15 @@ export class HistoryTab extends AppComponent {
 
   private renderEntry(entry: HistoryEntry): TemplateResult | string {
     const { change } = entry;
-    const { kind, path, writes } = change;
+    const { kind, path, writes: writeCount } = change;
     if (kind === "gap") return this.describeGap(change);
     const isDescendant = path !== this.path;
-    const writesNote = writes > 1 ? ` ${pluralize(writes, "write")}; only the last value was recorded.` : "";
-    const undoButton = kind === "deleted" ? renderRestoreButton : renderRevertButton;
+    const writesNote = writeCount > 1 ? ` ${pluralize(writeCount, "write")}; only the last value was recorded.` : "";
+    const renderUndoButton = kind === "deleted" ? renderRestoreButton : renderRevertButton;
     return html`<h3>${formatTitle(change)} ${this.renderTime(change)}</h3>
       ${isDescendant ? html`<p class="history-path">${this.renderPathLink(path)}</p>` : nothing}
       <p class="history-author">${renderChangeAuthor(this, change) ?? UNKNOWN_AUTHOR}${writesNote}</p>
-      ${this.renderValue(entry)} ${renderAcl(change)} ${isDescendant ? nothing : undoButton(this, change)}`;
+      ${this.renderValue(entry)} ${renderAcl(change)} ${isDescendant ? nothing : renderUndoButton(this, change)}`;
   }
 
   /** Describes a period that was not recorded. A gap without a start is the time before the history began. */
@@ -154,11 +154,7 @@ export class HistoryTab extends AppComponent {
     const changes = group.map(({ change }) => change);
     const newest = group[0].change;
     const oldest = changes.at(-1)!;
-    const { serverNow, status } = this.view;
-    // Show one time if both ends of the range look the same. In a data directory, they differ by their zxids.
-    const hasSingleTime =
-      !status?.data_directory && formatChangeTime(oldest, serverNow) === formatChangeTime(newest, serverNow);
-    const times = html`${hasSingleTime ? nothing : html`${this.renderTime(oldest)} to `}${this.renderTime(newest)}`;
+    const times = this.renderTimeRange(oldest, newest);
     // If the group reaches the end of the loaded entries, more of its deletions may be on the next page.
     const mayContinue = this.history.hasOlder && oldest === this.history.entries?.at(-1)?.change;
     const ownDeletion = changes.find(({ path }) => path === this.path);
@@ -167,6 +163,14 @@ export class HistoryTab extends AppComponent {
       </h3>
       <p class="history-author">${renderChangeAuthor(this, newest) ?? UNKNOWN_AUTHOR}</p>
       ${this.renderDeletedPaths(changes)} ${ownDeletion ? renderRestoreButton(this, ownDeletion) : nothing}`;
+  }
+
+  /** Renders "OLDEST to NEWEST", or one time if both look the same. In a data directory, they differ by zxid. */
+  private renderTimeRange(oldest: RecordedChange, newest: RecordedChange): TemplateResult {
+    const { serverNow, status } = this.view;
+    const hasSingleTime =
+      !status?.data_directory && formatChangeTime(oldest, serverNow) === formatChangeTime(newest, serverNow);
+    return html`${hasSingleTime ? nothing : html`${this.renderTime(oldest)} to `}${this.renderTime(newest)}`;
   }
 
   private renderDeletedPaths(changes: readonly RecordedChange[]): TemplateResult | TemplateResult[] {
@@ -216,7 +220,9 @@ function formatTitle({ kind, version }: RecordedChange): string {
 
 /** Renders the ACL that a change set. The ACL of a new znode is omitted if it is the open default. */
 function renderAcl({ kind, acl }: RecordedChange): TemplateResult | typeof nothing {
-  return acl && (kind === "acl" || (kind === "created" && !aclsEqual(acl, OPEN_ACL))) ? aclList(acl) : nothing;
+  if (!acl) return nothing;
+  const isCreatedWithCustomAcl = kind === "created" && !aclsEqual(acl, OPEN_ACL);
+  return kind === "acl" || isCreatedWithCustomAcl ? aclList(acl) : nothing;
 }
 
 function renderNote(text: string): TemplateResult {
@@ -224,5 +230,7 @@ function renderNote(text: string): TemplateResult {
 }
 
 function renderLine({ sign, text }: DiffLine): TemplateResult {
-  return html`<span data-sign=${sign}>${(splitLines(text)[0] ?? []).map(renderTextRun)}</span>`;
+  // `text` is a single line. `splitLines` also divides it into runs, so that invisible characters can be marked.
+  const [textRuns = []] = splitLines(text);
+  return html`<span data-sign=${sign}>${textRuns.map(renderTextRun)}</span>`;
 }

@@ -24,13 +24,20 @@ export function diffValues(oldValue: string | null, newValue: string): DiffLine[
   if (!parts.some(({ added, removed }) => added || removed)) return [];
   return parts.flatMap(({ added, removed, value }, index) => {
     if (added || removed) return toLines(value, added ? "+" : "-");
-    // Of an unchanged block, keep only the context after the previous change and before the next one.
-    const lines = toLines(value, " ");
-    const leading = index > 0 ? lines.slice(0, CONTEXT_LINE_COUNT) : [];
-    const trailing = index < parts.length - 1 ? lines.slice(leading.length).slice(-CONTEXT_LINE_COUNT) : [];
-    const hasGap = leading.length > 0 && trailing.length > 0 && leading.length + trailing.length < lines.length;
-    return [...leading, ...(hasGap ? toLines("", "…") : []), ...trailing];
+    return keepContext(toLines(value, " "), { followsChange: index > 0, precedesChange: index < parts.length - 1 });
   });
+}
+
+/** Shortens a block of unchanged lines to those next to a change. "…" marks an omission between two changes. */
+function keepContext(
+  lines: readonly DiffLine[],
+  { followsChange, precedesChange }: { followsChange: boolean; precedesChange: boolean },
+): DiffLine[] {
+  const leading = followsChange ? lines.slice(0, CONTEXT_LINE_COUNT) : [];
+  const remaining = lines.slice(leading.length);
+  const trailing = precedesChange ? remaining.slice(-CONTEXT_LINE_COUNT) : [];
+  const hasOmission = followsChange && precedesChange && trailing.length < remaining.length;
+  return hasOmission ? [...leading, { sign: "…", text: "" }, ...trailing] : [...leading, ...trailing];
 }
 
 function toLines(text: string, sign: DiffLine["sign"]): DiffLine[] {

@@ -144,7 +144,9 @@ export class DiffDialog extends Dialog {
   private async fetchHistoryStartMs(): Promise<number> {
     const query = { path: ROOT, gaps: true, data: false };
     const { ok, value } = await this.services.api.request("GET", "/api/history", { query });
-    return (ok ? value : []).findLast(({ kind, from }) => kind === "gap" && !from)?.at ?? 0;
+    if (!ok) return 0;
+    const startMarker = value.findLast(({ kind, from }) => kind === "gap" && !from);
+    return startMarker?.at ?? 0;
   }
 
   private send(): Promise<Outcome<JobResponse>> {
@@ -163,12 +165,13 @@ export class DiffDialog extends Dialog {
     const { left, right, from, to } = job.parameters;
     if (typeof from === "number" && typeof to === "number") return this.getHistoryFollowUps({ from, to });
     if (typeof left !== "string" || typeof right !== "string") return [];
-    const { differs = 0, "only-left": onlyLeft = 0, "only-right": onlyRight = 0 } = job.report?.counts ?? {};
-    const canUpdateLeft = differs > 0 || onlyRight > 0;
-    const canUpdateRight = differs > 0 || onlyLeft > 0;
+    const counts = job.report?.counts ?? {};
+    const { differs: differingCount = 0, "only-left": onlyLeftCount = 0, "only-right": onlyRightCount = 0 } = counts;
+    const canUpdateLeft = differingCount > 0 || onlyRightCount > 0;
+    const canUpdateRight = differingCount > 0 || onlyLeftCount > 0;
     return [
-      ...(canUpdateLeft ? this.getCopyFollowUps("left", right, left) : []),
-      ...(canUpdateRight ? this.getCopyFollowUps("right", left, right) : []),
+      ...(canUpdateLeft ? this.getCopyFollowUps("left", { from: right, to: left }) : []),
+      ...(canUpdateRight ? this.getCopyFollowUps("right", { from: left, to: right }) : []),
     ];
   };
 
@@ -181,7 +184,7 @@ export class DiffDialog extends Dialog {
   }
 
   /** Offers to make one side of the diff match the other, by copying the subtree `from` over the subtree `to`. */
-  private getCopyFollowUps(side: "left" | "right", from: string, to: string): FollowUp[] {
+  private getCopyFollowUps(side: "left" | "right", { from, to }: { from: string; to: string }): FollowUp[] {
     const { permissions, dialogs } = this.services;
     if (!permissions.paths.allowsInSubtree("subtree.copy", to)) return [];
     const onClick = () => dialogs.open(new TransferDialog("copy", from, to));

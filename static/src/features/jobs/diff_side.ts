@@ -13,7 +13,7 @@ export interface DiffSide {
   /** Where the value comes from. Only a "live" side can be written to. */
   source: "live" | "history" | "file";
   path: string;
-  /** Identifies the value, such as "version 3". */
+  /** Identifies the value, such as "version 3". It is "" for a value from a file, which has no version. */
   caption: string;
   exists: boolean;
   /** Whether this is only the last known state, during an outage. Stale values must not be used for a write. */
@@ -61,10 +61,11 @@ export async function loadFileSide(
   mustExist: boolean,
 ): Promise<DiffSide> {
   const znode = await findExportedZnode(file, relativePath);
-  if (!znode) {
-    const error = mustExist ? "Values can be previewed only for files in Zooscope’s export format." : "";
-    return { ...createSide("file", path, {}, error), caption: error ? "" : "not in the file" };
+  if (!znode && mustExist) {
+    const error = "Values can be previewed only for files in Zooscope’s export format.";
+    return { ...createSide("file", path, {}, error), caption: "" };
   }
+  if (!znode) return { ...createSide("file", path, { exists: false }), caption: "not in the file" };
   const data = znode.base64 ? fromBase64(znode.base64) : new TextEncoder().encode(znode.text ?? "");
   return { ...createSide("file", path, { ...znode, exists: true }), data, caption: "" };
 }
@@ -81,10 +82,11 @@ export async function loadZipSide(zip: File, path: string, directory: string, re
   }
 }
 
-/** Returns why a recorded value is missing or truncated, or "". `preview` is the number of bytes that were loaded. */
-function explainMissingValue({ missing_reason: reason, stat, preview = 0 }: Partial<Znode>): string {
+/** Returns why a recorded value is missing or truncated, or "" if it is complete. */
+function explainMissingValue({ missing_reason: reason, stat, preview: loadedBytes = 0 }: Partial<Znode>): string {
   if (reason) return MISSING_VALUE_MESSAGES[reason];
-  return (stat?.data_length ?? 0) > preview ? "This value is too large to compare here. See the History tab." : "";
+  const isTruncated = (stat?.data_length ?? 0) > loadedBytes;
+  return isTruncated ? "This value is too large to compare here. See the History tab." : "";
 }
 
 /** Returns why the backend has withheld a value, or "" if it has not. */

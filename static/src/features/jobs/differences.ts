@@ -83,27 +83,39 @@ export interface DifferenceRow {
   name: string;
 }
 
-/** Arranges differences as a tree. They must be sorted by path segment, so that parents come first. */
+/**
+ * Arranges differences as a tree. They must be sorted by path segment, so that parents come first.
+ *
+ * For example, "a/x", "a/y" and "b/z" become a grouping row "a" with the rows "x" and "y" below it, and a row "b/z".
+ */
 export function buildDifferenceTree(differences: readonly Difference[]): DifferenceRow[] {
   const rows: DifferenceRow[] = [];
   // The paths of the rows that enclose the next row, outermost first.
   const ancestors: string[] = [];
   const addRow = (difference: Difference | null, path: string): void => {
-    const parentRow = ancestors.at(-1);
-    rows.push({ difference, path, depth: ancestors.length, name: parentRow ? path.slice(parentRow.length + 1) : path });
+    const enclosingPath = ancestors.at(-1);
+    const name = enclosingPath ? path.slice(enclosingPath.length + "/".length) : path;
+    rows.push({ difference, path, depth: ancestors.length, name });
     ancestors.push(path);
   };
   for (const [index, difference] of differences.entries()) {
     const { path } = difference;
+    // Close the rows that do not contain this path.
     while (ancestors.length && !isDescendant(path, ancestors.at(-1)!)) ancestors.pop();
-    const parent = path.slice(0, Math.max(0, path.lastIndexOf("/")));
+    const parent = getRelativeParent(path);
+    const lacksParentRow = parent !== "" && ancestors.at(-1) !== parent;
     const nextPath = differences[index + 1]?.path;
     const sharesParent = nextPath !== undefined && isDescendant(nextPath, parent) && !isDescendant(nextPath, path);
     // Add a grouping row if several differences share a parent that has no row yet.
-    if (parent && ancestors.at(-1) !== parent && sharesParent) addRow(null, parent);
+    if (lacksParentRow && sharesParent) addRow(null, parent);
     addRow(difference, path);
   }
   return rows;
+}
+
+/** Returns "a" for "a/b". The parent of "a" is the root of the subtree, whose relative path is "". */
+function getRelativeParent(path: string): string {
+  return path.slice(0, Math.max(0, path.lastIndexOf("/")));
 }
 
 function isDescendant(path: string, ancestor: string): boolean {

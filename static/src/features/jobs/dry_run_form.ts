@@ -18,16 +18,20 @@ interface DryRunFormOptions {
   dryRunByDefault: boolean;
 }
 
+interface Submission {
+  dryRun: boolean;
+  /** The job ID of the dry run that the user is applying. */
+  dryRunId?: string;
+}
+
 /**
  * A form that starts a job, which is a long operation on a subtree. The job can be previewed with a dry run. From the
  * dry run's report, the user can apply the changes or return to the form.
  */
 export class DryRunForm {
   private readonly form: FormController<JobResponse>;
-  // `submit` passes its arguments to `send` through the next two fields. It can reset them immediately afterward,
-  // because `form.submit()` calls `send` synchronously.
-  private dryRunOverride: boolean | null = null;
-  private appliedDryRunId = "";
+  /** Passes the argument of `submit` to `send`, which `form.submit()` calls synchronously. Null at all other times. */
+  private submission: Submission | null = null;
 
   constructor(
     private readonly host: Dialog,
@@ -37,7 +41,7 @@ export class DryRunForm {
     this.form = new FormController(host, {
       describe: () => options.describe(),
       isValid: () => options.isValid(),
-      send: () => options.send(this.dryRunOverride ?? options.dryRunByDefault, this.appliedDryRunId),
+      send: () => options.send(this.submission?.dryRun ?? options.dryRunByDefault, this.submission?.dryRunId ?? ""),
       onSuccess: ({ job }) => host.services.dialogs.open(new JobDialog(job.id, { getFollowUps })),
     });
   }
@@ -46,12 +50,11 @@ export class DryRunForm {
     return this.form.render(fields, button);
   }
 
-  submit({ dryRun, dryRunId = "" }: { dryRun: boolean; dryRunId?: string }): void {
-    this.dryRunOverride = dryRun;
-    this.appliedDryRunId = dryRunId;
+  /** Submits the form from code, regardless of `dryRunByDefault`. */
+  submit(submission: Submission): void {
+    this.submission = submission;
     void this.form.submit();
-    this.dryRunOverride = null;
-    this.appliedDryRunId = "";
+    this.submission = null;
   }
 
   /** Returns the buttons below a dry run's report: one to return to the form and, if possible, one to apply it. */
@@ -63,26 +66,29 @@ export class DryRunForm {
       this.submit({ dryRun: false, dryRunId: job.id });
     };
     const back: FollowUp = { label: "Change options…", variant: "quiet", onClick: reopen };
-    const counts = job.report?.counts ?? {};
-    const {
-      create: createCount = 0,
-      overwrite: overwriteCount = 0,
-      delete: deleteCount = 0,
-      conflict: conflictCount = 0,
-      // These znodes cannot be written, because the password digests in their ACLs are hidden.
-      "no-acl": hiddenAclCount = 0,
-    } = counts;
-    const canApply =
-      job.state === "done" &&
-      conflictCount === 0 &&
-      hiddenAclCount === 0 &&
-      createCount + overwriteCount + deleteCount > 0;
-    if (!canApply) return [back];
-    if (job.kind === "subtree.move") return [back, { label: "Move", variant: "danger", onClick: apply }];
-    if (overwriteCount + deleteCount === 0)
-      return [back, { label: `Create ${pluralize(createCount, "znode")}`, variant: "main", onClick: apply }];
-    const deletions = deleteCount > 0 ? `, delete ${formatCount(deleteCount)}` : "";
-    const label = `Create ${formatCount(createCount)}, overwrite ${formatCount(overwriteCount)}${deletions}`;
-    return [back, { label, variant: "danger", onClick: apply }];
+    const applyButton = describeApplyButton(job);
+    return applyButton ? [back, { ...applyButton, onClick: apply }] : [back];
   }
+}
+
+/** Returns the label and style of the button that applies a dry run, or null if it is blocked or changes nothing. */
+function describeApplyButton(job: Job): Omit<FollowUp, "onClick"> | null {
+  const counts = job.report?.counts ?? {};
+  const {
+    create: createCount = 0,
+    overwrite: overwriteCount = 0,
+    delete: deleteCount = 0,
+    conflict: conflictCount = 0,
+    // These znodes cannot be written, because the password digests in their ACLs are hidden.
+    "no-acl": hiddenAclCount = 0,
+  } = counts;
+  const isBlocked = job.state !== "done" || conflictCount > 0 || hiddenAclCount > 0;
+  const isDestructive = overwriteCount + deleteCount > 0;
+  const hasChanges = createCount > 0 || isDestructive;
+  if (isBlocked || !hasChanges) return null;
+  if (job.kind === "subtree.move") return { label: "Move", variant: "danger" };
+  if (!isDestructive) return { label: `Create ${pluralize(createCount, "znode")}`, variant: "main" };
+  const deletions = deleteCount > 0 ? `, delete ${formatCount(deleteCount)}` : "";
+  const label = `Create ${formatCount(createCount)}, overwrite ${formatCount(overwriteCount)}${deletions}`;
+  return { label, variant: "danger" };
 }

@@ -49,21 +49,27 @@ export function parseExportOrigin(text: string): ExportOrigin | null {
       const firstPath = JSON.parse(zooNavigatorPath) as string;
       return { root: parentOf(firstPath), firstPath, cluster: "", exportedAtMs: null };
     }
-    if (zkuiMatch && !firstLine.startsWith("{"))
-      return { root: ROOT, firstPath: joinPath(zkuiMatch[1]!, zkuiMatch[2]!), cluster: "", exportedAtMs: null };
-    // The first line of a Zooscope export is a header: `{"zooscope": "export", "path": "/a", …}`.
-    const { zooscope, path, cluster, at } = JSON.parse(firstLine) as Record<string, unknown>;
-    if (zooscope !== "export" || typeof path !== "string") return null;
-    const exportedAtMs = Date.parse(String(at));
-    return {
-      root: path,
-      firstPath: path,
-      cluster: typeof cluster === "string" ? cluster : "",
-      exportedAtMs: Number.isNaN(exportedAtMs) ? null : exportedAtMs,
-    };
+    if (zkuiMatch && !firstLine.startsWith("{")) {
+      const [, parent, name] = zkuiMatch;
+      return { root: ROOT, firstPath: joinPath(parent!, name!), cluster: "", exportedAtMs: null };
+    }
+    return parseZooscopeHeader(firstLine);
   } catch {
     return null;
   }
+}
+
+/** Parses the first line of a Zooscope export, `{"zooscope": "export", "path": "/a", …}`. Throws on invalid JSON. */
+function parseZooscopeHeader(line: string): ExportOrigin | null {
+  const { zooscope: fileType, path, cluster, at: timestamp } = JSON.parse(line) as Record<string, unknown>;
+  if (fileType !== "export" || typeof path !== "string") return null;
+  const exportedAtMs = Date.parse(String(timestamp));
+  return {
+    root: path,
+    firstPath: path,
+    cluster: typeof cluster === "string" ? cluster : "",
+    exportedAtMs: Number.isNaN(exportedAtMs) ? null : exportedAtMs,
+  };
 }
 
 /**
@@ -86,10 +92,16 @@ export async function findExportedZnode(file: Blob, relativePath: string): Promi
   for await (const chunk of readTextChunks(file)) {
     const lines = (partialLine + chunk).split("\n");
     partialLine = lines.pop() ?? "";
-    const match = lines.find((line) => JSON.parse(ZNODE_LINE.exec(line)?.[1] ?? "null") === relativePath);
+    const match = lines.find((line) => parseZnodePath(line) === relativePath);
     if (match) return JSON.parse(match) as ExportedZnode;
   }
   return null;
+}
+
+/** Returns the path of a znode's line without parsing the znode's data, or null for any other line. */
+function parseZnodePath(line: string): string | null {
+  const quotedPath = ZNODE_LINE.exec(line)?.[1];
+  return quotedPath ? (JSON.parse(quotedPath) as string) : null;
 }
 
 /** Streams the text of a plain or gzipped file. It stops silently where the file is corrupt. */

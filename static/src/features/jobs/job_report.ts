@@ -41,8 +41,11 @@ export class JobReport extends AppComponent {
   /** The only status to list, or "" to list all differences. */
   @state() private statusFilter = "";
   @state() private showsAllRows = false;
+  /** The relative path of the difference whose two values are shown, if any. */
   @state() private expandedPath: string | null = null;
+  /** Confirmations of the latest writes that the user made to resolve differences. */
   @state() private writeNotices: readonly WriteNotice[] = [];
+  /** If several reruns of the diff overlap, only the one with this job ID replaces the report. */
   private latestRerunId = "";
 
   protected override render(): TemplateResult | typeof nothing {
@@ -93,9 +96,11 @@ export class JobReport extends AppComponent {
   private renderRow({ difference, path, depth, name }: DifferenceRow): TemplateResult {
     const { job } = this;
     const indent = styles({ "padding-left": `${Math.min(depth, MAX_INDENT_DEPTH) * INDENT_PX}px` });
+    // A nested row shows its `name`, which is relative to its parent row. A top-level row shows its full path.
+    const shortName = depth > 0 ? name : null;
     // A row without a difference only groups the rows below it under their parent.
     if (!difference) {
-      const label = renderZnodePath(depth > 0 ? name : resolvePath(job.path, path));
+      const label = renderZnodePath(shortName ?? resolvePath(job.path, path));
       return html`<li style=${indent}><span class="report-sign"></span>${label}</li>`;
     }
     const { status } = difference;
@@ -103,20 +108,20 @@ export class JobReport extends AppComponent {
     return html`<li data-status=${status} style=${indent}>
         <span class="report-sign" aria-hidden="true">${DIFFERENCE_STATUSES[status]?.sign ?? "?"}</span
         ><span class="visually-hidden">${formatDifferenceStatus(status, wasApplied(job))}:</span>
-        ${this.renderPath(difference, depth > 0 ? name : "")} ${details ? html`<small>${details}</small>` : nothing}
+        ${this.renderPath(difference, shortName)} ${details ? html`<small>${details}</small>` : nothing}
       </li>
       ${this.expandedPath === path ? this.renderValueDiff(difference) : nothing}`;
   }
 
   /**
-   * Renders the path of a difference, or `name` if that is not empty. A click expands a comparison of the two values if
-   * one is possible, and otherwise navigates to the znode.
+   * Renders `shortName` or else the full path of a difference. A click expands a comparison of the two values if one is
+   * possible, and otherwise navigates to the znode.
    */
-  private renderPath(difference: Difference, name: string): unknown {
+  private renderPath(difference: Difference, shortName: string | null): unknown {
     const { showZnode, canCompareValues } = this;
     const absolutePath = resolveDifferencePath(this.job, difference);
     const fullPath = absolutePath ?? `/${difference.path}`;
-    const label = renderZnodePath(name || fullPath);
+    const label = renderZnodePath(shortName || fullPath);
     if (absolutePath === null || !showZnode) return label;
     const isExpanded = this.expandedPath === difference.path;
     const handleClick = (): void => {
@@ -147,7 +152,8 @@ export class JobReport extends AppComponent {
    */
   private get canCompareValues(): boolean {
     const { id, kind, parameters } = this.job;
-    if (kind !== "subtree.diff" && !(isUpload(this.job) && isDryRun(this.job))) return false;
+    const isUploadPreview = isUpload(this.job) && isDryRun(this.job);
+    if (kind !== "subtree.diff" && !isUploadPreview) return false;
     // `right` is set for a diff against another live subtree, and `from` for a diff of two points in time.
     const { right, from } = parameters;
     return typeof right === "string" || typeof from === "number" || this.services.jobs.uploads.has(id);

@@ -18,6 +18,9 @@ type TransferOperation = "copy" | "move" | "rename";
 
 const VERBS: Record<TransferOperation, string> = { copy: "Copy", move: "Move", rename: "Rename" };
 
+/** The value of `DestinationField.cluster` for the cluster that the page shows. */
+const CURRENT_CLUSTER = "";
+
 const MOVE_NOTE =
   "Up to 400 znodes are moved atomically. Larger subtrees are copied in batches and then deleted, except for " +
   "znodes that changed in the meantime. Versions and timestamps are reset.";
@@ -36,6 +39,7 @@ export class TransferDialog extends Dialog {
   @state() private newName: string;
   /** The text that the user has typed to confirm a move or rename. It must equal the source path. */
   @state() private confirmation = "";
+  /** Whether the automatic dry run for `overwritePath` (see the constructor) has yet to start. */
   private isDryRunPending = false;
 
   private readonly destination: DestinationField;
@@ -76,7 +80,7 @@ export class TransferDialog extends Dialog {
 
   override get isDirty(): boolean {
     const { path, destination } = this;
-    return destination.path !== path || destination.cluster !== "" || this.newName !== nameOf(path);
+    return destination.path !== path || destination.cluster !== CURRENT_CLUSTER || this.newName !== nameOf(path);
   }
 
   private get isCopy(): boolean {
@@ -88,7 +92,7 @@ export class TransferDialog extends Dialog {
     return isConfirmed && this.destination.error === "" && this.counter.total?.exists === true;
   }
 
-  /** The clusters to which the user can copy. The value of the current cluster is "". */
+  /** The clusters to which the user can copy. */
   private get clusterChoices(): { value: string; label: string }[] {
     if (!this.isCopy) return [];
     const { paths } = this.services.permissions;
@@ -96,17 +100,18 @@ export class TransferDialog extends Dialog {
       .filter(({ name, isCurrent }) =>
         isCurrent ? paths.allowsAnywhere("subtree.copy") : paths.copyTargets.includes(name),
       )
-      .map(({ name, title, label, isCurrent }) => ({
-        value: isCurrent ? "" : name,
-        label: `${escapeInvisible(title)}${isCurrent ? " (this cluster)" : label && `, ${label}`}`,
-      }));
+      .map(({ name, title, label, isCurrent }) => {
+        if (isCurrent) return { value: CURRENT_CLUSTER, label: `${escapeInvisible(title)} (this cluster)` };
+        const suffix = label && `, ${label}`;
+        return { value: name, label: `${escapeInvisible(title)}${suffix}` };
+      });
   }
 
   protected override willUpdate(): void {
-    // If the user cannot copy within the current cluster (the value ""), default to the first other cluster.
+    // If the user cannot copy within the current cluster, default to the first other cluster.
     const choices = this.clusterChoices;
-    const offersCurrentCluster = choices.some(({ value }) => value === "");
-    if (!offersCurrentCluster) this.destination.cluster ||= choices[0]?.value ?? "";
+    const offersCurrentCluster = choices.some(({ value }) => value === CURRENT_CLUSTER);
+    if (!offersCurrentCluster) this.destination.cluster ||= choices[0]?.value ?? CURRENT_CLUSTER;
   }
 
   /**
@@ -120,11 +125,13 @@ export class TransferDialog extends Dialog {
 
   protected override render(): TemplateResult {
     const { operation, destination, writeOptions } = this;
+    // The page cannot check a path in another cluster, so znodes may exist there.
+    const mayExist = destination.exists || destination.cluster !== CURRENT_CLUSTER;
     const fields = html`${pathHeading(VERBS[operation], this.path)} ${this.counter.render()} ${this.hiddenAcls.render()}
     ${this.renderClusterField()}
     ${operation === "rename" ? this.renderNameField() : destination.render({ autofocus: true })}
-    ${destination.exists || destination.cluster ? writeOptions.renderExisting() : nothing} ${this.renderEphemerals()}
-    ${writeOptions.renderAcl()} ${note("plain", NOTES[operation])} ${this.renderConfirmation()}`;
+    ${mayExist ? writeOptions.renderExisting() : nothing} ${this.renderEphemerals()} ${writeOptions.renderAcl()}
+    ${note("plain", NOTES[operation])} ${this.renderConfirmation()}`;
     return this.form.render(fields, {
       label: VERBS[operation],
       destructive: !this.isCopy,
@@ -134,7 +141,7 @@ export class TransferDialog extends Dialog {
 
   private renderClusterField(): TemplateResult | typeof nothing {
     const { destination, clusterChoices } = this;
-    if (clusterChoices.every(({ value }) => value === "")) return nothing;
+    if (clusterChoices.every(({ value }) => value === CURRENT_CLUSTER)) return nothing;
     return selectField("Cluster", destination.cluster, clusterChoices, (cluster) => destination.setCluster(cluster));
   }
 

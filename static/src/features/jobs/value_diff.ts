@@ -31,6 +31,10 @@ interface DiffSides {
   isDeleted: boolean;
 }
 
+// These classes give a caption the color of its side. They are shared with the diff in the znode editor.
+const LEFT_CLASS = "is-theirs";
+const RIGHT_CLASS = "is-mine";
+
 const MASKED_ACL_PROBLEM: Problem = {
   code: "not-permitted",
   message: "Its ACL contains password digests, which are not sent to the browser.",
@@ -42,6 +46,7 @@ const MASKED_ACL_PROBLEM: Problem = {
 export class ValueDiff extends AppComponent {
   @property({ attribute: false }) job!: Job;
   @property({ attribute: false }) difference!: Difference;
+  /** Navigates to a znode. Null if the user has no access to its cluster. */
   @property({ attribute: false }) showZnode: ((path: string) => void) | null = null;
   @property({ attribute: false }) onWrite: (notice: WriteNotice) => void = () => {};
   /** Called when a write has made both sides equal. The buttons stay disabled until the returned promise resolves. */
@@ -50,12 +55,13 @@ export class ValueDiff extends AppComponent {
   @state() private problem: Problem | null = null;
   @state() private isWriting = false;
 
+  /** Loads both values. A side's `source` is "live", "history" or "file". Only a live side can be written to. */
   private readonly sides = new Task(this, {
     args: () => [this.difference.path],
     task: () => this.loadSides(),
     onComplete: (sides) => void this.mountMergeView(sides),
   });
-  /** CodeMirror owns the content of this element. */
+  /** Holds the merge view, which is CodeMirror's side-by-side diff. Lit does not render this element's content. */
   private readonly mergeContainer = Object.assign(document.createElement("div"), { className: "value-diff-data" });
   private mergeView: { destroy(): void } | undefined;
 
@@ -72,8 +78,8 @@ export class ValueDiff extends AppComponent {
     const aclsDiffer = left.exists && right.exists && !this.haveSameAcl(left, right);
     return html`<div class="value-diff" aria-busy=${this.isWriting}>
       <div class="value-diff-sides">
-        <div>${this.renderCaption(left, "is-theirs")} ${error ? nothing : this.renderAction(left, right)}</div>
-        <div>${this.renderCaption(right, "is-mine")} ${error ? nothing : this.renderAction(right, left)}</div>
+        <div>${this.renderCaption(left, LEFT_CLASS)} ${error ? nothing : this.renderAction(left, right)}</div>
+        <div>${this.renderCaption(right, RIGHT_CLASS)} ${error ? nothing : this.renderAction(right, left)}</div>
       </div>
       ${message ? html`<p class="field-message">${message}</p>` : this.mergeContainer}
       ${aclsDiffer ? html`<div class="value-diff-acls">${aclList(left.acl)}${aclList(right.acl)}</div>` : nothing}
@@ -90,16 +96,23 @@ export class ValueDiff extends AppComponent {
 
   /** Renders the button that applies the value of `from` to the other side. */
   private renderAction(from: DiffSide, to: DiffSide): TemplateResult | typeof nothing {
-    if (!from.exists || to.source === "file" || isUpload(this.job)) return nothing;
-    // A stale side is only the last known state during an outage, so it must not be used for a write.
-    if (from.isStale || to.isStale) return nothing;
-    // A missing znode is created by a copy job, which needs a live source.
-    if (from.source === "file" && !to.exists) return nothing;
-    // In a diff of two points in time, the only action is to go back to the earlier value, which is on the left.
-    if (to.source === "history") return from === this.sides.value?.left ? this.renderRevertAction(from) : nothing;
+    if (!this.canApply(from, to)) return nothing;
+    if (to.source === "history") {
+      // In a diff of two points in time, the only action is to revert the live znode to the earlier value.
+      const isEarlierValue = from === this.sides.value?.left;
+      return isEarlierValue ? this.renderRevertAction(from) : nothing;
+    }
     if (!this.services.permissions.paths.allows(to.exists ? "znode.set" : "subtree.copy", to.path)) return nothing;
     const verb = to.exists ? "Write to" : "Copy recursively to";
     return this.renderButton(`${verb} ${truncateName(to.path)}`, () => void this.write(from, to));
+  }
+
+  private canApply(from: DiffSide, to: DiffSide): boolean {
+    if (!from.exists || to.source === "file" || isUpload(this.job)) return false;
+    // A stale side is only the last known state during an outage, so it must not be used for a write.
+    if (from.isStale || to.isStale) return false;
+    // A missing znode is created by a copy job, which cannot read from a file.
+    return to.exists || from.source !== "file";
   }
 
   private renderRevertAction({ path, data }: DiffSide): TemplateResult | typeof nothing {
@@ -121,12 +134,12 @@ export class ValueDiff extends AppComponent {
 
   private async loadSides(): Promise<DiffSides> {
     const { api } = this.services;
-    // `left` is the root of the left subtree. In a diff of two points in time, `from` is the earlier timestamp.
-    const { left: leftRoot = this.job.path, from } = this.job.parameters;
+    // Only a diff of two points in time has `earlierTimeMs`.
+    const { left: leftRoot = this.job.path, from: earlierTimeMs } = this.job.parameters;
     const path = resolvePath(String(leftRoot), this.difference.path);
     const [live, earlier, right] = await Promise.all([
       loadLiveSide(api, path),
-      typeof from === "number" ? loadHistorySide(api, path, from) : null,
+      typeof earlierTimeMs === "number" ? loadHistorySide(api, path, earlierTimeMs) : null,
       this.loadRightSide(path),
     ]);
     return { left: earlier ?? live, right, isDeleted: !live.exists && !live.error };
@@ -134,17 +147,16 @@ export class ValueDiff extends AppComponent {
 
   private loadRightSide(leftPath: string): Promise<DiffSide> {
     const { api, jobs } = this.services;
-    // The right side is the first of these that the job has: a `directory` in an uploaded zip, an uploaded export file,
-    // the live subtree `right`, or the history at the timestamp `to`.
-    const { right: rightRoot, to, directory } = this.job.parameters;
-    const { path: relativePath, differs = [] } = this.difference;
+    // Which of these parameters the job has depends on what it compares.
+    const { right: rightRoot, to: laterTimeMs, directory: zipDirectory } = this.job.parameters;
+    const { path: relativePath, differs: differingProperties = [] } = this.difference;
     const file = jobs.uploads.get(this.job.id);
-    // `differs` names the properties that differ, such as "acl". If there are any, the job found the znode in the file.
-    const mustExistInFile = differs.length > 0;
-    if (file && typeof directory === "string") return loadZipSide(file, leftPath, directory, relativePath);
+    // If a property such as the ACL differs, the job must have found the znode in the file.
+    const mustExistInFile = differingProperties.length > 0;
+    if (file && typeof zipDirectory === "string") return loadZipSide(file, leftPath, zipDirectory, relativePath);
     if (file) return loadFileSide(file, leftPath, relativePath, mustExistInFile);
     if (typeof rightRoot === "string") return loadLiveSide(api, resolvePath(rightRoot, relativePath));
-    return loadHistorySide(api, leftPath, Number(to));
+    return loadHistorySide(api, leftPath, Number(laterTimeMs));
   }
 
   private async mountMergeView({ left, right }: DiffSides): Promise<void> {
@@ -153,10 +165,12 @@ export class ValueDiff extends AppComponent {
     this.mergeView = bytesEqual(left.data, right.data)
       ? undefined
       : await editor.renderSideBySideDiff?.(this.mergeContainer, api, left.path, left.data, right.data);
+    // The user may have collapsed the comparison while the merge view was loading.
     if (this.isConnected) this.mergeContainer.scrollIntoView({ block: "nearest" });
     else this.mergeView?.destroy();
   }
 
+  /** Makes `to` match `from`, and then reloads both sides. */
   private async write(from: DiffSide, to: DiffSide): Promise<void> {
     this.isWriting = true;
     let problem: Problem | null;
@@ -215,7 +229,8 @@ export class ValueDiff extends AppComponent {
   private haveSameAcl(first: DiffSide, second: DiffSide): boolean {
     const isReportedDifferent = this.difference.differs?.includes("acl") ?? false;
     // An export file may omit ACLs, and the last known state may lack them.
-    if (!isReportedDifferent && [first, second].some((side) => side.source === "file" || side.isStale)) return true;
+    const mayLackAcl = [first, second].some((side) => side.source === "file" || side.isStale);
+    if (!isReportedDifferent && mayLackAcl) return true;
     // Masked digests look equal even if the passwords differ.
     if (isReportedDifferent && first.acl.some(isMaskedDigest)) return false;
     return aclsEqual(first.acl, second.acl);

@@ -1,11 +1,15 @@
 // Reads individual files from a zip archive, to preview an upload. The backend has already validated the archive.
+//
+// A zip consists of the files, each after a local header, then the central directory, which has a central header for
+// each file, and finally the end record, which locates the central directory. For the offsets of their fields, see
+// section 4.3 of PKWARE's APPNOTE.TXT.
 
-// The signature and fixed size of each kind of zip record. For these and for the field offsets used below, see section
-// 4.3 of PKWARE's APPNOTE.TXT. All numbers are little-endian, which the `true` argument of `DataView` methods selects.
+// The signature and fixed size of each kind of record.
 export const LOCAL_HEADER = { signature: 0x04034b50, bytes: 30 };
 export const CENTRAL_HEADER = { signature: 0x02014b50, bytes: 46 };
 export const END_RECORD = { signature: 0x06054b50, bytes: 22 };
 
+const LITTLE_ENDIAN = true;
 const MAX_COMMENT_BYTES = 0xffff;
 /** The compression method of an uncompressed entry. */
 const STORED = 0;
@@ -15,10 +19,8 @@ const DATA_FILE = "zknode.data";
 interface ZipEntry {
   method: number;
   compressedBytes: number;
-  /** The uncompressed size. */
-  bytes: number;
-  /** The position of the entry's local header in the zip. */
-  offset: number;
+  uncompressedBytes: number;
+  localHeaderOffset: number;
 }
 
 /**
@@ -27,7 +29,7 @@ interface ZipEntry {
  * Throws if the zip is malformed or uses the ZIP64 extensions.
  */
 export async function findZippedZnode(zip: Blob, path: string): Promise<Uint8Array | null> {
-  const entries = await readIndex(zip);
+  const entries = await readEntries(zip);
   const segments = path.split("/").filter(Boolean);
   const name = segments.join("/");
   const entry = entries.get(name) ?? entries.get([...segments, DATA_FILE].join("/"));
@@ -36,51 +38,65 @@ export async function findZippedZnode(zip: Blob, path: string): Promise<Uint8Arr
   return isDirectory ? new Uint8Array() : null;
 }
 
-/** Reads the zip's central directory, and maps each file name to its entry. */
-async function readIndex(zip: Blob): Promise<Map<string, ZipEntry>> {
-  const tail = await readView(zip, Math.max(0, zip.size - END_RECORD.bytes - MAX_COMMENT_BYTES), zip.size);
-  let end = tail.byteLength - END_RECORD.bytes;
-  // A comment can follow the end record, so search backward for its signature.
-  while (tail.getUint32(end, true) !== END_RECORD.signature) end--;
-  const indexOffset = tail.getUint32(end + 16, true);
-  const indexBytes = tail.getUint32(end + 12, true);
-  const index = await readView(zip, indexOffset, indexBytes);
+/** Maps each file name in the zip to its entry. */
+async function readEntries(zip: Blob): Promise<Map<string, ZipEntry>> {
+  const directory = await readCentralDirectory(zip);
   const entries = new Map<string, ZipEntry>();
   const decoder = new TextDecoder();
-  let position = 0;
+  let headerStart = 0;
+  const readField16 = (offset: number) => directory.getUint16(headerStart + offset, LITTLE_ENDIAN);
+  const readField32 = (offset: number) => directory.getUint32(headerStart + offset, LITTLE_ENDIAN);
   do {
-    if (index.getUint32(position, true) !== CENTRAL_HEADER.signature) throw new Error("Invalid central header.");
-    const nameBytes = index.getUint16(position + 28, true);
-    const name = decoder.decode(new Uint8Array(index.buffer, position + CENTRAL_HEADER.bytes, nameBytes));
+    if (readField32(0) !== CENTRAL_HEADER.signature) throw new Error("Invalid central header.");
+    // The file name, an extra field and a comment follow the header.
+    const nameBytes = readField16(28);
+    const extraFieldBytes = readField16(30);
+    const commentBytes = readField16(32);
+    const nameStart = headerStart + CENTRAL_HEADER.bytes;
+    const name = decoder.decode(new Uint8Array(directory.buffer, nameStart, nameBytes));
     // Some tools prefix every name with "./".
     entries.set(name.replace(/^\.\/(?=.)/, ""), {
-      method: index.getUint16(position + 10, true),
-      compressedBytes: index.getUint32(position + 20, true),
-      bytes: index.getUint32(position + 24, true),
-      offset: index.getUint32(position + 42, true),
+      method: readField16(10),
+      compressedBytes: readField32(20),
+      uncompressedBytes: readField32(24),
+      localHeaderOffset: readField32(42),
     });
-    const extraAndCommentBytes = index.getUint16(position + 30, true) + index.getUint16(position + 32, true);
-    position += CENTRAL_HEADER.bytes + nameBytes + extraAndCommentBytes;
-  } while (position < index.byteLength);
+    headerStart = nameStart + nameBytes + extraFieldBytes + commentBytes;
+  } while (headerStart < directory.byteLength);
   return entries;
 }
 
-async function readEntry(zip: Blob, { method, compressedBytes, bytes, offset }: ZipEntry): Promise<Uint8Array> {
-  const header = await readView(zip, offset, LOCAL_HEADER.bytes);
-  const nameBytes = header.getUint16(26, true);
-  const extraFieldBytes = header.getUint16(28, true);
-  // The content follows the header, the file name and the extra field.
-  const start = offset + LOCAL_HEADER.bytes + nameBytes + extraFieldBytes;
-  const content = zip.slice(start, start + compressedBytes);
-  if (method === STORED) return new Uint8Array(await content.slice(0, bytes).arrayBuffer());
-  // Stop at the declared size, because the web process has checked only that much. This guards against a zip bomb.
-  const data = new Uint8Array(bytes);
+async function readCentralDirectory(zip: Blob): Promise<DataView<ArrayBuffer>> {
+  const tail = await readView(zip, Math.max(0, zip.size - END_RECORD.bytes - MAX_COMMENT_BYTES), zip.size);
+  // A comment can follow the end record, so search backward for its signature. If there is none, `getUint32` throws.
+  let endRecordStart = tail.byteLength - END_RECORD.bytes;
+  while (tail.getUint32(endRecordStart, LITTLE_ENDIAN) !== END_RECORD.signature) endRecordStart--;
+  const directoryBytes = tail.getUint32(endRecordStart + 12, LITTLE_ENDIAN);
+  const directoryOffset = tail.getUint32(endRecordStart + 16, LITTLE_ENDIAN);
+  return readView(zip, directoryOffset, directoryBytes);
+}
+
+async function readEntry(zip: Blob, entry: ZipEntry): Promise<Uint8Array> {
+  const { method, compressedBytes, uncompressedBytes, localHeaderOffset } = entry;
+  const header = await readView(zip, localHeaderOffset, LOCAL_HEADER.bytes);
+  const nameBytes = header.getUint16(26, LITTLE_ENDIAN);
+  const extraFieldBytes = header.getUint16(28, LITTLE_ENDIAN);
+  const contentStart = localHeaderOffset + LOCAL_HEADER.bytes + nameBytes + extraFieldBytes;
+  const content = zip.slice(contentStart, contentStart + compressedBytes);
+  if (method === STORED) return new Uint8Array(await content.slice(0, uncompressedBytes).arrayBuffer());
+  return inflate(content, uncompressedBytes);
+}
+
+/** Decompresses only the declared size, because the backend has checked only that much. This defuses a zip bomb. */
+async function inflate(content: Blob, declaredBytes: number): Promise<Uint8Array> {
+  const data = new Uint8Array(declaredBytes);
   const reader = content.stream().pipeThrough(new DecompressionStream("deflate-raw")).getReader();
-  for (let length = 0; length < bytes;) {
-    const { value } = await reader.read();
-    if (!value) throw new Error("Truncated entry.");
-    data.set(value.subarray(0, bytes - length), length);
-    length += value.length;
+  let filledBytes = 0;
+  while (filledBytes < declaredBytes) {
+    const { value: chunk } = await reader.read();
+    if (!chunk) throw new Error("Truncated entry.");
+    data.set(chunk.subarray(0, declaredBytes - filledBytes), filledBytes);
+    filledBytes += chunk.length;
   }
   void reader.cancel().catch(() => {});
   return data;

@@ -103,8 +103,8 @@ export class WorkloadForm extends AppComponent {
     >`;
   }
 
-  private renderRunningSettings({ target_rate: rate, tasks = 0, work = 0 }: Workload): TemplateResult[] {
-    const fields = [this.renderField("tasks", tasks), this.renderField("work", work)];
+  private renderRunningSettings({ target_rate: rate, tasks = 0, work: msPerTask = 0 }: Workload): TemplateResult[] {
+    const fields = [this.renderField("tasks", tasks), this.renderField("work", msPerTask)];
     return rate ? [this.renderField("rate", rate), ...fields] : fields;
   }
 
@@ -135,9 +135,12 @@ export class WorkloadForm extends AppComponent {
     if (!workload) return nothing;
     const unfinishedCount = (workload.waiting ?? 0) + (workload.assigned ?? 0);
     const handleClick = (): void => {
-      const isConfirmed = this.isConfirmingClear || workload.state === "done";
-      this.isConfirmingClear = !isConfirmed;
-      if (isConfirmed) this.view.dispatch({ type: "workload", act: "clear" });
+      if (workload.state !== "done" && !this.isConfirmingClear) {
+        this.isConfirmingClear = true;
+        return;
+      }
+      this.isConfirmingClear = false;
+      this.view.dispatch({ type: "workload", act: "clear" });
     };
     const cancel = () => (this.isConfirmingClear = false);
     return html`<button

@@ -24,11 +24,12 @@ const BAR_WIDTH = 3;
 
 /** Renders the task counts, the result of the consistency check, the throughput and the workers of a workload. */
 export function renderWorkloadProgress(view: ViewState, workload: Workload): TemplateResult {
-  const { tasks = 0, done = 0, waiting = 0, assigned = 0, reassigned = 0, rate = 0, rates = [], oldest } = workload;
+  // All of these are numbers of tasks.
+  const { tasks = 0, done = 0, waiting = 0, assigned = 0, reassigned = 0 } = workload;
+  const { rate: currentRate = 0, rates: rateHistory = [], oldest: waitingSince } = workload;
   const outcome = workload.stopped ? "stopped" : "complete";
-  const status = workload.state === "done" ? outcome : html`<b>${formatTaskRate(rate)}</b>`;
-  // `oldest` is the time at which the oldest waiting task was created.
-  const waitingNote = oldest !== undefined && waiting > 0 ? `oldest: ${formatAge(view.now - oldest)}` : "";
+  const status = workload.state === "done" ? outcome : html`<b>${formatTaskRate(currentRate)}</b>`;
+  const waitingNote = waitingSince !== undefined && waiting > 0 ? `oldest: ${formatAge(view.now - waitingSince)}` : "";
   return html`<div class="workload-state">
     <p class="workload-status"><b>${formatCount(done)}</b> of ${formatCount(tasks)} done, ${status}</p>
     ${renderProgressBar(workload)}
@@ -37,13 +38,14 @@ export function renderWorkloadProgress(view: ViewState, workload: Workload): Tem
       ${renderCounter("Assigned", assigned, { swatch: "assigned" })} ${renderCounter("Done", done, { swatch: "done" })}
       ${renderCounter("Reassigned", reassigned, { note: reassigned > 0 ? "after a worker failed" : "" })}
     </dl>
-    ${renderConsistencyCheck(workload)} ${rates.length ? renderRateChart(rates) : nothing}
+    ${renderConsistencyCheck(workload)} ${rateHistory.length ? renderRateChart(rateHistory) : nothing}
     ${renderWorkers(view, workload)}
   </div>`;
 }
 
 function renderProgressBar({ tasks = 0, created = 0, done = 0, waiting = 0, assigned = 0 }: Workload): TemplateResult {
   const total = Math.max(tasks, created, 1);
+  // Rounds to one decimal place.
   const toPercent = (count: number) => Math.round((Math.min(count, total) / total) * 1000) / 10;
   return html`<svg
     class="workload-bar"
@@ -98,10 +100,7 @@ function renderRateChart(rates: readonly number[]): TemplateResult {
 }
 
 function renderWorkers(view: ViewState, workload: Workload): TemplateResult | typeof nothing {
-  // Workers that have left are listed last.
-  const workers = Object.entries(workload.workers ?? {}).sort(
-    ([znodeA, a], [znodeB, b]) => Number(a.gone ?? false) - Number(b.gone ?? false) || (znodeA < znodeB ? -1 : 1),
-  );
+  const workers = Object.entries(workload.workers ?? {}).sort(compareWorkers);
   if (!workers.length && workload.state === "done") return nothing;
   if (!workers.length) return html`<p class="workload-note">There are no workers. Tasks are waiting.</p>`;
   const queueScale = Math.max(MIN_QUEUE_SCALE, ...workers.map(([, worker]) => worker.queue ?? 0));
@@ -122,17 +121,23 @@ function renderWorkers(view: ViewState, workload: Workload): TemplateResult | ty
     ${unlistedCount > 0 ? html`<p class="workload-note">and ${unlistedCount} more</p>` : nothing}`;
 }
 
+/** Sorts workers by the name of their znode. Those that have left are listed last. */
+function compareWorkers([znodeA, workerA]: [string, Worker], [znodeB, workerB]: [string, Worker]): number {
+  if (Boolean(workerA.gone) !== Boolean(workerB.gone)) return workerA.gone ? 1 : -1;
+  return znodeA < znodeB ? -1 : 1;
+}
+
 function renderWorker(view: ViewState, znode: string, worker: Worker, queueScale: number): TemplateResult {
-  const { node = "", queue = 0, done = 0, rate = 0, gone = false } = worker;
-  const name = view.diagram?.nodes[node]?.name ?? node;
+  const { node: processId = "", queue: queueLength = 0, done = 0, rate = 0, gone = false } = worker;
+  const name = view.diagram?.nodes[processId]?.name ?? processId;
   const nameLabel = name ? html`<span>${escapeInvisible(name)}</span> ` : nothing;
   return html`<tr data-gone=${gone}>
     <th scope="row">${nameLabel}<code>${escapeInvisible(znode)}</code>${gone ? html`<em>gone</em>` : nothing}</th>
     <td class="workload-queue">
       <svg viewBox="0 0 100 8" preserveAspectRatio="none" aria-hidden="true">
         <rect class="progress-track" width="100" height="8"></rect>
-        <rect class="assigned" width=${(queue / queueScale) * 100} height="8"></rect></svg
-      ><span>${queue}</span>
+        <rect class="assigned" width=${(queueLength / queueScale) * 100} height="8"></rect></svg
+      ><span>${queueLength}</span>
     </td>
     <td>${formatCount(done)}</td>
     <td>${formatTaskRate(rate)}</td>

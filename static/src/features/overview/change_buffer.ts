@@ -26,24 +26,27 @@ export class ChangeBuffer {
   /** Applies a new value of the topic. */
   setRecent(value: Changes): void {
     const recent = Object.values(value.changes).sort((a, b) => b.id - a.id);
-    const oldest = recent.at(-1);
-    if (this.recent.length) {
-      // Find the oldest change of the new value in the previous value.
-      const overlapEnd = this.recent.findLastIndex(({ id, zxid }) => id === oldest?.id && zxid === oldest.zxid);
-      if (overlapEnd < 0) {
-        // The new value does not continue the previous one, for example after time travel.
-        this.older = [];
-        this.isHistoryExhausted = false;
-      } else if (this.older.length) {
-        // The topic holds a limited number of changes. Keep those that it has dropped, so that no change is missing
-        // between `recent` and `older`.
-        this.older = [...this.recent.slice(overlapEnd + 1), ...this.older];
-      }
-    } else if (oldest) {
-      // The history was loaded while the topic was empty, so remove the changes that the topic now has.
-      this.older = this.older.filter(({ zxid }) => BigInt(zxid || 0) < BigInt(oldest.zxid || 0));
-    }
+    const newOldest = recent.at(-1);
+    if (this.recent.length) this.reconcileWithPreviousValue(newOldest);
+    // The history may have been loaded while the topic was empty. It then includes changes that the topic now has.
+    else if (newOldest) this.older = this.older.filter((change) => isBefore(change, newOldest));
     this.recent = recent;
+  }
+
+  /** Prepares `older` to follow a new value of the topic, whose oldest change is `newOldest`. */
+  private reconcileWithPreviousValue(newOldest: Change | undefined): void {
+    const overlapEnd = this.recent.findLastIndex(({ id, zxid }) => id === newOldest?.id && zxid === newOldest.zxid);
+    const continuesPreviousValue = overlapEnd >= 0;
+    if (!continuesPreviousValue) {
+      // This happens after time travel, for example.
+      this.older = [];
+      this.isHistoryExhausted = false;
+    } else if (this.older.length) {
+      // The topic holds a limited number of changes. Keep those that it has dropped, so that no change is missing
+      // between `recent` and `older`.
+      const droppedChanges = this.recent.slice(overlapEnd + 1);
+      this.older = [...droppedChanges, ...this.older];
+    }
   }
 
   /** Appends the next page of the history. */
@@ -60,17 +63,21 @@ export class ChangeBuffer {
     this.isHistoryExhausted = page.length < PAGE_SIZE;
     // A "gap" is a period in which changes were not observed. A gap without a start time (`from`) only
     // marks the beginning of the history, so it is omitted.
-    const pastChanges = page.filter(({ kind, from }) => kind !== "gap" || from).reverse();
-    // Negative IDs cannot collide with those of the topic.
+    const pastChanges = page.filter(({ kind, from: gapStart }) => kind !== "gap" || gapStart).reverse();
+    // The IDs count down from -1, so they cannot collide with those of the topic.
     const firstId = -this.older.length - 1;
     this.older = [...this.older, ...pastChanges.map((change, index) => toChange(change, firstId - index))];
   }
 }
 
+function isBefore(change: Change, other: Change): boolean {
+  return BigInt(change.zxid || 0) < BigInt(other.zxid || 0);
+}
+
 function toChange(pastChange: PastChange, id: number): Change {
-  const { at, kind, path, zxid, certain, version, writes, session, author, from } = pastChange;
+  const { at, kind, path, zxid, certain, version, writes, session, author, from: gapStart } = pastChange;
   const change: Change = { id, at, kind, path, zxid, certain, writes, session, session_name: author };
   if (version !== null) change.version = version;
-  if (from) change.gap_ms = at - from;
+  if (gapStart) change.gap_ms = at - gapStart;
   return change;
 }

@@ -33,6 +33,7 @@ const MAX_REMOVED_PATH_LENGTH = 60;
 
 /** Renders the title of the diagram with a caption, the timing of the last failover, and the group selector. */
 export function renderDiagramHeading(view: ViewState, initialSize: Size): TemplateResult {
+  // `sized` renders the content again whenever the heading is resized. It needs no state here.
   const createEmptyState = () => ({});
   const content = sized(initialSize, createEmptyState, ({ width }) => renderContent(view, width));
   return html`<header class="diagram-header">${content}</header>`;
@@ -42,12 +43,13 @@ function renderContent(view: ViewState, width: number): TemplateResult {
   const { diagram } = view;
   const groups = Object.values(view.groups?.groups ?? {});
   const isGroupRemoved = Boolean(diagram?.group) && !getDisplayedGroup(view);
-  // The selector is needed only if there is a group other than the displayed one.
-  const hasSelector = groups.length > (isGroupRemoved ? 0 : 1);
-  const isCrowded = hasSelector && width < (view.presentationMode ? WIDE_PRESENTATION_HEADING_PX : WIDE_HEADING_PX);
+  const otherGroupCount = isGroupRemoved ? groups.length : groups.length - 1;
+  const hasSelector = otherGroupCount > 0;
+  const minUncrowdedWidth = view.presentationMode ? WIDE_PRESENTATION_HEADING_PX : WIDE_HEADING_PX;
+  const isCrowded = hasSelector && width < minUncrowdedWidth;
   const earlierEntry = getEarlierEntry(view);
   const failover = earlierEntry ? null : getRelevantFailover(view);
-  const caption = getCaption(view, earlierEntry, failover !== null);
+  const caption = getCaption(view, earlierEntry, { brief: failover !== null });
   // While the demo lab runs a workload, the caption reports its progress. In a crowded heading, that caption takes the
   // place of the failover bar.
   const showsFailover = failover !== null && !(isCrowded && getActiveWorkload(view));
@@ -69,8 +71,8 @@ function getEarlierEntry({ summary, eventChainId }: ViewState): SummaryEntry | n
   return summary?.entries[eventChainId] ?? null;
 }
 
-/** Returns the text next to the title, or "" if there is none. */
-function getCaption(view: ViewState, earlierEntry: SummaryEntry | null, brief: boolean): string {
+/** Returns the text next to the title, or "" if there is none. A `brief` caption leaves space for the failover bar. */
+function getCaption(view: ViewState, earlierEntry: SummaryEntry | null, { brief }: { brief: boolean }): string {
   // The caption is hidden while a class votes on a question, because it could reveal the answer.
   if (overviewHooks.hidesExplanations(view)) return "";
   if (earlierEntry) return `The diagram shows the current state, not ${formatTimeOfDay(earlierEntry.at)}.`;

@@ -29,16 +29,19 @@ export function renderRingHint(lastNode: Node, { slots, width }: DiagramLayout):
   const textX = x + slots.slotWidth * RING_HINT_OFFSET_RATIO;
   const isInLastColumn = lastNode.slot >= slots.columns - 1;
   if (isInLastColumn || textX + textWidth(RING_HINT[0], FONT_SIZE) > width) return nothing;
-  const radius = slots.ringRadius;
-  // The path is a curved pointer from the ring to the text.
   return svg`<g class="ring-note">
-    <path d=${
-      `M${x + radius * 1.05} ${y - radius * 0.3}` +
-      `C${x + radius + 14} ${y - 20} ${textX - 22} ${y - 22} ${textX - 6} ${y - 16}`
-    }></path>
+    <path d=${getPointerPath(x, y, slots.ringRadius, textX)}></path>
     <text x=${textX} y=${y - 11}>${RING_HINT[0]}</text>
     <text x=${textX} y=${y + 10}>${RING_HINT[1]}</text>
   </g>`;
+}
+
+/** Returns a curve from the upper right of a ring to the first line of its hint. The offsets were chosen by eye. */
+function getPointerPath(ringX: number, ringY: number, radius: number, textX: number): string {
+  const start = `${ringX + radius * 1.05} ${ringY - radius * 0.3}`;
+  const controlPoints = `${ringX + radius + 14} ${ringY - 20} ${textX - 22} ${ringY - 22}`;
+  const end = `${textX - 6} ${ringY - 16}`;
+  return `M${start}C${controlPoints} ${end}`;
 }
 
 /** Explains why there are no nodes. In the demo lab, where users can add nodes, it also outlines the free slots. */

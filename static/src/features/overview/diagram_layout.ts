@@ -51,9 +51,11 @@ const TITLE_TO_METER_GAP = 44;
 /** The leftmost position of a quorum meter next to the ensemble's title. */
 export const MIN_METER_X = ENSEMBLE_TITLE_WIDTH + TITLE_TO_METER_GAP;
 
+const UNCONSTRAINED_HEIGHT = 0;
 const MIN_WIDTH = 240;
 /** A wider diagram is scaled up if its height allows. */
 export const REFERENCE_WIDTH = 912;
+const NATURAL_SCALE = 1;
 const MAX_SCALE = 1.7;
 /** The diagram is enlarged only if its scale would exceed this. */
 const SCALE_THRESHOLD = 1.04;
@@ -105,7 +107,7 @@ export function layoutDiagram(
     const gap = slots.hasSessionLines ? SINGLE_ROW_GAP : MULTI_ROW_GAP;
     return addEnsemble({ width, scale, slots: hasWorkload ? withWorkloadSpace(slots) : slots }, ensemble, gap);
   };
-  const natural = arrange(Math.max(MIN_WIDTH, size.width), 1);
+  const natural = arrange(Math.max(MIN_WIDTH, size.width), NATURAL_SCALE);
   const fit = natural.slots.rows > 1 ? fitMultipleRows : fitSingleRow;
   return { ...fit(natural, size, arrange, ensemble), naturalHeight: natural.height };
 }
@@ -134,8 +136,8 @@ function fitMultipleRows(
   ensemble: Ensemble | null,
 ): FittedArrangement {
   const { width } = natural;
-  const minHeight = arrange(width, 1, "dense").height;
-  if (size.height === 0) return { ...natural, minHeight };
+  const minHeight = arrange(width, NATURAL_SCALE, "dense").height;
+  if (size.height === UNCONSTRAINED_HEIGHT) return { ...natural, minHeight };
   const arrangeAllDensities = (scaledWidth: number): Arrangement[] =>
     (["relaxed", "compact", "dense"] as const).map((density) =>
       arrange(scaledWidth, size.width / scaledWidth, density),
@@ -147,24 +149,28 @@ function fitMultipleRows(
     ...enlarged.filter(({ slots }) => slots.slotWidth >= MIN_INLINE_ZNODE_SLOT_WIDTH),
     ...arrangeAllDensities(width),
   ];
-  const best = candidates.find((candidate) => candidate.height * candidate.scale <= size.height) ?? candidates.at(-1)!;
+  const smallest = candidates.at(-1)!;
+  const best = candidates.find((candidate) => candidate.height * candidate.scale <= size.height) ?? smallest;
   return { ...spreadRows(best, ensemble, size.height / best.scale), minHeight };
 }
 
 /** Returns the largest scale at which the diagram fits the container, from 1 to `MAX_SCALE`. */
 function getScale(size: Size, contentHeight: number): number {
-  return clamp(Math.min(size.width / REFERENCE_WIDTH, size.height / contentHeight), 1, MAX_SCALE);
+  return clamp(Math.min(size.width / REFERENCE_WIDTH, size.height / contentHeight), NATURAL_SCALE, MAX_SCALE);
 }
 
 /** Grows or shrinks the watch arcs and the session lines of a single row to approach `height`. */
 function fitRowToHeight(arrangement: Arrangement, ensemble: Ensemble | null, height: number): Arrangement {
   const { slots } = arrangement;
   const spareHeight = height - arrangement.height;
-  if (height === 0 || !slots.hasSessionLines || Math.abs(spareHeight) < MIN_HEIGHT_ADJUSTMENT) return arrangement;
-  // `spareHeight` is negative if the row must shrink. The arcs take their share, and the gap with the session
-  // lines takes the rest. The gap can shrink only a little, so the arcs absorb any further reduction.
-  const arcShare = Math.min(spareHeight * ARC_SHARE_OF_SPARE_HEIGHT, spareHeight + MAX_GAP_REDUCTION);
-  const arcChange = clamp(arcShare, MIN_ARC_HEIGHT - slots.arcHeight, MAX_ARC_GROWTH);
+  if (height === UNCONSTRAINED_HEIGHT || !slots.hasSessionLines) return arrangement;
+  if (Math.abs(spareHeight) < MIN_HEIGHT_ADJUSTMENT) return arrangement;
+  // `spareHeight` and both changes are negative if the row must shrink. The arcs take their share, and the gap with the
+  // session lines takes the rest. The gap can shrink only a little, so the arcs absorb any further reduction.
+  const arcShare = spareHeight * ARC_SHARE_OF_SPARE_HEIGHT;
+  const spareHeightWithSmallestGap = spareHeight + MAX_GAP_REDUCTION;
+  const maxArcReduction = slots.arcHeight - MIN_ARC_HEIGHT;
+  const arcChange = clamp(Math.min(arcShare, spareHeightWithSmallestGap), -maxArcReduction, MAX_ARC_GROWTH);
   const gapChange = clamp(spareHeight - arcChange, -MAX_GAP_REDUCTION, MAX_GAP_GROWTH);
   return addEnsemble({ ...arrangement, slots: growArcs(slots, arcChange) }, ensemble, SINGLE_ROW_GAP + gapChange);
 }

@@ -29,6 +29,7 @@ export function renderDiagram(
   view: ViewState,
   initialSize: Size = { width: REFERENCE_WIDTH, height: 0 },
 ): TemplateResult {
+  // `sized` renders the drawing again whenever the container is resized. It needs no state here.
   const createEmptyState = () => ({});
   const drawing = sized(initialSize, createEmptyState, (size) => renderDiagramSvg(view, size));
   return html`<div class="diagram">

@@ -25,6 +25,8 @@ interface LaneActivity {
 }
 
 const MAX_LISTED_NAMES = 4;
+/** When the lanes do not all fit, a scroll button covers the bottom line. */
+const SCROLL_BUTTON_LINES = 1;
 
 /** The order of lanes from top to bottom when they do not all fit. "Involved" nodes appear in the summary entry. */
 const RANKS = { leader: 0, involved: 1, alive: 2, ensemble: 3, znodes: 4, exited: 5 };
@@ -57,9 +59,9 @@ export function orderLanes(
   };
   lanes.sort((a, b) => getRank(a) - getRank(b));
 
-  // Move the ensemble up if it would be out of view. A scroll button covers the bottom line, so the last line that
-  // shows a lane is the one above it.
-  const lastVisibleIndex = Math.max(0, visibleCount - 2);
+  // Move the ensemble up if it would be out of view.
+  const visibleLaneCount = visibleCount - SCROLL_BUTTON_LINES;
+  const lastVisibleIndex = Math.max(0, visibleLaneCount - 1);
   const ensembleIndex = lanes.findIndex(({ id }) => id === "ensemble");
   if (ensembleIndex > lastVisibleIndex) {
     const [ensembleLane] = lanes.splice(ensembleIndex, 1);
@@ -76,7 +78,7 @@ export function limitLanes(
   maxCount: number,
 ): Timeline {
   // `orderLanes` reserves a line for a scroll button. There is none here, so add a line to compensate.
-  const countWithButton = maxCount + 1;
+  const countWithButton = maxCount + SCROLL_BUTTON_LINES;
   // `orderLanes` sorts by importance only if there are fewer lines than lanes.
   const maxCountThatSorts = timeline.lanes.length - 1;
   const visibleCount = Math.min(countWithButton, maxCountThatSorts);
@@ -93,8 +95,8 @@ export function describeCollapsedLanes(collapsed: readonly Lane[], timeline: Tim
   const spans = Object.values(timeline.spans);
   const endedIds = new Set(spans.filter(({ end = Infinity }) => end <= range.start).map(({ lane }) => lane));
   const futureIds = new Set(spans.filter(({ start }) => start >= range.end).map(({ lane }) => lane));
-  // A node has not started yet if it has a span after the range, and none before it.
-  const haveAllExited = collapsed.every(({ id }) => endedIds.has(id) || !futureIds.has(id));
+  const hasNotStartedYet = ({ id }: Lane): boolean => futureIds.has(id) && !endedIds.has(id);
+  const haveAllExited = !collapsed.some(hasNotStartedYet);
 
   const items = collapsed.slice(0, MAX_LISTED_NAMES).map(({ name }) => escapeInvisible(name));
   if (collapsed.length > MAX_LISTED_NAMES) items.push(`${collapsed.length - MAX_LISTED_NAMES} more`);

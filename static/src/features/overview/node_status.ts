@@ -53,24 +53,34 @@ export function getNodeStatusLines(node: Node, diagram: Diagram, now: number): S
   if (isMissingHeartbeats(node)) return getExpiringLines(node, diagram, now);
   if (node.connection === "lost")
     return [line("fail", "session lost", "lost"), ...(node.link ? [line("fail", node.link)] : [])];
-
-  const leaderLine = line("lead", formatLeaderRole(diagram));
   if (node.connection === "suspended") {
     const partition = getPartition(node);
     const connectionLine = partition ? line("fail", partition) : line("fail", "connection lost", "conn. lost", "lost");
-    return [connectionLine, node.leads ? leaderLine : getPositionLine(node, now)];
+    return [connectionLine, node.leads ? line("lead", formatLeaderRole(diagram)) : getPositionLine(node, now)];
   }
-  const linkLine = node.link ? line("fail", node.link === "slow" ? "slow link" : node.link, node.link) : null;
-  // A leader keeps its first line for its role. Its second line shows an election bug, or else a link fault.
-  if (linkLine && !node.leads) return [linkLine, getPositionLine(node, now)];
-  if (node.problem) return [node.leads ? leaderLine : getPositionLine(node), line("fail", "election bug", "bug")];
-  if (node.leads) return [leaderLine, ...(linkLine ? [linkLine] : getLeaderTermLines(node, now))];
+  return node.leads ? getConnectedLeaderLines(node, diagram, now) : getConnectedFollowerLines(node, diagram, now);
+}
+
+function getConnectedLeaderLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
+  const roleLine = line("lead", formatLeaderRole(diagram));
+  if (node.problem) return [roleLine, line("fail", "election bug", "bug")];
+  if (node.link) return [roleLine, getLinkFaultLine(node.link)];
+  return [roleLine, ...getLeaderTermLines(node, now)];
+}
+
+function getConnectedFollowerLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
+  if (node.link) return [getLinkFaultLine(node.link), getPositionLine(node, now)];
+  if (node.problem) return [getPositionLine(node), line("fail", "election bug", "bug")];
   const namesItselfAsLeader = node.acknowledges === node.id;
   const hasOtherLeader = Boolean(diagram.leader) && diagram.leader !== node.id;
   if (namesItselfAsLeader && hasOtherLeader)
     return [line("fail", "still claims to lead", "claims to lead"), getPositionLine(node, now)];
   if (hasJustJoined(node, now)) return [line("new", "just joined", "new"), getPositionLine(node)];
   return [getPositionLine(node, now)];
+}
+
+function getLinkFaultLine(fault: string): StatusLine {
+  return line("fail", fault === "slow" ? "slow link" : fault, fault);
 }
 
 /** Returns "LEADER", or the application's own name for that role, in uppercase. */

@@ -39,6 +39,8 @@ const MIN_CROWN_SCALE = 0.6;
 /** The radius of the ripple around a node that has just joined, relative to the ring. */
 const RIPPLE_RATIO = 1.17;
 const EXPIRING_STROKE_FACTOR = 1.33;
+/** On a hatched disc, the label is smaller, because it must fit into the plain circle in the center. */
+const HATCHED_DISC_FONT_RATIO = 0.8;
 
 /** Renders the symbol for a node's state. A node whose session has ended has an empty ring. */
 export function renderNodeSymbol(node: Node, diagram: Diagram, radius: number, now: number): SVGTemplateResult {
@@ -62,9 +64,7 @@ function renderWithSession(node: Node, diagram: Diagram, radius: number, now: nu
   const { ringStroke, fontSize: maxFontSize } = getMetrics(radius);
   const discRadius = radius * DISC_RATIO;
   const label = escapeInvisible(node.numeral).slice(0, MAX_LABEL_LENGTH);
-  // A long label is set in smaller type rather than truncated.
-  const labelWidth = Math.max(1, textWidth(label, maxFontSize, { bold: true }));
-  const fontSize = Math.min(maxFontSize, (maxFontSize * discRadius * LABEL_FIT_RATIO) / labelWidth);
+  const fontSize = shrinkFontToFit(label, maxFontSize, discRadius);
   const crownScale = clamp(radius / FULL_SIZE_CROWN_RADIUS, MIN_CROWN_SCALE, 1);
   const crownTransform = `translate(0 ${-radius - CROWN_GAP}) scale(${crownScale})`;
   return svg`
@@ -74,8 +74,13 @@ function renderWithSession(node: Node, diagram: Diagram, radius: number, now: nu
     ${renderDisc(node, radius)}
     ${node.leads ? svg`<path class="crown" d=${CROWN_PATH} transform=${crownTransform}></path>` : nothing}
     <text class="digit" y=${fontSize * BASELINE_RATIO}
-      font-size=${isMissingHeartbeats(node) ? fontSize * 0.8 : fontSize}
+      font-size=${isMissingHeartbeats(node) ? fontSize * HATCHED_DISC_FONT_RATIO : fontSize}
       >${truncateToWidth(label, discRadius * LABEL_TRUNCATION_RATIO, fontSize, { bold: true })}</text>`;
+}
+
+function shrinkFontToFit(label: string, maxFontSize: number, discRadius: number): number {
+  const labelWidth = Math.max(1, textWidth(label, maxFontSize, { bold: true }));
+  return Math.min(maxFontSize, (maxFontSize * discRadius * LABEL_FIT_RATIO) / labelWidth);
 }
 
 /** A starting node has not connected yet. An "orphaned" node is a persistent znode without a process. */
@@ -147,22 +152,27 @@ function getBadgeTransform(radius: number): string {
 
 function renderTombstone(node: Node, radius: number): SVGTemplateResult {
   const { stone, ground, cross } = getTombstonePaths(radius);
+  const maxLabelWidth = radius;
+  const fontSize = radius * 0.6;
+  const baseline = radius * 0.42;
   return svg`
     <path class="tombstone" d=${stone}></path>
     <path class="ground-line" d=${ground}></path>
     <path class="ground-line" d=${cross}></path>
-    ${renderLabel(node, radius, radius * 0.6, radius * 0.42)}`;
+    ${renderLabel(node, maxLabelWidth, fontSize, baseline)}`;
 }
 
 /** Renders a hatched disc that is struck through, with a pause badge. */
 function renderPausedWithoutSession(node: Node, radius: number): SVGTemplateResult {
   const strikeOffset = radius * 0.72;
+  const maxLabelWidth = radius;
+  const fontSize = radius * 0.6;
   const badgeRadius = Math.min(10, radius * 0.36);
   return svg`
     ${renderHatchedDisc(radius, "disc-center")}
     <path class="strike-line" d="M${-strikeOffset} ${strikeOffset}L${strikeOffset} ${-strikeOffset}"></path>
     <circle class="disc-center" r=${radius * 0.36}></circle>
-    ${renderLabel(node, radius, radius * 0.6)}
+    ${renderLabel(node, maxLabelWidth, fontSize)}
     <g class="pause-badge" transform=${getBadgeTransform(radius)}>
       <rect x=${-badgeRadius} y=${-badgeRadius} width=${2 * badgeRadius} height=${2 * badgeRadius} rx="4"></rect>
       <path d=${PAUSE_PATH} transform="scale(${Math.min(0.9, radius * 0.03)})"></path>
@@ -172,12 +182,13 @@ function renderPausedWithoutSession(node: Node, radius: number): SVGTemplateResu
 /** Renders a plain disc, with a badge if the node is partitioned. */
 function renderRunningWithoutSession(node: Node, radius: number): SVGTemplateResult {
   const { discStroke, fontSize } = getMetrics(radius);
+  const maxLabelWidth = radius * 1.2;
   const badge = svg`<g class="partition-badge" transform=${getBadgeTransform(radius)}>
     <circle r=${Math.min(10, radius * 0.38)}></circle>
     <path d=${PARTITION_PATH} transform="scale(${Math.min(1, radius * 0.03)})"></path>
   </g>`;
   return svg`
     <circle class="disc" r=${radius * DISC_RATIO} stroke-width=${discStroke}></circle>
-    ${renderLabel(node, radius * 1.2, fontSize)}
+    ${renderLabel(node, maxLabelWidth, fontSize)}
     ${getPartition(node) ? badge : nothing}`;
 }

@@ -53,7 +53,7 @@ export function layoutNodeText(
   markers: readonly AnchoredStep[] = [],
 ): NodeText {
   const { fontSize } = slots;
-  const width = slots.slotWidth - (slots.detailLevel === "full" ? WIDE_SLOT_PADDING : NARROW_SLOT_PADDING);
+  const width = getMaxTextWidth(slots);
   const name = slots.detailLevel === "tiny" ? "" : fitNodeName(node, diagram, width, slots.nameFontSize);
   const nameWidth = textWidth(name, slots.nameFontSize, { bold: true });
 
@@ -67,13 +67,7 @@ export function layoutNodeText(
     // A marker's anchor is "status" for the first status line, and "detail" for the second.
     const anchor = index === 0 ? "status" : "detail";
     const hasMarker = markers.some((marker) => marker.targetId === node.id && marker.anchor === anchor);
-    const variants = getUniformVariants(line, slots);
-    const style = { bold: line.tone !== "plain" };
-    // If no variant leaves space for the marker, the text takes the full width, because the marker can move.
-    const text =
-      firstFit(variants, width - (hasMarker ? STEP_MARKER_WIDTH : 0), fontSize, style) ||
-      truncateToWidth(variants.at(-1)!, width, fontSize, style);
-    return { tone: line.tone, text };
+    return { tone: line.tone, text: fitStatusLine(line, slots, hasMarker ? STEP_MARKER_WIDTH : 0) };
   });
 
   const maxWidth = Math.max(
@@ -97,6 +91,24 @@ export function getZnodeWidth({ prefix, zeros, digits }: SequentialName, fontSiz
   return textWidth(prefix + zeros + digits, fontSize);
 }
 
+function getMaxTextWidth({ slotWidth, detailLevel }: SlotGrid): number {
+  return slotWidth - (detailLevel === "full" ? WIDE_SLOT_PADDING : NARROW_SLOT_PADDING);
+}
+
+/**
+ * Returns the longest variant that leaves `markerWidth` free. If there is none, the shortest variant may take the full
+ * width, because the marker can move.
+ */
+function fitStatusLine(line: StatusLine, slots: SlotGrid, markerWidth: number): string {
+  const width = getMaxTextWidth(slots);
+  const variants = getUniformVariants(line, slots);
+  const style = { bold: line.tone !== "plain" };
+  return (
+    firstFit(variants, width - markerWidth, slots.fontSize, style) ||
+    truncateToWidth(variants.at(-1)!, width, slots.fontSize, style)
+  );
+}
+
 function fitNodeName(node: Node, diagram: Diagram, width: number, fontSize: number): string {
   const fullName = escapeInvisible(node.name);
   if (textWidth(fullName, fontSize, { bold: true }) <= width) return fullName;
@@ -118,6 +130,7 @@ function fitZnodeName(path: string, width: number, fontSize: number): Sequential
   const fullName = splitZnodeName(path);
   const { prefix, zeros, digits } = fullName;
   if (!digits) return { prefix: truncateNameToWidth(prefix, [], width, fontSize), zeros: "", digits: "" };
+  // For "c_0000000012": "c_…0000000012", "c_…0012" and "c_…12", and then the same without "c_".
   const abbreviations = [abbreviatePrefix(prefix), "…"].flatMap((shortPrefix) =>
     [zeros, zeros.slice(0, 2), ""].map((shortZeros) => ({ prefix: shortPrefix, zeros: shortZeros, digits })),
   );
@@ -137,11 +150,9 @@ function fitInlineZnodeName(path: string, width: number, { slotWidth, fontSize }
   const candidates =
     slotWidth < MIN_SLOT_WIDTH_FOR_ZNODE_PREFIX ? [withPrefix("")] : [fullName, ...shortPrefixes.map(withPrefix)];
   const digitsWidth = textWidth(digits, fontSize, { bold: true });
-  return (
-    candidates.find(
-      ({ prefix, zeros }) => textWidth(prefix + zeros, fontSize) + digitsWidth + ZNODE_PADDING <= width,
-    ) ?? null
-  );
+  const fits = ({ prefix, zeros }: SequentialName): boolean =>
+    textWidth(prefix + zeros, fontSize) + digitsWidth + ZNODE_PADDING <= width;
+  return candidates.find(fits) ?? null;
 }
 
 /** Returns the status lines for which the slot has space. */

@@ -35,9 +35,39 @@ export interface ServerText {
   lineFontSize: number;
 }
 
+type LineStyle = Partial<Omit<ServerTextLine, "text">>;
+
+/** Everything that a box could show, and the space for it. */
+interface BoxContent {
+  id: string;
+  title: string;
+  role: string;
+  /** Alternative texts for the first status line, longest first: the load, or what is wrong. */
+  status: string[];
+  /** Alternative texts for the second status line: the replication progress, or how long the problem has lasted. */
+  detail: string[];
+  isLeader: boolean;
+  isFailing: boolean;
+  isLagging: boolean;
+  /** The width available for text. */
+  width: number;
+  lineFontSize: number;
+}
+
+// The grid of boxes.
+const MIN_COLUMNS = 3;
 const MIN_COLUMN_WIDTH = 62;
-const MAX_BOX_WIDTH = 340;
+const MAX_WIDELY_SPACED_COLUMNS = 5;
+const NARROW_COLUMN_GAP = 8;
+const WIDE_COLUMN_GAP = 16;
 const ROW_GAP = 22;
+
+// One box.
+const MAX_BOX_WIDTH = 340;
+const BOX_HEIGHT = 68;
+/** A narrower box shows only the server's id. */
+const MIN_WIDTH_FOR_TEXT = 84;
+const ID_ONLY_BOX_HEIGHT = 44;
 /** The size of the badge, by the width of the box. The first matching entry applies. */
 const BADGE_SIZES = [
   { minWidth: 240, size: 48 },
@@ -45,23 +75,18 @@ const BADGE_SIZES = [
   { minWidth: 140, size: 36 },
   { minWidth: 100, size: 26 },
 ];
-
-const MIN_COLUMNS = 3;
-const MAX_WIDELY_SPACED_COLUMNS = 5;
-const NARROW_COLUMN_GAP = 8;
-const WIDE_COLUMN_GAP = 16;
-/** A narrower box shows only the server's id. */
-const MIN_WIDTH_FOR_TEXT = 84;
-const ID_ONLY_BOX_HEIGHT = 44;
-const BOX_HEIGHT = 68;
-const TEXT_INSET_WITHOUT_BADGE = 8;
 const MIN_WIDTH_FOR_WIDE_BADGE_MARGINS = 140;
 /** The space on both sides of the badge together. */
 const NARROW_BADGE_MARGINS = 16;
 const WIDE_BADGE_MARGINS = 20;
+
+// The text in a box.
+const TEXT_INSET_WITHOUT_BADGE = 8;
 const TEXT_RIGHT_PADDING = 6;
 const FONT_SIZES = { small: 14, medium: 15, large: 16 };
+const HEADING_FONT_SIZES = [FONT_SIZES.large, FONT_SIZES.medium];
 const MIN_WIDTH_FOR_MEDIUM_FONT = 160;
+const LEADER_STYLE: LineStyle = { bold: true, tone: "of-leader" };
 
 /** Lays out the servers in a centered row, which wraps if they do not fit. */
 export function layoutServerBoxes(ensemble: Ensemble, diagramWidth: number, top: number): ServerBox[] {
@@ -103,85 +128,109 @@ export function getTextInset({ badgeSize, width }: ServerBox): number {
  */
 export function layoutServerText(box: ServerBox, now: number): ServerText {
   const { server } = box;
-  const width = box.width - getTextInset(box) - TEXT_RIGHT_PADDING;
-  const lineFontSize = box.width < MIN_WIDTH_FOR_MEDIUM_FONT ? FONT_SIZES.small : FONT_SIZES.medium;
-  const fitLine = (variants: string[], { bold = false } = {}): string =>
-    firstFit(variants, width, lineFontSize, { bold }) ||
-    truncateToWidth(variants.at(-1) ?? "", width, lineFontSize, { bold });
-
-  const title = `server ${escapeInvisible(server.id)}`;
-  const role = formatRole(server);
-  // `status` and `detail` are the two status lines. Each is a list of alternative texts, longest first.
   const [status, detail] = getServerStatusLines(server, now);
-  const isFailing = server.role === "down" || server.role === "looking";
-  const isLagging = (server.lag ?? 0) > 0;
-  const tone = isFailing ? "fail" : "";
+  const content: BoxContent = {
+    id: server.id,
+    title: `server ${escapeInvisible(server.id)}`,
+    role: formatRole(server),
+    status,
+    detail,
+    isLeader: box.isLeader,
+    isFailing: server.role === "down" || server.role === "looking",
+    isLagging: (server.lag ?? 0) > 0,
+    width: box.width - getTextInset(box) - TEXT_RIGHT_PADDING,
+    lineFontSize: box.width < MIN_WIDTH_FOR_MEDIUM_FONT ? FONT_SIZES.small : FONT_SIZES.medium,
+  };
+  if (!hasShortId(server)) return layoutWithAddressHeading(content);
+  const fullText = layoutWithFullHeading(content);
+  if (fullText) return fullText;
+  // A badge already identifies the server. Without one, the heading must do so.
+  return box.badgeSize > 0 ? layoutWithRoleHeading(content) : layoutWithTitleHeading(content);
+}
 
-  const fullHeadingSize = [FONT_SIZES.large, FONT_SIZES.medium].find(
+/** Shows "server 1 follower" above both status lines. Returns null if that heading does not fit. */
+function layoutWithFullHeading(content: BoxContent): ServerText | null {
+  const { title, role, status, detail, isFailing, isLagging, width, lineFontSize } = content;
+  const headingFontSize = HEADING_FONT_SIZES.find(
     (size) => textWidth(`${title} `, size, { bold: true }) + textWidth(role, size, { bold: true }) + 1 <= width,
   );
-  if (hasShortId(server) && fullHeadingSize) {
-    const statusLine = textLine(fitLine(status, { bold: isFailing }), { bold: isFailing, tone });
-    const detailLine = textLine(fitLine(detail, { bold: isLagging }), { bold: isLagging });
-    return { title, role, headingFontSize: fullHeadingSize, lines: [statusLine, detailLine], lineFontSize };
-  }
+  if (!headingFontSize) return null;
+  const statusLine = fitLine(status, content, { bold: isFailing, tone: getFailureTone(content) });
+  const detailLine = fitLine(detail, content, { bold: isLagging });
+  return { title, role, headingFontSize, lines: [statusLine, detailLine], lineFontSize };
+}
 
-  // The title and the role cannot share the heading, so there may be space for only one status line. Choose that line.
-  const mainStatus = isFailing
-    ? fitLine([...status, ...detail])
-    : firstFit([...detail, ...status], width, lineFontSize, { bold: isLagging }) ||
-      fitLine(detail, { bold: isLagging });
-  const mainLine = textLine(mainStatus, { bold: isLagging });
-  // Wrap "quorum leader" onto two lines. A plain "leader" could be confused with the application's leader.
-  const wrapsRole = box.isLeader && textWidth(role, FONT_SIZES.large, { bold: true }) > width;
-  const leaderLine = textLine("leader", { bold: true, tone: "of-leader" });
-  // Without a badge, only the heading can identify the server, so the role moves below it.
-  if (hasShortId(server) && box.badgeSize === 0) {
-    const lines: ServerText["lines"] = wrapsRole
-      ? [textLine("quorum", { bold: true, tone: "of-leader" }), leaderLine]
-      : [textLine(fitLine([role], { bold: true }), { bold: true, tone }), mainLine];
-    return {
-      title: firstFit([title, server.id], width, FONT_SIZES.medium, { bold: true }),
-      role: "",
-      headingFontSize: FONT_SIZES.medium,
-      lines,
-      lineFontSize,
-    };
+/** Shows the address that stands in for an unknown id, above the role and the main status line. */
+function layoutWithAddressHeading(content: BoxContent): ServerText {
+  const { id: address, role, isLeader, width, lineFontSize } = content;
+  const headingFontSize = FONT_SIZES.large;
+  const title = truncateToWidth(escapeInvisible(address), width, headingFontSize, { bold: true });
+  const roleLine = textLine(truncateToWidth(role, width, lineFontSize, { bold: true }), {
+    bold: true,
+    tone: isLeader ? "of-leader" : getFailureTone(content),
+  });
+  return { title, role: "", headingFontSize, lines: [roleLine, fitMainLine(content)], lineFontSize };
+}
+
+/** Shows "server 1" above the role and the main status line. */
+function layoutWithTitleHeading(content: BoxContent): ServerText {
+  const { id, role, width, lineFontSize } = content;
+  const headingFontSize = FONT_SIZES.medium;
+  const title = firstFit([content.title, id], width, headingFontSize, { bold: true });
+  const lines: ServerText["lines"] = mustWrapLeaderRole(content)
+    ? [textLine("quorum", LEADER_STYLE), textLine("leader", LEADER_STYLE)]
+    : [fitLine([role], content, { bold: true, tone: getFailureTone(content) }), fitMainLine(content)];
+  return { title, role: "", headingFontSize, lines, lineFontSize };
+}
+
+/** Shows the role above the main status line. A server that is not failing also gets `status`, unless that repeats. */
+function layoutWithRoleHeading(content: BoxContent): ServerText {
+  const { role, status, isFailing, width, lineFontSize } = content;
+  const mainLine = fitMainLine(content);
+  if (mustWrapLeaderRole(content)) {
+    const lines: ServerText["lines"] = [textLine("leader", LEADER_STYLE), mainLine];
+    return { title: "", role: "quorum", headingFontSize: FONT_SIZES.large, lines, lineFontSize };
   }
-  // The server's id is unknown, so the heading shows its address and the role moves below it.
-  if (!hasShortId(server)) {
-    const address = truncateToWidth(escapeInvisible(server.id), width, FONT_SIZES.large, { bold: true });
-    const roleLine = textLine(truncateToWidth(role, width, lineFontSize, { bold: true }), {
-      bold: true,
-      tone: box.isLeader ? "of-leader" : tone,
-    });
-    return { title: address, role: "", headingFontSize: FONT_SIZES.large, lines: [roleLine, mainLine], lineFontSize };
-  }
-  // The badge identifies the server, so the heading needs only the role.
-  if (wrapsRole)
-    return {
-      title: "",
-      role: "quorum",
-      headingFontSize: FONT_SIZES.large,
-      lines: [leaderLine, mainLine],
-      lineFontSize,
-    };
   const headingFontSize =
-    [FONT_SIZES.large, FONT_SIZES.medium].find((size) => textWidth(role, size, { bold: true }) <= width) ??
-    FONT_SIZES.small;
-  const extraStatus = fitLine(status);
+    HEADING_FONT_SIZES.find((size) => textWidth(role, size, { bold: true }) <= width) ?? FONT_SIZES.small;
+  const statusLine = fitLine(status, content);
+  const showsStatusLine = !isFailing && statusLine.text !== mainLine.text;
   return {
     title: "",
     role: truncateToWidth(role, width, headingFontSize, { bold: true }),
     headingFontSize,
-    lines: [{ ...mainLine, tone }, textLine(isFailing || extraStatus === mainStatus ? "" : extraStatus)],
+    lines: [{ ...mainLine, tone: getFailureTone(content) }, showsStatusLine ? statusLine : textLine("")],
     lineFontSize,
   };
 }
 
-function textLine(
-  text: string,
-  { bold = false, tone = "" }: Partial<Omit<ServerTextLine, "text">> = {},
-): ServerTextLine {
+/** "quorum leader" wraps instead of being shortened, because "leader" could be taken for the application's leader. */
+function mustWrapLeaderRole({ isLeader, role, width }: BoxContent): boolean {
+  return isLeader && textWidth(role, FONT_SIZES.large, { bold: true }) > width;
+}
+
+function getFailureTone({ isFailing }: BoxContent): ServerTextLine["tone"] {
+  return isFailing ? "fail" : "";
+}
+
+/** Returns the more important status line: preferably `status` if the server is failing, and otherwise `detail`. */
+function fitMainLine(content: BoxContent): ServerTextLine {
+  const { status, detail, isFailing, isLagging, width, lineFontSize } = content;
+  const style = { bold: isLagging };
+  if (isFailing) return textLine(fitLine([...status, ...detail], content).text, style);
+  const text = firstFit([...detail, ...status], width, lineFontSize, style);
+  return text ? textLine(text, style) : fitLine(detail, content, style);
+}
+
+/** Returns a line with the first variant that fits. If none does, the last one is truncated. */
+function fitLine(variants: string[], { width, lineFontSize }: BoxContent, style: LineStyle = {}): ServerTextLine {
+  const { bold = false } = style;
+  const text =
+    firstFit(variants, width, lineFontSize, { bold }) ||
+    truncateToWidth(variants.at(-1) ?? "", width, lineFontSize, { bold });
+  return textLine(text, style);
+}
+
+function textLine(text: string, { bold = false, tone = "" }: LineStyle = {}): ServerTextLine {
   return { text, bold, tone };
 }

@@ -66,18 +66,23 @@ export function getServerStatusLines(server: Server, now: number): [string[], st
   const processState = server.process && server.process !== "running" ? `process ${server.process}` : "";
   const knownReason = server.reason || processState;
   const reason = escapeInvisible(knownReason || "no response");
-  const duration = [formatRoleDuration(server, now)];
-  if (server.role === "unknown")
-    return [server.address ? [reason, "state unknown", "unknown"] : ["address unknown", "no address"], [""]];
-  if (server.role === "down")
-    return [processState && reason !== processState ? [reason, processState] : [reason], duration];
-  if (server.link)
-    return [
-      getLinkVariants(server.link),
-      [server.link_since === undefined ? "" : `for ${formatAge(now - server.link_since)}`],
-    ];
-  if (server.role === "looking")
-    return [[escapeInvisible(server.reason || "no leader elected"), "no leader"], duration];
+  const roleDuration = [formatRoleDuration(server, now)];
+  if (server.role === "unknown") {
+    const explanation = server.address ? [reason, "state unknown", "unknown"] : ["address unknown", "no address"];
+    return [explanation, [""]];
+  }
+  if (server.role === "down") {
+    const explanation = processState && reason !== processState ? [reason, processState] : [reason];
+    return [explanation, roleDuration];
+  }
+  if (server.link) {
+    const faultDuration = server.link_since === undefined ? "" : `for ${formatAge(now - server.link_since)}`;
+    return [getLinkVariants(server.link), [faultDuration]];
+  }
+  if (server.role === "looking") {
+    const explanation = [escapeInvisible(server.reason || "no leader elected"), "no leader"];
+    return [explanation, roleDuration];
+  }
   return [getLoadVariants(server), getReplicationVariants(server)];
 }
 
@@ -94,6 +99,7 @@ function getLoadVariants(server: Server): string[] {
   const connections = count === undefined ? [] : [pluralize(count, "connection"), `${count} conn.`];
   if (latency) return [...connections.map((variant) => `${latency} · ${variant}`), latency];
   if (connections.length) return connections;
+  // A server that does not respond to Zooscope can still have a known role.
   return server.contact ? ["in sync, unreachable", "unreachable"] : ["responding"];
 }
 

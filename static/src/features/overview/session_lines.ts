@@ -53,15 +53,24 @@ export function layoutSessionLines(
     .toSorted((a, b) => starts.get(a.id)!.x - starts.get(b.id)!.x);
   const lines = serverBoxes.flatMap((box) => {
     const clients = connectedNodes.filter((node) => node.server === box.server.id);
-    // Keep the ends away from the corners of the box and from the leader's flag.
-    const left = box.x + Math.min(MAX_LEFT_INSET, box.width * INSET_RATIO) + (box.isLeader ? FLAG_CLEARANCE : 0);
-    const right = box.x + box.width - Math.min(MAX_RIGHT_INSET, box.width * INSET_RATIO);
     return clients.map((node, index) => {
-      const end = { x: Math.round(left + ((right - left) * (index + 1)) / (clients.length + 1)), y: box.y - 1 };
+      const end = getLineEnd(box, index, clients.length);
       return layoutLine(node, starts.get(node.id)!, end, selectedId);
     });
   });
-  return lines.toSorted((a, b) => Number(a.kind !== "alive") - Number(b.kind !== "alive"));
+  return lines.toSorted((a, b) => getPaintOrder(a) - getPaintOrder(b));
+}
+
+function getPaintOrder({ kind }: SessionLine): number {
+  return kind === "alive" ? 0 : 1;
+}
+
+/** Spaces `lineCount` ends evenly along the top of a box, away from its corners and from the leader's flag. */
+function getLineEnd(box: ServerBox, lineIndex: number, lineCount: number): Point {
+  const left = box.x + Math.min(MAX_LEFT_INSET, box.width * INSET_RATIO) + (box.isLeader ? FLAG_CLEARANCE : 0);
+  const right = box.x + box.width - Math.min(MAX_RIGHT_INSET, box.width * INSET_RATIO);
+  const offset = ((right - left) * (lineIndex + 1)) / (lineCount + 1);
+  return { x: Math.round(left + offset), y: box.y - 1 };
 }
 
 function layoutLine(node: Node, start: Point, end: Point, selectedId: string): SessionLine {
@@ -93,12 +102,13 @@ export function renderSessionLines(lines: readonly SessionLine[], animateHeartbe
 
 function renderLine({ node, path, end, points, kind }: SessionLine, animateHeartbeats: boolean): SVGTemplateResult {
   const pathId = `session-${node.slot}`;
+  const midpoint = points[0]!;
   const faultClass = node.link === "slow" ? "slow" : "broken";
   return svg`<g class="session-line ${kind} ${node.link ? faultClass : ""}">
     <path id=${pathId} d=${path}></path>
     <circle cx=${end.x} cy=${end.y} r="4.5"></circle>
     ${animateHeartbeats && kind !== "unresponsive" && !node.link ? renderHeartbeat(pathId, node.slot) : nothing}
-    ${node.link ? renderLinkFault(node.link, points[0]!) : nothing}
+    ${node.link ? renderLinkFault(node.link, midpoint) : nothing}
   </g>`;
 }
 

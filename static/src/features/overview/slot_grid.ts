@@ -108,26 +108,20 @@ export function layoutSlots(
   const isCompact = density !== "relaxed";
   const detailLevel = getDetailLevel(slotWidth);
   const ringRadius = clamp(getPreferredRingRadius(slotWidth), MIN_RING_RADIUS, MAX_RING_RADIUS[density]);
-  // A single row has space for tall arcs. Between rows, the arcs get little more than the radius of a ring.
-  const arcPadding = detailLevel === "tiny" || isCompact ? COMPACT_ARC_PADDING : ARC_PADDING;
   const arcHeight =
-    rows === 1
-      ? clamp(slotWidth * SINGLE_ROW_ARC_RATIO, MIN_SINGLE_ROW_ARC_HEIGHT, MAX_SINGLE_ROW_ARC_HEIGHT)
-      : ringRadius * MULTI_ROW_ARC_RATIO + arcPadding;
+    rows === 1 ? getSingleRowArcHeight(slotWidth) : getMultiRowArcHeight(ringRadius, detailLevel, density);
 
   const defaultNameFontSize = detailLevel === "full" ? LARGE_FONT_SIZE : FONT_SIZE;
-  const presentationFontSize = presentationMode ? getPresentationFontSize(slotWidth, isCompact) : 0;
-  const nameFontSize = Math.max(defaultNameFontSize, presentationFontSize);
-  // When presentation mode enlarges the name, the other text and the line spacing grow with it.
-  const fontIncrease = nameFontSize - defaultNameFontSize;
-  const defaultFontSize = detailLevel === "tiny" ? TINY_FONT_SIZE : FONT_SIZE;
-  // The other text grows only by the amount by which the enlarged name exceeds the largest default size.
-  const fontSize = defaultFontSize + (fontIncrease !== 0 ? nameFontSize - LARGE_FONT_SIZE : 0);
-  const relaxedLineHeight = detailLevel === "full" ? LARGE_LINE_HEIGHT : LINE_HEIGHT;
-  const lineHeight =
-    (isCompact ? COMPACT_LINE_HEIGHT : relaxedLineHeight) + Math.round(fontIncrease * LINE_HEIGHT_GROWTH);
+  const nameFontSize = presentationMode
+    ? Math.max(defaultNameFontSize, getPresentationFontSize(slotWidth, isCompact))
+    : defaultNameFontSize;
+  // When presentation mode enlarges the name, the other text and the spacing grow with it.
+  const nameGrowth = nameFontSize - defaultNameFontSize;
+  const textGrowth = nameGrowth > 0 ? nameFontSize - LARGE_FONT_SIZE : 0;
+  const fontSize = (detailLevel === "tiny" ? TINY_FONT_SIZE : FONT_SIZE) + textGrowth;
+  const lineHeight = getDefaultLineHeight(detailLevel, density) + Math.round(nameGrowth * LINE_HEIGHT_GROWTH);
   const textOffset = isCompact ? COMPACT_TEXT_OFFSET : TEXT_OFFSET[detailLevel];
-  const firstBaseline = ringRadius + textOffset + Math.round(fontIncrease * TEXT_OFFSET_GROWTH);
+  const firstBaseline = ringRadius + textOffset + Math.round(nameGrowth * TEXT_OFFSET_GROWTH);
 
   const lineCount = Math.min(countTextLines(detailLevel, rows), MAX_LINE_COUNT[density]);
   const bottomPadding = isCompact ? COMPACT_BOTTOM_PADDING : BOTTOM_PADDING;
@@ -164,6 +158,21 @@ function countRowsAndColumns(width: number, slotCount: number): { rows: number; 
 /** The ring grows with the slot, but more slowly in wide slots. The factors were chosen by eye. */
 function getPreferredRingRadius(slotWidth: number): number {
   return Math.min(slotWidth * 0.4, 14 + slotWidth * 0.215);
+}
+
+function getSingleRowArcHeight(slotWidth: number): number {
+  return clamp(slotWidth * SINGLE_ROW_ARC_RATIO, MIN_SINGLE_ROW_ARC_HEIGHT, MAX_SINGLE_ROW_ARC_HEIGHT);
+}
+
+/** Between rows, the arcs get little more than the radius of a ring. */
+function getMultiRowArcHeight(ringRadius: number, detailLevel: DetailLevel, density: RowDensity): number {
+  const padding = density === "relaxed" && detailLevel !== "tiny" ? ARC_PADDING : COMPACT_ARC_PADDING;
+  return ringRadius * MULTI_ROW_ARC_RATIO + padding;
+}
+
+function getDefaultLineHeight(detailLevel: DetailLevel, density: RowDensity): number {
+  if (density !== "relaxed") return COMPACT_LINE_HEIGHT;
+  return detailLevel === "full" ? LARGE_LINE_HEIGHT : LINE_HEIGHT;
 }
 
 function getDetailLevel(slotWidth: number): DetailLevel {

@@ -5,9 +5,12 @@
 // among the positions. Lengths are in SVG units.
 //
 // A node is a client process. It is drawn as a disc inside a ring, with lines of text below, and occupies one slot of a
-// grid. A step's anchor names the element that its marker belongs to: "disc",
-// "znode" (the line with the znode's name), "status" and "detail" (the two status lines), "watch" (an arc between
-// nodes), "session" (the line to a server), "storage" (a card that shows the node's last write) or "server".
+// grid. A step's anchor names the element that its marker belongs to:
+// - "disc": the node's disc.
+// - "znode", "status" and "detail": the line with the znode's name, and the two status lines.
+// - "watch" and "session": an arc between nodes, and the line to a server.
+// - "storage": a card that shows the node's last write.
+// - "server": a server's box.
 
 import type { Diagram, Node } from "../../live/protocol";
 import { textWidth } from "../../ui/text_width";
@@ -63,6 +66,7 @@ const FONT_ASCENT_RATIO = 0.72;
 const FONT_DESCENT_RATIO = 0.2;
 const LEADER_LETTER_SPACING_FACTOR = 1.17;
 const PAUSE_ICON_WIDTH = 18;
+const ZNODE_PADDING = 2;
 
 // A watch arc's arrowhead and label.
 const ARROWHEAD_RADIUS = 7;
@@ -86,6 +90,7 @@ const CHIP_HALF_HEIGHT = 8;
 const CROWN_RISE = 16;
 const CROWN_HALF_WIDTH = 16;
 const CROWN_HALF_HEIGHT = 11;
+const WORKLOAD_BAR_RISE = 4;
 
 // A server's box. The badge is the square with the server's id, and the flag marks the leader.
 const BADGE_MARGINS = 20;
@@ -112,23 +117,25 @@ function createRequest(anchoredStep: AnchoredStep, scene: DiagramScene): MarkerR
   const isLarge = anchor === "server" || slots.ringRadius >= MIN_RING_RADIUS_FOR_LARGE_MARKER;
   const radius = isLarge ? STEP_MARKER_RADIUS : SMALL_MARKER_RADIUS;
   const node = scene.diagram?.nodes[targetId];
+  const slotCenter = node && IN_SLOT_ANCHORS.has(anchor) ? getSlotCenter(slots, node.slot) : undefined;
   return {
     step,
     radius,
     candidates: getCandidates(anchoredStep, scene, radius),
     nodeId: targetId,
     lineId: getLineId(anchoredStep, scene),
-    slotRange:
-      node && IN_SLOT_ANCHORS.has(anchor)
-        ? boxAround(getSlotCenter(slots, node.slot), slots.slotWidth / 2, 0)
-        : undefined,
+    slotRange: slotCenter && boxAround(slotCenter, slots.slotWidth / 2, 0),
   };
 }
 
 /** Returns the id of the watch arc or session line on which a marker belongs, or "" if it is not on a line. */
 function getLineId({ anchor, targetId }: AnchoredStep, scene: DiagramScene): string {
   if (anchor === "watch") return findFiredArc(targetId, scene)?.id ?? "";
-  return anchor === "session" ? `session ${targetId}` : "";
+  return anchor === "session" ? getSessionLineId(targetId) : "";
+}
+
+function getSessionLineId(nodeId: string): string {
+  return `session ${nodeId}`;
 }
 
 function findFiredArc(watcherId: string, scene: DiagramScene): WatchArc | undefined {
@@ -137,12 +144,7 @@ function findFiredArc(watcherId: string, scene: DiagramScene): WatchArc | undefi
 
 /** Returns the possible centers of a marker, best first. For a node, the positions around its ring come last. */
 export function getCandidates({ anchor, targetId }: AnchoredStep, scene: DiagramScene, radius: number): Point[] {
-  if (anchor === "server") {
-    const box = scene.serverBoxes.find(({ server }) => server.id === targetId);
-    if (!box) return [];
-    const insets = SERVER_INSETS.filter((inset) => inset < box.width - radius);
-    return insets.map((inset) => ({ x: box.x + box.width - inset, y: box.y - 1 }));
-  }
+  if (anchor === "server") return getPointsOnServer(targetId, scene, radius);
   const node = scene.diagram?.nodes[targetId];
   const text = scene.texts.get(targetId);
   if (!node || !text) return [];
@@ -151,13 +153,15 @@ export function getCandidates({ anchor, targetId }: AnchoredStep, scene: Diagram
   const lineBoxes = getTextBoxes(center, text, scene.slots);
   const nextToLine = (index: number): Point[] => getPointsNextToBox(lineBoxes[index], radius);
   const statusIndex = countHeaderLines(text);
+  const detailIndex = statusIndex + 1;
+  const lastHeaderIndex = statusIndex - 1;
   switch (anchor) {
     case "status":
       return [...nextToLine(statusIndex), ...aroundRing];
     case "detail":
-      return [...nextToLine(statusIndex + 1), ...nextToLine(statusIndex), ...aroundRing];
+      return [...nextToLine(detailIndex), ...nextToLine(statusIndex), ...aroundRing];
     case "znode":
-      return [...nextToLine(statusIndex - 1), ...nextToLine(statusIndex), ...aroundRing];
+      return [...nextToLine(lastHeaderIndex), ...nextToLine(statusIndex), ...aroundRing];
     case "watch":
       // Use only the arc of the watch that fired. After that arc has faded, the marker moves to the ring, because the
       // node's current watch is not the one that the step describes.
@@ -171,6 +175,14 @@ export function getCandidates({ anchor, targetId }: AnchoredStep, scene: Diagram
     default:
       return aroundRing;
   }
+}
+
+/** Returns positions along the top edge of a server's box, from right to left. */
+function getPointsOnServer(serverId: string, scene: DiagramScene, markerRadius: number): Point[] {
+  const box = scene.serverBoxes.find(({ server }) => server.id === serverId);
+  if (!box) return [];
+  const insets = SERVER_INSETS.filter((inset) => inset < box.width - markerRadius);
+  return insets.map((inset) => ({ x: box.x + box.width - inset, y: box.y - 1 }));
 }
 
 /** Returns positions that touch the ring, followed by positions slightly further out. */
@@ -218,7 +230,7 @@ function getTextBoxes(center: Point, { name, inlineZnode, znode, lines }: NodeTe
       : 0;
     addLine(textWidth(name, nameFontSize, { bold: true }) + suffixWidth, nameFontSize);
   }
-  if (znode) addLine(getZnodeWidth(znode, fontSize) + 2, fontSize);
+  if (znode) addLine(getZnodeWidth(znode, fontSize) + ZNODE_PADDING, fontSize);
   for (const { text, tone } of lines) {
     const letterSpacingFactor = tone === "lead" ? LEADER_LETTER_SPACING_FACTOR : 1;
     const pauseIconWidth = tone === "fail" ? PAUSE_ICON_WIDTH : 0;
@@ -230,31 +242,25 @@ function getTextBoxes(center: Point, { name, inlineZnode, znode, lines }: NodeTe
 /** Returns the shapes that markers should not cover. The sizes approximate those of the rendered elements. */
 export function findObstacles(scene: DiagramScene): Required<Obstacles> {
   const obstacles: Required<Obstacles> = { boxes: [], circles: [], rings: [], lines: [], bounds: scene.bounds };
-  const { boxes, circles, lines } = obstacles;
   for (const node of Object.values(scene.diagram?.nodes ?? {})) addNodeObstacles(obstacles, node, scene);
-  for (const { id, kind, points, tip, label } of scene.watchArcs) {
-    lines.push({ id, points });
-    if (kind === "watch") circles.push({ center: tip, radius: ARROWHEAD_RADIUS });
-    if (label)
-      boxes.push(
-        boxAround(
-          { x: label.x, y: label.y - ARC_LABEL_RISE },
-          textWidth(label.text, ARC_LABEL_FONT_SIZE) / 2,
-          ARC_LABEL_HALF_HEIGHT,
-        ),
-      );
-  }
+  for (const arc of scene.watchArcs) addArcObstacles(obstacles, arc);
   for (const { node, points, end } of scene.sessionLines)
-    lines.push({ id: `session ${node.id}`, points: [...points, end] });
-  for (const { x, y, width, height } of scene.writeCards ?? [])
-    boxes.push({
-      left: x + CARD_INSET,
-      right: x + width - CARD_FREE_CORNER_WIDTH,
-      top: y + CARD_INSET,
-      bottom: y + height,
-    });
-  for (const box of scene.serverBoxes) boxes.push(...getServerObstacles(box, scene.now));
+    obstacles.lines.push({ id: getSessionLineId(node.id), points: [...points, end] });
+  for (const card of scene.writeCards ?? []) obstacles.boxes.push(getCardObstacle(card));
+  for (const box of scene.serverBoxes) obstacles.boxes.push(...getServerObstacles(box, scene.now));
   return obstacles;
+}
+
+function addArcObstacles({ boxes, circles, lines }: Obstacles, { id, kind, points, tip, label }: WatchArc): void {
+  lines.push({ id, points });
+  if (kind === "watch") circles.push({ center: tip, radius: ARROWHEAD_RADIUS });
+  if (!label) return;
+  const labelCenter = { x: label.x, y: label.y - ARC_LABEL_RISE };
+  boxes.push(boxAround(labelCenter, textWidth(label.text, ARC_LABEL_FONT_SIZE) / 2, ARC_LABEL_HALF_HEIGHT));
+}
+
+function getCardObstacle({ x, y, width, height }: WriteCard): BoundingBox {
+  return { left: x + CARD_INSET, right: x + width - CARD_FREE_CORNER_WIDTH, top: y + CARD_INSET, bottom: y + height };
 }
 
 function addNodeObstacles({ boxes, circles, rings }: Required<Obstacles>, node: Node, scene: DiagramScene): void {
@@ -270,22 +276,17 @@ function addNodeObstacles({ boxes, circles, rings }: Required<Obstacles>, node: 
 
   const bar = scene.workloadBars?.get(node.id);
   if (bar && workloadHeight) {
-    const barCenter = offset(0, getWorkloadBarTop(slots) + workloadHeight / 2 - 4);
+    const barCenter = offset(0, getWorkloadBarTop(slots) + workloadHeight / 2 - WORKLOAD_BAR_RISE);
     boxes.push(boxAround(barCenter, getWorkloadBarHalfWidth(bar, slots), workloadHeight / 2));
   }
-  const dismissControl = {
-    center: offset(ringRadius * CORNER_OFFSET_RATIO, -ringRadius * CORNER_OFFSET_RATIO),
-    radius: DISMISS_CONTROL_RADIUS,
-  };
-  const serverChip = boxAround(
-    offset(ringRadius * CORNER_OFFSET_RATIO, ringRadius * CHIP_OFFSET_Y_RATIO),
-    CHIP_HALF_WIDTH,
-    CHIP_HALF_HEIGHT,
-  );
-  const crown = boxAround(offset(0, -ringRadius - CROWN_RISE), CROWN_HALF_WIDTH, CROWN_HALF_HEIGHT);
-  if (node.state === "dead") circles.push(dismissControl);
-  else if (!slots.hasSessionLines && node.server) boxes.push(serverChip);
-  if (node.leads) boxes.push(crown);
+  const cornerOffset = ringRadius * CORNER_OFFSET_RATIO;
+  if (node.state === "dead") {
+    circles.push({ center: offset(cornerOffset, -cornerOffset), radius: DISMISS_CONTROL_RADIUS });
+  } else if (!slots.hasSessionLines && node.server) {
+    const chipCenter = offset(cornerOffset, ringRadius * CHIP_OFFSET_Y_RATIO);
+    boxes.push(boxAround(chipCenter, CHIP_HALF_WIDTH, CHIP_HALF_HEIGHT));
+  }
+  if (node.leads) boxes.push(boxAround(offset(0, -ringRadius - CROWN_RISE), CROWN_HALF_WIDTH, CROWN_HALF_HEIGHT));
 }
 
 /** Returns the areas of a server's text, its id badge and the leader's flag. */

@@ -15,6 +15,8 @@ import { getTimelineRange } from "./timeline_range";
 const MIN_WIDTH_PX = 240;
 const PRESENTATION_ZOOM = 1.25;
 const PRESENTATION_MAX_LANES = 6;
+/** Enough lines for every lane that a presentation keeps, and for the collapsed row. */
+const PRESENTATION_LINE_COUNT = PRESENTATION_MAX_LANES + 1;
 /** While the page shows a past time, the playback controls take some of the height. */
 const PRESENTATION_PLAYBACK_MAX_LANES = 4;
 
@@ -62,7 +64,8 @@ export function fitTimeline(
   const { presentationMode, now } = view;
   // The entry is the chain of related events that the timeline focuses on. `eventChainId` is null for the latest one.
   const entry = getSelectedEntry(view.summary, view.eventChainId);
-  const range = getTimelineRange(entry, view.eventChainId !== null, now);
+  const isEntrySelected = view.eventChainId !== null;
+  const range = getTimelineRange(entry, isEntrySelected, now);
   const zoom = presentationMode ? PRESENTATION_ZOOM : 1;
   const width = Math.max(MIN_WIDTH_PX, availableWidth / zoom);
   const isNarrow = width < NARROW_TIMELINE_WIDTH_PX;
@@ -70,12 +73,9 @@ export function fitTimeline(
   const maxLanes = getMaxLanes(view);
   const laneCount = Math.min(timeline.lanes.length, maxLanes);
   const laneHeight = getLaneHeight(laneCount);
-  // Until the height has been measured, guess from the size of the window.
-  const estimatedLaneCount =
-    view.height < SHORT_WINDOW_HEIGHT_PX && !isNarrow ? SHORT_WINDOW_LANE_ESTIMATE : DEFAULT_LANE_ESTIMATE;
   const visibleLaneCount =
     availableHeight === null
-      ? estimatedLaneCount
+      ? estimateVisibleLaneCount(view.height, isNarrow)
       : Math.floor((availableHeight / zoom - 2 * LANES_PADDING_PX) / laneHeight);
 
   // A presentation does not scroll, so it drops the lanes that do not fit.
@@ -87,9 +87,7 @@ export function fitTimeline(
     gutter: isNarrow ? NARROW_GUTTER_PX : GUTTER_PX,
     laneHeight,
     isNarrow,
-    // In presentation mode, the surplus lanes have already been dropped, so let all the others be shown. The extra line
-    // is for the collapsed row.
-    visibleLaneCount: presentationMode ? PRESENTATION_MAX_LANES + 1 : Math.max(visibleLaneCount, MIN_VISIBLE_LANES),
+    visibleLaneCount: presentationMode ? PRESENTATION_LINE_COUNT : Math.max(visibleLaneCount, MIN_VISIBLE_LANES),
   });
   const lineCount = layout.rows.length + (layout.collapsedRow ? 1 : 0);
   return {
@@ -112,6 +110,10 @@ export function describeHiddenLanes(
   if (!names.length) return `more: ${layout.collapsedRow?.text ?? ""}`;
   const suffix = names.length > MAX_LISTED_NAMES ? ` and ${names.length - MAX_LISTED_NAMES} more` : "";
   return `${pluralize(names.length, "more lane")}: ${names.slice(0, MAX_LISTED_NAMES).join(", ")}${suffix}`;
+}
+
+function estimateVisibleLaneCount(windowHeight: number, isNarrow: boolean): number {
+  return windowHeight < SHORT_WINDOW_HEIGHT_PX && !isNarrow ? SHORT_WINDOW_LANE_ESTIMATE : DEFAULT_LANE_ESTIMATE;
 }
 
 function getMaxLanes({ presentationMode, playback }: ViewState): number {

@@ -7,6 +7,7 @@
 import { formatDuration } from "../../format/times";
 import type { Lane, SummaryEntry, Timeline } from "../../live/protocol";
 import { textWidth, truncateToWidth } from "../../ui/text_width";
+import { clamp, type Point } from "./geometry";
 import { describeCollapsedLanes, orderLanes } from "./lane_order";
 import { LABEL_FONT_SIZE_PX, layoutTimelineLabels, type TimelineLabel } from "./timeline_labels";
 import { placeTimeline, type TimelinePlacement } from "./timeline_placement";
@@ -56,6 +57,8 @@ const RESERVED_WIDTH_PX = 24;
 const LABEL_PADDING_PX = 16;
 const LEFT_MARGIN_PX = 4;
 const RIGHT_MARGIN_PX = 6;
+/** An event counts as a point. Its clearance covers its symbol. */
+const EVENT_WIDTH_PX = 0;
 /**
  * The minimum distance from a gap label to another gap label, to an event and to an event's label. `x` is measured
  * between their edges, and `y` between their centers.
@@ -103,25 +106,18 @@ function placeGapLabels(layout: Omit<TimelineLayout, "gapLabels">, viewport: Tim
     const text = truncateToWidth(`No data for ${formatDuration(gap.durationMs)}`, maxTextWidth, LABEL_FONT_SIZE_PX);
     const width = textWidth(text, LABEL_FONT_SIZE_PX) + LABEL_PADDING_PX;
     const centeredLeft = (gap.left + gap.right - width) / 2;
-    const left = Math.min(
-      Math.max(centeredLeft, viewport.gutter + LEFT_MARGIN_PX),
-      viewport.width - width - RIGHT_MARGIN_PX,
-    );
-    const overlaps = (otherLeft: number, otherWidth: number, margin: number): boolean =>
-      otherLeft <= left + width + margin && otherLeft + otherWidth + margin >= left;
-    const isOccupied = (y: number): boolean =>
-      gapLabels.some(
-        (other) =>
-          Math.abs(other.y - y) <= CLEARANCE_PX.gapLabel.y &&
-          overlaps(other.left, other.width, CLEARANCE_PX.gapLabel.x),
-      ) ||
-      events.some(
-        (event) => Math.abs(event.y - y) <= CLEARANCE_PX.event.y && overlaps(event.x, 0, CLEARANCE_PX.event.x),
-      ) ||
-      labels.some(
-        (label) =>
-          Math.abs(label.y - y) <= CLEARANCE_PX.label.y && overlaps(label.left, label.width, CLEARANCE_PX.label.x),
+    const left = clamp(centeredLeft, viewport.gutter + LEFT_MARGIN_PX, viewport.width - width - RIGHT_MARGIN_PX);
+    const isOccupied = (y: number): boolean => {
+      const isTooClose = (otherLeft: number, otherWidth: number, otherY: number, clearance: Point): boolean =>
+        Math.abs(otherY - y) <= clearance.y &&
+        otherLeft <= left + width + clearance.x &&
+        otherLeft + otherWidth + clearance.x >= left;
+      return (
+        gapLabels.some((other) => isTooClose(other.left, other.width, other.y, CLEARANCE_PX.gapLabel)) ||
+        events.some((event) => isTooClose(event.x, EVENT_WIDTH_PX, event.y, CLEARANCE_PX.event)) ||
+        labels.some((label) => isTooClose(label.left, label.width, label.y, CLEARANCE_PX.label))
       );
+    };
     const y = candidateYs.find((candidate) => !isOccupied(candidate));
     if (y !== undefined) gapLabels.push({ text, left, y, width });
   }

@@ -61,6 +61,7 @@ export function placeTimeline(
 ): TimelinePlacement {
   const steps = (entry?.marks ?? []).filter((step) => step.event);
   const stepNumbers = new Map(steps.map((step) => [step.event!, step.n]));
+  // Among simultaneous events, the steps come first, in the order of their numbers.
   const getStepOrder = ({ id }: TimelineEvent): number => stepNumbers.get(id) ?? Number.MAX_SAFE_INTEGER;
   const visibleEvents = Object.values(timeline.events)
     .filter(({ at, lane }) => at >= range.start && at <= range.end && yByLane.has(lane))
@@ -68,9 +69,10 @@ export function placeTimeline(
 
   // Prefer to magnify the bursts that contain the most steps of the summary entry. The number of events breaks ties.
   const stepTimes = steps.flatMap((step) => timeline.events[step.event!]?.at ?? []);
-  const getPriority = ({ start, end, eventCount }: Burst): number =>
-    stepTimes.filter((at) => at >= start && at <= end).length * PRIORITY_PER_STEP +
-    Math.min(eventCount, MAX_COUNTED_EVENTS);
+  const getPriority = ({ start, end, eventCount }: Burst): number => {
+    const stepCount = stepTimes.filter((at) => at >= start && at <= end).length;
+    return stepCount * PRIORITY_PER_STEP + Math.min(eventCount, MAX_COUNTED_EVENTS);
+  };
   const bursts = findBursts(visibleEvents.map(({ at }) => at));
   const scale = createTimelineScale(range.start, range.end, left, right, bursts, getPriority);
 
@@ -86,14 +88,14 @@ export function placeTimeline(
 
 /** Moves overlapping step markers to the right. Later events move too, so that the events stay in order of time. */
 function separateStepMarkers(events: PlacedEvent[]): void {
-  const lastMarkerXByLane = new Map<number, number>();
+  const lastMarkerXByLaneY = new Map<number, number>();
   let previousX = -Infinity;
   for (const placed of events) {
     placed.x = Math.max(placed.x, previousX);
     if (placed.stepNumber > 0) {
-      const lastMarkerX = lastMarkerXByLane.get(placed.y) ?? -Infinity;
+      const lastMarkerX = lastMarkerXByLaneY.get(placed.y) ?? -Infinity;
       placed.x = Math.max(placed.x, lastMarkerX + STEP_MARKER_SPACING_PX);
-      lastMarkerXByLane.set(placed.y, placed.x);
+      lastMarkerXByLaneY.set(placed.y, placed.x);
     }
     previousX = placed.x;
   }

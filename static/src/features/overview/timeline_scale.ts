@@ -90,12 +90,7 @@ export function createTimelineScale(
     .filter((burst) => burst.start >= start && burst.end <= end)
     .sort((a, b) => getPriority(b) - getPriority(a) || b.start - a.start);
   const allocations = allocateWidth(candidates, durationMs, width);
-  const magnifiedMs = allocations.reduce(
-    (sum, { burst, paddingMs }) => sum + (burst.end - burst.start) + 2 * paddingMs,
-    0,
-  );
-  const magnifiedWidth = allocations.reduce((sum, allocation) => sum + allocation.width, 0);
-  const pixelsPerMs = (width - magnifiedWidth) / Math.max(1, durationMs - magnifiedMs);
+  const pixelsPerMs = getUnmagnifiedPixelsPerMs(allocations, durationMs, width);
 
   // Build the segments from left to right, alternating between normal time and magnified bursts.
   const segments: ScaleSegment[] = [];
@@ -113,21 +108,40 @@ export function createTimelineScale(
     magnifiedBursts.push({ ...burst, left: cursorX, right: cursorX + burstWidth });
     appendSegment(Math.min(end, burst.end + paddingMs), burstWidth);
   }
-  if (cursorMs < end || !segments.length) appendSegment(end, 0);
-
-  // The last segment takes all remaining pixels, so that the scale ends exactly at the right edge.
-  const lastSegment = segments.at(-1)!;
-  lastSegment.width = right - lastSegment.left;
-  const lastBurst = magnifiedBursts.at(-1);
-  if (lastBurst?.left === lastSegment.left) lastBurst.right = right;
+  if (cursorMs < end || !segments.length) {
+    appendSegment(end, right - cursorX);
+  } else {
+    // The last burst reaches the end of the range. Stretch it, so that the scale ends exactly at the right edge.
+    const burstSegment = segments.at(-1)!;
+    burstSegment.width = right - burstSegment.left;
+    magnifiedBursts.at(-1)!.right = right;
+  }
 
   const toX = (timeMs: number): number => {
     if (timeMs <= start) return left;
-    if (timeMs >= end) return right;
-    const segment = segments.find((candidate) => timeMs <= candidate.end) ?? lastSegment;
-    return segment.left + ((timeMs - segment.start) / (segment.end - segment.start)) * segment.width;
+    return timeMs >= end ? right : interpolateX(segments, timeMs);
   };
   return { start, end, left, right, bursts: magnifiedBursts, toX };
+}
+
+/** Spreads the pixels that the magnified bursts leave over the time outside them. */
+function getUnmagnifiedPixelsPerMs(
+  allocations: readonly BurstAllocation[],
+  durationMs: number,
+  totalWidth: number,
+): number {
+  const magnifiedMs = allocations.reduce(
+    (sum, { burst, paddingMs }) => sum + (burst.end - burst.start) + 2 * paddingMs,
+    0,
+  );
+  const magnifiedWidth = allocations.reduce((sum, { width }) => sum + width, 0);
+  return (totalWidth - magnifiedWidth) / Math.max(1, durationMs - magnifiedMs);
+}
+
+function interpolateX(segments: readonly ScaleSegment[], timeMs: number): number {
+  const segment = segments.find(({ end }) => timeMs <= end) ?? segments.at(-1)!;
+  const fraction = (timeMs - segment.start) / (segment.end - segment.start);
+  return segment.left + fraction * segment.width;
 }
 
 export function findBurstAt({ bursts }: TimelineScale, timeMs: number): MagnifiedBurst | undefined {

@@ -19,11 +19,8 @@ const INITIAL_ENTRY_ID = "c0";
 
 /** The length of the list until the user clicks "Show all". */
 const INITIAL_ROW_COUNT = 8;
-/**
- * Bursts get at most this many rows, unless there are too few summary entries to fill the list. Without this limit,
- * routine writes would push a failover off the list.
- */
-const RESERVED_BURST_ROWS = 4;
+/** Without this limit, routine writes would push a failover off the initial list. */
+const MAX_INITIAL_BURSTS = 4;
 const MIN_DISPLAYED_DURATION_MS = 1_000;
 /**
  * Widens the time range of a link to the History tab. The history uses the servers' timestamps, which differ slightly
@@ -51,19 +48,16 @@ export class RecentEvents extends AppComponent {
     const entries = Object.values(summary?.entries ?? {})
       .filter(({ id }) => id !== INITIAL_ENTRY_ID)
       .map((entry): Row => ({ id: entry.id, at: entry.at, entry }))
-      .sort(compareRows);
+      .sort(compareNewestFirst);
     const bursts = Object.entries(this.activity.value?.bursts ?? {})
       .map(([id, burst]): Row => ({ id, at: burst.start, burst }))
-      .sort(compareRows);
+      .sort(compareNewestFirst);
     const totalCount = entries.length + bursts.length;
     if (!totalCount) {
       const hasData = summary !== null && Boolean(this.view.status?.znodes);
       return html`<p class="recent-events-note">${hasData ? "No events yet." : "No data."}</p>`;
     }
-    const burstCount = this.showsAll ? Infinity : Math.max(RESERVED_BURST_ROWS, INITIAL_ROW_COUNT - entries.length);
-    const rows = [...entries, ...bursts.slice(0, burstCount)]
-      .sort(compareRows)
-      .slice(0, this.showsAll ? Infinity : INITIAL_ROW_COUNT);
+    const rows = this.showsAll ? [...entries, ...bursts].sort(compareNewestFirst) : selectInitialRows(entries, bursts);
     const toggle = html`<button class="overview-action" @click=${() => (this.showsAll = !this.showsAll)}>
       ${this.showsAll ? "Show fewer" : `Show all ${totalCount}`}
     </button>`;
@@ -104,6 +98,7 @@ export class RecentEvents extends AppComponent {
       return html`${subject} was ${BURST_VERBS[kind]}. ${renderHistoryLink(kind === "data" ? "Diff" : "History")}`;
     }
     const amount = renderHistoryLink(`${burst.incomplete ? "At least " : ""}${formatAmount(burst)}`);
+    // "3 writes" and "3 ACL changes" need no verb.
     const verb = kind === "created" || kind === "deleted" ? BURST_VERBS[kind] : "";
     const singleZnodePreposition = kind === "data" ? "to" : "at";
     const preposition = burst.recursive ? "under" : singleZnodePreposition;
@@ -113,7 +108,14 @@ export class RecentEvents extends AppComponent {
   }
 }
 
-function compareRows(a: Row, b: Row): number {
+/** Returns the newest rows. Bursts exceed their limit only to fill rows for which there is no summary entry. */
+function selectInitialRows(entries: readonly Row[], bursts: readonly Row[]): Row[] {
+  const unusedRowCount = INITIAL_ROW_COUNT - entries.length;
+  const newestBursts = bursts.slice(0, Math.max(MAX_INITIAL_BURSTS, unusedRowCount));
+  return [...entries, ...newestBursts].sort(compareNewestFirst).slice(0, INITIAL_ROW_COUNT);
+}
+
+function compareNewestFirst(a: Row, b: Row): number {
   return b.at - a.at;
 }
 

@@ -17,8 +17,7 @@ const COLUMNS = SERVER_COLUMNS.filter(({ key }) => COLUMN_KEYS.includes(key));
 export function renderServerList(host: AppComponent, details: Servers["details"]): TemplateResult {
   const { ensemble, connection, now } = host.view;
   const servers = sortServers(ensemble?.servers ?? {});
-  // A version such as "3.9.4-7246445" is shown without its suffix.
-  const versions = [...new Set(servers.flatMap(({ version }) => version?.split("-")[0] || []))].map(escapeInvisible);
+  const versions = getDistinctVersions(servers).map(escapeInvisible);
   const versionNote = versions.length ? `ZooKeeper ${formatList(versions)}` : "";
   return html`<section class="server-list ${connection.stale ? "is-stale" : ""}" aria-label="Servers">
     <header class="status-header">
@@ -41,6 +40,12 @@ export function renderServerList(host: AppComponent, details: Servers["details"]
   </section>`;
 }
 
+/** Returns the versions without their build suffix, so "3.9.4-7246445" becomes "3.9.4". */
+function getDistinctVersions(servers: readonly Server[]): string[] {
+  const versions = servers.map(({ version }) => version?.split("-")[0] ?? "");
+  return [...new Set(versions.filter(Boolean))];
+}
+
 function renderRow(host: AppComponent, server: Server, detail: ServerDetail): TemplateResult {
   const { now, selection } = host.view;
   const target = { server: server.id };
@@ -53,8 +58,10 @@ function renderRow(host: AppComponent, server: Server, detail: ServerDetail): Te
     const { value, isWarning } = getCell(server, detail, now);
     return html`<td data-column=${key} class=${isWarning ? "is-warning" : ""}>${value || NO_VALUE}</td>`;
   });
-  // The link handles its own clicks, including those that open a new tab.
-  const open = (event: Event) => (event.target as Element).closest("a") ?? openTarget(host, target);
+  const open = (event: Event): void => {
+    // The link handles its own clicks, including those that open a new tab.
+    if (!(event.target as Element).closest("a")) openTarget(host, target);
+  };
   return html`<tr data-selected=${selection?.kind === "server" && selection.id === server.id} @click=${open}>
     <th scope="row">${renderLink(host, target, name)}</th>
     <td class="is-${state}">

@@ -30,6 +30,12 @@ export function renderStatusBanner(host: AppComponent): unknown {
   }
   // If the connection has a problem, the connection banner is shown instead of this banner.
   if (view.connection.state !== "LIVE" || view.connection.hasWarning) return nothing;
+  return renderCheckSummary(host);
+}
+
+/** Renders the banner for a cluster without known problems. It says how much could be checked. */
+function renderCheckSummary(host: AppComponent): TemplateResult {
+  const { view } = host;
   const action = renderLink(host, HEALTH_PAGE, "View checks", "btn-quiet");
   const health = view.store.value("health");
   if (!health?.current || !view.groups || !view.ensemble) {
@@ -65,10 +71,12 @@ function renderBanner(health: ClusterHealth, message: unknown, actions: unknown)
 
 function renderOthers(host: AppComponent, problems: readonly Problem[]): unknown {
   if (!problems.length) return nothing;
-  const links = [...new Set(problems.map(({ kind }) => kind))].map((kind, index) => {
+  const kinds = [...new Set(problems.map(({ kind }) => kind))];
+  const links = kinds.map((kind, index) => {
     const matches = problems.filter((problem) => problem.kind === kind);
     // A single problem links to its own details, and several problems link to the page that lists them.
-    const target = (matches.length > 1 && LIST_TARGETS[kind]) || matches[0]!.target;
+    const listTarget = matches.length > 1 ? LIST_TARGETS[kind] : undefined;
+    const target = listTarget ?? matches[0]!.target;
     return html`${index ? ", " : ""}${renderLink(host, target, pluralize(matches.length, kind))}`;
   });
   return html`<p class="status-banner-others">Also: ${links}</p>`;

@@ -17,6 +17,12 @@ export interface Trend {
   durationMs: number;
 }
 
+/** Coordinates, formatted for an SVG path. */
+interface Point {
+  x: string;
+  y: string;
+}
+
 /**
  * Returns the trend of a metric during the hour before `now`, starting at the first bucket that has data. If the metric
  * has several series, such as one per server, they are averaged. Returns null if there are too few values to draw a
@@ -39,28 +45,34 @@ export function getTrend(data: ChartData | null, kind: MetricKind, now: number):
 /** Draws a trend on a scale that starts at zero. An empty bucket is a gap. */
 export function renderSparkline(trend: Trend | null): unknown {
   if (!trend) return nothing;
-  const { values } = trend;
-  // If all values are zero, use 1 to avoid dividing by zero.
-  const maxValue = HEADROOM_FACTOR * Math.max(...values.map((value) => value ?? 0)) || 1;
-  // Each run of consecutive values is drawn as a separate line.
-  const runs: { x: string; y: string }[][] = [[]];
-  for (const [index, value] of values.entries()) {
-    if (value === null) runs.push([]);
-    else {
-      const x = (WIDTH * index) / (values.length - 1);
-      const y = HEIGHT - MARGIN - ((HEIGHT - 2 * MARGIN) * value) / maxValue;
-      runs.at(-1)!.push({ x: x.toFixed(1), y: y.toFixed(1) });
-    }
-  }
-  const paths = runs
-    .filter((run) => run.length)
-    .map((run) => {
-      // "h0" appends a segment of length zero, so that a run with a single point is drawn as a dot.
-      const line = `M${run.map(({ x, y }) => `${x} ${y}`).join("L")}h0`;
-      return svg`<path class="sparkline-area" d="${line}V${HEIGHT}H${run[0]!.x}Z"></path>
+  const paths = toLines(trend).map((points) => {
+    // "h0" appends a segment of length zero, so that a single point is drawn as a dot.
+    const line = `M${points.map(({ x, y }) => `${x} ${y}`).join("L")}h0`;
+    // The area follows the line, drops to the bottom edge, and returns along that edge.
+    return svg`<path class="sparkline-area" d="${line}V${HEIGHT}H${points[0]!.x}Z"></path>
         <path class="sparkline-line" d=${line}></path>`;
-    });
+  });
   return html`<svg class="sparkline" viewBox="0 0 ${WIDTH} ${HEIGHT}" preserveAspectRatio="none" aria-hidden="true">
     ${paths}
   </svg>`;
+}
+
+/** Converts a trend to points in the view box. Each run of consecutive values becomes a separate line. */
+function toLines({ values }: Trend): Point[][] {
+  const largestValue = Math.max(...values.map((value) => value ?? 0));
+  // If all values are zero, use 1 to avoid dividing by zero.
+  const scaleMax = HEADROOM_FACTOR * largestValue || 1;
+  const baselineY = HEIGHT - MARGIN;
+  const plotHeight = HEIGHT - 2 * MARGIN;
+  const lines: Point[][] = [[]];
+  for (const [index, value] of values.entries()) {
+    if (value === null) {
+      lines.push([]);
+      continue;
+    }
+    const x = (WIDTH * index) / (values.length - 1);
+    const y = baselineY - (plotHeight * value) / scaleMax;
+    lines.at(-1)!.push({ x: x.toFixed(1), y: y.toFixed(1) });
+  }
+  return lines.filter((points) => points.length);
 }

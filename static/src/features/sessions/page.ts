@@ -79,10 +79,14 @@ export class SessionsPage extends AppComponent {
     this.observe(() => this.services.navigation);
   }
 
+  /** The page number, starting at 1. An invalid value in the URL selects the first page. */
+  private get currentPage(): number {
+    return Math.max(1, Number.parseInt(this.pageNumber.value) || 1);
+  }
+
   private get query(): SessionsQuery {
-    const pageIndex = Math.max(0, Number.parseInt(this.pageNumber.value) - 1 || 0);
     return {
-      offset: pageIndex * SESSION_ROWS,
+      offset: (this.currentPage - 1) * SESSION_ROWS,
       order: this.order.value,
       reverse: this.reverse.value === "yes",
       filter: this.filter.value.trim(),
@@ -110,8 +114,9 @@ export class SessionsPage extends AppComponent {
   private handleSessions(sessions: Sessions): void {
     const { query, result } = this;
     const topic = sessionsTopic(query);
-    // Drop the rows of ended sessions when the query changes.
-    const previousRows = (result?.rows ?? []).filter(({ ended }) => !ended || result?.topic === topic);
+    // The row of an ended session stays for a few seconds, but only while the query is unchanged.
+    const isSameQuery = result?.topic === topic;
+    const previousRows = (result?.rows ?? []).filter(({ ended }) => isSameQuery || !ended);
     this.result = { topic, sessions, rows: buildSessionRows(sessions, previousRows) };
     const isPastLastPage = query.offset > 0 && query.offset >= sessions.matching;
     if (isPastLastPage) this.goToPage(Math.ceil(sessions.matching / SESSION_ROWS));
@@ -290,7 +295,7 @@ export class SessionsPage extends AppComponent {
   private renderPagination({ offset, matching, order: idsOnPage }: Sessions): unknown {
     if (matching <= SESSION_ROWS && offset === 0) return nothing;
     const end = offset + idsOnPage.length;
-    const moveBy = (pages: number) => () => this.goToPage(this.query.offset / SESSION_ROWS + 1 + pages);
+    const moveBy = (pages: number) => () => this.goToPage(this.currentPage + pages);
     return html`<nav class="sessions-pagination" aria-label="Pagination">
       <button type="button" class="btn-quiet" ?disabled=${offset === 0} @click=${moveBy(-1)}>
         ${icon("i-left")}Previous
@@ -305,11 +310,12 @@ export class SessionsPage extends AppComponent {
 
 /** Explains what the servers do not report, and which setting would change that. */
 function renderLimitations(sessions: Sessions): unknown {
+  const { has_leader: hasLeader, connections: allListConnections, countdowns: leaderReportsExpiry } = sessions;
   const notes = [];
-  if (sessions.has_leader === false) notes.push("The ensemble has no leader. Until it has one, no session expires.");
-  if (sessions.connections === false)
+  if (hasLeader === false) notes.push("The ensemble has no leader. Until it has one, no session expires.");
+  if (allListConnections === false)
     notes.push("Some servers do not list their connections. Sessions without ephemeral znodes may be missing.");
-  if (sessions.countdowns === false && sessions.has_leader !== false)
+  if (leaderReportsExpiry === false && hasLeader !== false)
     notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
   return notes.length ? renderMissingDataNotice(notes.join(" "), sessions.missing) : nothing;
 }

@@ -13,6 +13,7 @@ import { icon } from "../../ui/icons";
 import { TopicController } from "../../ui/topic_controller";
 import "./traced_clients.css";
 
+const MILLISECOND_DIGITS = 3;
 const VERDICT_ICONS = { right: "i-check", wrong: "i-warn", unknown: "i-info" } as const;
 
 /**
@@ -101,12 +102,13 @@ function describeClient(client: TracedClient, now: number): { name: string; fact
   // Developers recognize their client by its znode rather than by its session ID. `group` is the path of the election
   // that the client has joined, so the client's znode is a child of that path.
   const memberPath = client.znodes.find((path) => parentOf(path) === group);
+  const isNamedAfterZnode = memberPath && !client.name;
   const fallbackName = session ? `Session ${session}` : "A client";
   const disconnection = formatDisconnection(client, now);
   const facts = [
     position && group ? `${formatOrdinal(position)} in ${escapeInvisible(group)}` : "",
     client.address ?? "",
-    session && memberPath && !client.name ? `session ${session}` : "",
+    session && isNamedAfterZnode ? `session ${session}` : "",
     timeout ? `timeout ${formatDuration(timeout)}` : "",
     disconnection,
   ];
@@ -124,9 +126,10 @@ function formatDisconnection({ ended, disconnected_at: disconnectedAt }: TracedC
 }
 
 function renderStep({ at, operation, path, watch, error }: ClientStep): TemplateResult {
+  const time = formatTimeOfDay(at, MILLISECOND_DIGITS);
   return html`<li>
-    <time>${formatTimeOfDay(at, 3)}</time> <b>${operation}</b> ${path ? renderZnodePath(path) : nothing}
-    ${watch ? "with watch" : nothing} ${error ? html`<em>${error}</em>` : nothing}
+    <time>${time}</time> <b>${operation}</b> ${path ? renderZnodePath(path) : nothing} ${watch ? "with watch" : nothing}
+    ${error ? html`<em>${error}</em>` : nothing}
   </li>`;
 }
 

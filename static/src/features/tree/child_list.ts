@@ -19,13 +19,18 @@ const MAX_REMEMBERED_DELETIONS = 50;
 
 /** Returns the offset of the page that is centered on the children from `from` up to, but not including, `to`. */
 export function getPageOffset(from: number, to: number): number {
-  return Math.max(0, Math.round(((from + to) / 2 - CHILD_ROWS / 2) / PAGE_STRIDE) * PAGE_STRIDE);
+  const centerIndex = (from + to) / 2;
+  const idealOffset = centerIndex - CHILD_ROWS / 2;
+  // Pages start only at multiples of the stride.
+  return Math.max(0, Math.round(idealOffset / PAGE_STRIDE) * PAGE_STRIDE);
 }
 
 /** Returns the offsets of the pages that cover a range of children. */
 export function getPageOffsets(from: number, to: number): number[] {
-  const offsets = [getPageOffset(from, Math.min(to, from + PAGE_STRIDE))];
-  for (let offset = offsets[0]! + CHILD_ROWS; offset < to; offset += CHILD_ROWS) offsets.push(offset);
+  // The first page covers the start of the range. Any further pages follow it without overlap.
+  const firstOffset = getPageOffset(from, Math.min(to, from + PAGE_STRIDE));
+  const offsets = [firstOffset];
+  for (let offset = firstOffset + CHILD_ROWS; offset < to; offset += CHILD_ROWS) offsets.push(offset);
   return offsets;
 }
 
@@ -58,6 +63,7 @@ export class ChildList implements ChildSource {
   private usablePages: readonly Children[] = [];
   private hasLoaded = false;
   private readonly lastKnownIndexes = new Map<string, number>();
+  /** The most recent deletions by name, oldest first. They outlive the backend's own list of deletions. */
   private readonly recentDeletions = new Map<string, Tombstone>();
 
   constructor(
@@ -132,16 +138,19 @@ export class ChildList implements ChildSource {
   private selectUsablePages(): Children[] {
     const distance = (offset: number): number => Math.abs(offset - this.primaryOffset);
     const usable: Children[] = [];
-    for (const [, { value }] of [...this.pages].sort(([a], [b]) => distance(a) - distance(b)))
+    const nearestFirst = [...this.pages].sort(([offsetA], [offsetB]) => distance(offsetA) - distance(offsetB));
+    for (const [, { value }] of nearestFirst)
       if (value && usable.every((other) => arePagesConsistent(value, other))) usable.push(value);
     return usable;
   }
 
   private getNote({ unlisted }: Children): string {
     // `unlisted` counts the children that exist but that Zooscope is not allowed to list.
-    if (!unlisted) return this.total === 0 && this.filter !== "" ? "No matching children." : "";
-    const children = pluralize(unlisted, "child", "children");
-    return `Zooscope cannot list ${children} of this znode (no read access). Enter a child’s path to open it.`;
+    if (unlisted) {
+      const children = pluralize(unlisted, "child", "children");
+      return `Zooscope cannot list ${children} of this znode (no read access). Enter a child’s path to open it.`;
+    }
+    return this.total === 0 && this.filter !== "" ? "No matching children." : "";
   }
 
   /**

@@ -19,6 +19,11 @@ export interface ChildQuery {
   filter: string;
 }
 
+interface PageLocation {
+  list: ChildList;
+  offset: number;
+}
+
 /** Holds the child list of every expanded parent, and subscribes to the pages near the viewport. */
 export class ChildPageCache {
   readonly lists = new Map<string, ChildList>();
@@ -61,19 +66,13 @@ export class ChildPageCache {
    * `keepsIdlePages` to false to evict such pages at once.
    */
   load(ranges: readonly ChildRange[], now: number, { keepsIdlePages = true } = {}): boolean {
-    const needed: { list: ChildList; offset: number }[] = [];
-    for (const { parent, from, to } of ranges) {
-      const list = this.lists.get(parent);
-      if (!list) continue;
-      for (const offset of getPageOffsets(from, to)) {
-        const isDuplicate = needed.some((page) => page.list === list && page.offset === offset);
-        if (isDuplicate || needed.length >= MAX_PAGES) continue;
-        needed.push({ list, offset });
-        const page = list.pages.get(offset);
-        if (page) page.lastNeededAt = now;
-      }
+    const needed = this.getNeededPages(ranges);
+    for (const { list, offset } of needed) {
+      const page = list.pages.get(offset);
+      if (page) page.lastNeededAt = now;
     }
-    const evictedCount = this.evict(keepsIdlePages ? MAX_PAGES - needed.length : 0, now);
+    const maxIdlePages = keepsIdlePages ? MAX_PAGES - needed.length : 0;
+    const evictedCount = this.evict(maxIdlePages, now);
     const missing = needed.filter(({ list, offset }) => !list.pages.has(offset));
     for (const { list, offset } of missing) this.subscribe(list, offset, now);
     return evictedCount + missing.length > 0;
@@ -82,6 +81,20 @@ export class ChildPageCache {
   /** Unsubscribes from all pages. Each list still remembers its length and the indexes of known children. */
   close(): void {
     for (const list of this.lists.values()) closePages(list);
+  }
+
+  /** Returns the distinct pages that cover `ranges`, up to `MAX_PAGES`. Earlier ranges take priority. */
+  private getNeededPages(ranges: readonly ChildRange[]): PageLocation[] {
+    const needed: PageLocation[] = [];
+    for (const { parent, from, to } of ranges) {
+      const list = this.lists.get(parent);
+      if (!list) continue;
+      for (const offset of getPageOffsets(from, to)) {
+        const isDuplicate = needed.some((page) => page.list === list && page.offset === offset);
+        if (!isDuplicate && needed.length < MAX_PAGES) needed.push({ list, offset });
+      }
+    }
+    return needed;
   }
 
   /**

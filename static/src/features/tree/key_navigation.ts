@@ -9,6 +9,9 @@ const MAX_TYPE_AHEAD_LINES = 5_000;
 /** Each of these characters, including the space, is a shortcut of the page, so type-ahead ignores it. */
 const GLOBAL_SHORTCUT_KEYS = " /?[]";
 
+const UP = -1;
+const DOWN = 1;
+
 /** The effect of a key. An empty object means that the key was handled but does nothing. */
 export interface KeyEffect {
   moveTo?: number;
@@ -33,20 +36,20 @@ export function getKeyEffect(key: string, context: KeyContext): KeyEffect | null
   const isParent = path !== null && line?.kind === "znode" && Boolean(line.row?.children);
   switch (key) {
     case "ArrowDown":
-      return moveToItem(layout, activeLine + 1, 1);
+      return moveToItem(layout, activeLine + 1, DOWN);
     case "ArrowUp":
-      return moveToItem(layout, activeLine - 1, -1);
+      return moveToItem(layout, activeLine - 1, UP);
     case "PageDown":
-      return moveToItem(layout, Math.min(activeLine + linesPerPage, layout.length - 1), -1);
+      return moveToItem(layout, Math.min(activeLine + linesPerPage, layout.length - 1), UP);
     case "PageUp":
-      return moveToItem(layout, Math.max(activeLine - linesPerPage, 0), 1);
+      return moveToItem(layout, Math.max(activeLine - linesPerPage, 0), DOWN);
     case "Home":
-      return moveToItem(layout, 0, 1);
+      return moveToItem(layout, 0, DOWN);
     case "End":
-      return moveToItem(layout, layout.length - 1, -1);
+      return moveToItem(layout, layout.length - 1, UP);
     case "ArrowRight":
       if (!isParent) return {};
-      return isExpanded(path) ? moveToItem(layout, activeLine + 1, 1) : { togglePath: path };
+      return isExpanded(path) ? moveToItem(layout, activeLine + 1, DOWN) : { togglePath: path };
     case "ArrowLeft": {
       if (isParent && isExpanded(path)) return { togglePath: path };
       const parentLine = line && layout.find(line.parent);
@@ -63,8 +66,8 @@ export function isTypeAheadKey(key: string): boolean {
   return Array.from(key).length === 1 && !GLOBAL_SHORTCUT_KEYS.includes(key);
 }
 
-/** Moves to the first znode or deleted znode, searching from the line `start` in `direction`. */
-function moveToItem(layout: TreeLayout, start: number, direction: 1 | -1): KeyEffect {
+/** Moves to the line `start`. If that is a toolbar or a note, continues in `direction` to the next tree item. */
+function moveToItem(layout: TreeLayout, start: number, direction: typeof UP | typeof DOWN): KeyEffect {
   for (let lineNumber = start; lineNumber >= 0 && lineNumber < layout.length; lineNumber += direction) {
     const kind = layout.at(lineNumber)?.kind;
     if (kind === "znode" || kind === "deleted") return { moveTo: lineNumber };

@@ -108,14 +108,16 @@ export class PathFinder extends Observable {
   }
 
   private async findNearestAncestor(path: string, signal: AbortSignal): Promise<string> {
-    for (const ancestor of ancestorsOf(path).slice(1).reverse())
+    const ancestorsBelowRoot = ancestorsOf(path).slice(1);
+    for (const ancestor of ancestorsBelowRoot.reverse())
       if ((await this.waitFor(znodeTopic(ancestor), signal))?.exists) return ancestor;
     return ROOT;
   }
 
   /** Reveals the znode, or else its deepest existing ancestor. Returns true if the znode itself was found. */
   private async expandTo(path: string, signal: AbortSignal): Promise<boolean> {
-    for (const current of [...ancestorsOf(path), path].slice(1)) {
+    const pathsBelowRoot = [...ancestorsOf(path), path].slice(1);
+    for (const current of pathsBelowRoot) {
       const parent = parentOf(current);
       this.tree.toggle(parent, { expand: true });
       const index = await this.findIndex(parent, nameOf(current), signal);
@@ -137,10 +139,19 @@ export class PathFinder extends Observable {
     // A page's `order` is the list of its children's names. `CHILD_ROWS` is the page size.
     if (firstPage.order.includes(name)) return firstPage.order.indexOf(name);
     if (firstPage.total <= CHILD_ROWS) return null;
-    // The binary search over the pages requires name order.
     this.tree.setChildQuery(parent, { order: "name", filter: "" });
+    return this.searchPages(parent, name, Math.ceil(firstPage.total / CHILD_ROWS), signal);
+  }
+
+  /** Finds a child's index by binary search over the pages. The children must be sorted by name. */
+  private async searchPages(
+    parent: string,
+    name: string,
+    pageCount: number,
+    signal: AbortSignal,
+  ): Promise<number | null> {
     let low = 0;
-    let high = Math.ceil(firstPage.total / CHILD_ROWS) - 1;
+    let high = pageCount - 1;
     while (low <= high) {
       const middle = (low + high) >> 1;
       const names = (await this.loadPage(parent, middle * CHILD_ROWS, signal))?.order;

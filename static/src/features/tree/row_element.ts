@@ -56,15 +56,14 @@ export class RowElement {
     // Undefined means that the row has no checkbox.
     const isChecked = row && path !== null ? context.checkedPaths?.has(path) : undefined;
     const changeSign = row ? getChangeSign(row, context.now, isExpanded) : "";
-    // A faded tombstone is still listed, but is no longer highlighted.
-    const deletedAt = line.kind === "deleted" && !line.tombstone.isFaded ? line.tombstone.at : null;
-    const changedAt = changeSign ? (row?.changed_at ?? null) : deletedAt;
+    const changedAt = getHighlightedChangeTime(line, changeSign);
     const steps = context.stepsByPath.get(path ?? "") ?? [];
     this.updateContent(line, { path: path ?? "", depth: line.depth, isExpanded, changeSign, steps }, isChecked);
 
+    const isLoading = znode !== null && !row;
     const classes = [
       "row",
-      znode && !row && "waiting",
+      isLoading && "waiting",
       line.kind === "deleted" && "deleted",
       line.depth === 1 && row?.children && "parent",
       changedAt !== null && "changed",
@@ -74,19 +73,26 @@ export class RowElement {
       isItem && lineNumber === context.activeLine && "active",
     ];
     this.setAttribute("class", classes.filter(Boolean).join(" "));
+    this.updateItemAttributes(line, lineNumber);
+    this.setAttribute("aria-expanded", row?.children ? isExpanded : undefined);
+    this.setAttribute("aria-selected", path === null ? undefined : isSelected);
+    this.setAttribute("aria-checked", isChecked);
+    this.setAttribute("aria-busy", isLoading ? true : undefined);
+    this.setStyle("transform", `translateY(${topPx}px)`);
+    this.setStyle("--level", String(Math.min(line.depth - 1, MAX_INDENT_LEVEL)));
+    this.setStyle("--age", changedAt === null ? null : String(getAgeSeconds(changedAt, context.now)));
+  }
+
+  /** Sets the attributes that identify the row and state its position in the ARIA tree. */
+  private updateItemAttributes(line: TreeLine, lineNumber: number): void {
+    const isZnode = line.kind === "znode";
+    const isItem = isZnode || line.kind === "deleted";
     this.setAttribute("role", isItem ? "treeitem" : "none");
     this.setAttribute("id", isItem ? getRowId(lineNumber) : undefined);
     this.setAttribute("data-line", isItem ? lineNumber : undefined);
     this.setAttribute("aria-level", isItem ? line.depth : undefined);
-    this.setAttribute("aria-setsize", znode?.total);
-    this.setAttribute("aria-posinset", znode ? znode.index + 1 : undefined);
-    this.setAttribute("aria-expanded", row?.children ? isExpanded : undefined);
-    this.setAttribute("aria-selected", path === null ? undefined : isSelected);
-    this.setAttribute("aria-checked", isChecked);
-    this.setAttribute("aria-busy", znode && !row ? true : undefined);
-    this.setStyle("transform", `translateY(${topPx}px)`);
-    this.setStyle("--level", String(Math.min(line.depth - 1, MAX_INDENT_LEVEL)));
-    this.setStyle("--age", changedAt === null ? null : String(getAgeSeconds(changedAt, context.now)));
+    this.setAttribute("aria-setsize", isZnode ? line.total : undefined);
+    this.setAttribute("aria-posinset", isZnode ? line.index + 1 : undefined);
   }
 
   private updateContent(line: TreeLine, details: RowDetails, isChecked: boolean | undefined): void {
@@ -137,6 +143,14 @@ function getChangeSign(row: Row, now: number, isExpanded: boolean): ChangeSign {
   if (row.change === "data") return "~";
   // The children of an expanded parent show their own changes.
   return row.change === "children" && !isExpanded ? "±" : "";
+}
+
+/** Returns when the line's znode changed or was deleted, or null if the row is not highlighted. */
+function getHighlightedChangeTime(line: TreeLine, changeSign: ChangeSign): number | null {
+  if (line.kind === "znode" && changeSign) return line.row?.changed_at ?? null;
+  // A faded tombstone is still listed, but is no longer highlighted.
+  if (line.kind === "deleted" && !line.tombstone.isFaded) return line.tombstone.at;
+  return null;
 }
 
 /**

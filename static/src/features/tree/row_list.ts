@@ -19,13 +19,7 @@ export class RowList {
 
   /** Renders the lines in document order, as screen readers require. `shiftPx` is added to every position. */
   render(lines: readonly NumberedLine[], context: RowContext, shiftPx: number): void {
-    const linesByKey = new Map<string, NumberedLine>();
-    for (const numberedLine of lines) {
-      let key = getKey(numberedLine[1]);
-      // Children are loaded in batches. Two batches that were updated at different times can contain the same znode.
-      while (linesByKey.has(key)) key += " duplicate";
-      linesByKey.set(key, numberedLine);
-    }
+    const linesByKey = indexByKey(lines);
     // Rows whose line is no longer rendered are free to be reused.
     const freeRows = new Map<Element, RowElement>();
     for (const [key, row] of this.rowsByKey) if (!linesByKey.has(key)) freeRows.set(row.element, row);
@@ -37,13 +31,9 @@ export class RowList {
       let row = this.rowsByKey.get(key);
       // If this line already has a row, detach the free rows at the cursor, so that the row can stay where it is.
       // Moving the row ahead of them would give the same order, but the browser would have to lay the row out again.
-      while (row && cursor && freeRows.has(cursor)) {
-        const next: Element | null = cursor.nextElementSibling;
-        cursor.remove();
-        cursor = next;
-      }
+      if (row) cursor = detachFreeRows(cursor, freeRows);
       // For a new line, prefer a free row that is already in the right place.
-      const freeRowAtCursor = cursor ? freeRows.get(cursor) : undefined;
+      const freeRowAtCursor: RowElement | undefined = cursor ? freeRows.get(cursor) : undefined;
       row ??= freeRowAtCursor ?? [...freeRows.values()].at(-1) ?? new RowElement();
       freeRows.delete(row.element);
       if (row.element === cursor) cursor = cursor.nextElementSibling;
@@ -54,6 +44,30 @@ export class RowList {
     for (const element of freeRows.keys()) element.remove();
     this.rowsByKey = rowsByKey;
   }
+}
+
+/** Detaches the consecutive free rows that begin at `start`. Returns the element that follows them. */
+function detachFreeRows(start: Element | null, freeRows: ReadonlyMap<Element, RowElement>): Element | null {
+  let element = start;
+  while (element && freeRows.has(element)) {
+    const next: Element | null = element.nextElementSibling;
+    element.remove();
+    element = next;
+  }
+  return element;
+}
+
+/** Gives each line a unique key, and keeps their order. */
+function indexByKey(lines: readonly NumberedLine[]): Map<string, NumberedLine> {
+  const linesByKey = new Map<string, NumberedLine>();
+  for (const numberedLine of lines) {
+    const line = numberedLine[1];
+    let key = getKey(line);
+    // Children are loaded in batches. Two batches that were updated at different times can contain the same znode.
+    while (linesByKey.has(key)) key += " duplicate";
+    linesByKey.set(key, numberedLine);
+  }
+  return linesByKey;
 }
 
 /** Returns a line's path, or a substitute if it has none. Substitutes never start with a slash, unlike paths. */

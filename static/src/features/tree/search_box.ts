@@ -67,6 +67,7 @@ export class TreeSearchBox extends AppComponent {
     super();
     this.observe(() => this.search);
     this.observe(() => this.finder);
+    // An interval of 0 stops the clock while there are no ages to update.
     new ClockController(this, () => (this.deletionTask.value?.deletions.length ? AGE_INTERVAL_MS : 0));
   }
 
@@ -104,9 +105,13 @@ export class TreeSearchBox extends AppComponent {
    */
   protected override shouldUpdate(): boolean {
     const { text, mode, fieldFilter } = this.search;
+    if (text) {
+      this.emptyRenderFingerprint = null;
+      return true;
+    }
     const previous = this.emptyRenderFingerprint;
-    this.emptyRenderFingerprint = text ? null : JSON.stringify([mode, fieldFilter, this.finder.message]);
-    return this.emptyRenderFingerprint === null || this.emptyRenderFingerprint !== previous;
+    this.emptyRenderFingerprint = JSON.stringify([mode, fieldFilter, this.finder.message]);
+    return this.emptyRenderFingerprint !== previous;
   }
 
   protected override updated(): void {
@@ -129,8 +134,11 @@ export class TreeSearchBox extends AppComponent {
       signal,
     });
     const deletions: RecordedChange[] = [];
-    for (const change of ok ? value.toReversed() : [])
-      if (!deletions.some(({ path }) => path === change.path || isUnder(change.path, path))) deletions.push(change);
+    const newestFirst = ok ? value.toReversed() : [];
+    for (const change of newestFirst) {
+      const isCovered = deletions.some(({ path }) => path === change.path || isUnder(change.path, path));
+      if (!isCovered) deletions.push(change);
+    }
     return { deletions, problem };
   }
 

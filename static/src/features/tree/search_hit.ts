@@ -46,8 +46,11 @@ function renderExcerpt(hit: SearchHit): TemplateResult {
   const parts = splitExcerpt(hit);
   const before = collapseSpaces(parts.before).trimStart();
   const match = collapseSpaces(parts.match);
+  const after = collapseSpaces(parts.after).trimEnd();
+  // Collapsing the spaces has moved the match, so count its offsets again, in code points.
   const start = Array.from(before).length;
-  return highlight(before + match + collapseSpaces(parts.after).trimEnd(), start, start + Array.from(match).length);
+  const end = start + Array.from(match).length;
+  return highlight(before + match + after, start, end);
 }
 
 function highlight(text: string, start: number, end: number): TemplateResult {

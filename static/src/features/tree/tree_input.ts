@@ -81,6 +81,7 @@ export class TreeInput {
     if (didOpenMenu) event.preventDefault();
   };
 
+  /** Opens the context menu after a long press on a touch screen, unless the finger moves or is lifted first. */
   readonly handlePointerDown = (event: PointerEvent): void => {
     this.longPress?.abort();
     this.didLongPress = false;
@@ -169,18 +170,26 @@ export class TreeInput {
     const { layout } = this.tree;
     const anchor = selection.rangeStart(isLoaded(previousLine) ? previousLine.path : null);
     if (anchor !== null) selection.setAnchor(anchor);
-    const startLine = (anchor === null ? undefined : layout.find(anchor)) ?? endLine;
+    const anchorLine = anchor === null ? undefined : layout.find(anchor);
+    const startLine = anchorLine ?? endLine;
     const first = Math.min(startLine, endLine);
     const last = Math.max(startLine, endLine);
     const znodes: SelectedZnode[] = [];
-    let skippedCount = Math.max(0, last - first - MAX_RANGE_LINES);
-    for (let lineNumber = first; lineNumber <= Math.min(last, first + MAX_RANGE_LINES); lineNumber += 1) {
+    const lastExamined = Math.min(last, first + MAX_RANGE_LINES);
+    let skippedCount = last - lastExamined;
+    for (let lineNumber = first; lineNumber <= lastExamined; lineNumber += 1) {
       const line = layout.at(lineNumber);
       if (isLoaded(line)) znodes.push(toSelected(line));
       else if (line?.kind === "znode") skippedCount += 1;
     }
     const isWithinLimit = selection.extend(znodes);
-    if (isWithinLimit && skippedCount === 0) return;
+    if (!isWithinLimit || skippedCount > 0) this.reportPartialRange(selection, { isWithinLimit, skippedCount });
+  }
+
+  private reportPartialRange(
+    selection: ZnodeSelection,
+    { isWithinLimit, skippedCount }: { isWithinLimit: boolean; skippedCount: number },
+  ): void {
     const skipped = pluralize(skippedCount, "row in the range is", "rows in the range are");
     const reason = isWithinLimit
       ? `${skipped} not loaded yet. Scroll through the range first.`

@@ -174,6 +174,7 @@ export class VirtualTree {
     this.view = view;
     this.viewReceivedAt = performance.now();
     this.highlights = getViewHighlights(view, isSummaryVisible);
+    // During playback, highlights fade with the playback time, so each new second needs a render.
     const playbackSecond = view.playback && Math.floor(view.now / 1000);
     const fingerprint = JSON.stringify([this.highlights, playbackSecond]);
     if (haveGroupsChanged) this.expandNewGroups(view);
@@ -267,7 +268,8 @@ export class VirtualTree {
     this.pendingRevealPath = lineNumber === undefined ? path : null;
     if (lineNumber === undefined) return this.scheduleRender();
     this.active = { lineNumber, path };
-    this.scrollTo(lineNumber * ROW_HEIGHT_PX - Math.max(0, (this.viewport.height - ROW_HEIGHT_PX) / 2));
+    const spaceAboveRow = Math.max(0, (this.viewport.height - ROW_HEIGHT_PX) / 2);
+    this.scrollTo(lineNumber * ROW_HEIGHT_PX - spaceAboveRow);
   }
 
   /** Cancels any pending scroll to a znode. Call it when the user navigates, so that a slow lookup has no effect. */
@@ -436,8 +438,8 @@ export class VirtualTree {
     this.hasPlaceholders = lines.some(([, line]) => line.kind === "znode" && !line.row);
 
     canvas.style.height = `${canvasHeight}px`;
-    // Round down to a multiple of the step. If that gives 0, use the exact height.
-    rows.container.style.height = `${canvasHeight - (canvasHeight % CONTAINER_STEP_PX) || canvasHeight}px`;
+    const roundedHeight = canvasHeight - (canvasHeight % CONTAINER_STEP_PX);
+    rows.container.style.height = `${roundedHeight > 0 ? roundedHeight : canvasHeight}px`;
     rows.render(lines, this.getRowContext(), shift);
     const activeId = this.activeLine >= from && this.activeLine < to ? getRowId(this.activeLine) : "";
     if (rows.container.getAttribute("aria-activedescendant") !== activeId)
@@ -465,6 +467,7 @@ export class VirtualTree {
   private getRowContext(): RowContext {
     const { view, highlights } = this;
     const { permissions, znodeSelection } = this.services;
+    // `view.now` is the time at which the view state arrived, so advance it unless the view is frozen.
     const viewAgeMs = view?.frozen ? 0 : performance.now() - this.viewReceivedAt;
     if (!this.prefetcher.isScrolling(performance.now())) this.highlightTime = (view?.now ?? 0) + viewAgeMs;
     return {
@@ -484,13 +487,15 @@ export class VirtualTree {
     if (!this.elements) return false;
     const { from, to } = this.viewport.getLineRange();
     const { above, below } = this.prefetcher.getMargins(now);
-    const getRanges = (offset: number): ChildRange[] => this.layout.getRangesByParent(from + offset, to + offset);
+    // Returns the children that would be visible after scrolling down by `lineCount`, or up if that is negative.
+    const getRangesAfterScroll = (lineCount: number): ChildRange[] =>
+      this.layout.getRangesByParent(from + lineCount, to + lineCount);
     // The number of subscriptions is limited, so list the visible ranges first, and then move outward in steps.
-    const ranges = getRanges(0);
+    const ranges = getRangesAfterScroll(0);
     for (let distance = 0; distance < below; distance += PREFETCH_STEP_LINES)
-      ranges.push(...getRanges(Math.min(distance + PREFETCH_STEP_LINES, below)));
+      ranges.push(...getRangesAfterScroll(Math.min(distance + PREFETCH_STEP_LINES, below)));
     for (let distance = 0; distance < above; distance += PREFETCH_STEP_LINES)
-      ranges.push(...getRanges(-Math.min(distance + PREFETCH_STEP_LINES, above)));
+      ranges.push(...getRangesAfterScroll(-Math.min(distance + PREFETCH_STEP_LINES, above)));
     // An expanded parent with no known children has no child lines, so no range includes it. Request its first page if
     // the parent is near the viewport.
     for (const [path, list] of this.cache.lists) {

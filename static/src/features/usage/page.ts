@@ -105,15 +105,9 @@ export class UsagePage extends AppComponent {
   private renderTable(usage: Usage): unknown {
     const { id: sortId, getValue, needsHistory } = this.sortColumn;
     if (usage.problem && needsHistory) return nothing;
-    const subtrees = usage.subtrees
-      .filter((subtree) => getValue(subtree) > 0)
-      .sort((a, b) => getValue(b) - getValue(a) || (a.path < b.path ? -1 : 1));
+    const subtrees = rankSubtrees(usage, this.sortColumn);
     const [largest] = subtrees;
-    if (!largest && !needsHistory) return html`<p class="usage-empty">There are no subtrees to show.</p>`;
-    if (!largest) {
-      const subject = sortId === "growth" ? "No growth was" : "No writes were";
-      return html`<p class="usage-empty">${subject} recorded in this time range.</p>`;
-    }
+    if (!largest) return renderEmptyMessage(this.sortColumn);
     const rows = this.showAllRows ? subtrees : subtrees.slice(0, INITIAL_ROW_COUNT);
     const headings = COLUMNS.map(
       ({ id, heading }) =>
@@ -166,6 +160,19 @@ export class UsagePage extends AppComponent {
     this.view.dispatch({ type: "select", selection: { kind: "znode", path } });
     this.view.dispatch({ type: "navigate", page: "znodes" });
   }
+}
+
+/** Returns the subtrees that have a positive value in a column, largest first, and then by path. */
+function rankSubtrees({ subtrees }: Usage, { getValue }: SortableColumn): SubtreeUsage[] {
+  return subtrees
+    .filter((subtree) => getValue(subtree) > 0)
+    .sort((a, b) => getValue(b) - getValue(a) || (a.path < b.path ? -1 : 1));
+}
+
+function renderEmptyMessage({ id, needsHistory }: SortableColumn): TemplateResult {
+  if (!needsHistory) return html`<p class="usage-empty">There are no subtrees to show.</p>`;
+  const subject = id === "growth" ? "No growth was" : "No writes were";
+  return html`<p class="usage-empty">${subject} recorded in this time range.</p>`;
 }
 
 function formatSummary({ root, since, at }: Usage): string {

@@ -35,8 +35,10 @@ export class AclDialog extends Dialog {
   @state() private draft: AclDraft = [];
   @state() private isLockoutConfirmed = false;
   @state() private isRecursive = false;
+  /** How a recursive change combines the draft with the existing ACL of each znode. */
   @state() private mode: (typeof MODE_CHOICES)[number]["value"] = "replace";
   @state() private allowRemovingAdmin = false;
+  /** The path that the user has typed to confirm a recursive change. */
   @state() private confirmation = "";
   private initialDraft = this.draft;
 
@@ -98,11 +100,13 @@ export class AclDialog extends Dialog {
     );
   }
 
+  /** Renders the dialog while the ACL is loading, after loading has failed, or if the ACL cannot be changed. */
   private renderReadOnly(): TemplateResult {
     const { original } = this;
     const problem = original?.aclProblem ?? this.form.problem;
+    const hasLoadFailed = !original && Boolean(problem);
     const message = original ? "Zooscope cannot change this ACL." : "Loading…";
-    return html`${pathHeading("ACL of", this.path)} ${original || !problem ? html`<p>${message}</p>` : nothing}
+    return html`${pathHeading("ACL of", this.path)} ${hasLoadFailed ? nothing : html`<p>${message}</p>`}
       ${original ? aclList(original.entries) : nothing} ${problemNote(problem)}
       <div class="button-row">${closeButton(this.close)}</div>`;
   }

@@ -93,12 +93,15 @@ export class BulkDeleteDialog extends Dialog {
   private get isValid(): boolean {
     const znodeCount = this.counter.total?.znodes;
     if (!znodeCount || this.backup.pendingLabel || this.forbiddenPath) return false;
-    return !this.subtreePaths.length || this.confirmation.replaceAll(",", "").trim() === `delete ${znodeCount}`;
+    if (!this.subtreePaths.length) return true;
+    // The hint shows the count with thousands separators, which are optional.
+    return this.confirmation.replaceAll(",", "").trim() === `delete ${znodeCount}`;
   }
 
   protected override render(): TemplateResult {
     if (this.batch.phase !== "ready") return this.batch.renderProgress();
     const { total, problem } = this.counter;
+    const isCounting = !total && !problem;
     const subtreeCount = this.subtreePaths.length;
     // Until the count arrives, use the numbers of children that the znodes had when they were selected.
     const needsTypedConfirmation = total ? subtreeCount > 0 : this.znodes.some(({ children }) => children > 0);
@@ -121,7 +124,7 @@ export class BulkDeleteDialog extends Dialog {
         label: total ? this.heading : "Delete",
         destructive: true,
         ...(subtreeCount > 0 ? {} : { focus: "cancel" }),
-        pendingLabel: this.backup.pendingLabel || (total || problem ? "" : "Counting…"),
+        pendingLabel: this.backup.pendingLabel || (isCounting ? "Counting…" : ""),
       },
     );
   }
@@ -136,22 +139,24 @@ export class BulkDeleteDialog extends Dialog {
   }
 
   private async deletePath(path: string) {
-    const { api, jobs } = this.services;
     const size = this.confirmed?.sizes?.get(path);
     const znode = this.znodes.find((candidate) => candidate.path === path);
     if (!size?.exists || !znode) return { ok: false, problem: ALREADY_DELETED };
-    if (size.znodes > 1) {
-      // A subtree is deleted by a background job. `max_znodes` limits it to the number that the user confirmed.
-      const body = { path, confirm: path, znodes: size.znodes, max_znodes: size.znodes };
-      const outcome = await jobs.start("/api/jobs/delete", { body });
-      if (!outcome.ok) return outcome;
-      const job = await jobs.waitFor(outcome.value.job.id);
-      if (job.state === "done") return outcome;
-      return { ok: false, problem: job.problem ?? { code: job.state, message: job.message, hint: "" } };
-    }
+    if (size.znodes > 1) return this.deleteSubtree(path, size.znodes);
     const { version, czxid } = znode;
     if (version === ANY_VERSION) return { ok: false, problem: UNCHECKABLE_VERSION };
-    return api.request("DELETE", "/api/znodes", { query: { path, version, czxid } });
+    return this.services.api.request("DELETE", "/api/znodes", { query: { path, version, czxid } });
+  }
+
+  /** Deletes a subtree in a background job and waits for it. The job deletes no more znodes than were confirmed. */
+  private async deleteSubtree(path: string, confirmedCount: number) {
+    const { jobs } = this.services;
+    const body = { path, confirm: path, znodes: confirmedCount, max_znodes: confirmedCount };
+    const outcome = await jobs.start("/api/jobs/delete", { body });
+    if (!outcome.ok) return outcome;
+    const job = await jobs.waitFor(outcome.value.job.id);
+    if (job.state === "done") return outcome;
+    return { ok: false, problem: job.problem ?? { code: job.state, message: job.message, hint: "" } };
   }
 }
 

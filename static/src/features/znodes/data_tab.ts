@@ -8,7 +8,7 @@ import type { SearchMatch } from "../../format/lines";
 import { escapeInvisible, renderEscaped } from "../../format/names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import { decodeName, nameOf, parentOf } from "../../format/paths";
-import type { Znode } from "../../live/protocol";
+import type { Problem, Znode } from "../../live/protocol";
 import { formatStaleLabel } from "../../live/staleness";
 import { AppComponent } from "../../ui/app_component";
 import { getPreferredDecoder, isPerZnodePreference, setPreferredDecoder } from "../../ui/decoder_preferences";
@@ -116,14 +116,10 @@ export class DataTab extends AppComponent {
     const isPartial = this.isTruncated && !decoded;
     const previewSize = formatBytes(this.previewLength);
     const size = isPartial ? `first ${previewSize} of ${formatBytes(this.dataLength)}` : formatSize(this.dataLength);
-    // "not-live" means that the server has no current data, which is not a failure of the decoder.
-    const failure = problem && (problem.code === "not-live" ? problem.message : `Decoding failed: ${problem.message}`);
-    const warning = decoded?.warning || failure;
+    const warning = decoded?.warning || (problem && describeDecodingProblem(problem));
     const decoders = this.services.decoders.all;
 
-    let copyLabel = decoded ? "Copy as shown" : "Copy data";
-    if (typeof value !== "string") copyLabel = "Copy as hex";
-    if (isPartial) copyLabel = `Copy the first ${previewSize}`;
+    const copyLabel = isPartial ? `Copy the first ${previewSize}` : getCopyLabel(value, decoded);
     const getText = (): string => (typeof value === "string" ? value : toHex(value));
 
     return html`<div class="znode-meta">
@@ -180,6 +176,7 @@ export class DataTab extends AppComponent {
 
   /** Describes the format of the data, such as "gzip, then JSON" or "JSON, UTF-8". */
   private describeFormat(decoded: DecodedData | null): string {
+    // Each layer is one step of the server's decoding, such as decompression.
     const isLocalFormat =
       !decoded || (decoded.layers.length <= 1 && Object.values(LOCAL_DECODERS).includes(decoded.decoder));
     if (isLocalFormat) return this.content.description;
@@ -238,6 +235,16 @@ function renderDecodedName(path: string): TemplateResult | typeof nothing {
     <p class="znode-decoded-name-text">${renderEscaped(decoded.text)}</p>
     ${parameters.length ? html`<dl>${parameters}</dl>` : nothing}
   </section>`;
+}
+
+function getCopyLabel(value: string | Uint8Array, decoded: DecodedData | null): string {
+  if (typeof value !== "string") return "Copy as hex";
+  return decoded ? "Copy as shown" : "Copy data";
+}
+
+function describeDecodingProblem({ code, message }: Problem): string {
+  // "not-live" means that the server has no current data, which is not a failure of the decoder.
+  return code === "not-live" ? message : `Decoding failed: ${message}`;
 }
 
 function renderWarning(content: unknown, iconName = "i-info"): TemplateResult {

@@ -40,9 +40,9 @@ export class FilteredDeleteDialog extends Dialog {
     const ageSeconds = parseAge(this.ageText);
     const keepCount = parseCount(this.keepText);
     const depth = parseCount(this.depthText);
-    const hasInvalidField = [ageSeconds, keepCount, depth].includes(NaN);
+    if (ageSeconds === "invalid" || keepCount === "invalid" || depth === "invalid") return null;
     const hasCriterion = Boolean(this.pattern || ageSeconds || keepCount);
-    if (hasInvalidField || !hasCriterion) return null;
+    if (!hasCriterion) return null;
     return {
       path: this.path,
       pattern: this.pattern,
@@ -67,7 +67,7 @@ export class FilteredDeleteDialog extends Dialog {
       label: "Older than",
       value: this.ageText,
       hint: "Since the last write, such as 12h or 7d.",
-      error: Number.isNaN(parseAge(this.ageText)) ? "Enter a number and s, min, h or d." : "",
+      error: parseAge(this.ageText) === "invalid" ? "Enter a number and s, min, h or d." : "",
       onInput: (value) => (this.ageText = value),
     });
     const keepField = textField({
@@ -132,21 +132,23 @@ export class FilteredDeleteDialog extends Dialog {
 }
 
 /**
- * Parses an age into seconds. Returns null if the text is empty, and NaN if it is invalid. The unit is required,
- * because a user who enters "7" may mean days rather than seconds.
+ * Parses an age into seconds. Returns null if the text is empty. The unit is required, because a user who enters "7"
+ * may mean days rather than seconds.
  */
-function parseAge(text: string): number | null {
+function parseAge(text: string): number | null | "invalid" {
   if (!text.trim()) return null;
-  return /[a-z]/i.test(text) ? Math.ceil((parseDuration(text) ?? NaN) / 1_000) : NaN;
+  const hasUnit = /[a-z]/i.test(text);
+  const ageMs = parseDuration(text);
+  return hasUnit && ageMs !== null ? Math.ceil(ageMs / 1_000) : "invalid";
 }
 
-/** Parses a positive integer. Returns null if the text is empty, and NaN if it is invalid. */
-function parseCount(text: string): number | null {
+/** Parses a positive integer. Returns null if the text is empty. */
+function parseCount(text: string): number | null | "invalid" {
   const digits = text.replace(/[\s,]/g, "");
   if (!digits) return null;
-  return /^[1-9]\d{0,8}$/.test(digits) ? Number(digits) : NaN;
+  return /^[1-9]\d{0,8}$/.test(digits) ? Number(digits) : "invalid";
 }
 
 function getCountError(text: string): string {
-  return Number.isNaN(parseCount(text)) ? "Enter a number above 0." : "";
+  return parseCount(text) === "invalid" ? "Enter a number above 0." : "";
 }

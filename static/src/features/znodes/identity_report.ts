@@ -45,17 +45,18 @@ export function describeAccess(report: IdentityPermissions, user: string): strin
   // Both sets of permissions are strings of letters from "cdrwa". The unverified ones apply only if the password is
   // correct, which ZooKeeper does not report.
   const { permissions, unverified_permissions: unverified, acl_known: isAclKnown } = report;
-  const verified =
-    permissions || isAclKnown ? `${user} ${describePermissions(permissions)}.` : `${user} cannot read this znode.`;
+  // Without the ACL, an empty set proves only that reading is denied.
+  const knowsOnlyReadIsDenied = !isAclKnown && !permissions;
+  const verified = `${user} ${knowsOnlyReadIsDenied ? "cannot read this znode" : describePermissions(permissions)}.`;
   if (!isAclKnown) return `${verified} Other permissions are unknown because Zooscope cannot read the ACL.`;
   if (!unverified) return verified;
   return `${verified} If the password is correct, ${user} ${describePermissions(unverified, "can also")}.`;
 }
 
-function renderPasswordStatus({ password }: IdentityView, user: string): TemplateResult | typeof nothing {
-  // `password` is "right", "wrong", or "" if it could not be checked against this ACL.
-  if (password === "right") return nothing;
-  if (password) return note("problem", `The ACL has an entry for ${user} with a different password.`);
+function renderPasswordStatus({ password: verdict }: IdentityView, user: string): TemplateResult | typeof nothing {
+  // The verdict is "right", "wrong", or "" if the password could not be checked against this ACL.
+  if (verdict === "right") return nothing;
+  if (verdict) return note("problem", `The ACL has an entry for ${user} with a different password.`);
   return html`<p>The password cannot be verified against this ACL.</p>`;
 }
 
@@ -63,18 +64,19 @@ function renderData({ znode }: IdentityView, user: string): TemplateResult {
   if (znode.redacted) return html`<p>${REDACTED_MESSAGE}</p>`;
   if (znode.unreadable) return renderDenial(`${user} cannot read the data.`);
   if (!znode.data) return html`<p>None.</p>`;
-  const { text, json, bytes } = detectContent(znode.data);
-  const lines =
-    text === null
-      ? hexDump(bytes, 0, MAX_DATA_LINES).map((row) => row.join("  "))
-      : splitLines(json ?? text)
-          .slice(0, MAX_DATA_LINES)
-          .map((line) => line.map(renderTextRun));
-  const content = lines.map((line) => html`<span>${line}</span>`);
+  const content = formatDataLines(znode.data).map((line) => html`<span>${line}</span>`);
   return html`<div class="znode-pane">
       <pre class="code" tabindex="0" aria-label="Data">${content}</pre>
     </div>
     <p class="identity-size">${formatBytes(znode.length ?? 0)}</p>`;
+}
+
+/** Returns the first lines of the data as pretty-printed JSON, as text, or as a hex dump if it is not UTF-8. */
+function formatDataLines(base64: string): unknown[] {
+  const { text, json, bytes } = detectContent(base64);
+  if (text === null) return hexDump(bytes, 0, MAX_DATA_LINES).map((columns) => columns.join("  "));
+  const lines = splitLines(json ?? text).slice(0, MAX_DATA_LINES);
+  return lines.map((runs) => runs.map(renderTextRun));
 }
 
 function renderChildren(report: IdentityView, user: string, openChild: (name: string) => void): TemplateResult {

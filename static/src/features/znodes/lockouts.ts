@@ -18,12 +18,14 @@ type IdentityMatch = "yes" | "maybe" | "no";
 
 /** Returns the ways in which an ACL would lock out clients or Zooscope, the most severe first. */
 export function findLockouts(entries: readonly AclEntry[], identities: ZooscopeIdentities = null): Lockout[] {
-  const readAccess = findBestMatch(entries, "r", identities);
-  const adminAccess = findBestMatch(entries, "a", identities);
+  const readAccess = checkAccess(entries, "r", identities);
+  const adminAccess = checkAccess(entries, "a", identities);
   const lockouts: Lockout[] = [];
   const add = (scope: Lockout["scope"], message: string): void => void lockouts.push({ scope, message });
-  if (!adminAccess) add("everyone", "No entry grants ADMIN. Only the ZooKeeper superuser could change this ACL again.");
-  if (!readAccess) add("everyone", "No entry grants READ. No client, including Zooscope, could read the data.");
+  if (adminAccess === "nobody")
+    add("everyone", "No entry grants ADMIN. Only the ZooKeeper superuser could change this ACL again.");
+  if (readAccess === "nobody")
+    add("everyone", "No entry grants READ. No client, including Zooscope, could read the data.");
   if (readAccess === "no") add("zooscope", "Zooscope would lose read access to this znode.");
   if (readAccess === "maybe")
     add("possible", "Zooscope keeps read access only if one of these entries matches its identity.");
@@ -38,14 +40,17 @@ export function hasCertainLockout(entries: readonly AclEntry[], identities: Zoos
   return findLockouts(entries, identities).some(({ scope }) => scope !== "possible");
 }
 
-/**
- * Returns whether the ACL would grant Zooscope a permission: "yes", "maybe" or "no". Returns undefined if the ACL
- * grants that permission to nobody.
- */
-function findBestMatch(entries: readonly AclEntry[], permission: string, identities: ZooscopeIdentities) {
+/** Returns whether the ACL would grant Zooscope a permission, or "nobody" if no entry grants it at all. */
+function checkAccess(
+  entries: readonly AclEntry[],
+  permission: string,
+  identities: ZooscopeIdentities,
+): IdentityMatch | "nobody" {
   const grants = entries.filter(({ perms }) => perms.includes(permission));
+  if (!grants.length) return "nobody";
   const matches = grants.map((entry) => matchIdentity(entry, identities));
-  return (["yes", "maybe", "no"] as const).find((match) => matches.includes(match));
+  if (matches.includes("yes")) return "yes";
+  return matches.includes("maybe") ? "maybe" : "no";
 }
 
 function matchIdentity(entry: AclEntry & { user?: string }, identities: ZooscopeIdentities): IdentityMatch {

@@ -61,12 +61,14 @@ export class ZnodePane extends AppComponent {
 
   /** The znode as a target for actions, or undefined if it has been deleted or has not loaded yet. */
   private get target() {
-    return targetOfZnode(this.path, this.isDeleted ? null : this.znode)[0];
+    const [target] = targetOfZnode(this.path, this.isDeleted ? null : this.znode);
+    return target;
   }
 
   protected override willUpdate(changes: PropertyValues): void {
     if (changes.has("path")) {
-      this.handleValue(null);
+      this.znode = null;
+      this.deletedAtMs = null;
       this.match = null;
       this.requestedRange = null;
     }
@@ -98,7 +100,7 @@ export class ZnodePane extends AppComponent {
   }
 
   private renderBreadcrumbs(): TemplateResult | typeof nothing {
-    const ancestors = ancestorsOf(this.path).slice(1);
+    const ancestors = ancestorsOf(this.path).filter((path) => path !== ROOT);
     if (!ancestors.length) return nothing;
     const buttons = ancestors.map((path) => {
       const show = (): void => this.services.navigation.showZnode(path);
@@ -113,6 +115,7 @@ export class ZnodePane extends AppComponent {
     const { path, znode } = this;
     const isTopLevel = path === ROOT || parentOf(path) === ROOT;
     const name = isTopLevel ? path : nameOf(path);
+    // Until the znode has loaded, guess from its name.
     const isSequential = znode?.sequential ?? (!isTopLevel && parseSequentialName(name) !== null);
     return html`<h2 class="znode-name">
       <span>${renderZnodeName(name, { sequential: isSequential })}</span>
@@ -217,7 +220,8 @@ export class ZnodePane extends AppComponent {
     if (event.key !== "ArrowRight" && event.key !== "ArrowLeft") return;
     event.preventDefault();
     const step = event.key === "ArrowRight" ? 1 : -1;
-    const tab = TABS.at((TABS.indexOf(this.tab.value) + step) % TABS.length) ?? "data";
+    const wrappedIndex = (TABS.indexOf(this.tab.value) + step + TABS.length) % TABS.length;
+    const tab = TABS[wrappedIndex]!;
     this.tab.value = tab;
     this.querySelector<HTMLElement>(`#znode-tab-${tab}`)?.focus();
   };

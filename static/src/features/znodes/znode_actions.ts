@@ -154,10 +154,9 @@ export class ZnodeActions extends Observable {
 
   private getDisabledReason(action: ZnodeAction, targets: readonly ActionTarget[], view: ViewState): string {
     if (view.connection.stale && action.effect !== "reads") return "Not available while disconnected.";
-    const [target] = targets;
-    if (!target || targets.length > 1) {
-      return targets.some(({ path }) => path === ROOT) ? "Not available for the root znode." : "";
-    }
+    const target = targets.length === 1 ? targets[0] : undefined;
+    // A bulk action is disabled only if it includes the root.
+    if (!target) return targets.some(({ path }) => path === ROOT) ? "Not available for the root znode." : "";
     const aclReason = action.id === "edit" ? this.inspectedAcl.getReadOnlyReason(target.path) : "";
     return aclReason || action.getDisabledReason(target);
   }
@@ -165,8 +164,11 @@ export class ZnodeActions extends Observable {
   private async loadDialog(id: OnDemandActionId, path: string): Promise<void> {
     const { dialogs, toasts } = this.services;
     try {
-      if (id === "upload") dialogs.open(new (await loadUploadDialog()).UploadDialog(path));
-      else dialogs.open(new (await import("./filtered_delete_dialog")).FilteredDeleteDialog(path));
+      const DialogClass =
+        id === "upload"
+          ? (await loadUploadDialog()).UploadDialog
+          : (await import("./filtered_delete_dialog")).FilteredDeleteDialog;
+      dialogs.open(new DialogClass(path));
     } catch {
       toasts.add("problem", "The dialog could not be loaded.", "Check your connection, then reload the page.");
     }
@@ -197,6 +199,7 @@ export class ZnodeActions extends Observable {
     }
   }
 
+  /** Only "delete", "acl" and "export" have a dialog for several znodes. */
   private createBulkDialog(id: ZnodeActionId, paths: readonly string[]): Dialog {
     if (id === "delete") return new BulkDeleteDialog(this.services.znodeSelection.all);
     return id === "acl" ? new BulkAclDialog(paths) : new ExportDialog(paths);
