@@ -220,10 +220,10 @@ function getArcId(arc: WatchArc): string {
 function renderArc({ kind, path, head, weight, strength, description }: WatchArc): SVGTemplateResult {
   if (kind === "fired") {
     const opacity = (MIN_FIRED_OPACITY + (1 - MIN_FIRED_OPACITY) * strength).toFixed(2);
-    return svg`<path class="arc fired" d=${path} opacity=${opacity}><title>${description}</title></path>`;
+    return svg`<path class="arc fired" role="img" aria-label=${description} data-tooltip=${description}
+      d=${path} opacity=${opacity}></path>`;
   }
-  return svg`<g class="watch ${weight}">
-    <title>${description}</title>
+  return svg`<g class="watch ${weight}" role="img" aria-label=${description} data-tooltip=${description}>
     <path class="arc" d=${path}></path>
     <path class="arc-head" d=${head}></path>
   </g>`;
