@@ -84,7 +84,13 @@ export class RuleDialog extends Dialog {
     return RULE_KINDS[this.draft.kind].requiredFields ?? [];
   }
 
+  private get isNameTaken(): boolean {
+    const name = this.name.trim();
+    return name !== this.originalName && Object.hasOwn(this.ruleSet.rules, name);
+  }
+
   private get isValid(): boolean {
+    if (this.isNameTaken) return false;
     return this.name.trim() !== "" && this.requiredFields.every((field) => this.getFieldText(field) !== "");
   }
 
@@ -161,6 +167,7 @@ export class RuleDialog extends Dialog {
       autofocus: true,
       mono: false,
       hint: "Appears in the title of notifications.",
+      error: this.isNameTaken ? "A rule with this name already exists." : "",
       onInput: (name) => this.rename(name),
     });
     const additionalTextField = textField({

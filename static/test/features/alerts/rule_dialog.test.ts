@@ -32,6 +32,14 @@ it("keeps the position of a renamed rule when saving it, and returns to the list
   expect(dialog.text("#dialog-title")).toBe("Alert rules");
 });
 
+it.each(["Add rule", "Edit lag"])("rejects the name of another rule after '%s'", async (label) => {
+  const dialog = await openRuleList();
+  await dialog.click(label);
+  await dialog.fill("Name", " down ");
+  expect(dialog.text("#field-name-message")).toBe("A rule with this name already exists.");
+  expect(dialog.button("Save rule").disabled).toBe(true);
+});
+
 it("deletes a rule", async () => {
   const dialog = await openRuleList();
   await dialog.click("Edit lag");
