@@ -164,6 +164,11 @@ export class TreeSearchBox extends AppComponent {
   private readonly handleSubmit = async (event: Event): Promise<void> => {
     event.preventDefault();
     const { search } = this;
+    if (search.text !== search.submittedText) {
+      // The debounce is still pending, so the listed hits belong to the previous query.
+      search.run();
+      if (!search.isPath) return;
+    }
     // Enter does the first of these that applies: open the highlighted hit, go to the typed path, open the first hit,
     // or start the search.
     if (search.activeIndex >= 0) return this.openHit(search.activeIndex);

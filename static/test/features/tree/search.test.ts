@@ -142,6 +142,18 @@ test("arrow keys move through the hits, and Enter opens one", async () => {
   expect(hits()).toHaveLength(3);
 });
 
+test.each(["ArrowUp", "ArrowDown"])("Enter does not open a hit of the previous query after %s", async (key) => {
+  type("c_0");
+  await page.advance(600);
+  // ArrowDown highlights the first hit, and ArrowUp highlights none.
+  await press(key);
+  type("config");
+  submit();
+  await page.advance(1000);
+  expect(page.view.selection).toBeNull();
+  expect(hits()).toEqual(["/config"]);
+});
+
 test("reveals a hit under parents that were never expanded", async () => {
   // These 60 znodes sort before /z, so the tree has to scroll past them.
   for (let at = 0; at < 60; at += 1) tree.create(`/a${at}`);
