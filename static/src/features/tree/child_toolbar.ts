@@ -50,7 +50,7 @@ export function childToolbar(options: ChildToolbarOptions): TemplateResult {
       aria-label="Filter the children of ${parent} by name"
       spellcheck="false"
       autocomplete="off"
-      .defaultValue=${filter}
+      .value=${filter}
       @input=${(event: Event) => onFilterInput((event.target as HTMLInputElement).value.slice(0, MAX_FILTER_LENGTH))}
     />
   </div>`;

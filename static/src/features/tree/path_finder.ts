@@ -17,7 +17,7 @@ export interface NavigableTree {
   isVisible(path: string): boolean;
   toggle(path: string, options: { expand: boolean }): void;
   getChildQuery(path: string): ChildQuery;
-  setChildQuery(path: string, query: ChildQuery): void;
+  setChildQuery(path: string, changes: Partial<ChildQuery>): void;
   rememberIndex(path: string, index: number): void;
   reveal(path: string): void;
   select(path: string): void;
@@ -132,14 +132,18 @@ export class PathFinder extends Observable {
     return true;
   }
 
-  /** Returns a child's index among its siblings, or null if it does not exist. May reset the parent's sort order. */
+  /**
+   * Returns a child's index among its siblings, or null if it does not exist. Clears the parent's filter if it hides
+   * the child, and may reset the parent's sort order.
+   */
   private async findIndex(parent: string, name: string, signal: AbortSignal): Promise<number | null> {
+    if (!name.includes(this.tree.getChildQuery(parent).filter)) this.tree.setChildQuery(parent, { filter: "" });
     const firstPage = await this.loadPage(parent, 0, signal);
     if (!firstPage) return null;
     // A page's `order` is the list of its children's names. `CHILD_ROWS` is the page size.
     if (firstPage.order.includes(name)) return firstPage.order.indexOf(name);
     if (firstPage.total <= CHILD_ROWS) return null;
-    this.tree.setChildQuery(parent, { order: "name", filter: "" });
+    this.tree.setChildQuery(parent, { order: "name" });
     return this.searchPages(parent, name, Math.ceil(firstPage.total / CHILD_ROWS), signal);
   }
 

@@ -439,6 +439,40 @@ test("goes to an entered path under a parent with many children", async () => {
   expect(row("n-0000000876").getAttribute("aria-selected")).toBe("true");
 });
 
+test.each([
+  ["77", ""],
+  // This filter matches 271 children, which is more than one page.
+  ["7", ""],
+  ["9", "9"],
+])("reveals a znode while its parent has the filter '%s'", async (filter, remainingFilter) => {
+  await page.render();
+  await page.advance();
+  toggle("/wide");
+  await page.advance();
+  const input = root.querySelector<HTMLInputElement>(".tree-tools input")!;
+  input.value = filter;
+  input.dispatchEvent(new Event("input", { bubbles: true }));
+  await page.advance(600);
+  void page.services.tree.finder.goTo(`/wide/${wideChild(990)}`);
+  await page.advance(1000);
+  expect(row(wideChild(990)).getAttribute("aria-selected")).toBe("true");
+  expect(page.services.tree.getChildQuery("/wide").filter).toBe(remainingFilter);
+});
+
+test("empties the filter field when revealing a znode clears the filter", async () => {
+  await page.render();
+  await page.advance();
+  toggle("/wide");
+  await page.advance();
+  const getInput = () => root.querySelector<HTMLInputElement>(".tree-tools input")!;
+  getInput().value = "77";
+  getInput().dispatchEvent(new Event("input", { bubbles: true }));
+  await page.advance(600);
+  void page.services.tree.finder.goTo(`/wide/${wideChild(1)}`);
+  await page.advance(1000);
+  expect(getInput().value).toBe("");
+});
+
 test("scrolls to a znode once its position among its siblings has loaded", async () => {
   await page.render();
   page.services.tree.reveal(`/wide/n-${formatSequence(90)}`);
