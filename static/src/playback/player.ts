@@ -283,7 +283,12 @@ export class Player {
     const { store } = this.options;
     store.pin(topic, null, null, { isJump: true });
     // A seek that is in progress will also provide this topic.
-    if (!this.currentSegment && !this.seekTarget) this.currentSegment = await this.load(this.at!);
+    if (!this.currentSegment && !this.seekTarget) {
+      const { at } = this;
+      const segment = await this.load(at!);
+      // The user may have gone live or jumped to another time while the segment was loading.
+      if (this.at === at) this.currentSegment ??= segment;
+    }
     if (this.at === null || !this.currentSegment) return;
     if (this.currentSegment.has(topic))
       store.pin(topic, this.currentSegment.value(topic, this.at), null, { isJump: true });

@@ -157,6 +157,28 @@ it("loads a topic that is subscribed to during time travel", async () => {
   expect(store.value("znode?path=%2Fa")).toMatchObject({ at: 5_000 });
 });
 
+it("discards the segment for a new topic if the user goes live while it loads", async () => {
+  player.pause(START_MS + 5_000, { hasRecording: true });
+  store.subscribe("status", () => {});
+  player.goLive();
+  await vi.advanceTimersByTimeAsync(10);
+  player.pause(START_MS + 75_000, { hasRecording: true });
+  store.subscribe("znode?path=%2Fa", () => {});
+  await vi.advanceTimersByTimeAsync(10);
+  expect(player.recordedValue("diagram")).toEqual({ at: 75_000 });
+});
+
+it("discards the segment for a new topic if the user seeks while it loads", async () => {
+  // Cache the segment, so that the second seek finishes before the load does.
+  await player.seekTo(START_MS + 15_000);
+  player.goLive();
+  player.pause(START_MS + 5_000, { hasRecording: true });
+  store.subscribe("status", () => {});
+  await player.seekTo(START_MS + 15_000);
+  await vi.advanceTimersByTimeAsync(10);
+  expect(player.recordedValue("diagram")).toEqual({ at: 15_000 });
+});
+
 it("clears the previous tree if the history is slow", async () => {
   const getTreeTime = () => (store.value(TREE_TOPIC) as { at?: number } | null)?.at ?? null;
   await player.seekTo(START_MS + 5_000);
