@@ -56,16 +56,23 @@ function parseDay(text: string, now: number): Date | null {
   if (["", "today", "last night"].includes(text)) return today;
   if (text === "yesterday") return new Date(today.getTime() - DAY_MS);
   const [, isoYear, isoMonth, isoDay] = /^(\d{4})-(\d\d)-(\d\d)$/.exec(text) ?? [];
-  if (isoYear) return new Date(Date.UTC(Number(isoYear), Number(isoMonth) - 1, Number(isoDay)));
+  if (isoYear) return createDate(Number(isoYear), Number(isoMonth) - 1, Number(isoDay));
   // For example "3 mar", "3. march" or "3 mar 2025".
   const [, day, monthName, year] = /^(\d{1,2})\.? ([a-z]{3})[a-z]*(?: (\d{4}))?$/.exec(text) ?? [];
   const month = MONTHS.findIndex((name) => name.toLowerCase() === monthName);
   if (month < 0) return null;
-  const dateIn = (fullYear: number): Date => new Date(Date.UTC(fullYear, month, Number(day)));
-  if (year) return dateIn(Number(year));
+  if (year) return createDate(Number(year), month, Number(day));
   // A day without a year means its most recent occurrence.
   const thisYear = today.getUTCFullYear();
-  return dateIn(thisYear) <= today ? dateIn(thisYear) : dateIn(thisYear - 1);
+  const isInFuture = Date.UTC(thisYear, month, Number(day)) > today.getTime();
+  return createDate(isInFuture ? thisYear - 1 : thisYear, month, Number(day));
+}
+
+/** Returns midnight UTC on a date, or null if the date does not exist. `month` is zero-based. */
+function createDate(year: number, month: number, day: number): Date | null {
+  const date = new Date(Date.UTC(year, month, day));
+  // `Date.UTC` rolls an out-of-range day or month over into another month.
+  return date.getUTCMonth() === month ? date : null;
 }
 
 /** Returns the label of a button that ends time travel. */

@@ -22,6 +22,12 @@ it.each([
   ["25:00", null],
   ["nonsense 03:12", null],
   ["3 Xyz 03:12", null],
+  ["31 Feb 03:12", null],
+  ["0 Mar 03:12", null],
+  ["29 Feb 2025 03:12", null],
+  ["29 Feb 2024 03:12", new Date(2024, 1, 29, 3, 12).getTime()],
+  ["2026-13-40 03:12", null],
+  ["2026-13-01 03:12", null],
 ])("parses '%s'", (text, timestamp) => expect(parsePointInTime(text, NOW)).toBe(timestamp));
 
 it("parses the output of formatExactTime back to the same time", () => {
