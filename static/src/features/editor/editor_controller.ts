@@ -281,6 +281,7 @@ export class EditorController implements ReactiveController {
     this.cancelRefresh();
     this.codeEditor?.destroy();
     this.codeEditor = null;
+    this.review = null;
     this.keepsEncodings = true;
     await this.load();
   }

@@ -116,6 +116,19 @@ it("saves the edits that were made after leaving an earlier review", async () =>
   });
 });
 
+it("closes the review when the draft is discarded", async () => {
+  typeAtEnd("x");
+  dialog.remove();
+  await openEditor();
+  await pressSave();
+  await waitFor(() => expect(dialogText()).toContain("Current: version 0"));
+  expect(dialogText()).toContain("Discard draft");
+  await dialog.editor.discardDraft();
+  await page.settle();
+  expect(dialogText()).not.toContain("Current: version 0");
+  expect(dialog.editor.text).toBe("first");
+});
+
 it("updates the age of another client's change", async () => {
   typeAtEnd("x");
   publishUpdate({ exists: true, stat: stat(1, "0x600000020") });
