@@ -111,6 +111,7 @@ export function getRemovalBlocker(server: Server, ensemble: Ensemble): string {
   const servingCount = remaining.filter(isServing).length;
   const required = getMajority(remaining.length);
   if (servingCount >= required) return "";
+  if (remaining.length === 1) return "The only remaining voter would not be serving.";
   const subject = servingCount > 0 ? `Only ${servingCount}` : "None";
   return `${subject} of the ${remaining.length} remaining voters would be serving, and ${required} are needed.`;
 }

@@ -52,6 +52,13 @@ describe("changing the number of voters", () => {
     const single = ensemble([server(1, { role: "leading" })]);
     expect(getRemovalBlocker(single.servers["1"]!, single)).toContain("last voting server");
   });
+
+  it("uses the singular if only one voter would remain", () => {
+    const twoServers = ensemble([server(1, { role: "leading" }), server(2, { role: "down" })]);
+    expect(getRemovalBlocker(twoServers.servers["1"]!, twoServers)).toBe(
+      "The only remaining voter would not be serving.",
+    );
+  });
 });
 
 describe("the lab's server list", () => {
