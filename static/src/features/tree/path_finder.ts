@@ -56,6 +56,7 @@ export class PathFinder extends Observable {
     if (signal.aborted) return false;
     if (!znode) return this.fail("No response. Check the connection status at the top of the page.");
     if (!znode.exists) return this.reportMissing(path, signal);
+    this.clearFiltersThatHide(path);
     await this.expandTo(path, signal);
     if (signal.aborted) return false;
     this.tree.select(path);
@@ -114,6 +115,15 @@ export class PathFinder extends Observable {
     return ROOT;
   }
 
+  /** Only `goTo` clears filters. `show` also runs after a reload, which must keep the filter from the URL. */
+  private clearFiltersThatHide(path: string): void {
+    for (const current of [...ancestorsOf(path), path].slice(1)) {
+      const parent = parentOf(current);
+      const { filter } = this.tree.getChildQuery(parent);
+      if (!nameOf(current).includes(filter)) this.tree.setChildQuery(parent, { filter: "" });
+    }
+  }
+
   /** Reveals the znode, or else its deepest existing ancestor. Returns true if the znode itself was found. */
   private async expandTo(path: string, signal: AbortSignal): Promise<boolean> {
     const pathsBelowRoot = [...ancestorsOf(path), path].slice(1);
@@ -132,12 +142,8 @@ export class PathFinder extends Observable {
     return true;
   }
 
-  /**
-   * Returns a child's index among its siblings, or null if it does not exist. Clears the parent's filter if it hides
-   * the child, and may reset the parent's sort order.
-   */
+  /** Returns a child's index among its siblings, or null if it is missing or filtered out. May reset the sort order. */
   private async findIndex(parent: string, name: string, signal: AbortSignal): Promise<number | null> {
-    if (!name.includes(this.tree.getChildQuery(parent).filter)) this.tree.setChildQuery(parent, { filter: "" });
     const firstPage = await this.loadPage(parent, 0, signal);
     if (!firstPage) return null;
     // A page's `order` is the list of its children's names. `CHILD_ROWS` is the page size.

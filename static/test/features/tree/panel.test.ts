@@ -247,7 +247,8 @@ test("keeps the height of the row container when one child is added", async () =
   await page.advance(1000);
   toggle("/wide");
   await page.advance();
-  // The canvas is as tall as all lines. The row container's height is rounded down to a multiple of eight lines.
+  // The canvas is as tall as all lines. `.tree-block` contains the rows. Resizing it is slow, so its height is rounded
+  // down to a multiple of eight lines.
   const getHeights = (): string[] =>
     [".tree-canvas", ".tree-block"].map((selector) => root.querySelector<HTMLElement>(selector)!.style.height);
   expect(getHeights()).toEqual([`${1004 * ROW_HEIGHT_PX}px`, `${1000 * ROW_HEIGHT_PX}px`]);
@@ -439,38 +440,45 @@ test("goes to an entered path under a parent with many children", async () => {
   expect(row("n-0000000876").getAttribute("aria-selected")).toBe("true");
 });
 
-test.each([
-  ["77", ""],
-  // This filter matches 271 children, which is more than one page.
-  ["7", ""],
-  ["9", "9"],
-])("reveals a znode while its parent has the filter '%s'", async (filter, remainingFilter) => {
+function getFilterInput(): HTMLInputElement {
+  return root.querySelector<HTMLInputElement>(".tree-tools input")!;
+}
+
+/** Expands /wide and enters a filter for its children. */
+async function filterWideParent(filter: string): Promise<void> {
   await page.render();
   await page.advance();
   toggle("/wide");
   await page.advance();
-  const input = root.querySelector<HTMLInputElement>(".tree-tools input")!;
-  input.value = filter;
-  input.dispatchEvent(new Event("input", { bubbles: true }));
+  getFilterInput().value = filter;
+  getFilterInput().dispatchEvent(new Event("input", { bubbles: true }));
   await page.advance(600);
+}
+
+test.each([
+  { filter: "77", remainingFilter: "" },
+  { filter: "7", remainingFilter: "" }, // Like the first case, but with more than one page of matches.
+  { filter: "9", remainingFilter: "9" },
+])("going to child 990 clears the filter $filter only if it hides that child", async ({ filter, remainingFilter }) => {
+  await filterWideParent(filter);
   void page.services.tree.finder.goTo(`/wide/${wideChild(990)}`);
   await page.advance(1000);
   expect(row(wideChild(990)).getAttribute("aria-selected")).toBe("true");
   expect(page.services.tree.getChildQuery("/wide").filter).toBe(remainingFilter);
 });
 
-test("empties the filter field when revealing a znode clears the filter", async () => {
-  await page.render();
-  await page.advance();
-  toggle("/wide");
-  await page.advance();
-  const getInput = () => root.querySelector<HTMLInputElement>(".tree-tools input")!;
-  getInput().value = "77";
-  getInput().dispatchEvent(new Event("input", { bubbles: true }));
-  await page.advance(600);
+test("keeps a filter that hides a selection made elsewhere, such as in the URL", async () => {
+  await filterWideParent("7");
+  void page.services.tree.finder.show(`/wide/${wideChild(990)}`);
+  await page.advance(1000);
+  expect(page.services.tree.getChildQuery("/wide").filter).toBe("7");
+});
+
+test("empties the filter field when going to a znode clears the filter", async () => {
+  await filterWideParent("77");
   void page.services.tree.finder.goTo(`/wide/${wideChild(1)}`);
   await page.advance(1000);
-  expect(getInput().value).toBe("");
+  expect(getFilterInput().value).toBe("");
 });
 
 test("scrolls to a znode once its position among its siblings has loaded", async () => {
@@ -509,10 +517,7 @@ test("explains an invalid or missing path", async () => {
   expect(await goToPath("/wide/a/b")).toBe("/wide/a/b does not exist. Its nearest ancestor is /wide.");
   expect(page.view.selection).toBeNull();
   for (const path of ["/wide/a", "/wide/a/b"]) fakeTree.create(path);
-  for (let step = 0; step < 8; step += 1) {
-    await page.advance(100);
-    await Promise.resolve();
-  }
+  await page.advance(800);
   expect(root.querySelector("#goto-status")?.textContent, "the message must disappear once the znode exists").toBe("");
 });
 
