@@ -19,18 +19,26 @@ const PRINTABLE_ASCII = /^[\t -~]*$/;
  * runs within `matchRange` are marked with `isMatch`.
  */
 export function splitLines(text: string, matchRange: TextRange | null = null): LineRun[][] {
-  if (!matchRange) return text.split(/\r\n|\n/).map(escapeLine);
-  // Split the text before, inside and after the match separately. Each part continues the previous part's last line.
+  if (!matchRange) return toLines(text);
   const [start, end] = matchRange;
-  const lines = splitLines(text.slice(0, start));
-  const append = (part: string, { isMatch }: { isMatch: boolean }): void => {
-    const [firstLine = [], ...otherLines] = splitLines(part).map((line) => line.map((run) => ({ ...run, isMatch })));
-    lines.at(-1)?.push(...firstLine);
-    lines.push(...otherLines);
-  };
-  append(text.slice(start, end), { isMatch: true });
-  append(text.slice(end), { isMatch: false });
+  const lines = toLines(text.slice(0, start));
+  appendLines(lines, toLines(text.slice(start, end)).map(markAsMatch));
+  appendLines(lines, toLines(text.slice(end)));
   return lines;
+}
+
+function toLines(text: string): LineRun[][] {
+  return text.split(/\r\n|\n/).map(escapeLine);
+}
+
+function markAsMatch(line: LineRun[]): LineRun[] {
+  return line.map((run) => ({ ...run, isMatch: true }));
+}
+
+/** The first of the added lines continues the last existing line. */
+function appendLines(lines: LineRun[][], [firstLine = [], ...otherLines]: LineRun[][]): void {
+  lines.at(-1)?.push(...firstLine);
+  lines.push(...otherLines);
 }
 
 /** Locates a search match in a text. Whitespace is ignored, because the text may have been pretty-printed. */

@@ -58,8 +58,9 @@ export class TimeBarModel {
       this.lastEventAt = view.serverNow;
     }
     this.isHistoryLoading = Boolean(view.status?.data_directory?.loading);
-    // During time travel, `view.connection` is the recorded status. A recording file has no live status.
+    // During time travel, `view.connection` is the recorded status, so use the live one.
     const connection = view.playback ? view.playback.liveStatus : view.connection;
+    // There is no live status if the page replays an exported recording file. The overview can still be loaded then.
     const isReachable = !connection || !UNREACHABLE_STATES.has(connection.state);
     if (isReachable && (isVisible || !this.overview)) void this.loadOverview(view.serverNow);
   }
@@ -116,16 +117,21 @@ export class TimeBarModel {
   }
 
   /** Keeps the handle within the window. During time travel, a short window stops moving with the current time. */
-  private followHandle({ playback, now, serverNow }: ViewState): void {
+  private followHandle({ playback, now: displayedAt, serverNow }: ViewState): void {
     // While a jump is loading, the handle already stands at the jump's target.
-    const at = playback ? (this.player.seekTarget?.at ?? now) : null;
+    const at = playback ? (this.player.seekTarget?.at ?? displayedAt) : null;
     if (at === this.handleAt) return;
     this.handleAt = at;
     const { from, to } = this.getWindow(serverNow);
     const visibleMs = to - from;
-    if (at === null) this.windowStart = null;
-    else if (at < from || at > to) this.windowStart = at - visibleMs / 2;
-    else if (visibleMs < HOUR_MS) this.windowStart = from;
+    if (at === null) {
+      this.windowStart = null;
+    } else if (at < from || at > to) {
+      this.windowStart = at - visibleMs / 2;
+    } else if (visibleMs < HOUR_MS) {
+      // Pin a short window. Otherwise, it would move on with the present and soon leave the handle behind.
+      this.windowStart = from;
+    }
   }
 
   private async loadOverview(now: number): Promise<void> {
@@ -138,6 +144,7 @@ export class TimeBarModel {
     const includesNow = to >= now;
     // A window that includes the present moves constantly, so its start does not count as a change of position.
     const position = includesNow ? "" : from;
+    // A different key forces a reload, for example when the history has finished loading.
     const key = `${bucketMs} ${position} ${this.isHistoryLoading}`;
     if (this.lastRequest?.key === key) {
       // The past does not change, so only a window that includes the present needs refreshing.

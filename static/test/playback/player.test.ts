@@ -134,6 +134,7 @@ it("plays in real time with one request per segment, across a gap and back to li
   await vi.advanceTimersByTimeAsync(2_000);
   expect(player.at).toBeNull();
   expect(store.value("diagram")).toEqual({ at: 80_000 });
+  // Each segment is requested once, and the gap may need one more request.
   expect(segmentRequests.length).toBeLessThanOrEqual(SEGMENT_OFFSETS_MS.length + 1);
   // The zxid never changes, so the tree is reloaded only a few times, and not for every frame.
   expect(historyRequestCount).toBeLessThanOrEqual(3);
@@ -157,25 +158,37 @@ it("loads a topic that is subscribed to during time travel", async () => {
   expect(store.value("znode?path=%2Fa")).toMatchObject({ at: 5_000 });
 });
 
-it("discards the segment for a new topic if the user goes live while it loads", async () => {
-  player.pause(START_MS + 5_000, { hasRecording: true });
-  store.subscribe("status", () => {});
+/**
+ * Starts loading the segment at an offset, without waiting for it. Unlike `seekTo`, `pause` loads nothing itself. The
+ * first new subscription after it does.
+ */
+function startLoadingSegment(offsetMs: number, newTopic: string): void {
+  player.pause(START_MS + offsetMs, { hasRecording: true });
+  store.subscribe(newTopic, () => {});
+}
+
+async function finishLoading(): Promise<void> {
+  await vi.advanceTimersByTimeAsync(10);
+}
+
+it("discards a segment that arrives after the user has gone live", async () => {
+  startLoadingSegment(5_000, "status");
   player.goLive();
-  await vi.advanceTimersByTimeAsync(10);
-  player.pause(START_MS + 75_000, { hasRecording: true });
-  store.subscribe("znode?path=%2Fa", () => {});
-  await vi.advanceTimersByTimeAsync(10);
+  await finishLoading();
+  // If the player had kept that segment, it would use it here instead of loading the one for 75 s.
+  startLoadingSegment(75_000, "znode?path=%2Fa");
+  await finishLoading();
+  // `recordedValue` reads from the loaded segment, so it shows which segment the player uses.
   expect(player.recordedValue("diagram")).toEqual({ at: 75_000 });
 });
 
-it("discards the segment for a new topic if the user seeks while it loads", async () => {
-  // Cache the segment, so that the second seek finishes before the load does.
+it("discards a segment that arrives after a later seek", async () => {
+  // Cache the segment for 15 s, so that the seek below finishes before the segment for 5 s arrives.
   await player.seekTo(START_MS + 15_000);
   player.goLive();
-  player.pause(START_MS + 5_000, { hasRecording: true });
-  store.subscribe("status", () => {});
+  startLoadingSegment(5_000, "status");
   await player.seekTo(START_MS + 15_000);
-  await vi.advanceTimersByTimeAsync(10);
+  await finishLoading();
   expect(player.recordedValue("diagram")).toEqual({ at: 15_000 });
 });
 

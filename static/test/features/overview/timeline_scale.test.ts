@@ -106,11 +106,14 @@ it("keeps the captions of adjacent bursts apart near the right edge", () => {
 });
 
 it("keeps tick labels clear of the buttons at the left end of the axis on a phone", () => {
-  // The buttons are 88 px wide. A label is centered on its x coordinate, so half of its width must fit as well.
-  const minLabelX = 115;
+  const buttonsWidthPx = 88;
+  const halfLabelWidthPx = 27; // A label is centered on its x coordinate.
+  const minLabelX = buttonsWidthPx + halfLabelWidthPx;
+  // On a phone, the axis starts underneath the buttons.
+  const [axisLeft, axisRight] = [66, 358];
   const root = document.createElement("div");
   for (let offsetMs = 0; offsetMs < 10_000; offsetMs += 500) {
-    const scale = createTimelineScale(START_MS + offsetMs, START_MS + offsetMs + 30_000, 66, 358, []);
+    const scale = createTimelineScale(START_MS + offsetMs, START_MS + offsetMs + 30_000, axisLeft, axisRight, []);
     render(svg`<svg>${renderTimelineAxis(scale, /* isLive */ true)}</svg>`, root);
     expect(Number(root.querySelector(".tick-label")!.getAttribute("x"))).toBeGreaterThan(minLabelX);
   }
