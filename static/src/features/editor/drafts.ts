@@ -3,17 +3,14 @@ import { draftStorageKey } from "../../ui/editor_launcher";
 import type { Syntax } from "./syntax";
 
 export interface EditorDraft {
-  /** `version`, `mzxid` and `data` describe the znode as it was before the edits. `data` is base64. */
-  version: number;
-  mzxid: string;
-  data: string;
+  /** The znode as it was before the edits. */
+  base: { version: number; mzxid: string; base64Data: string };
+  editedText: string;
   syntax: Syntax;
-  text: string;
-  /**
-   * Null unless the text is JSON that is indented for editing but saved on one line. It is then the original line, or
-   * "" if the original had several lines.
-   */
-  singleLine: string | null;
+  /** Whether saving compacts the text, which is JSON, to one line. */
+  savesOnOneLine: boolean;
+  /** The JSON whose spacing is reused when compacting, or "" if there is none. */
+  originalLine: string;
   /** Whether saving reapplies the encodings, such as gzip, that were removed for editing. */
   keepsEncodings: boolean;
   editedAtMs: number;
@@ -22,9 +19,11 @@ export interface EditorDraft {
 /** Returns null if there is no valid draft. */
 export function readDraft(path: string): EditorDraft | null {
   try {
-    const draft = JSON.parse(sessionStorage.getItem(draftStorageKey(path)) ?? "{}") as EditorDraft;
-    const hasStrings = [draft.mzxid, draft.data, draft.syntax, draft.text].every((field) => typeof field === "string");
-    return hasStrings && typeof draft.version === "number" && typeof draft.editedAtMs === "number" ? draft : null;
+    const draft = JSON.parse(sessionStorage.getItem(draftStorageKey(path)) ?? "null") as EditorDraft | null;
+    if (!draft?.base) return null;
+    const { base, editedText, syntax, editedAtMs } = draft;
+    const hasStrings = [base.mzxid, base.base64Data, syntax, editedText].every((field) => typeof field === "string");
+    return hasStrings && typeof base.version === "number" && typeof editedAtMs === "number" ? draft : null;
   } catch {
     return null;
   }

@@ -100,7 +100,7 @@ function toStoredLayout(value: ValueText): TextLayout | null {
     return bytes && decodeText(bytes);
   }
   // Invalid JSON cannot be joined into one line, so it stays as typed.
-  return { ...layout, text: toStoredText(text, layout) ?? text, singleLine: null };
+  return { ...layout, text: toStoredText(text, layout) ?? text, savesOnOneLine: false, originalLine: "" };
 }
 
 function detectSyntax(decoded: DecodedData | null): Syntax {

@@ -12,6 +12,7 @@ import { formatText } from "./format_text";
 import { loadValue } from "./load_value";
 import { createReview, type Review } from "./review";
 import type { Syntax } from "./syntax";
+import type { TextLayout } from "./text_layout";
 
 /** How long after a keystroke the draft and the byte count are updated. */
 const REFRESH_DELAY_MS = 300;
@@ -64,7 +65,7 @@ export class EditorController implements ReactiveController {
 
   /** The editable form of `session.base`, in the current syntax. Edits are detected by comparing with it. */
   private baseValue: EditableValue | null = null;
-  /** When reverting, the editable text of the old value (`earlierData`). */
+  /** When reverting, the editable text of the old value (`earlierData`), which can be "". Otherwise null. */
   private earlierText: string | null = null;
   /** Set from a keystroke until `refreshEditState` has run. */
   private refreshTimer: ReturnType<typeof setTimeout> | undefined;
@@ -213,13 +214,12 @@ export class EditorController implements ReactiveController {
 
   /** Whether JSON that is indented for editing is saved on one line. */
   get savesOnOneLine(): boolean {
-    // `singleLine` is null if the option is off. See `setSingleLine`.
-    return typeof this.value?.layout?.singleLine === "string";
+    return this.value?.layout?.savesOnOneLine ?? false;
   }
 
   setSavesOnOneLine(isEnabled: boolean): void {
-    const originalLine = this.baseValue?.layout?.singleLine ?? "";
-    this.setSingleLine(isEnabled ? originalLine : null);
+    const originalLine = this.baseValue?.layout?.originalLine ?? "";
+    this.updateLayout({ savesOnOneLine: isEnabled, originalLine: isEnabled ? originalLine : "" });
     this.refreshEditState();
   }
 
@@ -263,12 +263,11 @@ export class EditorController implements ReactiveController {
     const { base } = this.session;
     if (!base || !this.codeEditor) return;
     const wasStored = writeDraft(this.path, {
-      version: base.version,
-      mzxid: base.mzxid,
-      data: toBase64(base.data),
+      base: { version: base.version, mzxid: base.mzxid, base64Data: toBase64(base.data) },
+      editedText: this.text,
       syntax: this.codeEditor.syntax,
-      text: this.text,
-      singleLine: this.value?.layout?.singleLine ?? null,
+      savesOnOneLine: this.savesOnOneLine,
+      originalLine: this.value?.layout?.originalLine ?? "",
       keepsEncodings: this.keepsEncodings,
       editedAtMs: Date.now(),
     });
@@ -300,7 +299,8 @@ export class EditorController implements ReactiveController {
     this.restoredDraft = draft;
     this.host.requestUpdate();
     if (draft) {
-      session.resume({ version: draft.version, mzxid: draft.mzxid, data: fromBase64(draft.data) });
+      const { version, mzxid, base64Data } = draft.base;
+      session.resume({ version, mzxid, data: fromBase64(base64Data) });
       await session.checkForChanges();
     } else {
       const didOpen = await session.open();
@@ -338,8 +338,8 @@ export class EditorController implements ReactiveController {
   private applyDraft(draft: EditorDraft): void {
     this.keepsEncodings = draft.keepsEncodings;
     this.setSyntax(draft.syntax);
-    this.setSingleLine(draft.singleLine);
-    if (draft.text !== this.text) this.codeEditor?.replace(draft.text);
+    this.updateLayout({ savesOnOneLine: draft.savesOnOneLine, originalLine: draft.originalLine });
+    if (draft.editedText !== this.text) this.codeEditor?.replace(draft.editedText);
   }
 
   private async revertTo(data: Uint8Array): Promise<void> {
@@ -364,12 +364,8 @@ export class EditorController implements ReactiveController {
     else if (text !== codeEditor.text) codeEditor.replace(text);
   }
 
-  /**
-   * `singleLine` is null to save the text as it is. Otherwise, JSON is saved on one line, and `singleLine` is the
-   * original line, whose spacing is reused, or "" if there was none.
-   */
-  private setSingleLine(singleLine: string | null): void {
-    if (this.value?.layout) this.value = { ...this.value, layout: { ...this.value.layout, singleLine } };
+  private updateLayout(changes: Partial<TextLayout>): void {
+    if (this.value?.layout) this.value = { ...this.value, layout: { ...this.value.layout, ...changes } };
   }
 
   /** Converts `baseValue` to the current syntax if possible, so that switching the syntax is not an edit. */
@@ -472,7 +468,12 @@ export class EditorController implements ReactiveController {
   }
 }
 
-/** Whether two values have the same text, the same syntax and the same "Save on one line" setting. */
+/** Whether two values have the same text, the same syntax and the same way of saving on one line. */
 function hasSameContent(a: EditableValue, b: EditableValue): boolean {
-  return a.text === b.text && a.syntax === b.syntax && a.layout?.singleLine === b.layout?.singleLine;
+  return (
+    a.text === b.text &&
+    a.syntax === b.syntax &&
+    a.layout?.savesOnOneLine === b.layout?.savesOnOneLine &&
+    a.layout?.originalLine === b.layout?.originalLine
+  );
 }

@@ -64,7 +64,7 @@ function renderToolbar(editor: EditorController, syntax: Syntax, { encodings }: 
   >
     Format
   </button>`;
-  const singleLineOption = renderCheckbox("Save on one line", {
+  const oneLineOption = renderCheckbox("Save on one line", {
     isChecked: editor.savesOnOneLine,
     isDisabled: isBusy,
     onChange: (isChecked) => editor.setSavesOnOneLine(isChecked),
@@ -81,7 +81,7 @@ function renderToolbar(editor: EditorController, syntax: Syntax, { encodings }: 
         ${syntaxOptions}
       </select>
     </label>
-    ${FORMATTABLE_SYNTAXES.includes(syntax) ? formatButton : nothing} ${syntax === "json" ? singleLineOption : nothing}
+    ${FORMATTABLE_SYNTAXES.includes(syntax) ? formatButton : nothing} ${syntax === "json" ? oneLineOption : nothing}
     ${encodings.length ? encodingOption : nothing}
   </div>`;
 }

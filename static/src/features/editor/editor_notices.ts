@@ -35,7 +35,7 @@ function renderRestoredDraft(editor: EditorController): TemplateResult | typeof 
   if (!draft || session.phase === "opening" || session.conflict) return nothing;
   return renderNotice(
     "plain",
-    `Restored your draft from ${formatTimeOfDay(draft.editedAtMs)}, based on version ${draft.version}.`,
+    `Restored your draft from ${formatTimeOfDay(draft.editedAtMs)}, based on version ${draft.base.version}.`,
     renderLink("Discard draft", () => editor.discardDraft()),
   );
 }

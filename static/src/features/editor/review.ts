@@ -130,11 +130,11 @@ function mergeValues(
   // `findJsonIssue` returns an issue, or null for valid JSON.
   const breaksJson = mine.syntax === "json" && findJsonIssue(result.text) !== null && findJsonIssue(mine.text) === null;
   if (breaksJson) return null;
-  // Adopt the other client's layout and encodings, except where the user has changed those options. `singleLine` is
-  // null unless the option "Save on one line" is on.
-  const hasToggledSingleLine = (mine.layout.singleLine === null) !== (convertedBase.layout.singleLine === null);
+  // Adopt the other client's layout and encodings, except where the user has changed those options.
+  const { savesOnOneLine, originalLine } = mine.layout;
+  const hasToggledOneLine = savesOnOneLine !== convertedBase.layout.savesOnOneLine;
   const theirLayout = convertedTheirs.layout;
-  const layout = hasToggledSingleLine ? { ...theirLayout, singleLine: mine.layout.singleLine } : theirLayout;
+  const layout = hasToggledOneLine ? { ...theirLayout, savesOnOneLine, originalLine } : theirLayout;
   const hasRemovedEncodings = base.encodings.length > 0 && !mine.encodings.length;
   const encodings = hasRemovedEncodings ? [] : theirs.encodings;
   const { text, conflictLines, incomingLines } = result;

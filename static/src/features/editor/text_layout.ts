@@ -12,13 +12,10 @@ export interface TextLayout {
   bom: boolean;
   /** The line ending. With mixed line endings this is "\n", and each "\r" remains a character of the text. */
   eol: "\n" | "\r\n";
-  /**
-   * Whether and how JSON is compacted to one line when it is saved:
-   * - null: the text is saved as it is.
-   * - The original line: the JSON was formatted only for editing, and is saved with the spacing of this line.
-   * - "": the JSON originally had several lines, and the user chose to save it on one.
-   */
-  singleLine: string | null;
+  /** Whether saving compacts the text, which is JSON, to one line. */
+  savesOnOneLine: boolean;
+  /** The JSON before it was indented for editing. Compacting reuses its spacing. "" if there is no spacing to reuse. */
+  originalLine: string;
 }
 
 /** Decodes bytes, and detects their byte order mark and line ending. Returns null if they are not valid UTF-8. */
@@ -32,7 +29,13 @@ export function decodeText(bytes: Uint8Array): TextLayout | null {
   const bom = text.startsWith(BOM);
   // The pattern matches a "\r" or "\n" that is not part of "\r\n".
   const hasOnlyCrlf = text.includes("\r\n") && !/\r(?!\n)|(?<!\r)\n/.test(text);
-  return { text: bom ? text.slice(1) : text, bom, eol: hasOnlyCrlf ? "\r\n" : "\n", singleLine: null };
+  return {
+    text: bom ? text.slice(1) : text,
+    bom,
+    eol: hasOnlyCrlf ? "\r\n" : "\n",
+    savesOnOneLine: false,
+    originalLine: "",
+  };
 }
 
 export function encodeText(layout: Pick<TextLayout, "text" | "bom">): Uint8Array {
@@ -45,23 +48,24 @@ export function textWithBom({ text, bom }: Pick<TextLayout, "text" | "bom">): st
 
 /** Formats single-line JSON for editing, but only if compacting it again reproduces the line exactly. */
 export function expandSingleLineJson(layout: TextLayout): TextLayout {
-  const singleLine = layout.text.trimEnd();
-  const formatted = singleLine.includes("\n") ? null : formatJson(singleLine);
-  if (formatted === null || formatted === singleLine) return layout;
-  if (compactJson(formatted, singleLine).text !== singleLine) return layout;
-  const trailingWhitespace = layout.text.slice(singleLine.length);
-  return { ...layout, text: formatted.replaceAll("\n", layout.eol) + trailingWhitespace, singleLine };
+  const originalLine = layout.text.trimEnd();
+  const formatted = originalLine.includes("\n") ? null : formatJson(originalLine);
+  if (formatted === null || formatted === originalLine) return layout;
+  if (compactJson(formatted, originalLine).text !== originalLine) return layout;
+  const trailingWhitespace = layout.text.slice(originalLine.length);
+  const text = formatted.replaceAll("\n", layout.eol) + trailingWhitespace;
+  return { ...layout, text, savesOnOneLine: true, originalLine };
 }
 
 /** Returns the text as it will be saved, or null if it must be compacted but is not valid JSON. */
 export function toStoredText(text: string, layout: TextLayout | null): string | null {
-  return layout && layout.singleLine !== null ? (compactJson(text, layout.singleLine).text ?? null) : text;
+  return layout?.savesOnOneLine ? (compactJson(text, layout.originalLine).text ?? null) : text;
 }
 
 /** Returns a description such as "UTF-8 with a byte order mark, CRLF line endings". */
-export function describeLayout({ text, bom, eol, singleLine }: TextLayout, encoding = "UTF-8"): string {
+export function describeLayout({ text, bom, eol, savesOnOneLine }: TextLayout, encoding = "UTF-8"): string {
   const description = bom ? `${encoding} with a byte order mark` : encoding;
-  if (singleLine !== null) return `${description}, on one line`;
+  if (savesOnOneLine) return `${description}, on one line`;
   if (eol === "\r\n") return `${description}, CRLF line endings`;
   return text.includes("\r") ? `${description}, mixed line endings` : description;
 }

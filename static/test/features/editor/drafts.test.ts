@@ -5,12 +5,11 @@ import { hasDraft } from "../../../src/ui/editor_launcher";
 
 describe("a draft", () => {
   const draft: EditorDraft = {
-    version: 3,
-    mzxid: "0x10",
-    data: btoa("old"),
+    base: { version: 3, mzxid: "0x10", base64Data: btoa("old") },
+    editedText: "new",
     syntax: "text",
-    text: "new",
-    singleLine: null,
+    savesOnOneLine: false,
+    originalLine: "",
     keepsEncodings: true,
     editedAtMs: 5,
   };
@@ -21,7 +20,7 @@ describe("a draft", () => {
     expect([hasDraft("/a"), readDraft("/a")]).toEqual([false, null]);
   });
   test("is ignored if it is malformed", () => {
-    for (const stored of ["{", "[]", '{"text":1}', "null"]) {
+    for (const stored of ["{", "[]", '{"base":{},"editedText":1}', "null"]) {
       // The key is "zooscope-draft:CLUSTER:PATH". The cluster's part is empty in tests.
       sessionStorage.setItem("zooscope-draft::/a", stored);
       expect(readDraft("/a")).toBeNull();

@@ -1,7 +1,7 @@
 // Tests how the editor turns a znode's bytes into editable text, and back into bytes.
 //
 // A value's `layout` records what is needed to restore the bytes: the byte order mark (`bom`), the line ending (`eol`)
-// and, for JSON that is indented only for editing, the original line (`singleLine`).
+// and, for JSON that is indented only for editing, `savesOnOneLine` and the `originalLine`.
 import { describe, expect, test } from "vitest";
 import type { DecodedData } from "../../../src/api/decoded_data";
 import { type VersionedData } from "../../../src/features/editor/edit_session";
@@ -30,7 +30,7 @@ describe("a value", () => {
     expect(await open(utf8('{"a":1}'), decodedAs(["json"], "json"))).toMatchObject({
       text: '{\n  "a": 1\n}',
       syntax: "json",
-      layout: { singleLine: '{"a":1}' },
+      layout: { savesOnOneLine: true, originalLine: '{"a":1}' },
       encodings: [],
       notice: "",
     });
@@ -73,7 +73,7 @@ describe("a value", () => {
     expect(await open(utf8("a\u0000b"), null)).toMatchObject({ text: "61 00 62", syntax: "hex" });
   });
 
-  const layout = { text: "a", bom: true, eol: "\r\n" as const, singleLine: null };
+  const layout = { text: "a", bom: true, eol: "\r\n" as const, savesOnOneLine: false, originalLine: "" };
 
   test("converts to hex and back", () => {
     const hex = convertSyntax({ text: "a\r\n", syntax: "text", layout }, "hex");

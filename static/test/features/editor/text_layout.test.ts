@@ -28,14 +28,26 @@ describe("text round trip", () => {
   });
   test("detects the byte order mark and CRLF line endings", () => {
     expect(
-      describeLayout(decodeText(utf8("\ufeffa\r\nb")) ?? { text: "", bom: false, eol: "\n", singleLine: null }),
+      describeLayout(
+        decodeText(utf8("\ufeffa\r\nb")) ?? {
+          text: "",
+          bom: false,
+          eol: "\n",
+          savesOnOneLine: false,
+          originalLine: "",
+        },
+      ),
     ).toBe("UTF-8 with a byte order mark, CRLF line endings");
   });
   test("treats mixed line endings as LF and leaves the text unchanged", () => {
     expect(decodeText(utf8("a\r\nb\n"))).toMatchObject({ eol: "\n", text: "a\r\nb\n" });
   });
   test("treats tabs and line endings as printable, but not other control characters", () => {
-    expect(isPrintable({ text: "a\tb\r\n", bom: false, eol: "\n", singleLine: null })).toBe(true);
-    expect(isPrintable({ text: "a\u0001", bom: false, eol: "\n", singleLine: null })).toBe(false);
+    expect(isPrintable({ text: "a\tb\r\n", bom: false, eol: "\n", savesOnOneLine: false, originalLine: "" })).toBe(
+      true,
+    );
+    expect(isPrintable({ text: "a\u0001", bom: false, eol: "\n", savesOnOneLine: false, originalLine: "" })).toBe(
+      false,
+    );
   });
 });
