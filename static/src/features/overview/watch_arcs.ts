@@ -12,7 +12,7 @@ import { getWatchedNodes } from "./node_state";
 import { getSlotCenter, type SlotGrid } from "./slot_grid";
 
 const FIRED_WATCH_FADE_MS = 10_000;
-/** The positions at which `ArcShape.points` are computed, where 0 is the start of an arc and 1 is its end. */
+/** Where `ArcShape.points` lie: 24 evenly spaced positions from 0.06 to 0.98. An arc starts at 0 and ends at 1. */
 const SAMPLE_POSITIONS = Array.from({ length: 24 }, (_, index) => 0.06 + 0.04 * index);
 /** The minimum angle between the top of the leader's ring and the end of an arc, so that the arc misses the crown. */
 const CROWN_CLEARANCE_RADIANS = 0.6;
@@ -35,13 +35,13 @@ export interface WatchArc extends ArcShape {
   /** A "watch" arc is an active watch. A "fired" arc is one that was triggered recently and is fading out. */
   kind: "watch" | "fired";
   /** How prominently the arc is drawn. */
-  weight: keyof typeof PAINT_ORDER;
+  emphasis: keyof typeof PAINT_ORDER;
   /** Falls from 1 to 0 while a fired watch fades out. */
-  strength: number;
+  fadeRemaining: number;
   description: string;
 }
 
-const MIN_TALLEST_ARC_COLUMNS = 4;
+const MIN_COLUMNS_FOR_FULL_HEIGHT = 4;
 const MAX_LABEL_LENGTH = 4;
 const SINGLE_ROW_TOP_MARGIN = 6;
 const MULTI_ROW_TOP_MARGIN = 2;
@@ -69,7 +69,7 @@ const LABEL_BESIDE_RISE = 7;
  */
 export function layoutWatchArcs(diagram: Diagram, slots: SlotGrid, selectedId: string, now: number): WatchArc[] {
   const maxSpan = getMaxSpan(diagram, slots);
-  const getWeight = (watcher: Node, watched: Node): WatchArc["weight"] => {
+  const getEmphasis = (watcher: Node, watched: Node): WatchArc["emphasis"] => {
     if (watcher.id === selectedId) return "strong";
     return slots.rows === 1 || watched.id === selectedId || watched.id === diagram.leader ? "plain" : "pale";
   };
@@ -82,8 +82,8 @@ export function layoutWatchArcs(diagram: Diagram, slots: SlotGrid, selectedId: s
         id: `${watcher.id} ${watched.id}`,
         watcherId: watcher.id,
         kind: "watch",
-        weight: getWeight(watcher, watched),
-        strength: 1,
+        emphasis: getEmphasis(watcher, watched),
+        fadeRemaining: 1,
         description: `${watcherName} watches ${escapeInvisible(watched.name)}`,
       });
     }
@@ -96,12 +96,12 @@ export function layoutWatchArcs(diagram: Diagram, slots: SlotGrid, selectedId: s
       id: `${watcher.id} ${changedNode.id} fired`,
       watcherId: watcher.id,
       kind: "fired",
-      weight: "plain",
-      strength: 1 - Math.max(0, now - fired.at) / FIRED_WATCH_FADE_MS,
+      emphasis: "plain",
+      fadeRemaining: 1 - Math.max(0, now - fired.at) / FIRED_WATCH_FADE_MS,
       description: `${watcherName}’s watch on ${escapeInvisible(changedNode.name)} fired`,
     });
   }
-  return arcs.toSorted((a, b) => PAINT_ORDER[a.weight] - PAINT_ORDER[b.weight]);
+  return arcs.toSorted((a, b) => PAINT_ORDER[a.emphasis] - PAINT_ORDER[b.emphasis]);
 }
 
 /**
@@ -109,14 +109,15 @@ export function layoutWatchArcs(diagram: Diagram, slots: SlotGrid, selectedId: s
  * slots if the row is that wide. Without that minimum, an arc between neighbors could get the full height.
  */
 function getMaxSpan(diagram: Diagram, { columns, slotWidth }: SlotGrid): number {
-  let maxColumns = Math.min(MIN_TALLEST_ARC_COLUMNS, columns - 1);
+  let fullHeightColumns = Math.min(MIN_COLUMNS_FOR_FULL_HEIGHT, columns - 1);
   for (const watcher of Object.values(diagram.nodes)) {
     for (const id of [...(watcher.watches ?? []), watcher.fired?.on]) {
       const watched = id ? diagram.nodes[id] : undefined;
-      if (watched) maxColumns = Math.max(maxColumns, Math.abs((watcher.slot % columns) - (watched.slot % columns)));
+      if (watched)
+        fullHeightColumns = Math.max(fullHeightColumns, Math.abs((watcher.slot % columns) - (watched.slot % columns)));
     }
   }
-  return maxColumns * slotWidth;
+  return fullHeightColumns * slotWidth;
 }
 
 /** Lays out an arc to a node in the same row, or a labeled stub for a node in another row. */
@@ -136,8 +137,10 @@ function layoutStub({ x, y }: Point, slots: SlotGrid, targetLabel: string): ArcS
   const tip = { x, y: startY - STUB_LENGTH };
   return {
     path: `M${formatPoint({ x, y: startY })}V${roundPx(startY - STUB_SHAFT_LENGTH)}`,
+    // A triangle, 8 wide and 8 high, that points up.
     head: `M${formatPoint(tip)}l-4 8h8z`,
     tip,
+    // One point on the shaft and one on the arrowhead.
     points: [
       { x, y: startY - 6 },
       { x, y: startY - 12 },
@@ -217,19 +220,19 @@ function getArcId(arc: WatchArc): string {
   return arc.id;
 }
 
-function renderArc({ kind, path, head, weight, strength, description }: WatchArc): SVGTemplateResult {
+function renderArc({ kind, path, head, emphasis, fadeRemaining, description }: WatchArc): SVGTemplateResult {
   if (kind === "fired") {
-    const opacity = (MIN_FIRED_OPACITY + (1 - MIN_FIRED_OPACITY) * strength).toFixed(2);
+    const opacity = (MIN_FIRED_OPACITY + (1 - MIN_FIRED_OPACITY) * fadeRemaining).toFixed(2);
     return svg`<path class="arc fired" role="img" aria-label=${description} data-tooltip=${description}
       d=${path} opacity=${opacity}></path>`;
   }
-  return svg`<g class="watch ${weight}" role="img" aria-label=${description} data-tooltip=${description}>
+  return svg`<g class="watch ${emphasis}" role="img" aria-label=${description} data-tooltip=${description}>
     <path class="arc" d=${path}></path>
     <path class="arc-head" d=${head}></path>
   </g>`;
 }
 
-function renderLabel({ kind, weight, label }: WatchArc): SVGTemplateResult | typeof nothing {
+function renderLabel({ kind, emphasis, label }: WatchArc): SVGTemplateResult | typeof nothing {
   if (kind === "fired" || !label) return nothing;
-  return svg`<g class="watch ${weight}"><text class="watch-label" x=${label.x} y=${label.y}>${label.text}</text></g>`;
+  return svg`<g class="watch ${emphasis}"><text class="watch-label" x=${label.x} y=${label.y}>${label.text}</text></g>`;
 }

@@ -10,8 +10,6 @@
 // - failed: the run took 5.2 s. Its last check found that 2 clients were notified instead of 1.
 // - canceled: the run was canceled during the fourth step.
 // - table: a run of "The herd effect" has produced the table "Cost of one failover".
-//
-// Adjacent elements have no space between their texts, which explains expected values such as "failed5.2 s".
 import { nothing, render } from "lit";
 import { describe, expect, it } from "vitest";
 import { NOW, sample } from "../../../gallery/samples";
@@ -51,19 +49,21 @@ function createView(value: Scenarios | null, overrides: Partial<ViewState> = {})
   };
 }
 
-const renderList = (view: ViewState) => renderScenarioList(view, { holdsEndState: true, onHoldsEndStateChange() {} });
+const listTemplate = (view: ViewState) => renderScenarioList(view, { holdsEndState: true, onHoldsEndStateChange() {} });
 
-function mountWith(view: ViewState, renderPanel: (view: ViewState) => unknown): Promise<Fixture> {
+/** Use this instead of `renderToElement` if the panel contains components, which need the services. */
+function mountWithServices(view: ViewState, renderPanel: (view: ViewState) => unknown): Promise<Fixture> {
   return mount(renderPanel(view), { view, store: view.store });
 }
 
-function renderView(view: ViewState, renderPanel: (view: ViewState) => unknown = renderList): HTMLElement {
+function renderToElement(view: ViewState, renderPanel: (view: ViewState) => unknown = listTemplate): HTMLElement {
   const root = document.createElement("div");
   render(renderPanel(view), root);
   return root;
 }
 
 const text = (element: Element | null): string => element?.textContent?.replace(/\s+/g, " ").trim() ?? "";
+const runState = (root: HTMLElement): string[] => [...root.querySelectorAll(".run-state > :is(b, span)")].map(text);
 /** Returns the button with exactly this name. Despite the cast, the result is undefined if there is none. */
 const button = (root: HTMLElement, name: string) =>
   [...root.querySelectorAll("button")].find(
@@ -72,7 +72,7 @@ const button = (root: HTMLElement, name: string) =>
 
 describe("the scenario list", () => {
   it("shows the scenarios in order with their descriptions", () => {
-    const root = renderView(createView(SCENARIOS["none"]!()));
+    const root = renderToElement(createView(SCENARIOS["none"]!()));
     expect([...root.querySelectorAll(".scenario-list h3")].map(text)).toEqual([
       "Single point of failure",
       "Quorum and consensus",
@@ -86,7 +86,7 @@ describe("the scenario list", () => {
 
   it("runs a scenario", () => {
     const view = createView(SCENARIOS["none"]!());
-    const root = renderView(view);
+    const root = renderToElement(view);
     // In the request, `hold` keeps the end state, and `slow` adds pauses so that viewers can follow the steps.
     button(root, "Run: Kill the leader").click();
     expect(view.commands).toEqual([
@@ -95,30 +95,34 @@ describe("the scenario list", () => {
   });
 
   it("explains why a scenario is blocked", () => {
-    const root = renderView(createView(SCENARIOS["none"]!()));
+    const root = renderToElement(createView(SCENARIOS["none"]!()));
     expect(button(root, "Run: Single point of failure").disabled).toBe(true);
     expect(text(root.querySelector(".scenario-blocked"))).toContain("this lab has 3 servers");
   });
 
   it("has no buttons without the permission", () => {
     expect(
-      renderView(createView(SCENARIOS["running"]!(), { permissions: new Set() })).querySelector("button"),
+      renderToElement(createView(SCENARIOS["running"]!(), { permissions: new Set() })).querySelector("button"),
     ).toBeNull();
   });
 
   it("is empty outside the lab and before the scenarios have loaded", () => {
     const view = createView(SCENARIOS["none"]!());
-    expect(renderView({ ...view, status: { ...view.status!, lab: false } }).textContent).toBe("");
-    expect(renderView(createView(null)).textContent).toBe("");
+    expect(renderToElement({ ...view, status: { ...view.status!, lab: false } }).textContent).toBe("");
+    expect(renderToElement(createView(null)).textContent).toBe("");
   });
 
   it("shows the steps and checks of the current run", () => {
     const view = createView(SCENARIOS["running"]!());
-    const root = renderView(view);
+    const root = renderToElement(view);
     const steps = [...root.querySelectorAll(".run-steps > li")];
     expect(steps.map((step) => (step as HTMLElement).dataset["state"])).toEqual(["done", "done", "done", "running"]);
     expect(steps[3]?.getAttribute("aria-current")).toBe("step");
-    expect(text(steps[3] ?? null)).toContain("running: Wait for its session to expire9.3 s");
+    expect([...steps[3]!.querySelectorAll(".visually-hidden, .run-step-title > *")].map(text)).toEqual([
+      "running:",
+      "Wait for its session to expire",
+      "9.3 s",
+    ]);
     expect(text(steps[1]?.querySelector(".run-checks") ?? null)).toContain(
       "Passed: Failover time after the graceful stop: 10 ms (expected under 500 ms)",
     );
@@ -129,15 +133,15 @@ describe("the scenario list", () => {
   });
 
   it("disables Cancel during the reset and while disconnected", () => {
-    expect(button(renderView(createView(SCENARIOS["resetting"]!())), "Cancel").disabled).toBe(true);
+    expect(button(renderToElement(createView(SCENARIOS["resetting"]!())), "Cancel").disabled).toBe(true);
     const view = createView(SCENARIOS["running"]!());
-    const disconnected = renderView({ ...view, connection: { ...view.connection, stale: true } });
+    const disconnected = renderToElement({ ...view, connection: { ...view.connection, stale: true } });
     expect(button(disconnected, "Cancel").disabled).toBe(true);
   });
 
   it("shows which check of a failed run has failed", () => {
-    const failed = renderView(createView(SCENARIOS["failed"]!()));
-    expect(text(failed.querySelector(".run-state"))).toBe("failed5.2 s");
+    const failed = renderToElement(createView(SCENARIOS["failed"]!()));
+    expect(runState(failed)).toEqual(["failed", "5.2 s"]);
     expect(text(failed.querySelector(".run-message"))).toBe(
       "Check failed: Clients notified after the kill: expected 1, got 2.",
     );
@@ -148,11 +152,11 @@ describe("the scenario list", () => {
   });
 
   it("shows the duration of a run that has passed", () => {
-    expect(text(renderView(createView(SCENARIOS["passed"]!())).querySelector(".run-state"))).toBe("passed5.2 s");
+    expect(runState(renderToElement(createView(SCENARIOS["passed"]!())))).toEqual(["passed", "5.2 s"]);
   });
 
   it("marks the interrupted step of a canceled run as failed, and offers no action", () => {
-    const canceled = renderView(createView(SCENARIOS["canceled"]!()));
+    const canceled = renderToElement(createView(SCENARIOS["canceled"]!()));
     expect(text(canceled.querySelector('.run-steps > [data-state="failed"]'))).toContain(
       "failed: Wait for its session to expire",
     );
@@ -160,7 +164,7 @@ describe("the scenario list", () => {
   });
 
   it("renders tables with column and row headers", () => {
-    const table = renderView(createView(SCENARIOS["table"]!())).querySelector("table") as HTMLTableElement;
+    const table = renderToElement(createView(SCENARIOS["table"]!())).querySelector("table") as HTMLTableElement;
     expect([...table.querySelectorAll("thead th")].map(text)).toEqual([
       "Election",
       "Waiting",
@@ -173,27 +177,32 @@ describe("the scenario list", () => {
     expect(table.closest("[tabindex]")?.getAttribute("aria-label")).toBe("Cost of one failover");
   });
 
-  it("features a table in place of the diagram only if the run marks it as shown", () => {
+  function createViewWithTable({ shown }: { shown: boolean }): ViewState {
     const running = SCENARIOS["running"]!();
     const table = {
       title: "Events by watch type and operation",
       columns: ["watch", "create", "set"],
       rows: [["getData", "(cannot be set)", "changed"]],
       step: 0,
+      shown,
     };
-    const view = (shown: boolean) =>
-      createView({ ...running, current: { ...running.current!, tables: [{ ...table, shown }] } });
-    expect(renderFeaturedTables(view(false))).toBeNull();
-    expect([...renderView(view(true), renderFeaturedTables).querySelectorAll("tbody :is(th, td)")].map(text)).toEqual([
+    return createView({ ...running, current: { ...running.current!, tables: [table] } });
+  }
+
+  it("features a table in place of the diagram only if the run marks it as shown", () => {
+    expect(renderFeaturedTables(createViewWithTable({ shown: false }))).toBeNull();
+    const root = renderToElement(createViewWithTable({ shown: true }), renderFeaturedTables);
+    expect([...root.querySelectorAll("tbody :is(th, td)")].map(text)).toEqual([
       "getData",
       "(cannot be set)",
       "changed",
     ]);
-    const projectorPage = renderView({ ...view(true), classroom: { admission: "open" } }, renderClassroom);
-    expect(
-      text(projectorPage.querySelector(".projector-summary")),
-      "the projector must describe the current step",
-    ).toBe(running.current!.steps!.at(-1)!.description);
+  });
+
+  it("describes the current step on the projector while a table is featured", () => {
+    const view = createViewWithTable({ shown: true });
+    const root = renderToElement({ ...view, classroom: { admission: "open" } }, renderClassroom);
+    expect(text(root.querySelector(".projector-summary"))).toBe("Wait for its session to expire");
   });
 
   it("draws accepted and rejected storage writes in the diagram", () => {
@@ -204,7 +213,7 @@ describe("the scenario list", () => {
       { node: "node-2", token: "0x10000000f", verdict: "refused" },
       { node: "node-3", token: "0x100000010", verdict: "accepted" },
     ];
-    const root = renderView(createView({ ...running, current: { ...running.current!, writes } }), renderDiagram);
+    const root = renderToElement(createView({ ...running, current: { ...running.current!, writes } }), renderDiagram);
     expect([...root.querySelectorAll(".storage-write")].map(text)).toEqual([
       "node-2 token 0x10000000f refused",
       "node-3 token 0x100000010 accepted",
@@ -216,7 +225,7 @@ describe("the scenario list", () => {
   it("escapes text from the cluster", () => {
     const value = SCENARIOS["running"]!();
     const step = { description: "<img src=x onerror=alert(1)>\u202e", at: NOW };
-    const root = renderView(createView({ ...value, current: { ...value.current!, steps: [step] } }));
+    const root = renderToElement(createView({ ...value, current: { ...value.current!, steps: [step] } }));
     expect(root.querySelector("img")).toBeNull();
     expect(text(root.querySelector(".run-step-title"))).toContain("<img src=x onerror=alert(1)>\\u202E");
   });
@@ -224,7 +233,7 @@ describe("the scenario list", () => {
 
 describe("keeping the end state", () => {
   it("can be turned off", async () => {
-    const page = await mountWith(createView(SCENARIOS["none"]!()), renderLabPage);
+    const page = await mountWithServices(createView(SCENARIOS["none"]!()), renderLabPage);
     const checkbox = page.find<HTMLInputElement>(".scenario-option input");
     expect(checkbox.checked).toBe(true);
     checkbox.click();
@@ -237,8 +246,8 @@ describe("keeping the end state", () => {
 
   it("shows the result, the countdown and Reset instead of Cancel", () => {
     const view = createView(SCENARIOS["holding"]!());
-    const root = renderView(view);
-    expect(text(root.querySelector(".run-state"))).toBe("end state keptreset in 9:42");
+    const root = renderToElement(view);
+    expect(runState(root)).toEqual(["end state kept", "reset in 9:42"]);
     expect(text(root.querySelector(".run-message"))).toBe("7 checks passed.");
     expect(button(root, "Cancel")).toBeUndefined();
     expect(button(root, "Run: The herd effect").disabled).toBe(true);
@@ -248,7 +257,7 @@ describe("keeping the end state", () => {
 
   it("can be reset from the scenario bar and by keyboard", async () => {
     const view = createView(SCENARIOS["holding"]!());
-    const bar = await mountWith(view, renderScenarioBar);
+    const bar = await mountWithServices(view, renderScenarioBar);
     expect(bar.text("p")).toBe("Kill the leader end state kept, 9:42 7 checks passed. Reset All steps");
     await bar.click("Reset");
     // The "b" key must dispatch the same command as the button, but only while the end state is kept.
@@ -259,14 +268,14 @@ describe("keeping the end state", () => {
 
   it("has no Reset button without the permission", async () => {
     const view = createView(SCENARIOS["holding"]!(), { permissions: new Set() });
-    expect(renderView(view).querySelector("button")).toBeNull();
-    expect((await mountWith(view, renderScenarioBar)).texts("button")).toEqual(["All steps"]);
+    expect(renderToElement(view).querySelector("button")).toBeNull();
+    expect((await mountWithServices(view, renderScenarioBar)).texts("button")).toEqual(["All steps"]);
   });
 });
 
 describe("the scenario bar", () => {
   it("shows the current step and links to the lab page", async () => {
-    const bar = await mountWith(createView(SCENARIOS["running"]!()), renderScenarioBar);
+    const bar = await mountWithServices(createView(SCENARIOS["running"]!()), renderScenarioBar);
     expect(bar.text("p")).toBe("Kill the leader step 4 Wait for its session to expire All steps");
     await bar.click("All steps");
     expect(bar.commands).toEqual([{ type: "navigate", page: "lab" }]);
@@ -276,7 +285,7 @@ describe("the scenario bar", () => {
     const scenarios = SCENARIOS["holding"]!();
     // `highlight_at` is the time of an event that was too brief to see. The replay starts 100 ms before it.
     const current = { ...scenarios.current!, highlight_at: NOW - 5_000 };
-    const bar = await mountWith(
+    const bar = await mountWithServices(
       createView({ ...scenarios, current }, { recording: sampleRecording(NOW) }),
       renderScenarioBar,
     );
@@ -303,15 +312,16 @@ describe("the scenario bar", () => {
     // The run waits while students vote (`open`), and while the revealed answer (`correct`) is discussed.
     for (const view of [withQuestion({ open: true }), withQuestion({ correct: "b" })]) {
       expect(renderScenarioBar(view)).toBe(nothing);
-      expect(text(renderView(view).querySelector(".run-state b"))).toBe("waiting for the lecturer");
+      expect(text(renderToElement(view).querySelector(".run-state b"))).toBe("waiting for the lecturer");
     }
-    expect((await mountWith(withQuestion({}), renderScenarioBar)).text()).toContain("step 4");
+    const closedButNotRevealed = withQuestion({});
+    expect((await mountWithServices(closedButNotRevealed, renderScenarioBar)).text()).toContain("step 4");
   });
 
   it("disappears shortly after the run ends", async () => {
     const scenarios = SCENARIOS["passed"]!();
     const endedAt = scenarios.current!.ended_at!;
-    const bar = await mountWith(createView(scenarios, { now: endedAt + 1_000 }), renderScenarioBar);
+    const bar = await mountWithServices(createView(scenarios, { now: endedAt + 1_000 }), renderScenarioBar);
     expect(bar.text()).toContain("passed 7 checks passed");
     await bar.setView({ now: endedAt + 60_000 });
     expect(bar.text()).toBe("");
@@ -331,6 +341,6 @@ describe("the scenario bar", () => {
       createView(SCENARIOS[state]!(), { lab: { faults: { f1: fault }, processes: {}, links: {} } });
     expect(renderFaultBanner(withFault("running"))).toBe(nothing);
     expect(renderFaultBanner(withFault("holding"))).toBe(nothing);
-    expect((await mountWith(withFault("none"), renderFaultBanner)).text()).toContain("Heal everything");
+    expect((await mountWithServices(withFault("none"), renderFaultBanner)).text()).toContain("Heal everything");
   });
 });

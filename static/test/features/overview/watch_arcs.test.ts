@@ -28,13 +28,13 @@ it("makes longer arcs higher, within the available height", () => {
 });
 
 it("draws a fired watch alongside the active ones until it has faded", () => {
-  // A fired watch fades out over 10 s. This one fired 4 s ago, so it has 60% of its strength left.
+  // A fired watch fades out over 10 s. This one fired 4 s ago, so 60% of the fade remains.
   const nodes = chain([node(0), node(1), node(2, { fired: { on: "node-1", path: "/election/c", at: NOW - 4_000 } })]);
   const arcs = getArcs(nodes, { selectedId: "node-3" });
   expect(arcs.filter((arc) => arc.kind === "watch")).toHaveLength(2);
-  expect(arcs.find((arc) => arc.kind === "fired")!.strength).toBeCloseTo(0.6);
+  expect(arcs.find((arc) => arc.kind === "fired")!.fadeRemaining).toBeCloseTo(0.6);
   // node-3 is selected, so its active watch is emphasized.
-  expect(arcs.find((arc) => arc.weight === "strong")!.id).toBe("node-3 node-2");
+  expect(arcs.find((arc) => arc.emphasis === "strong")!.id).toBe("node-3 node-2");
   // Another 7 s later, it has faded completely.
   expect(getArcs(nodes, { now: NOW + 7_000 }).some((arc) => arc.kind === "fired")).toBe(false);
 });
@@ -43,7 +43,7 @@ it("emphasizes only the arcs of the selected node and the leader in a multi-row 
   const nodes = chain(Array.from({ length: 40 }, (_, i) => node(i)));
   // The 40 nodes fill three rows of 14 columns, which start with node-1, node-15 and node-29.
   const arcs = getArcs(nodes, { selectedId: "node-20" });
-  const emphasizedIds = arcs.filter((arc) => arc.weight !== "pale").map((arc) => arc.id);
+  const emphasizedIds = arcs.filter((arc) => arc.emphasis !== "pale").map((arc) => arc.id);
   expect(emphasizedIds.sort()).toEqual(["node-2 node-1", "node-20 node-19", "node-21 node-20"]);
   // Arcs between rows would cross text, so the watched node is named in a label instead.
   expect(arcs.filter((arc) => arc.label).map((arc) => [arc.id, arc.label!.text])).toEqual([
