@@ -108,8 +108,9 @@ export class ZnodeActions extends Observable {
    */
   getRestoreAction(path: string, changeId = ""): (() => void) | undefined {
     const { permissions, dialogs } = this.services;
-    const { paths } = permissions;
-    if (!paths.allows("subtree.export", path) || !paths.allowsInSubtree("subtree.import", path)) return undefined;
+    // A restore reads the old data like an export, and writes it like an import.
+    if (!permissions.paths.allows("subtree.export", path)) return undefined;
+    if (!permissions.paths.allowsInSubtree("subtree.import", path)) return undefined;
     return () => dialogs.open(new RestoreDialog(path, changeId));
   }
 
@@ -154,9 +155,9 @@ export class ZnodeActions extends Observable {
 
   private getDisabledReason(action: ZnodeAction, targets: readonly ActionTarget[], view: ViewState): string {
     if (view.connection.stale && action.effect !== "reads") return "Not available while disconnected.";
-    const target = targets.length === 1 ? targets[0] : undefined;
     // A bulk action is disabled only if it includes the root.
-    if (!target) return targets.some(({ path }) => path === ROOT) ? "Not available for the root znode." : "";
+    if (targets.length > 1) return targets.some(({ path }) => path === ROOT) ? "Not available for the root znode." : "";
+    const target = targets[0]!; // Both callers return early if there are no targets.
     const aclReason = action.id === "edit" ? this.inspectedAcl.getReadOnlyReason(target.path) : "";
     return aclReason || action.getDisabledReason(target);
   }
@@ -201,8 +202,10 @@ export class ZnodeActions extends Observable {
 
   /** Only "delete", "acl" and "export" have a dialog for several znodes. */
   private createBulkDialog(id: ZnodeActionId, paths: readonly string[]): Dialog {
-    if (id === "delete") return new BulkDeleteDialog(this.services.znodeSelection.all);
-    return id === "acl" ? new BulkAclDialog(paths) : new ExportDialog(paths);
+    if (id === "acl") return new BulkAclDialog(paths);
+    if (id === "export") return new ExportDialog(paths);
+    // The selection supplies the versions to delete. It can change while the menu is open, so `paths` limits it.
+    return new BulkDeleteDialog(this.services.znodeSelection.all.filter(({ path }) => paths.includes(path)));
   }
 
   private async copyPaths(paths: readonly string[]): Promise<void> {

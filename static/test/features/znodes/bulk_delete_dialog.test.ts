@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
+import { currentTargets } from "../../../src/features/znodes/targets";
 import { mountAsOperator, OK, problem, ZnodeFixture } from "./fixture";
 
 /** Returns a znode as it was when the user selected it. */
@@ -59,6 +60,19 @@ describe("without children", () => {
       writeRequests(page).map(({ path, query }) => `${path} ${query.get("version")} ${query.get("czxid")}`),
     ).toEqual(["/a 2 0x2a", "/b 2 0x2a", "/c 2 0x2a"]);
     expect(page.services.znodeSelection.size).toBe(0);
+  });
+
+  it("ignores a znode that was selected after the menu opened", async () => {
+    const page = await mountAsOperator(countAsLeaf);
+    const { znodeActions, znodeSelection } = page.services;
+    znodeSelection.extend([selected("/a"), selected("/b")]);
+    znodeActions.openMenu(page.view, currentTargets(page.view, znodeSelection), { x: 0, y: 0 }, null);
+    znodeSelection.extend([selected("/c")]);
+    await page.runAction("delete", ...znodeActions.menu!.targets);
+    await page.settle();
+    await page.click("Delete 2 znodes");
+    await page.settle();
+    expect(writeRequests(page).map(({ path }) => path)).toEqual(["/a", "/b"]);
   });
 
   it("stops at the first unknown outcome", async () => {
