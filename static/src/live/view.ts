@@ -51,7 +51,7 @@ export type ZnodeActionId =
   | "move"
   | "delete"
   | "delete-filtered"
-  | "clear";
+  | "delete-recursively";
 
 /** Runs an action, after asking for confirmation if it is destructive. The method determines the type of the body. */
 export type RunActionCommand = {

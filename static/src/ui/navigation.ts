@@ -9,7 +9,7 @@ export interface TimeRange {
 }
 
 /** What the znode pane should reveal: the changes in a time range, or a search match in the data. */
-export type ZnodeRequest = { path: string } & ({ changes: TimeRange } | { match: SearchMatch });
+export type ZnodeRequest = { path: string } & ({ range: TimeRange } | { match: SearchMatch });
 
 export interface SessionRequest {
   id: string;
@@ -35,8 +35,8 @@ export class NavigationService extends Observable {
   }
 
   /** Shows the changes to a subtree in a time range. */
-  showChanges(path: string, changes: TimeRange): void {
-    this.znodeRequest = { path, changes };
+  showChanges(path: string, range: TimeRange): void {
+    this.znodeRequest = { path, range };
     this.showZnode(path);
     this.notify();
   }

@@ -26,8 +26,7 @@ export class SubtreeCounter implements ReactiveController {
   constructor(
     private readonly host: AppComponent,
     private readonly getPaths: () => readonly string[],
-    private readonly shouldRefresh: () => boolean = () => false,
-    private readonly options = { allowStale: false },
+    private readonly options: { shouldRefresh?: () => boolean; allowStale?: boolean } = {},
   ) {
     host.addController(this);
   }
@@ -74,6 +73,8 @@ export class SubtreeCounter implements ReactiveController {
     return subtreeSummary(total, this.host.view);
   }
 
+  private readonly shouldRefresh = (): boolean => this.options.shouldRefresh?.() ?? false;
+
   /** Counts the paths that `shouldCount` accepts, and schedules the next round, in which `shouldRefresh` decides. */
   private async poll(shouldCount: (path: string) => boolean): Promise<void> {
     const startMs = performance.now();
@@ -94,7 +95,7 @@ export class SubtreeCounter implements ReactiveController {
   }
 
   private async count(path: string): Promise<void> {
-    const query = { path, allow_stale: this.options.allowStale };
+    const query = { path, allow_stale: this.options.allowStale ?? false };
     const outcome = await this.host.services.api.request("GET", "/api/subtree", { query });
     if (outcome.ok) this.sizes.set(path, toSize(outcome.value));
     else this.sizes.delete(path);

@@ -42,7 +42,7 @@ export class ExportDialog extends Dialog {
     super();
     this.subtrees = paths.map((path) => ({
       path,
-      counter: new SubtreeCounter(this, () => [path], undefined, { allowStale: true }),
+      counter: new SubtreeCounter(this, () => [path], { allowStale: true }),
       hiddenAcls: new HiddenAclCheck(this, () => path),
     }));
   }
@@ -53,7 +53,9 @@ export class ExportDialog extends Dialog {
       subtrees.length === 1
         ? pathHeading("Export", subtrees[0]!.path)
         : html`<h2 id="dialog-title">Export ${pluralize(subtrees.length, "subtree")}</h2>`;
-    const setIncludesAcls = (isChecked: boolean): void => void (this.includesAcls = isChecked);
+    const setIncludesAcls = (isChecked: boolean): void => {
+      this.includesAcls = isChecked;
+    };
     const aclField = html`<fieldset class="choices">
       <legend>ACLs</legend>
       ${checkbox("Include ACLs", ACL_WARNING, this.includesAcls, setIncludesAcls)}
@@ -75,7 +77,7 @@ export class ExportDialog extends Dialog {
     if (!staleLabel) return note("plain", "An export is not a snapshot. Concurrent changes may be missing.");
     const detail =
       this.format === "zip"
-        ? `Values that Zooscope does not have get no file, and are listed in ${OMITTED_FILE}.`
+        ? `Znodes whose data is unavailable are left out and listed in ${OMITTED_FILE}.`
         : "The file marks the values and ACLs that Zooscope does not have.";
     return note("unknown", `${staleLabel} ${detail}`);
   }

@@ -41,7 +41,7 @@ export class JobReport extends AppComponent {
   /** The only status to list, or "" to list all differences. */
   @state() private statusFilter = "";
   @state() private showsAllRows = false;
-  /** The relative path of the difference whose two values are shown, if any. */
+  /** The relative path of the difference whose two values are shown. "" is the subtree's root, and null is none. */
   @state() private expandedPath: string | null = null;
   /** Confirmations of the latest writes that the user made to resolve differences. */
   @state() private writeNotices: readonly WriteNotice[] = [];

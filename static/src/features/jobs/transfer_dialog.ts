@@ -46,11 +46,9 @@ export class TransferDialog extends Dialog {
   private readonly writeOptions = new WriteOptions(this);
   private readonly hiddenAcls = new HiddenAclCheck(this, () => this.path);
   /** Counts the source's znodes. The count is refreshed until the user edits the destination or starts to confirm. */
-  private readonly counter: SubtreeCounter = new SubtreeCounter(
-    this,
-    () => [this.path],
-    () => !this.destination.isEdited && this.confirmation === "",
-  );
+  private readonly counter: SubtreeCounter = new SubtreeCounter(this, () => [this.path], {
+    shouldRefresh: () => !this.destination.isEdited && this.confirmation === "",
+  });
   private readonly form = new DryRunForm(this, {
     describe: () => `${VERBS[this.operation]} ${truncateName(this.path)}`,
     isValid: () => this.isValid,

@@ -84,8 +84,12 @@ export class AclDialog extends Dialog {
     const { path, original, draft, replacesAcl, conflicting, isRecursive, causesLockout } = this;
     // `aclProblem` is the reason why Zooscope cannot change this ACL, if there is one.
     if (!original || original.aclProblem) return this.renderReadOnly();
-    const onChange = (edited: AclDraft): void => void (this.draft = edited);
-    const confirmLockout = (isChecked: boolean): void => void (this.isLockoutConfirmed = isChecked);
+    const onChange = (edited: AclDraft): void => {
+      this.draft = edited;
+    };
+    const confirmLockout = (isChecked: boolean): void => {
+      this.isLockoutConfirmed = isChecked;
+    };
     const singleLabel = conflicting ? "Overwrite" : "Save ACL";
     return this.form.render(
       html`${pathHeading("ACL of", path)}
@@ -128,7 +132,9 @@ export class AclDialog extends Dialog {
       this.allowRemovingAdmin,
       (isChecked) => (this.allowRemovingAdmin = isChecked),
     );
-    const setConfirmation = (text: string): void => void (this.confirmation = text);
+    const setConfirmation = (text: string): void => {
+      this.confirmation = text;
+    };
     return html`${radioGroup("mode", "Mode", this.mode, MODE_CHOICES, (mode) => (this.mode = mode))}
     ${this.mode === "remove" ? adminCheckbox : nothing}
     ${confirmPathField("To confirm, type the path", this.path, this.confirmation, setConfirmation)}`;

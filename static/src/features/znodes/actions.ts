@@ -200,7 +200,7 @@ const ACTIONS: readonly ZnodeAction[] = [
     describe: () => "By name, age or count, with a dry run first.",
   },
   {
-    id: "clear",
+    id: "delete-recursively",
     label: "Delete recursively…",
     icon: "i-x",
     effect: "deletes",

@@ -50,7 +50,9 @@ export class BulkAclDialog extends Dialog {
 
   protected override render(): TemplateResult {
     if (this.batch.phase !== "ready") return this.batch.renderProgress();
-    const confirmLockout = (isChecked: boolean): void => void (this.isLockoutConfirmed = isChecked);
+    const confirmLockout = (isChecked: boolean): void => {
+      this.isLockoutConfirmed = isChecked;
+    };
     return this.form.render(
       html`<h2 id="dialog-title">${this.heading}</h2>
         <p>Replaces the ACL of each selected znode with these entries. Descendants are not changed.</p>

@@ -44,11 +44,9 @@ export class BulkDeleteDialog extends Dialog {
   private confirmed: { heading: string; sizes: ReadonlyMap<string, SubtreeSize> | null } | null = null;
 
   /** Counts each subtree periodically. The counts stop changing once the user starts to confirm them. */
-  private readonly counter = new SubtreeCounter(
-    this,
-    () => this.paths,
-    () => !this.confirmed && this.confirmation === "",
-  );
+  private readonly counter = new SubtreeCounter(this, () => this.paths, {
+    shouldRefresh: () => !this.confirmed && this.confirmation === "",
+  });
   /** Offers to export the subtrees first. Its `pendingLabel` is set while an export is running. */
   private readonly backup = new BackupController(this, () => this.paths);
   /** Deletes each path as a separate step. Its phase is "ready" until the deletion starts. */

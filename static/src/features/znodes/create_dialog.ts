@@ -188,7 +188,9 @@ export class CreateDialog extends Dialog {
       },
       { value: "custom", label: "custom", description: "Define the ACL entries." },
     ] as const;
-    const onChange = (draft: AclDraft): void => void (this.editedAcl = draft);
+    const onChange = (draft: AclDraft): void => {
+      this.editedAcl = draft;
+    };
     return html`${radioGroup("acl", "Permissions", this.aclPreset, choices, (preset) => (this.aclPreset = preset))}
     ${this.aclPreset === "custom" ? renderAclForm({ draft: this.acl, onChange }) : nothing}`;
   }

@@ -19,7 +19,7 @@ import "../../ui/copy_button";
 import "./data_viewer";
 import { renderDecoderSelect, LOCAL_DECODERS } from "./decoder_select";
 import { type DecodeInput, needsServerDecoding, ServerDecoder } from "./server_decoder";
-import { targetOfZnode } from "./targets";
+import { toActionTarget } from "./targets";
 import "./data_tab.css";
 
 /**
@@ -139,7 +139,8 @@ export class DataTab extends AppComponent {
     const { znodeActions } = this.services;
     const readOnlyReason = znodeActions.inspectedAcl.getReadOnlyReason(path);
     if (readOnlyReason) return html`<span class="znode-read-only">${icon("i-info")}${readOnlyReason}</span>`;
-    const edit = (): void => znodeActions.run("edit", targetOfZnode(path, this.znode), this.view);
+    const target = toActionTarget(path, this.znode);
+    const edit = (): void => znodeActions.run("edit", target ? [target] : [], this.view);
     return html`<button
       type="button"
       class="btn-quiet znode-edit"

@@ -15,7 +15,7 @@ export type DeleteFilter = RequestOf<"POST", "/api/jobs/delete-filtered">["body"
 @customElement("zs-filtered-delete-confirmation")
 export class FilteredDeleteConfirmation extends Dialog {
   /** Reuses the styles of the recursive delete dialog. */
-  readonly kind = "clear";
+  readonly kind = "delete-recursively";
 
   @state() private confirmation = "";
 
@@ -42,7 +42,9 @@ export class FilteredDeleteConfirmation extends Dialog {
     const { path } = this.filter;
     const count = this.dryRun.report?.counts["delete"] ?? 0;
     const label = `Delete ${pluralize(count, "znode")}`;
-    const setConfirmation = (text: string): void => void (this.confirmation = text);
+    const setConfirmation = (text: string): void => {
+      this.confirmation = text;
+    };
     return this.form.render(
       html`${pathHeading(`${label} under`, path, "?")}
         <p>Znodes that have changed or appeared since the dry run are skipped. You can stop the job at any time.</p>

@@ -14,12 +14,13 @@ import { TopicController } from "../../ui/topic_controller";
 import "../health";
 import "../history";
 import "./acl_tab";
+import type { ActionTarget } from "./actions";
 import "./action_bar";
 import "../../ui/copy_button";
 import "./data_tab";
 import { renderOwnerLine } from "./owner_line";
 import { renderStatTab } from "./stat_tab";
-import { targetOfZnode } from "./targets";
+import { toActionTarget } from "./targets";
 import "./znode_watchers";
 import "./znode.css";
 
@@ -52,6 +53,7 @@ export class ZnodePane extends AppComponent {
 
   constructor() {
     super();
+    // Updates when another component requests a tab. See `willUpdate`.
     this.observe(() => this.services.navigation);
   }
 
@@ -60,9 +62,8 @@ export class ZnodePane extends AppComponent {
   }
 
   /** The znode as a target for actions, or undefined if it has been deleted or has not loaded yet. */
-  private get target() {
-    const [target] = targetOfZnode(this.path, this.isDeleted ? null : this.znode);
-    return target;
+  private get target(): ActionTarget | undefined {
+    return this.isDeleted ? undefined : toActionTarget(this.path, this.znode);
   }
 
   protected override willUpdate(changes: PropertyValues): void {
@@ -74,9 +75,9 @@ export class ZnodePane extends AppComponent {
     }
     // Another component can ask this pane to show the changes in a time range, or to highlight a search match.
     const request = this.services.navigation.takeZnodeRequest(this.path);
-    if (request && "changes" in request) {
+    if (request && "range" in request) {
       this.tab.value = "history";
-      this.requestedRange = request.changes;
+      this.requestedRange = request.range;
     } else if (request) {
       this.tab.value = "data";
       this.match = request.match;

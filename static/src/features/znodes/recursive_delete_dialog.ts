@@ -13,18 +13,15 @@ import { BackupController, type FollowUp, JobDialog } from "../jobs";
 /** Starts a job that deletes a subtree, after counting its znodes and having the user type its path. */
 @customElement("zs-recursive-delete-dialog")
 export class RecursiveDeleteDialog extends Dialog {
-  /** Selects the dialog's styles. "clear" is the ID of the action that deletes recursively. */
-  readonly kind = "clear";
+  readonly kind = "delete-recursively";
 
   @state() private confirmation = "";
   @state() private limitText = "";
 
   /** Recounts the znodes periodically until the user starts typing, so that the confirmed count does not change. */
-  private readonly counter = new SubtreeCounter(
-    this,
-    () => [this.path],
-    () => this.confirmation === "",
-  );
+  private readonly counter = new SubtreeCounter(this, () => [this.path], {
+    shouldRefresh: () => this.confirmation === "",
+  });
   private readonly hiddenAcls = new HiddenAclCheck(this, () => this.path);
   private readonly backup = new BackupController(this, () => [this.path]);
   private readonly form = new FormController<JobResponse>(this, {
@@ -68,7 +65,9 @@ export class RecursiveDeleteDialog extends Dialog {
   protected override render(): TemplateResult {
     const { path, limit, znodeCount, headroom } = this;
     const size = pluralize(znodeCount, "znode");
-    const setConfirmation = (text: string): void => void (this.confirmation = text);
+    const setConfirmation = (text: string): void => {
+      this.confirmation = text;
+    };
     const limitField = textField({
       label: "Maximum znodes to delete",
       value: this.limitText,

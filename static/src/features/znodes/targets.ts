@@ -18,12 +18,13 @@ export function currentTargets(
   }
   if (view.selection?.kind !== "znode") return [];
   const { path } = view.selection;
-  return targetOfZnode(path, view.store.value(znodeTopic(path)));
+  const target = toActionTarget(path, view.store.value(znodeTopic(path)));
+  return target ? [target] : [];
 }
 
-/** Returns one target, or none if the znode does not exist or has not loaded. */
-export function targetOfZnode(path: string, znode: Znode | null): ActionTarget[] {
-  if (!znode?.exists) return [];
+/** Returns undefined if the znode does not exist or has not loaded. */
+export function toActionTarget(path: string, znode: Znode | null): ActionTarget | undefined {
+  if (!znode?.exists) return undefined;
   const { stat, kind, unreadable = false, redacted = false } = znode;
-  return [{ path, children: stat?.children ?? 0, ephemeral: kind === "ephemeral", unreadable, redacted }];
+  return { path, children: stat?.children ?? 0, ephemeral: kind === "ephemeral", unreadable, redacted };
 }

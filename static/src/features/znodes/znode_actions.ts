@@ -181,7 +181,7 @@ export class ZnodeActions extends Observable {
         return new CreateDialog(path);
       case "delete":
         return new DeleteDialog(path);
-      case "clear":
+      case "delete-recursively":
         return new RecursiveDeleteDialog(path);
       case "acl":
         return new AclDialog(path);

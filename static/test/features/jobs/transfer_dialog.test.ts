@@ -150,5 +150,5 @@ it("offers an export in the default format and as a zip file while the tree is s
   page.radio("zip").click();
   await page.settle();
   expect(page.texts("a[download]")).toEqual(["Download"]);
-  expect(page.text()).toContain("are listed in .zooscope-omitted.txt.");
+  expect(page.text()).toContain("left out and listed in .zooscope-omitted.txt.");
 });

@@ -3,7 +3,7 @@
 // - Read-only: Copy path, Diff, View as another identity, Export.
 // - Create: Create child, Copy to, Import here.
 // - Modify: Edit ACL, Rename, Move to, Upload directory. "Edit data" appears only if the page has an editor.
-// - Delete: Delete, Delete by filter, Delete recursively (whose ID is "clear").
+// - Delete: Delete, Delete by filter, Delete recursively.
 import { beforeEach, expect, test } from "vitest";
 import { mountAsOperator, target, ZnodeFixture } from "./fixture";
 
@@ -73,8 +73,8 @@ test("a disabled item shows its reason and does nothing", async () => {
   item.click();
   expect(page.services.znodeActions.menu).not.toBeNull();
   // In contrast, an enabled item opens its dialog.
-  page.root.querySelector<HTMLElement>('[data-action="clear"]')!.click();
-  expect(page.dialog?.kind).toBe("clear");
+  page.root.querySelector<HTMLElement>('[data-action="delete-recursively"]')!.click();
+  expect(page.dialog?.kind).toBe("delete-recursively");
 });
 
 test("groups items by effect and describes each", async () => {

@@ -70,8 +70,7 @@ describe("DeleteDialog", () => {
     expect(page.find<HTMLButtonElement>("[type=submit]").disabled).toBe(true);
     await page.click("Delete recursively");
     await page.settle();
-    // "clear" is the dialog for recursive deletion.
-    expect(page.dialog?.kind).toBe("clear");
+    expect(page.dialog?.kind).toBe("delete-recursively");
     expect(page.writes).toEqual([]);
   });
 

@@ -1,24 +1,27 @@
 // Tests the behavior that all znode dialogs share.
 //
-// The action "clear" is the recursive delete. It requires a znode with children, and "delete" requires one without.
+// The action "delete-recursively" requires a znode with children, and "delete" requires one without.
 // `subtreeCount` answers the dialogs' requests for the size of a subtree, and `page.forest` is the fake znode tree.
 import { describe, expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
 import { mountAsOperator, subtreeCount, target, ZnodeFixture } from "./fixture";
 import { waitFor } from "../../support/clock";
 
-it.each(["delete", "clear"] as const)("the %s dialog warns about ACLs that cannot be restored", async (id) => {
-  const page = await mountAsOperator(
-    // Three ACLs cannot be read in full. `truncated` means that the check stopped at its limit of 2,000 znodes.
-    ({ pathname }) => (pathname === "/api/subtree/acls" ? { hidden: 3, truncated: true } : undefined),
-    subtreeCount,
-  );
-  page.forest.add("/app");
-  await page.runAction(id, target("/app", { children: id === "clear" ? 2 : 0 }));
-  await waitFor(() =>
-    expect(page.text()).toContain("Among the first 2,000 znodes, the ACLs of 3 znodes cannot be restored"),
-  );
-});
+it.each(["delete", "delete-recursively"] as const)(
+  "the %s dialog warns about ACLs that cannot be restored",
+  async (id) => {
+    const page = await mountAsOperator(
+      // Three ACLs cannot be read in full. `truncated` means that the check stopped at its limit of 2,000 znodes.
+      ({ pathname }) => (pathname === "/api/subtree/acls" ? { hidden: 3, truncated: true } : undefined),
+      subtreeCount,
+    );
+    page.forest.add("/app");
+    await page.runAction(id, target("/app", { children: id === "delete-recursively" ? 2 : 0 }));
+    await waitFor(() =>
+      expect(page.text()).toContain("Among the first 2,000 znodes, the ACLs of 3 znodes cannot be restored"),
+    );
+  },
+);
 
 describe("closing", () => {
   const serveAcl: RequestHandler = ({ method, pathname }) =>
@@ -62,7 +65,7 @@ describe("closing", () => {
     });
   });
 
-  it.each(["create", "acl", "clear", "delete"] as const)(
+  it.each(["create", "acl", "delete-recursively", "delete"] as const)(
     "closes the %s dialog at once if it has no input",
     async (action) => {
       const page = await mountAsOperator(serveAcl, subtreeCount);
@@ -78,23 +81,26 @@ describe("hostile paths", () => {
   // The path contains HTML, a right-to-left override (U+202E), quotes and a template expression.
   const path = "/h/<img src=x onerror=alert(1)>\u202e'\"><script>alert(1)</script>{{7*7}}";
 
-  it.each(["create", "delete", "clear", "acl"] as const)("are escaped in the %s dialog", async (action) => {
-    const page = await mountAsOperator(subtreeCount, ({ pathname }) =>
-      pathname === "/api/acl"
-        ? {
-            acl: [
-              { scheme: "sasl", id: path, perms: "r" },
-              { scheme: path, id: path, perms: "a" },
-            ],
-            aversion: 0,
-          }
-        : undefined,
-    );
-    page.forest.add("/h");
-    page.forest.add(path, {}, path);
-    await page.runAction(action, target(path, { children: action === "clear" ? 1 : 0 }));
-    expect(page.text()).toContain("<img src=x onerror=alert(1)>");
-    expect(page.text()).not.toContain("\u202e");
-    expect(page.root.querySelectorAll("img, script")).toHaveLength(0);
-  });
+  it.each(["create", "delete", "delete-recursively", "acl"] as const)(
+    "are escaped in the %s dialog",
+    async (action) => {
+      const page = await mountAsOperator(subtreeCount, ({ pathname }) =>
+        pathname === "/api/acl"
+          ? {
+              acl: [
+                { scheme: "sasl", id: path, perms: "r" },
+                { scheme: path, id: path, perms: "a" },
+              ],
+              aversion: 0,
+            }
+          : undefined,
+      );
+      page.forest.add("/h");
+      page.forest.add(path, {}, path);
+      await page.runAction(action, target(path, { children: action === "delete-recursively" ? 1 : 0 }));
+      expect(page.text()).toContain("<img src=x onerror=alert(1)>");
+      expect(page.text()).not.toContain("\u202e");
+      expect(page.root.querySelectorAll("img, script")).toHaveLength(0);
+    },
+  );
 });

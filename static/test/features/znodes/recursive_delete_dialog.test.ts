@@ -3,7 +3,6 @@ import type { RequestHandler } from "../../../gallery/fake_api";
 import { mountAsOperator, problem, subtreeCount, target } from "./fixture";
 import { waitFor } from "../../support/clock";
 
-// The action "clear" opens the dialog for a recursive deletion.
 // The handler `subtreeCount` reports a subtree of 431 znodes, 3 of them ephemeral, with 66.8 KiB of data.
 
 /** Slightly longer than the 2 s after which the dialog counts the znodes again. */
@@ -37,14 +36,14 @@ describe("RecursiveDeleteDialog", () => {
         ? { ...subtreeCount({ pathname }), sessions: { [session]: 2, "0xbeef": 1 } }
         : undefined,
     );
-    await page.runAction("clear", target("/app", { children: 9 }));
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
     expect(page.text()).toMatch(/431 znodes with 66.8 KiB of data\. 3 are ephemeral, owned by these sessions:/);
     expect(page.text()).toMatch(/these sessions: node-\d 2 znodes ?session 0xbeef 1 znode/);
   });
 
   it("requires the path as confirmation, and reports a mismatch only if the input is not a prefix of it", async () => {
     const page = await mountAsOperator(subtreeCount);
-    await page.runAction("clear", target("/app", { children: 9 }));
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
     expect(page.button("Delete 431 znodes").disabled).toBe(true);
     await page.type("To confirm, type the path", "/ap");
     expect(page.fieldErrors).toEqual([]);
@@ -54,7 +53,7 @@ describe("RecursiveDeleteDialog", () => {
 
   it("starts the deletion only if the subtree is within the limit", async () => {
     const page = await mountAsOperator(subtreeCount, acceptDeletion);
-    await page.runAction("clear", target("/app", { children: 9 }));
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
     await page.type("To confirm, type the path", "/app");
     await page.type("Maximum znodes to delete", "400");
     expect(page.text()).toContain("The subtree exceeds this limit: it has 431 znodes.");
@@ -73,7 +72,7 @@ describe("RecursiveDeleteDialog", () => {
 
   it("accepts Enter right after the path is typed, before a render has enabled the button", async () => {
     const page = await mountAsOperator(subtreeCount, acceptDeletion);
-    await page.runAction("clear", target("/app", { children: 9 }));
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
     const field = page.control("To confirm, type the path");
     field.value = "/app";
     field.dispatchEvent(new Event("input", { bubbles: true }));
@@ -88,7 +87,7 @@ describe("RecursiveDeleteDialog", () => {
     const page = await mountAsOperator(({ pathname }) =>
       pathname === "/api/subtree" ? { ...subtreeCount({ pathname }), znodes } : undefined,
     );
-    await page.runAction("clear", target("/app", { children: 9 }));
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
     znodes = 900;
     await page.settle(RECOUNT_WAIT_MS);
     expect(page.text()).toContain("900 znodes");
@@ -106,7 +105,7 @@ describe("RecursiveDeleteDialog", () => {
     const page = await mountAsOperator(subtreeCount, ({ method }) =>
       method === "POST" ? [409, problem("too-many", "The subtree now has 900 znodes.")] : undefined,
     );
-    await page.runAction("clear", target("/app", { children: 9 }));
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
     await page.type("To confirm, type the path", "/app");
     await page.click("Delete 431 znodes");
     expect(page.text('[role="alert"]')).toContain("The subtree now has 900 znodes.");
@@ -125,7 +124,7 @@ describe("backup before deletion", () => {
 
   it("saves the export and summarizes it", async () => {
     const page = await mountAsOperator(subtreeCount, serveExport);
-    await page.runAction("clear", target("/app", { children: 9 }));
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
     await page.click("Export a backup first");
     await waitFor(() => expect(page.text()).toContain("Exported 9 znodes to "));
     expect(page.text()).toContain("1 could not be read.");
@@ -136,7 +135,7 @@ describe("backup before deletion", () => {
     const page = await mountAsOperator(subtreeCount, ({ pathname }) =>
       pathname === "/api/export" ? { path: "a" } : undefined,
     );
-    await page.runAction("clear", target("/app", { children: 9 }));
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
     await page.click("Export a backup first");
     await waitFor(() => expect(page.text()).toContain("The export is incomplete."));
     expect(page.button("Export a backup first")).toBeTruthy();

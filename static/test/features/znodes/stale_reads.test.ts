@@ -2,10 +2,10 @@ import { expect, it } from "vitest";
 import { mountAsOperator, target } from "./fixture";
 
 // With `allow_stale`, the server returns its last known state during an outage. That is good enough for an export, but
-// not for a dialog that prepares a write. The "clear" dialog deletes a subtree.
+// not for a dialog that prepares a write.
 it.each([
   ["acl", "/api/acl", "false"],
-  ["clear", "/api/subtree", "false"],
+  ["delete-recursively", "/api/subtree", "false"],
   ["export", "/api/subtree", "true"],
 ] as const)("the %s dialog requests %s with allow_stale=%s", async (action, endpoint, expected) => {
   const page = await mountAsOperator();
