@@ -11,6 +11,7 @@ import { Player } from "../../src/playback/player";
 import { ApiClient } from "../../src/api/client";
 import { Recording } from "../../src/playback/recording";
 import { TopicStore } from "../../src/live/store";
+import type { TopicKey } from "../../src/live/topics";
 
 const START_MS = 1_800_000_000_000;
 /** Segments last ten seconds. Nothing was recorded between 20 and 60 s. */
@@ -162,7 +163,7 @@ it("loads a topic that is subscribed to during time travel", async () => {
  * Starts loading the segment at an offset, without waiting for it. Unlike `seekTo`, `pause` loads nothing itself. The
  * first new subscription after it does.
  */
-function startLoadingSegment(offsetMs: number, newTopic: string): void {
+function startLoadingSegment(offsetMs: number, newTopic: TopicKey): void {
   player.pause(START_MS + offsetMs, { hasRecording: true });
   store.subscribe(newTopic, () => {});
 }
