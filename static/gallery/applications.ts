@@ -13,7 +13,8 @@ function memberSessionId(position: number): string {
 }
 
 /**
- * Returns an application with the members `names`. It is an election, or a service registry if `leaderIndex` is null.
+ * Returns an application with the members `names`. If `leaderIndex` is null, it has no leader, and its kind defaults to
+ * a service registry instead of an election.
  */
 export function application(
   path: string,
@@ -55,8 +56,8 @@ function leaderHistory(...terms: SampleTerm[]): Leadership[] {
   return terms.map((term, i) => {
     const { leader } = term;
     const nextTerm = terms[i + 1];
-    // The leader of a past term had a session that no current member has.
-    const session = nextTerm ? `0x${i}` : guessSessionId(leader);
+    const closedSessionId = `0x${i}`;
+    const session = nextTerm ? closedSessionId : guessSessionId(leader);
     return {
       leader,
       since: startOf(term),
@@ -101,6 +102,12 @@ function nineApplications(): Groups {
     ...member,
     note: ["replica, 3,200,000,000 bytes behind", "replica, 0 bytes behind", "primary, 10.0.3.13:5432"][i]!,
   }));
+  const ordersHistory = leaderHistory(
+    { leader: "pg1", hoursAgo: 21 },
+    { leader: NO_LEADER, hoursAgo: 6.71 },
+    { leader: "pg3", hoursAgo: 6.7 },
+  );
+  ordersHistory.at(-1)!.failover = { election_ms: 36_000, reason: "expired", session_timeout_ms: 30_000 };
   const partitionProblem = "14 partitions are under-replicated.";
   return groups(
     [
@@ -144,15 +151,7 @@ function nineApplications(): Groups {
       UNRECOGNIZED_APPLICATION,
     ],
     {
-      "/service/orders-db": leaderHistory(
-        { leader: "pg1", hoursAgo: 21 },
-        { leader: NO_LEADER, hoursAgo: 6.71 },
-        { leader: "pg3", hoursAgo: 6.7 },
-      ).map((term) =>
-        term.leader === "pg3"
-          ? { ...term, failover: { election_ms: 36_000, reason: "expired", session_timeout_ms: 30_000 } }
-          : term,
-      ),
+      "/service/orders-db": ordersHistory,
       "/kafka": leaderHistory({ leader: "kafka-2", hoursAgo: 19 }, { leader: NO_LEADER, hoursAgo: 0.3 }),
       "/solr": leaderHistory(
         { leader: "10.0.0.12:8983_solr", hoursAgo: 24 },

@@ -24,6 +24,9 @@ const DELETED_CHILD_LIFETIME_MS = 10_000;
 /** How much of a znode's data the `znode` topic includes. */
 const PREVIEW_BYTES = 65_536;
 
+/** An arbitrary number of transactions between a znode's czxid and mzxid, so that the two differ. */
+const MZXID_OFFSET = 14;
+
 export class FakeTree {
   readonly store: TopicStore;
   /** The currently subscribed topics. */
@@ -278,7 +281,7 @@ export class FakeTree {
         : `${row.kind === "ephemeral" ? "An" : "A"} ${row.kind ?? "persistent"} znode with ${children} children.`,
       stat: {
         czxid: zxid(creationIndex),
-        mzxid: zxid(creationIndex + 14 + (row.version ?? 0)),
+        mzxid: zxid(creationIndex + MZXID_OFFSET + (row.version ?? 0)),
         pzxid: zxid(creationIndex),
         ctime: this.now() - 90_000,
         mtime: this.now() - 660_000,
@@ -289,6 +292,7 @@ export class FakeTree {
         data_length: data.length,
         children,
       },
+      // Mostly fixed sample text, which need not agree with `stat`.
       stat_fields: [
         {
           field: "czxid",

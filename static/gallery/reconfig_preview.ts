@@ -15,9 +15,10 @@ export const MEMBERS: ServerSpec[] = [1, 2, 3].map((n) => ({
   client: 2181,
 }));
 
+const LEADER_ID = "2";
 const UNREACHABLE_STATUS = "does not respond: connection refused";
 
-const quorum = (size: number, up: number) => {
+const buildQuorum = ({ size, up }: { size: number; up: number }) => {
   const required = Math.floor(size / 2) + 1;
   return {
     size,
@@ -30,7 +31,7 @@ const quorum = (size: number, up: number) => {
 };
 
 /** Returns the reason why a request is refused, or null if it is accepted. */
-function getRefusal(refusalCode: string, unreachableId: string | undefined): object | null {
+function getRefusal(refusalCode: string, unreachableIds: string[], force: boolean): object | null {
   if (refusalCode) {
     return {
       code: refusalCode,
@@ -42,8 +43,8 @@ function getRefusal(refusalCode: string, unreachableId: string | undefined): obj
         "docs/guide/reconfiguration.md.",
     };
   }
-  if (unreachableId === undefined) return null;
-  const message = `Server ${unreachableId} ${UNREACHABLE_STATUS}, so nothing was changed.`;
+  if (force || !unreachableIds.length) return null;
+  const message = `Server ${unreachableIds[0]} ${UNREACHABLE_STATUS}, so nothing was changed.`;
   return {
     code: "invalid-state",
     message,
@@ -51,6 +52,12 @@ function getRefusal(refusalCode: string, unreachableId: string | undefined): obj
       "Start the server with a configuration that lists the current members and the server itself, and wait" +
       " until it is in sync. If you force the change, the ensemble counts it as a server that is down.",
   };
+}
+
+function getMemberStatus(id: string, unreachableIds: string[]): object {
+  if (unreachableIds.includes(id)) return { message: UNREACHABLE_STATUS };
+  // `counts` means that the server counts toward the quorum.
+  return { message: id === LEADER_ID ? "is the leader" : "is a follower, in sync", counts: true, in_sync: true };
 }
 
 /** Computes the preview of `request`. If `refusalCode` is set, the request is refused with that code. */
@@ -66,22 +73,15 @@ function buildPreview(request: ReconfigRequest, refusalCode = ""): object {
   const voters = after.filter(({ role }) => role !== "observer");
   // A new server whose address ends in ".9" is treated as unreachable.
   const unreachableIds = add.filter(({ host }) => host.endsWith(".9")).map(({ id }) => id);
-  const refused = getRefusal(refusalCode, force ? undefined : unreachableIds[0]);
+  const refused = getRefusal(refusalCode, unreachableIds, force);
   return {
     version: VERSION,
     before: MEMBERS,
     after,
-    quorum_before: quorum(3, 3),
-    quorum_after: quorum(voters.length, voters.length - unreachableIds.length),
-    message: describeVoterChange(3, voters.length),
-    member_status: Object.fromEntries(
-      after.map(({ id }) => [
-        id,
-        unreachableIds.includes(id)
-          ? { message: UNREACHABLE_STATUS }
-          : { message: id === "2" ? "is the leader" : "is a follower, in sync", counts: true, in_sync: true },
-      ]),
-    ),
+    quorum_before: buildQuorum({ size: MEMBERS.length, up: MEMBERS.length }),
+    quorum_after: buildQuorum({ size: voters.length, up: voters.length - unreachableIds.length }),
+    message: describeVoterChange(MEMBERS.length, voters.length),
+    member_status: Object.fromEntries(after.map(({ id }) => [id, getMemberStatus(id, unreachableIds)])),
     notes: remove.length
       ? [
           "Removing a server does not stop its process. Clients stay connected to a removed server until you " +

@@ -191,7 +191,7 @@ function status(overrides: Partial<Status> = {}): Status {
   };
 }
 
-const live: ConnectionStatus = { state: "LIVE", since: NOW - 300_000, reason: "", stale: false };
+const LIVE_CONNECTION: ConnectionStatus = { state: "LIVE", since: NOW - 300_000, reason: "", stale: false };
 
 const textPart = (text: string): Part => ({ text });
 const nodePart = (id: string): Part => ({ text: id, kind: "node", ref: id });
@@ -204,7 +204,7 @@ function indexEvents(list: TimelineEvent[]): Record<string, TimelineEvent> {
 }
 
 /** Indexes spans by ID, and adds one for the ensemble's lane. */
-function spans(list: Span[]): Record<string, Span> {
+function indexSpans(list: Span[]): Record<string, Span> {
   const ensemble: Span = { id: "seen", lane: "ensemble", start: NOW - 600_000, kind: "alive" };
   return Object.fromEntries([ensemble, ...list].map((span) => [span.id, span]));
 }
@@ -247,7 +247,7 @@ function quietTimeline(nodes: Node[]): Timeline {
     lanes: lanes(nodes),
     start: NOW - 600_000,
     events: indexEvents(backgroundWrites(NOW - 600_000, NOW)),
-    spans: spans(
+    spans: indexSpans(
       nodes.map(
         (node) =>
           ({
@@ -305,7 +305,7 @@ function failoverNodes(): Node[] {
 
 function failoverTimeline(nodes: Node[]): Timeline {
   const zxid = (n: number): string => `0x500001a${n.toString(16).padStart(2, "0")}`;
-  const all: TimelineEvent[] = [
+  const failoverEvents: TimelineEvent[] = [
     { id: "m1", lane: "node-2", at: KILLED_AT, kind: "killed", label: "killed" },
     {
       id: "m2",
@@ -380,7 +380,7 @@ function failoverTimeline(nodes: Node[]): Timeline {
     { id: "m13", lane: "node-6", at: NOW - 2_100, kind: "paused", label: "paused" },
   ];
   const start = NOW - 600_000;
-  const list: Span[] = [
+  const nodeSpans: Span[] = [
     { id: "a1", lane: "node-1", start: NOW - 2_900, kind: "alive" },
     { id: "a2", lane: "node-2", start: NOW - 239_000, end: KILLED_AT, kind: "leading" },
     { id: "a2s", lane: "node-2", start: KILLED_AT, end: EXPIRED_AT, kind: "unresponsive" },
@@ -398,8 +398,8 @@ function failoverTimeline(nodes: Node[]): Timeline {
   return {
     lanes: lanes(nodes),
     start,
-    events: indexEvents([...backgroundWrites(start, KILLED_AT - 700), ...all]),
-    spans: spans(list),
+    events: indexEvents([...backgroundWrites(start, KILLED_AT - 700), ...failoverEvents]),
+    spans: indexSpans(nodeSpans),
   };
 }
 
@@ -547,7 +547,7 @@ export function view(
     store,
     now: parts.now ?? NOW,
     serverNow: NOW,
-    connection: parts.connection ?? live,
+    connection: parts.connection ?? LIVE_CONNECTION,
     playback: parts.playback ?? null,
     frozen: false,
     recording: sampleRecording(parts.now ?? NOW),
@@ -956,19 +956,19 @@ function gap(): SampleParts {
 function bursts(): SampleParts {
   const parts = failover();
   const timeline = parts.timeline!;
-  [0, 3, 7, 12, 30].forEach(
-    (ms, i) =>
-      (timeline.events[`b${i}`] = {
-        id: `b${i}`,
-        lane: i % 2 ? "ensemble" : "znodes",
-        at: NOW - 1_400 + ms,
-        kind: i % 2 ? "other" : "created",
-        label: `task-${i} created`,
-        delta: ms,
-        zxid: `0x500001b0${i}`,
-        path: `/tasks/task-${i}`,
-      }),
-  );
+  for (const [i, offsetMs] of [0, 3, 7, 12, 30].entries()) {
+    const isInZnodeLane = i % 2 === 0;
+    timeline.events[`b${i}`] = {
+      id: `b${i}`,
+      lane: isInZnodeLane ? "znodes" : "ensemble",
+      at: NOW - 1_400 + offsetMs,
+      kind: isInZnodeLane ? "created" : "other",
+      label: `task-${i} created`,
+      delta: offsetMs,
+      zxid: `0x500001b0${i}`,
+      path: `/tasks/task-${i}`,
+    };
+  }
   return parts;
 }
 
@@ -1000,21 +1000,23 @@ export function workload(diagram: Diagram | null, overrides: Partial<Workload> =
       return [`n_${pad(index + 2)}`, worker] as const;
     }),
   );
+  const created = 2_310;
+  const waiting = 412;
   const assigned = Object.values(workers).reduce((sum, worker) => sum + worker.queue, 0);
   return {
     state: "creating",
     tasks: 5_000,
-    created: 2_310,
-    waiting: 412,
+    created,
+    waiting,
     assigned,
-    done: 2_310 - 412 - assigned,
+    done: created - waiting - assigned,
     reassigned: 24,
     work: 20, // The duration of a task, in ms.
     oldest: NOW - 2_400,
     rate: 142.4,
     rates: workloadRates(),
     workers,
-    checked: 2_310,
+    checked: created,
     ...overrides,
   };
 }

@@ -20,6 +20,7 @@ const candidatePath = (index: number): string => `/election/c_${pad(index)}`;
  */
 const CANDIDATE_COUNT = 7;
 const OWN_SESSION_INDEX = 90_000;
+const ENDED_SESSION_ID = sessionId(500);
 
 const NO_ADMIN_SERVER_MESSAGE =
   "Sessions without ephemeral znodes are missing, and expiry times are unknown: the AdminServer port is" +
@@ -135,7 +136,7 @@ export function querySessions(
     // Larger samples include a session that a user expired two seconds ago.
     ended:
       sessions.length > 5
-        ? { [sessionId(500)]: { id: sessionId(500), at: NOW - 2000, cause: "ended", user: "ann" } }
+        ? { [ENDED_SESSION_ID]: { id: ENDED_SESSION_ID, at: NOW - 2000, cause: "ended", user: "ann" } }
         : {},
     ...(hasAdminServer ? {} : { connections: false, countdowns: false, missing: NO_ADMIN_SERVER_MESSAGE }),
   };
@@ -206,9 +207,9 @@ export const watchesHandler: RequestHandler = ({ pathname, query }) => {
   const paths = Object.fromEntries(
     CANDIDATE_WATCHES.map(({ watcherId, path }) => [path, { count: 1, sessions: [watcherId] }]),
   );
-  const path = query.get("path");
-  // Each watch has its own session and its own znode.
-  const watchCount = 7;
+  const requestedPath = query.get("path");
+  // The extra watch is Zooscope's. Each watch has its own session and its own znode, so all three totals are equal.
+  const watchCount = CANDIDATE_WATCHES.length + 1;
   return {
     at: NOW - 4_000,
     duration_ms: 21,
@@ -226,8 +227,8 @@ export const watchesHandler: RequestHandler = ({ pathname, query }) => {
           "4lw.commands.whitelist.",
       },
     ],
-    paths: path
-      ? Object.fromEntries(Object.entries(paths).filter(([watchedPath]) => watchedPath === path))
+    paths: requestedPath
+      ? Object.fromEntries(Object.entries(paths).filter(([path]) => path === requestedPath))
       : { "/": { count: 1, sessions: [sessionId(OWN_SESSION_INDEX)] }, ...paths },
     sessions: {
       ...sessions,

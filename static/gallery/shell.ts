@@ -127,7 +127,7 @@ if (query.has("phones")) showClassroom();
 if (query.has("workload")) showWorkload();
 replayInteractions();
 draw();
-if (query.has("may")) void showZnodeActions();
+if (query.has("may")) void showWriteActions();
 
 listenForShortcuts(() => view);
 window.addEventListener("resize", () => {
@@ -309,28 +309,36 @@ function parseSelection(id: string): Selection {
  *
  * - &action=create&on=/a,/b opens the dialog of that action for those znodes.
  * - &action=menu|reconfig|tray opens the context menu, the reconfiguration dialog or the list of jobs.
+ * - &x=300 sets the horizontal position of the context menu.
  * - &job=1 opens the dialog of the job at that index.
  */
-async function showZnodeActions(): Promise<void> {
+async function showWriteActions(): Promise<void> {
   await services.permissions.load(ZNODE_PERMISSIONS);
   view = { ...view, pathPermissions: services.permissions.paths };
+  grantPermissions("ensemble.reconfig", "server.add", "server.remove", "server.wipe");
+  api.handlers.unshift(reconfigPreviewHandler(query.get("refuse") ?? ""));
+
   const paths = (query.get("on") ?? "/config").split(",");
+  const isMultiSelection = paths.length > 1;
+  if (isMultiSelection)
+    for (const path of paths) znodeSelection.toggle({ path, version: 0, czxid: "0x1", children: 0 });
+  const action = query.get("action");
+  if (action) openAction(action, paths);
+
+  const job = query.has("job") ? services.jobs.all[Number(query.get("job"))] : undefined;
+  if (job) dialogs.open(new JobDialog(job.id, { isNew: false }));
+  requestAnimationFrame(draw);
+}
+
+function openAction(action: string, paths: readonly string[]): void {
   const targets = paths.map((path) => ({
     path,
     children: path === "/config" ? 5 : 0,
     ephemeral: false,
     unreadable: false,
   }));
-  const action = query.get("action");
-  grantPermissions("ensemble.reconfig", "server.add", "server.remove", "server.wipe");
-  api.handlers.unshift(reconfigPreviewHandler(query.get("refuse") ?? ""));
-  if (paths.length > 1)
-    for (const path of paths) znodeSelection.toggle({ path, version: 0, czxid: "0x1", children: 0 });
   if (action === "menu") znodeActions.openMenu(view, targets, { x: Number(query.get("x") ?? 300), y: 320 }, null);
-  else if (action === "reconfig") services.dialogs.open(new ReconfigDialog());
+  else if (action === "reconfig") dialogs.open(new ReconfigDialog());
   else if (action === "tray") services.jobs.setTrayOpen(true);
-  else if (action) znodeActions.run(action as ZnodeActionId, targets, view);
-  const job = query.has("job") ? services.jobs.all[Number(query.get("job"))] : undefined;
-  if (job) dialogs.open(new JobDialog(job.id, { isNew: false }));
-  requestAnimationFrame(draw);
+  else znodeActions.run(action as ZnodeActionId, targets, view);
 }

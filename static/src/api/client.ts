@@ -173,8 +173,10 @@ function success<Value>(value: Value): Outcome<Value> {
   return { ok: true, problem: null, value, auditId: null };
 }
 
-/** Builds a failed outcome. The second argument is the body of the error response, whose other fields are kept. */
-function failure(problem: Problem, { problem: _, ...value }: Record<string, unknown> = {}): Failure {
+/** Builds a failed outcome. Its `value` is the body of the error response, without the field "problem". */
+function failure(problem: Problem, errorBody: Record<string, unknown> = {}): Failure {
+  const value = { ...errorBody };
+  delete value["problem"];
   // If the outcome is unknown, the caller can poll this entry of the audit log to learn whether the write was applied.
   const auditId = problem.code === "unknown" && typeof value["audit_id"] === "number" ? value["audit_id"] : null;
   return { ok: false, problem, value, auditId };

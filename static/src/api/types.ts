@@ -5,13 +5,15 @@ import type { Endpoints, ErrorResponse } from "./endpoints";
 export type HttpMethod = keyof Endpoints;
 export type ApiPath<Method extends HttpMethod> = keyof Endpoints[Method] & string;
 
+type UndefinedIfOptional<Field> = undefined extends Field ? undefined : never;
+
 /** Loosens a generated type for callers: arrays may be read-only, and optional fields may be `undefined`. */
 type Input<T> = T extends Blob
   ? T
   : T extends readonly (infer Item)[]
     ? readonly Input<Item>[]
     : T extends object
-      ? { [Key in keyof T]: Input<T[Key]> | (undefined extends T[Key] ? undefined : never) }
+      ? { [Key in keyof T]: Input<T[Key]> | UndefinedIfOptional<T[Key]> }
       : T;
 
 /** An endpoint's path parameters (`params`), `query` and `body`. */
@@ -37,7 +39,9 @@ export type ResponseOf<Method extends HttpMethod, Path extends ApiPath<Method>> 
   ? T
   : never;
 
-export type Outcome<Value = unknown> = { ok: true; problem: null; value: Value; auditId: null } | Failure;
+export type Outcome<Value = unknown> = Success<Value> | Failure;
+
+type Success<Value> = { ok: true; problem: null; value: Value; auditId: null };
 
 export interface Failure {
   ok: false;

@@ -19,7 +19,9 @@ export const clusterUrl = (path: string): string => clusterBasePath() + path;
  * the reverse proxy through a tunnel.
  */
 export function stripClusterBasePath(pathname: string): string {
-  const prefix = pathname.startsWith(`${basePath()}/`) ? clusterBasePath() : clusterBasePath().slice(basePath().length);
+  const hasBasePath = pathname.startsWith(`${basePath()}/`);
+  const clusterSegment = clusterBasePath().slice(basePath().length); // Such as "/c/NAME".
+  const prefix = hasBasePath ? clusterBasePath() : clusterSegment;
   return pathname.startsWith(`${prefix}/`) ? pathname.slice(prefix.length) : pathname;
 }
 

@@ -21,8 +21,8 @@ export function renderAccountMenu(view: ViewState): TemplateResult | typeof noth
   // Whether the user may change some subtrees, but not the whole tree.
   const isRestricted = writablePrefixes.length > 0 && !writablePrefixes.includes(ROOT);
   const prefixNote = html`<p class="account-note">You can change znodes ${formatPrefixes(writablePrefixes)}.</p>`;
-  // When Zooscope shows the files of a data directory, it is always read-only, so the note on --allow-changes is
-  // omitted.
+  // The files of a data directory are always read-only, so --allow-changes would not help there.
+  const needsAllowChangesFlag = view.readOnly && !view.status?.data_directory;
   return html`<button
       type="button"
       class="account-button"
@@ -36,7 +36,7 @@ export function renderAccountMenu(view: ViewState): TemplateResult | typeof noth
       <p class="account-identity"><b>${view.user}</b><span>${view.role}</span></p>
       ${isRestricted ? prefixNote : nothing}
       ${
-        view.readOnly && !view.status?.data_directory
+        needsAllowChangesFlag
           ? html`<p class="account-note">Read-only: Zooscope was started without <code>--allow-changes</code>.</p>`
           : nothing
       }

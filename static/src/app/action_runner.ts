@@ -27,13 +27,12 @@ export class ActionRunner {
     const view = this.getView();
     const action = findAction(method);
     if (!action || !view.permissions.has(action.permission ?? method)) return;
-    // Cutting a link needs confirmation if the resulting network partition would leave no quorum.
-    const warning = method === "link.cut" && lab ? lab.getQuorumWarning(view.lab, body as PartitionRequest) : "";
+    const partitionWarning = getPartitionWarning(request, view);
+    const losesQuorum = partitionWarning !== "" || pauseLosesQuorum(request, view);
     // Only the start of a rolling restart is confirmed. Requests for its later steps have a body.
     const continuesRestart = method === ROLLING_RESTART.method && body !== undefined;
-    const pauseLosesQuorum = method === "server.pause" && getConfirmation(request, view)?.losesQuorum;
-    const losesQuorum = warning || pauseLosesQuorum;
-    if (losesQuorum || (action.needsConfirmation && !continuesRestart)) this.confirm({ ...request, warning });
+    const needsConfirmation = losesQuorum || (action.needsConfirmation && !continuesRestart);
+    if (needsConfirmation) this.confirm({ ...request, warning: partitionWarning });
     else void this.send(request);
   }
 
@@ -67,11 +66,20 @@ export class ActionRunner {
     const { toasts } = this.services;
     if (method === ADD_SERVER.method)
       toasts.add("done", `Server ${String(result["id"])} joined.`, `${String(result["message"] ?? "")}.`);
-    // A warning means that the action succeeded only in part.
+    // Only `ADD_NODE` returns a warning. It does so if it could not start all of the requested nodes.
     if (typeof result["warning"] === "string") toasts.add("problem", "Fewer nodes were started", result["warning"]);
     if (method === HEAL_ALL.method && lab) toasts.add("done", ...lab.describeHealResult(result, this.getView().lab));
     if (method === "node.dismiss") this.onNodesDismissed([id]);
   }
+}
+
+/** Returns a warning if the request cuts a link and the resulting partition would leave no quorum. Otherwise, "". */
+function getPartitionWarning({ method, body }: ActionRequest<ActionMethod>, view: ViewState): string {
+  return method === "link.cut" && lab ? lab.getQuorumWarning(view.lab, body as PartitionRequest) : "";
+}
+
+function pauseLosesQuorum(request: ActionRequest<ActionMethod>, view: ViewState): boolean {
+  return request.method === "server.pause" && getConfirmation(request, view)?.losesQuorum === true;
 }
 
 /** Names an action in notifications: "Kill node-3", "Stop server 2", "Slow server 1 and the other servers". */

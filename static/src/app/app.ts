@@ -2,6 +2,7 @@
 //
 // - Topic: a named value in the store, which the backend keeps up to date.
 // - Hello: the first frame of a connection, which describes the user and the installation.
+// - Bridge: the backend process that connects to ZooKeeper.
 // - Group: a znode whose children represent an application's processes. The main group is the one shown by default.
 // - Time travel: showing a recorded past state. A recording file is a standalone HTML export with only such states.
 // - `lab`: the code for the demo lab and the classroom, in which students' pages can follow (mirror) the lecturer's. It
@@ -168,6 +169,7 @@ export class App {
       // During time travel, `connection` is the recorded status, and `playback` has the real one.
       connection: isLive ? liveStatus : statusFromTopic(status),
       playback: isLive ? null : { playing: player.playing, liveStatus: this.isRecordingFile ? null : liveStatus },
+      // The displayed time stands still if the live data is stale or the playback is paused.
       frozen: isLive ? liveStatus.stale : !player.playing,
       recording: hasRecording ? recording : null,
       group: group.path,
@@ -183,7 +185,7 @@ export class App {
       user: hello?.user ?? "",
       readOnly: hello?.read_only ?? false,
       viewers: heartbeat?.viewers ?? 0,
-      unreachableBridges: (isLive && heartbeat?.bridges_down) || [],
+      unreachableBridges: isLive ? (heartbeat?.bridges_down ?? []) : [],
       runningActions: services.api.busy,
       width: innerWidth,
       height: innerHeight,
@@ -392,6 +394,7 @@ export class App {
     const { selection } = navigation;
     const { znodeActions, jobs, znodeSelection } = this.options.services;
     const canGoLive = !this.timeTravel.isLive && !this.isRecordingFile;
+    // Time travel ends before presentation mode does.
     if (navigation.presentationMode && !canGoLive) {
       // Presentation mode shows a selected client or server in a bar, so close that bar first. A selected znode has
       // no such bar.

@@ -28,6 +28,7 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
   const omittedCount = groups.length - MAX_LISTED_GROUPS;
   // `answered` is false until any server has responded.
   const isQuorumKnown = ensemble && ensemble.answered !== false;
+  const hasApplicationName = !showsApplicationList(view) && diagram?.layout && diagram.layout !== LAB_LAYOUT;
   const selectable = view.page === "znodes" || status.data_directory ? "a znode" : "a node, a server or a znode";
   return html`
     <h2 class="title">
@@ -50,7 +51,7 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
           : nothing
       }
       ${
-        !showsApplicationList(view) && diagram?.layout && diagram.layout !== LAB_LAYOUT
+        hasApplicationName
           ? html`<dt>Application</dt>
               <dd>${diagram.layout}</dd>`
           : nothing
@@ -103,21 +104,20 @@ function formatSelfCheck({ checked = 0, mismatches = 0, last_mismatch_at: lastMi
 }
 
 function describeLeadership(view: ViewState): TemplateResult {
-  const diagram = view.diagram;
-  // An "orphaned" node is a candidate znode that no session owns.
-  const nodes = Object.values(diagram?.nodes ?? {}).filter(
-    (node) => node.state !== "dead" && node.state !== "orphaned",
-  );
-  const leader = diagram?.leader ? diagram.nodes[diagram.leader] : undefined;
+  const { diagram } = view;
   if (view.ensemble?.answered === false) return html`No ZooKeeper server has responded yet.`;
   if (!diagram || !view.status?.znodes) return html`The tree has not been loaded yet.`;
+  // An "orphaned" node is a candidate znode that no session owns.
+  const nodes = Object.values(diagram.nodes ?? {}).filter(({ state }) => state !== "dead" && state !== "orphaned");
   if (!nodes.length) return html`No nodes are running.`;
-  const group = view.groups?.groups[diagram?.group ?? ""];
+  const group = view.groups?.groups[diagram.group ?? ""];
   // A group without a kind matches no known recipe. `reason` describes how the group was detected.
   if (group?.kind === "") return html`${escapeInvisible(group.reason ?? "")}`;
-  if (!leader && (group?.kind === "registry" || group?.kind === "membership"))
+  const leader = diagram.leader ? diagram.nodes[diagram.leader] : undefined;
+  const isLeaderlessKind = group?.kind === "registry" || group?.kind === "membership";
+  if (!leader && isLeaderlessKind)
     return html`${pluralize(nodes.length, "member")}. A ${group.kind === "registry" ? "registry" : "group"} has no
-    leader${describeFollowedLeader(view)}.`;
+    leader${describeMainGroupLeader(view)}.`;
   if (!leader) return html`${pluralize(nodes.length, "node")}. There is no leader.`;
   const successor = diagram.next ? diagram.nodes[diagram.next] : undefined;
   return describeLeader(view, leader, successor, nodes.length - 1);
@@ -147,10 +147,10 @@ function describeLeader(
 }
 
 /**
- * Returns a clause such as "; node-1 is the leader of /election", or "". It names the leader of the main group
- * (`followed`), whose events the timeline shows.
+ * Returns a clause such as "; node-1 is the leader of /election", or "". The main group (`followed`) is the one whose
+ * events the timeline shows, even while the diagram shows another group.
  */
-function describeFollowedLeader(view: ViewState): string {
+function describeMainGroupLeader(view: ViewState): string {
   const { followed = "", followed_leader: leader = "" } = view.diagram ?? {};
   return followed && leader ? `; ${escapeInvisible(leader)} is the leader of ${escapeInvisible(followed)}` : "";
 }
@@ -159,6 +159,7 @@ function describeFollowedLeader(view: ViewState): string {
 function renderGroupRow(view: ViewState, group: Group, paths: readonly string[]): TemplateResult {
   const isZnodesPage = view.page === "znodes";
   const usesApplicationList = showsApplicationList(view);
+  const selectsDiagramGroup = !isZnodesPage && !usesApplicationList;
   const open = (): void => {
     if (isZnodesPage) return view.dispatch({ type: "select", selection: { kind: "znode", path: group.path } });
     view.dispatch({ type: "open-group", path: group.path });
@@ -166,7 +167,7 @@ function renderGroupRow(view: ViewState, group: Group, paths: readonly string[])
   };
   return html`<li>
     <button
-      aria-pressed=${isZnodesPage || usesApplicationList ? nothing : view.diagram?.group === group.path}
+      aria-pressed=${selectsDiagramGroup ? view.diagram?.group === group.path : nothing}
       data-tooltip=${group.reason ?? ""}
       @click=${open}
     >

@@ -43,10 +43,14 @@ export function getConfirmation(request: ActionRequest, view: ViewState): Confir
     return lab.getPartitionConfirmation(body as PartitionRequest, warning);
   }
   if (method.startsWith("server.")) return getServerConfirmation(`${action.label} server ${id}`, request, view);
-  const node = view.diagram?.nodes[id];
-  if (!node || !view.diagram) return null;
+  return getNodeConfirmation(action.label, request, view);
+}
+
+function getNodeConfirmation(verb: string, { method, id }: ActionRequest, { diagram }: ViewState): Confirmation | null {
+  const node = diagram?.nodes[id];
+  if (!node || !diagram) return null;
   const describeAction = method === "node.stop" ? describeNodeStop : describeNodeKill;
-  return buildConfirmation(`${action.label} ${truncateName(node.name)}`, [describeAction(node, view.diagram)]);
+  return buildConfirmation(`${verb} ${truncateName(node.name)}`, [describeAction(node, diagram)]);
 }
 
 function buildConfirmation(label: string, paragraphs: string[], { losesQuorum = false } = {}): Confirmation {
@@ -60,7 +64,8 @@ function getServerConfirmation(
 ): Confirmation | null {
   const server = ensemble?.servers[id];
   // `processes` lists the lab's server processes that are not members of the ensemble.
-  if (method === "server.remove" && !server && ensemble?.processes?.[id])
+  const isNonMemberProcess = !server && Boolean(ensemble?.processes?.[id]);
+  if (method === "server.remove" && isNonMemberProcess)
     return buildConfirmation(`Remove server ${id}`, [
       "It is not a member of the ensemble. Its process is stopped and its files are deleted.",
     ]);

@@ -22,9 +22,8 @@ export class Inspector extends AppComponent {
   protected override render(): TemplateResult {
     const { view, tabs } = this;
     const { selection } = view;
-    // The application that is open in the overview's list, if any. `view.group` is its path.
-    const application =
-      view.page === "overview" && showsApplicationList(view) ? view.groups?.groups[view.group] : undefined;
+    // `view.group` is the path of the application that the user has opened, or "" if there is none.
+    const application = isOnApplicationList(view) ? view.groups?.groups[view.group] : undefined;
     return html`
       <div class="inspector-header">
         ${selection?.kind === "node" && application ? renderBackButton(view, getApplicationName(application)) : nothing}
@@ -41,6 +40,10 @@ export class Inspector extends AppComponent {
       <div class="inspector-body" data-kind=${selection?.kind ?? "overview"}>${renderPane(view)}</div>
     `;
   }
+}
+
+function isOnApplicationList(view: ViewState): boolean {
+  return view.page === "overview" && showsApplicationList(view);
 }
 
 function renderBackButton(view: ViewState, applicationName: string): TemplateResult {
@@ -79,10 +82,14 @@ function renderPane(view: ViewState): unknown {
     case "znode":
       return html`<zs-znode-pane .path=${view.selection.path}></zs-znode-pane>`;
     default:
-      // Nothing is selected. Show the open application unless it has a page of its own, or summarize the cluster.
-      if (showsApplicationPage(view)) return nothing;
-      return view.group && view.page === "overview" && showsApplicationList(view)
-        ? html`<zs-application-pane .path=${view.group}></zs-application-pane>`
-        : renderClusterSummary(view);
+      return renderPaneWithoutSelection(view);
   }
+}
+
+function renderPaneWithoutSelection(view: ViewState): unknown {
+  // An application with a page of its own shows its details there.
+  if (showsApplicationPage(view)) return nothing;
+  const isApplicationOpen = Boolean(view.group) && isOnApplicationList(view);
+  if (isApplicationOpen) return html`<zs-application-pane .path=${view.group}></zs-application-pane>`;
+  return renderClusterSummary(view);
 }

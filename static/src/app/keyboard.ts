@@ -13,10 +13,12 @@ export function listenForShortcuts(getView: () => ViewState): void {
     const view = getView();
     const command = getCommandForKey(event.key, view);
     if (!command) return;
-    // In a text field, Escape only removes the focus.
     if (command.type === "escape") {
       const focused = document.activeElement;
-      return focused instanceof HTMLElement && focused.matches(TEXT_FIELDS) ? focused.blur() : view.dispatch(command);
+      // In a text field, Escape only removes the focus.
+      if (focused instanceof HTMLElement && focused.matches(TEXT_FIELDS)) focused.blur();
+      else view.dispatch(command);
+      return;
     }
     event.preventDefault();
     // While a key is held down, repeat only the command that steps to the previous or next group of events.
@@ -39,5 +41,6 @@ export function isShortcutEvent(event: KeyboardEvent): boolean {
   if (event.key === "Escape" && document.querySelector(":popover-open:not(zs-tooltip)")) return false;
   const target = event.target instanceof Element ? event.target : null;
   if (target?.closest(TEXT_FIELDS)) return event.key === "Escape";
-  return !(event.key === " " && target?.closest(ACTIVATED_BY_SPACE));
+  const activatesControl = event.key === " " && target?.closest(ACTIVATED_BY_SPACE);
+  return !activatesControl;
 }

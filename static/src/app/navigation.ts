@@ -7,13 +7,14 @@ import type { Route } from "./router";
 
 /** Presentation mode is kept in session storage, so that it survives a reload but does not affect other tabs. */
 const PRESENTATION_STORAGE_KEY = "zooscope.presentation";
+const NO_GROUP = "";
 
 /**
  * What the user is looking at: the page, the open group and the selection.
  *
  * A group is a set of nodes (client processes) that coordinate through one znode, such as the candidates of an
  * election. Outside the demo lab, the overview lists the groups and calls them applications, so opening an application
- * opens its group. A group is identified by the path of its znode, and the path "" means that no group is open.
+ * opens its group. A group is identified by the path of its znode.
  *
  * The inspector is the side panel that shows the details of the selection.
  */
@@ -40,10 +41,10 @@ export class Navigation {
 
   /** Whether one application is open in place of the application list. */
   get isApplicationOpen(): boolean {
-    return this.page === "overview" && this.group.path !== "" && showsApplicationList(this.getView());
+    return this.page === "overview" && this.group.path !== NO_GROUP && showsApplicationList(this.getView());
   }
 
-  applyRoute({ page, selection, group = "" }: Route): void {
+  applyRoute({ page, selection, group = NO_GROUP }: Route): void {
     this.setPage(page);
     // Only the overview's URL names the group.
     if (page === "overview" && group !== this.group.path) this.switchGroup(group);
@@ -52,7 +53,7 @@ export class Navigation {
 
   goToPage(page: PageName): void {
     // Going to the overview while it shows an application returns to the list.
-    if (page === "overview" && this.isApplicationOpen) this.switchGroup("");
+    if (page === "overview" && this.isApplicationOpen) this.switchGroup(NO_GROUP);
     this.setPage(page);
     if (page !== "overview") this.setPresentationMode(false);
     this.forgetRemovedNodes();
@@ -79,11 +80,11 @@ export class Navigation {
 
   /** Clears the selection or, if nothing is selected, closes the open application. */
   closeInspector(): void {
-    if (!this.selection && this.isApplicationOpen) this.switchGroup("");
+    if (!this.selection && this.isApplicationOpen) this.switchGroup(NO_GROUP);
     else this.select(null);
   }
 
-  /** Opens a group at the user's request. An application replaces the content of the inspector. */
+  /** Like `switchGroup`, but in the application list it also clears the inspector to make room for the application. */
   openGroup(path: string): void {
     if (showsApplicationList(this.getView())) {
       this.selection = null;
@@ -92,6 +93,7 @@ export class Navigation {
     this.switchGroup(path);
   }
 
+  /** Switches to a group, and deselects the node and the event chain of the previous one. */
   switchGroup(path: string): void {
     this.group.switchTo(path);
     this.eventChainId = null;
@@ -146,7 +148,9 @@ export class Navigation {
    */
   private findApplicationPath(nodeId: string): string | undefined {
     const view = this.getView();
-    if (this.page !== "overview" || !showsApplicationList(view) || view.diagram?.nodes[nodeId]) return undefined;
+    if (this.page !== "overview" || !showsApplicationList(view)) return undefined;
+    const isAlreadyInDiagram = view.diagram?.nodes[nodeId];
+    if (isAlreadyInDiagram) return undefined;
     const { groups = {}, leader_history = {} } = view.groups ?? {};
     const isNodeSession = ({ session }: { session?: string }): boolean => session === nodeId;
     return (

@@ -116,12 +116,12 @@ export const PAGES: readonly Page[] = [
 ];
 
 export function getAvailablePages({ status, clusters }: ViewState): readonly Page[] {
-  return PAGES.filter(
-    (page) =>
-      (!page.labOnly || status?.lab) &&
-      !(page.needsServers && status?.data_directory) &&
-      (!page.isGlobal || clusters.length > 1),
-  );
+  return PAGES.filter((page) => {
+    if (page.labOnly && !status?.lab) return false;
+    if (page.needsServers && status?.data_directory) return false;
+    if (page.isGlobal && clusters.length <= 1) return false;
+    return true;
+  });
 }
 
 export function getPage(name: PageName): Page {

@@ -53,7 +53,7 @@ function parseSelection(params: URLSearchParams, page: PageName): Selection {
   return server ? { kind: "server", id: server } : null;
 }
 
-/** The inverse of `parseRoute`. */
+/** The inverse of `parseRoute`, except that it omits `follow` and an invalid `at`. */
 export function formatRoute({ page, selection, group, at, play }: Route): string {
   const params = page === "overview" && group ? [`group=${encodeURIComponent(group)}`] : [];
   if (selection?.kind === "znode") params.push(`znode=${encodeURIComponent(selection.path)}`);
@@ -94,13 +94,15 @@ export class Router extends Observable implements QueryParams {
   /** Updates the URL to `route`. If the page stays the same, the parameters of its components are kept. */
   show(route: Route): void {
     const current = this.route;
-    // There is nothing to do if the route is unchanged, unless the URL has an invalid `at` parameter to remove.
-    if (formatRoute(route) === formatRoute(current) && !Number.isNaN(current.at)) return;
+    const isSameRoute = formatRoute(route) === formatRoute(current);
+    const mustRemoveInvalidTimestamp = Number.isNaN(current.at);
+    if (isSameRoute && !mustRemoveInvalidTimestamp) return;
     const isSamePage = current.page === route.page;
+    const isSameGroup = current.group === route.group;
     const params = isSamePage ? this.pageParams : new URLSearchParams();
-    if (route.group !== current.group) for (const name of GROUP_PARAMS) params.delete(name);
+    if (!isSameGroup) for (const name of GROUP_PARAMS) params.delete(name);
     const url = appendParams(formatRoute(route), params);
-    const opensGroup = route.group && route.group !== current.group;
+    const opensGroup = route.group && !isSameGroup;
     if (isSamePage && !opensGroup) this.window.history.replaceState(null, "", url);
     else this.window.history.pushState(null, "", url);
     if (!isSamePage) this.notify();

@@ -58,9 +58,11 @@ export class Shell extends AppComponent {
     const { view } = this;
     // On the znodes page, the tree is the main landmark.
     const isZnodesPage = view.page === "znodes";
-    const isProduction = getLayout(view) === "production";
+    const isApplicationList = isApplicationListLayout(view);
     const showsSideColumns = !view.presentationMode;
-    const showsInspector = showsSideColumns && view.page !== "classroom" && (!isProduction || isInspecting(view));
+    const hasInspector = showsSideColumns && view.page !== "classroom";
+    // The list of applications opens the inspector only on demand.
+    const showsInspector = hasInspector && (!isApplicationList || isInspecting(view));
     return html`
       ${sprite}
       <a class="skip-link" href=${isZnodesPage ? "#tree" : "#main-column"}>Skip to content</a>
@@ -70,7 +72,7 @@ export class Shell extends AppComponent {
       ${view.page === "health" || hasStatusBanner(view) ? nothing : html`<zs-critical-banner></zs-critical-banner>`}
       <div class="page">
         <div class="slot-tree" id="tree" tabindex="-1" role=${isZnodesPage ? "main" : nothing}>
-          ${showsSideColumns && !isProduction ? renderPanel(renderTreeColumn, view) : nothing}
+          ${showsSideColumns && !isApplicationList ? renderPanel(renderTreeColumn, view) : nothing}
         </div>
         <main id="main-column" class="main-column" tabindex="-1">
           <section class="slot-summary" aria-label="Summary">${renderPanel(renderSummary, view)}</section>
@@ -122,24 +124,32 @@ export class Shell extends AppComponent {
 }
 
 /**
- * Returns the name of the layout, which is the value of `data-page`. It is usually the page's name. Outside the lab,
- * the overview has two layouts: "production" for the list of applications, and "application" for one of them.
+ * Returns the name of the layout, which is the value of `data-page`. It is the page's name, except that the overview
+ * page has three layouts: "overview" (the diagram), "production" (the list of applications) and "application" (one of
+ * them).
  */
 function getLayout(view: ViewState): string {
   if (showsApplicationPage(view)) return "application";
   return view.page === "overview" && showsApplicationList(view) ? "production" : view.page;
 }
 
+function isDiagramLayout(view: ViewState): boolean {
+  return getLayout(view) === "overview";
+}
+
+function isApplicationListLayout(view: ViewState): boolean {
+  return getLayout(view) === "production";
+}
+
 /** The status banner already names critical problems, so a page that has it needs no separate banner for them. */
 function hasStatusBanner(view: ViewState): boolean {
-  return getLayout(view) === "production" && !view.status?.data_directory;
+  return isApplicationListLayout(view) && !view.status?.data_directory;
 }
 
 /** Whether the inspector has something to show: a selected item, or an application that was opened from the list. */
 function isInspecting(view: ViewState): boolean {
-  return (
-    (view.selection !== null && view.page !== "classroom") || (getLayout(view) === "production" && view.group !== "")
-  );
+  const hasSelection = view.selection !== null && view.page !== "classroom";
+  return hasSelection || (isApplicationListLayout(view) && view.group !== "");
 }
 
 function getRootDataset(view: ViewState): Record<string, string> {
@@ -190,7 +200,7 @@ function renderTreeColumn(view: ViewState): TemplateResult {
 }
 
 function renderSummary(view: ViewState): unknown {
-  if (getLayout(view) !== "overview") return nothing;
+  if (!isDiagramLayout(view)) return nothing;
   const summary = lab?.isQuestionOpen(view) ? nothing : html`<zs-summary></zs-summary>`;
   const question = lab?.renderQuestionPanel(view, { isCompact: true });
   return html`${renderHiddenHeading(view)}${summary}${question}${lab?.renderScenarioBar(view)}`;
@@ -201,20 +211,21 @@ function renderFaults(view: ViewState): unknown {
 }
 
 function renderDiagram(view: ViewState): unknown {
-  if (getLayout(view) !== "overview") return nothing;
+  if (!isDiagramLayout(view)) return nothing;
   // A scenario can show tables of results in place of the diagram.
   return lab?.renderFeaturedTables(view) ?? html`<zs-diagram></zs-diagram>`;
 }
 
 function renderTimeline(view: ViewState): unknown {
-  if (getLayout(view) !== "overview") return nothing;
-  return view.timeline || !view.playback ? html`<zs-timeline></zs-timeline>` : nothing;
+  if (!isDiagramLayout(view)) return nothing;
+  const isMissingFromRecording = view.playback !== null && !view.timeline;
+  return isMissingFromRecording ? nothing : html`<zs-timeline></zs-timeline>`;
 }
 
-/** Renders a page other than the lab's overview and the tree, with the running scenario and the open question. */
+/** Renders a page other than the diagram and the tree, with the running scenario and the open question. */
 function renderPage(view: ViewState): unknown {
   if (showsApplicationPage(view)) return html`<zs-application-page></zs-application-page>`;
-  if (getLayout(view) === "production") return html`<zs-production-overview></zs-production-overview>`;
+  if (isApplicationListLayout(view)) return html`<zs-production-overview></zs-production-overview>`;
   const page = getPage(view.page);
   if (!page.render) return nothing;
   if (page.needsServers && view.status?.data_directory)

@@ -106,9 +106,11 @@ function bind(key: string, description: string, getCommand: (view: ViewState) =>
 /** Steps to the previous or next entry in the overview's summary. Each entry describes a chain of related events. */
 function stepEventChain(key: string, view: ViewState): Command | null {
   if (key !== "[" && key !== "]") return null;
-  const neighbors = getSummaryPosition(view);
-  if (key === "[") return neighbors?.previousId ? { type: "show-event-chain", id: neighbors.previousId } : null;
-  return neighbors?.nextId ? { type: "show-event-chain", id: getNextEntryId(view) } : null;
+  const position = getSummaryPosition(view);
+  if (key === "[") return position?.previousId ? { type: "show-event-chain", id: position.previousId } : null;
+  if (!position?.nextId) return null;
+  // Unlike `nextId`, this ID is null for the latest entry, which makes the summary follow new entries again.
+  return { type: "show-event-chain", id: getNextEntryId(view) };
 }
 
 /** Resets a lab scenario that has finished and is "holding" its end state. Returns null if there is none. */

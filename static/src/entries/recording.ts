@@ -6,16 +6,19 @@ import { RecordingFile } from "../playback/recording_file";
 /** By default, playback starts this long after the first event, so that the event is already visible. */
 const EVENT_DISPLAY_DELAY_MS = 500;
 
+/** Returns the time just after the first event of the recording from `from` to `to`, or `to` if it has no events. */
+function getDefaultStartAt(events: readonly { at: number }[], from: number, to: number): number {
+  const timesAfterEvents = events.filter(({ at }) => at > from).map(({ at }) => at + EVENT_DISPLAY_DELAY_MS);
+  return Math.min(to, ...timesAfterEvents);
+}
+
 async function play(root: HTMLElement, data: Element): Promise<void> {
   const file = await RecordingFile.read(data.textContent ?? "");
   data.remove();
   if (!file) return;
-  // `from` and `to` are the recorded time range. `overview.marks` lists the events.
   const { cluster, from, to, label, at: requestedStartAt, overview } = file.header;
   document.title = `${cluster}, recorded ${formatTimestamp(from)} · Zooscope`;
   root.dataset["label"] = label;
-  const eventTimes = overview.marks.filter((mark) => mark.at > from).map((mark) => mark.at);
-  const afterFirstEvent = Math.min(...eventTimes) + EVENT_DISPLAY_DELAY_MS; // Infinity if there are no events.
   start(root, {
     // There is no backend, so the WebSocket is replaced with a stub that never connects.
     socket: () => ({ send: () => false, start: () => {}, state: { kind: "refused", since: to, reason: "" } }),
@@ -27,7 +30,7 @@ async function play(root: HTMLElement, data: Element): Promise<void> {
       },
     },
     fetch: file.fetch,
-    recordingStartAt: requestedStartAt ?? Math.min(afterFirstEvent, to),
+    recordingStartAt: requestedStartAt ?? getDefaultStartAt(overview.marks, from, to),
   });
 }
 

@@ -61,15 +61,19 @@ export class ConnectionMonitor {
     });
   }
 
-  /** Returns the time that the live data describes: `serverNow`, or for stale data the time when updates stopped. */
+  /**
+   * Returns the time that the live data describes: `serverNow`, or for stale data the time when updates stopped.
+   * While the data is current, it also records `serverNow`, which is the time to stop at if the data becomes stale.
+   */
   getDataTime(serverNow: number): number {
-    const { stale, since } = this.status;
-    if (stale) {
-      const wasEverCurrent = this.lastCurrentAt !== 0;
-      return wasEverCurrent ? Math.min(this.lastCurrentAt, since) : serverNow;
+    const { stale, since: staleSince } = this.status;
+    if (!stale) {
+      this.lastCurrentAt = serverNow;
+      return serverNow;
     }
-    this.lastCurrentAt = serverNow;
-    return serverNow;
+    const wasEverCurrent = this.lastCurrentAt !== 0;
+    // An outage is detected with a delay, so `lastCurrentAt` can be later than the start of the outage.
+    return wasEverCurrent ? Math.min(this.lastCurrentAt, staleSince) : serverNow;
   }
 
   handleOpen(): void {
@@ -119,8 +123,8 @@ export class ConnectionMonitor {
     if (!this.status.stale) this.lastCurrentAt = this.serverNow;
     // Always report a late heartbeat. When the computer wakes from sleep, the page can render the stale state before
     // the silence timer has reported it. The recovery would then leave the fingerprint unchanged and go unreported.
-    const wasOverdue = !previous || receivedAt - previous.received > HEARTBEAT_TIMEOUT_MS;
-    if (wasOverdue) this.report();
+    const isFirstOrLate = !previous || receivedAt - previous.received > HEARTBEAT_TIMEOUT_MS;
+    if (isFirstOrLate) this.report();
     else this.reportIfChanged();
   }
 

@@ -29,16 +29,17 @@ export class PathPermissions {
   allows(permission: string, path: string): boolean {
     if (!this.grants.some((grant) => grant.permission === permission && isInSubtree(grant.prefix, path))) return false;
     if (READ_ONLY_PERMISSIONS.has(permission)) return true;
-    return !this.protectedPrefixes.some((prefix) => isInSubtree(prefix, path));
+    return !this.isInProtectedSubtree(path);
   }
 
   /** Checks a permission for the whole subtree at a path. */
   allowsInSubtree(permission: string, path: string): boolean {
     if (!this.allows(permission, path)) return false;
     if (READ_ONLY_PERMISSIONS.has(permission)) return true;
-    // A subtree must not contain a protected path. An import may contain /zookeeper, because it skips those znodes.
-    const exemptPrefix = permission === "subtree.import" ? SYSTEM_PATH : "";
-    return !this.protectedPrefixes.some((prefix) => prefix !== exemptPrefix && isInSubtree(path, prefix));
+    const protectedDescendants = this.protectedPrefixes.filter((prefix) => isInSubtree(path, prefix));
+    // An import skips the znodes in /zookeeper, so its subtree may contain that path.
+    if (permission === "subtree.import") return protectedDescendants.every((prefix) => prefix === SYSTEM_PATH);
+    return protectedDescendants.length === 0;
   }
 
   allowsAnywhere(permission: string): boolean {
@@ -47,10 +48,7 @@ export class PathPermissions {
 
   /** Whether protection is the only reason why the user cannot change this path. */
   isProtected(path: string): boolean {
-    return (
-      this.protectedPrefixes.some((prefix) => isInSubtree(prefix, path)) &&
-      this.writablePrefixes.some((prefix) => isInSubtree(prefix, path))
-    );
+    return this.isInProtectedSubtree(path) && this.writablePrefixes.some((prefix) => isInSubtree(prefix, path));
   }
 
   /** The roots of the subtrees in which the user can change znodes. */
@@ -67,6 +65,10 @@ export class PathPermissions {
       this.copyTargets.length > 0 ||
       this.grants.some(({ permission }) => /^(znode|subtree|identity)\./.test(permission))
     );
+  }
+
+  private isInProtectedSubtree(path: string): boolean {
+    return this.protectedPrefixes.some((prefix) => isInSubtree(prefix, path));
   }
 }
 

@@ -171,17 +171,18 @@ export class LiveSocket {
 
   /** Gives up or schedules a reconnect. There is no close code if the page itself dropped an idle connection. */
   private handleClose(reason: string, code?: number): void {
-    const since = this.state.kind === "open" ? this.lastFrameAt : this.state.since;
     const wasOpen = this.state.kind === "open";
+    // An outage starts at the last frame received. Failed reconnects do not move its start.
+    const outageStart = wasOpen ? this.lastFrameAt : this.state.since;
     this.discardSocket();
     const isPermanent = code === CLOSE_BAD_ORIGIN || (code === CLOSE_UNAUTHENTICATED && !this.wasAuthenticated);
     if (isPermanent) {
-      this.setState({ kind: "refused", since, reason });
+      this.setState({ kind: "refused", since: outageStart, reason });
     } else {
       const delay = this.nextReconnectDelayMs(code);
-      // This limits the retries to one: a second rejection is permanent.
+      // A rejected page gets one retry. Clearing the flag makes a second rejection in a row permanent.
       if (code === CLOSE_UNAUTHENTICATED) this.wasAuthenticated = false;
-      this.setState({ kind: "waiting", since, retryAt: this.clock() + delay, reason });
+      this.setState({ kind: "waiting", since: outageStart, retryAt: this.clock() + delay, reason });
       this.reconnectTimer = setTimeout(() => this.connect(), delay);
     }
     if (wasOpen) this.events.closed();

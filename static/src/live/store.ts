@@ -66,8 +66,8 @@ export class TopicStore {
   /** True while paused or time traveling, when `value` can differ from `latest`. */
   frozen = false;
   private isConnected = false;
-  /** Set only while the store is frozen. See `freeze`. */
-  private onNewTopic: ((topic: string) => void) | null = null;
+  /** Pins a value for a topic that is first displayed while the store is frozen. It is null at all other times. */
+  private pinNewTopic: ((topic: string) => void) | null = null;
 
   constructor(private readonly sendRequest: SendRequest) {}
 
@@ -91,11 +91,12 @@ export class TopicStore {
     listenerSet: "listeners" | "liveListeners",
   ): () => void {
     const entry = this.entries.get(topic) ?? this.addEntry(topic);
-    if (listenerSet === "listeners" && !entry.pinned) this.onNewTopic?.(topic);
+    const isLive = listenerSet === "liveListeners";
+    if (this.frozen && !isLive && !entry.pinned) this.pinNewTopic?.(topic);
     // A new wrapper for each subscription lets the same function be in the set twice.
     const wrapper: Listener = (value) => listener(value as TopicValue<Key> | null);
     entry[listenerSet].add(wrapper);
-    const value = listenerSet === "liveListeners" ? entry.value : displayedValue(entry);
+    const value = isLive ? entry.value : displayedValue(entry);
     if (value) wrapper(value);
     return () => {
       const current = this.entries.get(topic);
@@ -230,14 +231,13 @@ export class TopicStore {
   /**
    * Keeps displaying the current values until `pin` replaces them. Frames still update the latest values.
    *
-   * If a topic gets its first subscriber while the store is frozen, `onNewTopic` is called and must pin a value for the
-   * topic. Without that callback, the topic is pinned to the first value that arrives.
+   * If a topic gets its first subscriber while the store is frozen, `pinNewTopic` must pin a value for it. Without
+   * that callback, a topic that has no value yet is pinned to the first one that arrives.
    */
-  freeze(onNewTopic: ((topic: string) => void) | null = null): void {
+  freeze(pinNewTopic: ((topic: string) => void) | null = null): void {
     this.frozen = true;
-    this.onNewTopic = onNewTopic;
-    for (const entry of this.entries.values())
-      if (entry.value || onNewTopic) entry.pinned = { value: entry.value, problem: entry.problem };
+    this.pinNewTopic = pinNewTopic;
+    for (const entry of this.entries.values()) if (entry.value || pinNewTopic) pinLatestValue(entry);
   }
 
   /**
@@ -256,7 +256,7 @@ export class TopicStore {
   /** Displays the latest values again and notifies all listeners. With `isJump`, they first receive null. */
   unfreeze(isJump = false): void {
     this.frozen = false;
-    this.onNewTopic = null;
+    this.pinNewTopic = null;
     for (const entry of this.entries.values()) {
       entry.pinned = undefined;
       if (isJump || entry.value || entry.problem) callListeners(entry.listeners, entry.value, isJump);
@@ -268,7 +268,7 @@ export class TopicStore {
     if (this.frozen) {
       // The displayed value must not change, but a topic that has none yet is pinned to the first one that arrives.
       if (entry.pinned) return;
-      entry.pinned = { value: entry.value, problem: entry.problem };
+      pinLatestValue(entry);
     }
     callListeners(entry.listeners, entry.value);
   }
@@ -280,6 +280,10 @@ function callListeners(listeners: ReadonlySet<Listener>, value: JsonObject | nul
     if (isJump && value) listener(null);
     listener(value);
   }
+}
+
+function pinLatestValue(entry: Entry): void {
+  entry.pinned = { value: entry.value, problem: entry.problem };
 }
 
 function displayedValue(entry: Entry): JsonObject | null {

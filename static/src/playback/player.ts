@@ -51,7 +51,7 @@ const LIVE_ONLY_RESULT = {
 interface SeekTarget {
   at: number;
   /** Whether to show the first frame that includes the event at `at`, instead of `at` itself. */
-  after: boolean;
+  afterEvent: boolean;
 }
 
 export interface PlayerOptions {
@@ -90,13 +90,14 @@ export class Player {
   /** Set while `processSeeks` runs. Concurrent seeks share it. */
   private seekPromise: Promise<void> | null = null;
   /** The start of the segment that was last prefetched. */
-  private prefetchedAt = 0;
+  private prefetchedSegmentStart = 0;
   /** Identifies the latest `playLoop`, so that an older one stops. */
   private playLoopId: symbol | null = null;
   private isLoadingHistory = false;
   /**
-   * The zxid and the value of the "timeline" topic (the recent events) at the displayed time. The object is replaced
-   * only if either changes, so its identity shows whether the tree has changed. The zxid alone lags behind events.
+   * Identifies the state of the znode tree at the displayed time. `show` replaces the object only if a field changes,
+   * so versions are compared with `===`. The recorded zxid lags behind events, so a new value of the "timeline" topic
+   * (the recent events) also counts as a change.
    */
   private treeVersion: { zxid?: unknown; timeline?: unknown } = {};
   /** The `historyVersion` at which each topic was last loaded, least recently loaded first. */
@@ -143,11 +144,11 @@ export class Player {
   }
 
   /**
-   * Shows a point in time, or the nearest recorded one. With `after`, shows the first frame that includes the event at
-   * that time.
+   * Shows a point in time, or the nearest recorded one. With `afterEvent`, shows the first frame that includes the
+   * event at that time.
    */
-  seekTo(at: number, { after = false } = {}): Promise<void> {
-    this.seekTarget = { at, after };
+  seekTo(at: number, { afterEvent = false } = {}): Promise<void> {
+    this.seekTarget = { at, afterEvent };
     if (this.at === null) this.pause(this.options.getServerNow(), { hasRecording: true });
     this.options.onChange();
     return (this.seekPromise ??= this.processSeeks());
@@ -163,9 +164,9 @@ export class Player {
       if (this.at === null) break;
       if (this.seekTarget === seekTarget) this.seekTarget = null;
       if (segment) {
-        const displayAt = seekTarget.after ? segment.getEventDisplayTime(seekTarget.at) : seekTarget.at;
+        const displayAt = seekTarget.afterEvent ? segment.getEventDisplayTime(seekTarget.at) : seekTarget.at;
         this.show(segment, displayAt, { isJump: true });
-        this.eventAt = seekTarget.after ? seekTarget.at : null;
+        this.eventAt = seekTarget.afterEvent ? seekTarget.at : null;
       } else if (!this.currentSegment) {
         // Loading failed, and there is no earlier point in the recording to stay at.
         this.goLive();
@@ -238,8 +239,8 @@ export class Player {
   /** Starts loading the following segment when playback nears the end of this one. */
   private prefetch({ data: { end, complete } }: Segment, at: number): void {
     const isNearEnd = at + PREFETCH_WINDOW_MS * this.speed >= end;
-    if (!complete || !isNearEnd || end === this.prefetchedAt || this.findCached(end)) return;
-    this.prefetchedAt = end;
+    if (!complete || !isNearEnd || end === this.prefetchedSegmentStart || this.findCached(end)) return;
+    this.prefetchedSegmentStart = end;
     void this.load(end);
   }
 
@@ -324,8 +325,9 @@ export class Player {
       const { value, problem } = HISTORY_TOPICS.test(topic)
         ? await this.options.recording.topic(topic, at)
         : LIVE_ONLY_RESULT;
-      // Discard the result if the user has moved to another time. During playback, a slightly late value is acceptable.
-      if (this.at === at || this.playing) {
+      // During playback, the time always advances while a topic loads, so a slightly late value must be accepted.
+      const isStillRelevant = this.at === at || this.playing;
+      if (isStillRelevant) {
         // Deleting first moves the topic to the end of the map's order.
         this.loadedVersions.delete(topic);
         this.loadedVersions.set(topic, historyVersion);

@@ -26,6 +26,7 @@ export function formatExactTime(at: number, now: number): string {
  * no exact time, so it is formatted as "between 03:12:09 and 03:14:02". `from` is the start of that gap.
  */
 export function formatChangeTime({ kind, at, from }: Pick<PastChange, "kind" | "at" | "from">, now: number): string {
+  // An entry of the kind "gap" is not a change. It stands for the gap itself, and is listed at the time `at`.
   return from && kind !== "gap"
     ? `between ${formatPointInTime(from, now)} and ${formatPointInTime(at, now)}`
     : formatPointInTime(at, now);
@@ -132,5 +133,5 @@ export function timeRangeButtons(selectedHours: number, onSelect: (hours: number
 /** Like `formatExactTime`, but omits the day when playing a recording file, where "yesterday" has no meaning. */
 export function formatDisplayedTime(at: number, { playback, serverNow }: ViewState): string {
   const isRecordingFile = playback !== null && playback.liveStatus === null;
-  return formatExactTime(at, isRecordingFile ? at : serverNow);
+  return isRecordingFile ? formatTimeOfDay(at) : formatExactTime(at, serverNow);
 }

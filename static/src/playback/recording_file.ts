@@ -23,9 +23,9 @@ interface Header {
   changes: readonly PastChange[];
 }
 
-/** Decodes one line of the embedded data, which is gzipped JSON in base64. */
-function decompress(line: string): Response {
-  const bytes = Uint8Array.from(atob(line), (character) => character.charCodeAt(0));
+/** Decodes one part of the embedded data, which is gzipped JSON in base64. */
+function decompress(base64: string): Response {
+  const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip")));
 }
 
@@ -42,8 +42,8 @@ export class RecordingFile {
     readonly header: Header,
     /** The topics of the znode tree, as a single segment that covers the whole recording. */
     private readonly tree: Segment,
-    /** The segments of the other topics. `line` is a segment's compressed data. */
-    private readonly segments: readonly { begin: number; end: number; line: string }[],
+    /** The segments of the other topics. */
+    private readonly segments: readonly { begin: number; end: number; compressedData: string }[],
   ) {}
 
   /**
@@ -58,9 +58,9 @@ export class RecordingFile {
     return new RecordingFile(
       (await decompress(header!).json()) as Header,
       new Segment({ begin: 0, end: Infinity, complete: true, frames }),
-      segments.map((entry) => {
-        const [begin, end, line = ""] = entry.split(",");
-        return { begin: Number(begin), end: Number(end), line };
+      segments.map((line) => {
+        const [begin, end, compressedData = ""] = line.split(",");
+        return { begin: Number(begin), end: Number(end), compressedData };
       }),
     );
   }
@@ -78,10 +78,11 @@ export class RecordingFile {
     return notFound("Not available in a recording file.", "Use the live dashboard instead.");
   };
 
+  /** Returns the segment that contains a time, or else the next one. After the recording's end, returns the last. */
   private segment(at: number): Response {
     const { segments } = this;
     const match = segments.find(({ end }) => at < end) ?? segments.at(-1);
-    return match ? decompress(match.line) : notFound("Nothing was recorded in this time range.");
+    return match ? decompress(match.compressedData) : notFound("Nothing was recorded in this time range.");
   }
 
   /** Returns the events from `from` to `to`, and a histogram of the changes (`parts`). */
@@ -89,9 +90,10 @@ export class RecordingFile {
     const { overview, changes, from: recordingStart } = this.header;
     const counts = Array.from({ length: bucketCount }, () => 0);
     for (const { at, kind, writes } of changes) {
+      const predatesRecording = at <= recordingStart;
+      if (predatesRecording || kind === "gap") continue;
       const bucket = Math.floor(((at - from) / (to - from)) * bucketCount);
-      const isInRange = at > recordingStart && bucket >= 0 && bucket < bucketCount;
-      if (isInRange && kind !== "gap") counts[bucket]! += writes;
+      if (bucket >= 0 && bucket < bucketCount) counts[bucket]! += writes;
     }
     return {
       ...overview,

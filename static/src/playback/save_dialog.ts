@@ -86,9 +86,9 @@ export class SaveDialog extends Dialog {
   private async loadOverview(signal: AbortSignal): Promise<RecordingOverview | null> {
     if (this.hasUpdated) await new Promise((resolve) => setTimeout(resolve, ESTIMATE_DEBOUNCE_MS));
     const { range } = this;
-    // The response has a histogram of the changes. A single bucket holds their total.
+    if (!range || signal.aborted) return null;
     const bucketCount = 1;
-    return range && !signal.aborted ? (await this.recording.overview(range.from, range.to, bucketCount)).value : null;
+    return (await this.recording.overview(range.from, range.to, bucketCount)).value;
   }
 
   private downloadFile() {
@@ -106,6 +106,7 @@ export class SaveDialog extends Dialog {
   protected override render(): TemplateResult {
     if (this.savedFile) return this.renderResult(this.savedFile);
     const overview = this.estimate.value;
+    // `parts` is a histogram of the changes. `loadOverview` requests a single bucket, which holds their total.
     const changeCount = overview?.parts[0] ?? 0;
     const estimate = overview
       ? html`<b>About ${formatBytes(this.estimatedBytes)}, with ${pluralize(changeCount, "change")}.</b> `

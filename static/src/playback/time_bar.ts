@@ -98,13 +98,14 @@ export class TimeBar extends AppComponent {
       ? iconButton("i-pause", "Pause", "Pause (space)", () => dispatch({ type: "toggle-pause" }))
       : iconButton("i-play", "Play", "Play (space)", () => player.play());
     // The files of a ZooKeeper data directory have no present, only a latest state.
+    const liveLabel = this.view.status?.data_directory ? "Latest" : "Now";
     const liveButton = html`<button
       type="button"
       class="time-now"
       data-tooltip="${formatReturnLabel(this.view)} (Esc)"
       @click=${() => dispatch({ type: "go-live" })}
     >
-      ${this.view.status?.data_directory ? "Latest" : "Now"}
+      ${liveLabel}
     </button>`;
     return html`
       ${iconButton("i-left", "Previous event", "Previous event (←)", () => this.stepToEvent(-1))} ${playButton}
@@ -129,7 +130,9 @@ export class TimeBar extends AppComponent {
 
   private cycleSpeed(): void {
     const { player } = this.model;
-    player.speed = SPEEDS.find((speed) => speed > player.speed) ?? SPEEDS[0];
+    const [slowestSpeed] = SPEEDS;
+    const nextFasterSpeed = SPEEDS.find((speed) => speed > player.speed);
+    player.speed = nextFasterSpeed ?? slowestSpeed;
     this.requestUpdate();
   }
 

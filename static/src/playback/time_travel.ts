@@ -63,11 +63,11 @@ export class TimeTravel {
 
   /** Shows a point in time. With `afterEvent`, shows the first frame that includes the event at that time. */
   async seek(at: number, afterEvent = false): Promise<void> {
-    await this.player.seekTo(at, { after: afterEvent });
+    await this.player.seekTo(at, { afterEvent });
     const displayedAt = this.player.at;
     const hasArrived = displayedAt !== null && !this.player.seekTarget;
-    if (hasArrived && !afterEvent && Math.abs(displayedAt - at) > SEEK_TOLERANCE_MS)
-      this.handleUnrecordedTime(at, displayedAt);
+    const hasMissedTime = hasArrived && Math.abs(displayedAt - at) > SEEK_TOLERANCE_MS;
+    if (hasMissedTime && !afterEvent) this.handleUnrecordedTime(at, displayedAt);
     this.options.onSettled();
   }
 
@@ -103,11 +103,13 @@ export class TimeTravel {
   private handleUnrecordedTime(requestedAt: number, displayedAt: number): void {
     const serverNow = this.options.getServerNow();
     const time = formatExactTime(requestedAt, serverNow);
+    // Zooscope can show the files of a ZooKeeper data directory instead of a cluster. "Live" is then their last state.
+    const showsDataDirectory = Boolean(this.options.store.latest("status")?.data_directory);
     if (this.options.isRecordingFile) {
       this.showNotice(`${time} is not in this recording.`, "Showing the nearest recorded time.");
     } else if (displayedAt > requestedAt) {
       this.showNotice(`Nothing was recorded at ${time}.`, "Showing the next recorded time.");
-    } else if (this.options.store.latest("status")?.data_directory) {
+    } else if (showsDataDirectory) {
       this.showNotice(`${time} is after the last transaction.`, "Showing the latest state.");
       this.player.goLive();
     } else {
@@ -120,13 +122,14 @@ export class TimeTravel {
   /** Moves by one event. Returns false if there is no event in that direction. */
   private async stepOnce(direction: -1 | 1): Promise<boolean> {
     const startAt = this.player.at;
+    const wasLive = startAt === null;
     // Several events can share one frame, so continue until the displayed time changes.
     while (this.player.at === startAt) {
       const event = await this.timeBar.findEvent(direction, this.options.getServerNow());
       if (!event && direction > 0) this.player.goLive();
       if (!event) return false;
       // The first step back from the live view goes to the start of the event's chain, so that all of it can be played.
-      await this.player.seekTo(startAt === null ? this.findEventChainStart(event.at) : event.at, { after: true });
+      await this.player.seekTo(wasLive ? this.findEventChainStart(event.at) : event.at, { afterEvent: true });
     }
     return true;
   }

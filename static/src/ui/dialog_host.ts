@@ -16,6 +16,7 @@ import "./dialog.css";
 @customElement("zs-dialog-host")
 export class DialogHost extends AppComponent {
   @query("dialog") private element!: HTMLDialogElement;
+  /** The dialog for which the element was last opened. It lags behind `dialogs.current` until `syncElement` runs. */
   private displayed: DialogContent | null = null;
 
   constructor() {
@@ -73,7 +74,8 @@ export class DialogHost extends AppComponent {
     const { current } = this.services.dialogs;
     // The content must exist before `showModal` looks for the autofocus element.
     if (current) await current.updateComplete;
-    if (current !== this.services.dialogs.current || !this.isConnected) return;
+    const changedWhileWaiting = current !== this.services.dialogs.current;
+    if (changedWhileWaiting || !this.isConnected) return;
     const isReplacement = current !== this.displayed;
     this.displayed = current;
     // Close the element instead of removing it, so that the browser restores the previous focus.
@@ -109,12 +111,14 @@ export class DialogHost extends AppComponent {
    * ignored if another dialog has opened in the meantime.
    */
   private handleClose(): void {
-    if (!this.element.open && this.displayed === this.services.dialogs.current) this.services.dialogs.close();
+    const { dialogs } = this.services;
+    const hasAnotherOpened = this.element.open || dialogs.current !== this.displayed;
+    if (!hasAnotherOpened) dialogs.close();
   }
 
   /** A click on the backdrop closes a dialog that has no fields. */
   private handleClick({ target }: MouseEvent): void {
-    if (target === this.element && !this.element.querySelector("input, textarea, select"))
-      this.services.dialogs.close();
+    const isOnBackdrop = target === this.element;
+    if (isOnBackdrop && !this.element.querySelector("input, textarea, select")) this.services.dialogs.close();
   }
 }

@@ -223,6 +223,8 @@ export function formButtons({
   onCancel,
 }: FormButtonOptions): TemplateResult {
   const isPending = busy || pendingLabel !== "";
+  // A pending button stays enabled, because a disabled one cannot have the focus.
+  const isSubmitDisabled = disabled && !isPending;
   const keyHint = isPending || disabled || focus === "cancel" ? nothing : html` <kbd>Enter</kbd>`;
   return html`<div class="button-row">
     <button type="button" class="btn-quiet" ?autofocus=${focus === "cancel"} @click=${onCancel}>
@@ -239,7 +241,7 @@ export function formButtons({
       type="submit"
       class=${destructive ? "btn-danger" : "btn-main"}
       ?autofocus=${focus === "submit"}
-      ?disabled=${disabled && !isPending}
+      ?disabled=${isSubmitDisabled}
       aria-busy=${isPending}
     >
       ${busy ? "Working…" : pendingLabel || label}${keyHint}

@@ -17,7 +17,9 @@ export class QueryParam<Value extends string = string> implements ReactiveContro
 
   get value(): Value {
     const value = this.host.services.query.getParam(this.name) as Value | null;
-    return value === null || this.allowedValues?.includes(value) === false ? this.defaultValue : value;
+    if (value === null) return this.defaultValue;
+    const isAllowed = !this.allowedValues || this.allowedValues.includes(value);
+    return isAllowed ? value : this.defaultValue;
   }
 
   set value(value: Value) {

@@ -30,6 +30,7 @@ export class Tooltip extends HTMLElement {
     document.addEventListener("pointerover", this.handlePointerOver, options);
     document.addEventListener("pointerout", this.handlePointerOut, options);
     document.addEventListener("pointerdown", this.handlePointerDown, options);
+    // Lifting the finger cancels a long press.
     document.addEventListener("pointerup", () => clearTimeout(this.timer), options);
     document.addEventListener("focusin", this.handleFocusIn, options);
     document.addEventListener("focusout", ({ target }) => target === this.anchor && this.hide(), options);
@@ -53,7 +54,7 @@ export class Tooltip extends HTMLElement {
   private readonly handlePointerDown = ({ pointerType, target }: PointerEvent): void => {
     this.hide();
     const anchor = findAnchor(target);
-    // On a control, a tap is a click, so only a long press opens the tooltip. Lifting the finger cancels the timer.
+    // On a control, a tap is a click, so only a long press opens the tooltip.
     if (pointerType === "touch") this.show(anchor, anchor?.closest(CONTROLS) ? SHOW_DELAY_MS : 0);
   };
 
@@ -104,11 +105,11 @@ export class Tooltip extends HTMLElement {
     const text = this.anchor.isConnected && this.anchor.getAttribute("data-tooltip");
     if (!text) return this.hide();
     if (this.textContent !== text) this.textContent = text;
-    const anchor = this.anchor.getBoundingClientRect();
+    const anchorBox = this.anchor.getBoundingClientRect();
     const { width, height } = this.getBoundingClientRect();
-    const left = Math.min(anchor.left + (anchor.width - width) / 2, innerWidth - width - VIEWPORT_MARGIN_PX);
-    const fitsBelow = anchor.bottom + ANCHOR_GAP_PX + height <= innerHeight - VIEWPORT_MARGIN_PX;
-    const top = fitsBelow ? anchor.bottom + ANCHOR_GAP_PX : anchor.top - ANCHOR_GAP_PX - height;
+    const left = Math.min(anchorBox.left + (anchorBox.width - width) / 2, innerWidth - width - VIEWPORT_MARGIN_PX);
+    const fitsBelow = anchorBox.bottom + ANCHOR_GAP_PX + height <= innerHeight - VIEWPORT_MARGIN_PX;
+    const top = fitsBelow ? anchorBox.bottom + ANCHOR_GAP_PX : anchorBox.top - ANCHOR_GAP_PX - height;
     this.style.left = `${Math.max(left, VIEWPORT_MARGIN_PX)}px`;
     this.style.top = `${Math.max(top, VIEWPORT_MARGIN_PX)}px`;
   }

@@ -1,5 +1,5 @@
 import { render } from "lit";
-import { beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { view } from "../../gallery/samples";
 import { renderAccountMenu } from "../../src/app/account_menu";
 import { saveCsrfToken } from "../../src/api/csrf";
@@ -18,6 +18,10 @@ describe("the account menu", () => {
     saveCsrfToken("abc");
   });
 
+  afterEach(() => {
+    document.body.innerHTML = "";
+  });
+
   it("names the user and has a sign-out form with the CSRF token", () => {
     const root = renderMenu({ user: "ann", role: "operator" });
     expect(root.querySelector(".account-identity")?.textContent).toContain("ann");
@@ -31,7 +35,8 @@ describe("the account menu", () => {
 
   it("links to the audit log only with permission", () => {
     expect(links(renderMenu({ role: "operator", permissions: new Set(["audit.read"]) }))).toContain("/audit");
-    expect(links(renderMenu({ role: "viewer", permissions: new Set() }))).toEqual(["/tokens", "/api/docs", "/login"]);
+    const linksForEveryUser = ["/tokens", "/api/docs", "/login"];
+    expect(links(renderMenu({ role: "viewer", permissions: new Set() }))).toEqual(linksForEveryUser);
   });
 
   it("offers a password change only to users with a password", () => {
@@ -39,10 +44,11 @@ describe("the account menu", () => {
     // The server adds `data-password` to the page if the user has a password.
     document.body.innerHTML = '<div id="app" data-password></div>';
     expect(links(renderMenu({ role: "operator" }))).toContain("/password");
-    // `data-base` is the URL prefix of the current cluster.
+  });
+
+  it("prefixes the password link with the page's base URL", () => {
     document.body.innerHTML = '<div id="app" data-base="/c/b" data-password></div>';
     expect(links(renderMenu({ role: "operator" }))).toContain("/c/b/password");
-    document.body.innerHTML = "";
   });
 
   it("names the --allow-changes option only in read-only mode", () => {

@@ -48,6 +48,7 @@ it("announces a text that keeps changing about once per MAX_DELAY_MS", async () 
   for (let ms = 0; ms <= 3 * MAX_DELAY_MS; ms += 500)
     announcements.add((await announce(viewWithEvent(`${ms} znodes were created`, NOW + ms))).polite);
   announcements.delete("");
+  // Each delay starts at the first change after an announcement, so the third may end after the loop does.
   expect(announcements.size).toBeGreaterThanOrEqual(2);
   expect(announcements.size).toBeLessThanOrEqual(3);
 });

@@ -6,6 +6,7 @@
 // - The "hello" frame states the user's role and permissions. Its `run` changes when the bridge restarts.
 // - A "node" is a client process. `node(0)` builds node-1, `node(1)` builds node-2, and so on.
 // - A "group" is a set of nodes, such as an election. The diagram shows the main group unless the user opens another.
+//   In `buildDiagram`, the main group is /election.
 // - "Time travel" displays a past state, either paused or played back from the recording.
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import type { Frame } from "../../src/api/endpoints";
@@ -423,12 +424,15 @@ describe("App", () => {
     await loadRecording();
     app.dispatch({ type: "follow-class", on: true });
     const at = Date.now() - 3_600_000;
-    // The lecturer has been playing for 10 s at 10x speed.
-    sendSnapshot("classroom", { admission: "open", follow_url: `/?at=${at}&play=${Date.now() - 10_000},10` });
+    // The lecturer started to play from `at` 10 s ago, at 10x speed.
+    const elapsedMs = 10_000;
+    const speed = 10;
+    const lecturerTime = at + elapsedMs * speed;
+    sendSnapshot("classroom", { admission: "open", follow_url: `/?at=${at}&play=${Date.now() - elapsedMs},${speed}` });
     await waitFor(() => expect(app.view()).toMatchObject({ playback: { playing: true } }));
-    // The follower joins 100 s after `at`, and keeps playing from there.
-    await waitFor(() => expect(app.view().now).toBeGreaterThan(at + 100_300));
-    expect(app.view().now).toBeLessThan(at + 200_000);
+    // The follower joins at the lecturer's time and keeps playing. The two margins are arbitrary.
+    await waitFor(() => expect(app.view().now).toBeGreaterThan(lecturerTime + 300));
+    expect(app.view().now).toBeLessThan(lecturerTime + 100_000);
     // The lecturer pauses at `at`.
     sendSnapshot("classroom", { admission: "open", follow_url: `/?at=${at}` }, 2);
     await waitFor(() => expect(app.view()).toMatchObject({ now: at, playback: { playing: false } }));
@@ -489,12 +493,14 @@ describe("App", () => {
   });
 
   it("stops the displayed time when no data arrives", () => {
-    // Reading the view while it is live records a time at which the data was current.
+    // The time stops only if the data was once current. Reading the view while it is live records that it was.
     app.view();
     const lastHeartbeatAt = Date.now() - 60_000;
     sendHeartbeat(lastHeartbeatAt);
     expect(app.view().connection).toMatchObject({ state: "STALE", stale: true });
-    expect(app.view().now).toBeLessThan(app.view().serverNow - 50_000);
+    // `serverNow` keeps running, while `now` stays at the last heartbeat, 60 s earlier.
+    const toleranceMs = 10_000;
+    expect(app.view().serverNow - app.view().now).toBeGreaterThan(60_000 - toleranceMs);
   });
 
   it("is not live after a reconnect until the status and the diagram have been received again", () => {
@@ -590,7 +596,7 @@ describe("keyboard shortcuts", () => {
     const view = app.view();
     expect(getCommandForKey(" ", view)).toEqual({ type: "toggle-pause" });
     expect(getCommandForKey("/", view)).toEqual({ type: "focus-search" });
-    // "[" goes to the previous event, but there is none.
+    // "[" goes to the previous entry of the summary, but no summary has been received.
     expect(getCommandForKey("[", view)).toBeNull();
     expect(getCommandForKey("?", view)).toEqual({ type: "open-dialog", name: "keys" });
     expect(getCommandForKey("x", view)).toBeNull();
@@ -607,27 +613,32 @@ describe("keyboard shortcuts", () => {
     for (const key of ["n", "e", "m", "F2", "Del", "Insert"]) expect(listed()).not.toContain(key);
   });
 
+  /** Returns the titles of the sections of the shortcut list that include a key. */
+  const getSectionTitles = (key: string) =>
+    getShortcutSections(app.view())
+      .filter(({ shortcuts }) => shortcuts.some((item) => item.keys[0] === key))
+      .map(({ title }) => title);
+
   it("do not list letter keys as znode actions in the tree", () => {
-    // In the tree, typing letters ("a…z") jumps to a name. So "m" (move) and "e" (edit) do not work there, but F2 does.
+    // In the tree, typing letters ("a…z") jumps to a name. So "m" (move) does not work there, but F2 does.
     services.permissions.paths = permissionsFromNames(["znode.set", "subtree.move", "znode.create"]);
-    const getSectionTitles = (key: string) =>
-      getShortcutSections(app.view())
-        .filter(({ shortcuts }) => shortcuts.some((item) => item.keys[0] === key))
-        .map(({ title }) => title);
     expect(getSectionTitles("m")).toEqual(["For the selected znode"]);
     expect(getSectionTitles("F2")).toEqual(["For the selected znode", "In the tree"]);
     expect(getSectionTitles("a…z")).toEqual(["In the tree"]);
-    // "e" is listed only once an editor is available.
+  });
+
+  it("list the edit key only once an editor is available", () => {
+    services.permissions.paths = permissionsFromNames(["znode.set", "subtree.move", "znode.create"]);
     expect(getSectionTitles("e")).toEqual([]);
     services.editor.open = () => {};
-    expect(getSectionTitles("e")).toEqual(getSectionTitles("m"));
+    expect(getSectionTitles("e")).toEqual(["For the selected znode"]);
   });
 });
 
 describe("the diagram's clock interval", () => {
   it("is short only while a node's session counts down to its expiry", () => {
     expect(getClockIntervalMs(app.view())).toBe(1_000);
-    sendSnapshot("diagram", buildDiagram([node(0, { state: "paused", expires_at: Date.now() + 3_000 })]), 3);
+    sendSnapshot("diagram", buildDiagram([node(0, { state: "paused", expires_at: Date.now() + 3_000 })]), 2);
     expect(getClockIntervalMs(app.view())).toBe(100);
   });
 });
@@ -647,11 +658,13 @@ describe("change notifications", () => {
 
   it("reports stale data when heartbeats stop, and live data when they resume", () => {
     const getView = trackView();
-    vi.advanceTimersByTime(2_000);
+    // A heartbeat that arrives before the timeout restarts it.
+    vi.advanceTimersByTime(HEARTBEAT_TIMEOUT_MS - 1_000);
     const lastHeartbeatAt = Date.now();
     sendHeartbeat();
     vi.advanceTimersByTime(HEARTBEAT_TIMEOUT_MS);
     expect(getView().connection.state).toBe("LIVE");
+    // The app checks for missing heartbeats shortly after the timeout.
     vi.advanceTimersByTime(100);
     expect(getView()).toMatchObject({ connection: { state: "STALE" }, now: lastHeartbeatAt });
     sendHeartbeat();

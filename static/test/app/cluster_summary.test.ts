@@ -16,11 +16,13 @@ function renderText(content: unknown): string {
 
 it("names the last known leader during an outage", () => {
   const view = sample("failover");
-  expect(renderText(renderClusterSummary(view))).toMatch(/ leads \d/);
+  // The summary reads, for example, "node-1 leads 4 other nodes".
+  const presentTense = / leads \d/;
+  expect(renderText(renderClusterSummary(view))).toMatch(presentTense);
   for (const state of ["NO QUORUM", "STALE", "OFFLINE", "BRIDGE DOWN"] as const) {
     const outageView = { ...view, connection: { ...view.connection, state } } as ViewState;
     expect(renderText(renderClusterSummary(outageView))).toMatch(/At the last update, .* led \d/);
-    expect(renderText(renderClusterSummary(outageView))).not.toMatch(/ leads \d/);
+    expect(renderText(renderClusterSummary(outageView))).not.toMatch(presentTense);
   }
 });
 
@@ -58,10 +60,11 @@ it("lets the user close the pane of a node that has been removed", () => {
 });
 
 it("reports the self-check and explains a mismatch", () => {
-  // In the self-check, Zooscope compares samples from its copy of the tree with ZooKeeper.
+  // In the self-check, Zooscope compares samples from its copy of the tree with ZooKeeper. The backend reports the
+  // result in `status.overhead`, together with Zooscope's load on the ensemble.
   const view = sample("failover");
-  const renderWithSelfCheck = (overhead: object): string =>
-    renderText(renderClusterSummary({ ...view, status: { ...view.status!, overhead } }));
+  const renderWithSelfCheck = (selfCheck: object): string =>
+    renderText(renderClusterSummary({ ...view, status: { ...view.status!, overhead: selfCheck } }));
   expect(renderWithSelfCheck({ checked: 640 })).toContain("640 samples compared with ZooKeeper, no mismatches");
   expect(renderWithSelfCheck({ checked: 640, mismatches: 1, last_mismatch_at: view.now })).toMatch(
     /1 mismatch, at \d\d:\d\d.* corrected.* Please report it/,

@@ -51,7 +51,7 @@ describe("the cluster switcher", () => {
   });
 
   it("links to the same page of each cluster and shows its state", () => {
-    const links = [...renderSwitcher(undefined, "znodes").querySelectorAll("nav a")];
+    const links = [...renderSwitcher(listClusters(hello, heartbeat), "znodes").querySelectorAll("nav a")];
     expect(links.map((link) => link.getAttribute("href"))).toEqual([
       "/c/prod/znodes",
       "/c/test-1/znodes",
@@ -61,6 +61,9 @@ describe("the cluster switcher", () => {
     expect(links.map((link) => link.getAttribute("aria-current"))).toEqual(["true", null, null, null]);
     // The title is escaped, so its tags appear as text. The state follows in a separate element.
     expect(links[1]?.textContent?.replace(/\s+/g, " ").trim()).toBe("<b>Test</b>NO QUORUM");
+  });
+
+  it("summarizes the states of the two other clusters, as icons and for screen readers", () => {
     expect(renderSwitcher().querySelectorAll(".other-clusters .status-icon")).toHaveLength(2);
     expect(renderSwitcher().querySelector(".visually-hidden")?.textContent?.replace(/\s+/g, " ").trim()).toBe(
       "Other clusters: <b>Test</b> NO QUORUM, Old CONNECTING",
@@ -133,8 +136,12 @@ describe("cluster URLs", () => {
 
   it("are used for requests", async () => {
     const requestedUrls: string[] = [];
-    const fetcher = ((url: string) => (requestedUrls.push(url), Promise.resolve(new Response("{}")))) as typeof fetch;
-    await new ApiClient(() => {}, fetcher).run("node.kill", "node-1");
+    const fetcher = (url: string) => {
+      requestedUrls.push(url);
+      return Promise.resolve(new Response("{}"));
+    };
+    const onBusyChange = () => {};
+    await new ApiClient(onBusyChange, fetcher as typeof fetch).run("node.kill", "node-1");
     expect(requestedUrls).toEqual(["/c/prod/api/nodes/node-1/kill"]);
   });
 });

@@ -34,15 +34,13 @@ test("detectContent reports and strips a byte order mark", () => {
 });
 
 test("a truncated preview is text even if it ends inside a character, and is never JSON", () => {
-  // "名" takes three bytes. The loop cuts off the final quote, and one or two of those bytes.
-  const bytes = utf8('{"name":"naïve 名"');
-  for (const droppedBytes of [1, 2])
-    expect(
-      detectContent(base64(bytes.subarray(0, bytes.length - 1 - droppedBytes)), { isTruncated: true }).text,
-    ).toMatch(/^\{"name":"naïve /);
+  const bytes = utf8('{"name":"naïve 名'); // "名" takes three bytes.
+  const withoutLastBytes = (count: number) => base64(bytes.subarray(0, -count));
+  for (const count of [1, 2])
+    expect(detectContent(withoutLastBytes(count), { isTruncated: true }).text).toMatch(/^\{"name":"naïve /);
   expect(detectContent(base64("{}"), { isTruncated: true }).json).toBeNull();
   // Complete data that ends inside a character is not text.
-  expect(detectContent(base64(bytes.subarray(0, bytes.length - 2))).text).toBeNull();
+  expect(detectContent(withoutLastBytes(1)).text).toBeNull();
 });
 
 test("formatJson keeps every token as written", () => {
@@ -85,9 +83,9 @@ test("formatJson agrees with JSON.stringify on random values", () => {
 });
 
 test("formatJson rejects nesting beyond its limit of 200 levels", () => {
-  const deep = "[".repeat(30_000) + "]".repeat(30_000);
-  expect(formatJson(deep)).toBeNull();
-  expect(formatJson("[".repeat(150) + "]".repeat(150))).not.toBeNull();
+  const nestedArrays = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
+  for (const depth of [150, 200]) expect(formatJson(nestedArrays(depth))).not.toBeNull();
+  for (const depth of [201, 30_000]) expect(formatJson(nestedArrays(depth))).toBeNull();
 });
 
 test("splitLines escapes bidirectional controls and keeps whitespace", () => {
@@ -106,18 +104,29 @@ test("splitLines escapes bidirectional controls and keeps whitespace", () => {
 
 test("findMatch uses the context to locate a match", () => {
   const text = formatJson('{"portal":1,"port":{"to":[80]}}')!;
-  // The formatted text has eight lines. This returns the highlighted part of each one.
-  const getHighlightedText = (before: string, match: string, after: string) =>
-    splitLines(text, findMatch({ before, match, after }, text)).map((line) =>
-      line
-        .filter(({ isMatch }) => isMatch)
-        .map(({ text }) => text)
-        .join(""),
-    );
+  /** Returns the formatted text, with each line's part of the match in «guillemets». */
+  const highlight = (before: string, match: string, after: string) =>
+    splitLines(text, findMatch({ before, match, after }, text))
+      .map((line) => line.map((piece) => (piece.isMatch ? `«${piece.text}»` : piece.text)).join(""))
+      .join("\n");
   // The context selects the key "port" instead of the start of "portal".
-  expect(getHighlightedText('{"portal":1,"', "port", '":{"')).toEqual(["", "", "port", "", "", "", "", ""]);
+  expect(highlight('{"portal":1,"', "port", '":{"')).toBe(`{
+  "portal": 1,
+  "«port»": {
+    "to": [
+      80
+    ]
+  }
+}`);
   // A match can span the whitespace that formatting added.
-  expect(getHighlightedText("", '"port":{"to"', ":[80]")).toEqual(["", "", '"port": {', '    "to"', "", "", "", ""]);
+  expect(highlight("", '"port":{"to"', ":[80]")).toBe(`{
+  "portal": 1,
+  «"port": {»
+«    "to"»: [
+      80
+    ]
+  }
+}`);
   expect(findMatch({ before: "", match: "gone", after: "" }, text)).toBeNull();
   expect(findMatch({ before: "", match: " ", after: "" }, text)).toBeNull();
   // Special characters of regular expressions are matched literally. The result is [start, end].

@@ -45,19 +45,24 @@ describe("names", () => {
     ["config", "config"],
     ["<b>&amp;", "<b>&amp;"],
     ["a b", "a b"],
+    // Invisible characters and bidirectional controls are escaped.
     ["a\u202egpj.exe", "a\\u202Egpj.exe"],
     ["zero\u200bwidth", "zero\\u200Bwidth"],
     ["soft\u00adhyphen", "soft\\u00ADhyphen"],
     ["nb\u00a0space", "nb\\u00A0space"],
+    // A space is escaped where it is easy to miss.
     [" lead", "\\u0020lead"],
     ["trail ", "trail\\u0020"],
     ["two  spaces", "two \\u0020spaces"],
+    // A combining accent is escaped if there is no letter before it.
     ["\u0301x", "\\u0301x"],
     ["e\u0301", "e\u0301"],
+    // A blank Hangul filler, control characters, a tag character and an unpaired surrogate.
     ["filler\u3164", "filler\\u3164"],
     ["a\u0007b\nc", "a\\u0007b\\u000Ac"],
     ["\u{e0041}tag", "\\u{E0041}tag"],
     ["\ud800lone", "\\uD800lone"],
+    // Letters of other scripts are left unchanged.
     ["שלום", "שלום"],
     ["名前", "名前"],
   ])("%j is displayed as %j", (name, expected) => expect(escapeInvisible(name)).toBe(expected));
@@ -71,13 +76,15 @@ describe("names", () => {
   });
 
   test("escapes all invisible and bidirectional characters", () => {
-    const generator = random(3);
+    const controlSeparatorOrUnassigned = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cn}]/u;
+    const specialSpaceOrBidiControl = /[\u00a0\u2000-\u200f\u2028-\u202f\u2066-\u2069]/u;
+    const seed = 3;
+    const generator = random(seed);
     for (let round = 0; round < 2000; round += 1) {
-      const name = String.fromCodePoint(
-        ...Array.from({ length: 1 + generator.below(6) }, () => generator.below(0x3000)),
-      );
-      const escaped = escapeInvisible(name);
-      expect(escaped).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cn}\u00a0\u2000-\u200f\u2028-\u202f\u2066-\u2069]/u);
+      const codePoints = Array.from({ length: 1 + generator.below(6) }, () => generator.below(0x3000));
+      const escaped = escapeInvisible(String.fromCodePoint(...codePoints));
+      expect(escaped).not.toMatch(controlSeparatorOrUnassigned);
+      expect(escaped).not.toMatch(specialSpaceOrBidiControl);
       expect(escaped.length).toBeGreaterThan(0);
     }
   });

@@ -2,6 +2,7 @@ import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
 import { renderTruncatedName, renderTruncatedSentence, truncateName } from "../../src/format/names";
 
+const LONE_SURROGATE = /\p{Cs}/u;
 const root = document.createElement("div");
 
 function renderText(content: unknown): string {
@@ -13,10 +14,20 @@ function renderText(content: unknown): string {
 describe("a long name", () => {
   const pods = ["0", "1"].map((n) => `kafka-broker-${n}.kafka-headless.production.svc.cluster.local`);
 
-  it("keeps its start, its end, and the part that differs from its neighbors", () => {
+  it("is unchanged if it fits", () => {
     expect(truncateName("orders")).toBe("orders");
+  });
+
+  it("keeps equal parts of its start and its end", () => {
     expect(truncateName("x".repeat(99) + "y", 11)).toBe("xxxxx…xxxxy");
+  });
+
+  it("drops the prefix that it shares with its neighbors", () => {
+    // The two ellipses leave 18 characters: nine that follow "kafka-broker-", and the last nine.
     expect(pods.map((pod) => truncateName(pod, 20, pods))).toEqual(["…0.kafka-h…ter.local", "…1.kafka-h…ter.local"]);
+  });
+
+  it("stays distinct from a neighbor that differs only in the middle", () => {
     const sessions = ["0x200a3c4d0010003", "0x200b7d4d0010003"];
     expect(new Set(sessions.map((id) => truncateName(id, 12, sessions))).size).toBe(2);
   });
@@ -26,7 +37,7 @@ describe("a long name", () => {
       for (const name of [...pods, "🦓".repeat(50)]) {
         const truncatedName = truncateName(name, maxLength, pods);
         expect(truncatedName.length).toBeLessThanOrEqual(maxLength);
-        expect(truncatedName).not.toMatch(/\p{Cs}/u);
+        expect(truncatedName).not.toMatch(LONE_SURROGATE);
       }
     }
   });
@@ -35,9 +46,11 @@ describe("a long name", () => {
     expect(renderText(renderTruncatedName(pods[0]!, pods))).toBe(pods[0]);
     // CSS truncates the name, and always shows the part in `data-end`. By default, that is the last ten characters.
     expect(root.querySelector("[data-end]")!.getAttribute("data-end")).toBe("ster.local");
-    expect(renderText(renderTruncatedSentence(`${pods[0]} leads, ${pods[1]} is on standby.`))).toBe(
-      `${pods[0]} leads, ${pods[1]} is on standby.`,
-    );
+  });
+
+  it("is marked for truncation within a sentence, whose text remains complete", () => {
+    const sentence = `${pods[0]} leads, ${pods[1]} is on standby.`;
+    expect(renderText(renderTruncatedSentence(sentence))).toBe(sentence);
     expect(root.querySelectorAll(".truncated-name")).toHaveLength(2);
   });
 

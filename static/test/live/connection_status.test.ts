@@ -33,22 +33,22 @@ const inputs = (overrides: Partial<ConnectionInputs> = {}): ConnectionInputs => 
 const getStatusForBridge = (report: Partial<Heartbeat>) =>
   getConnectionStatus(inputs({ heartbeat: { frame: { type: "heartbeat", at: NOW, ...report }, received: NOW } }));
 
+/** Describes the loss of a connection whose socket is open. */
+const describeOpenSocket = ({ silenceMs = 0, bridge }: { silenceMs?: number; bridge?: Heartbeat["bridge"] }) =>
+  describeConnectionLoss({ kind: "open", since: 0 }, NOW - silenceMs, NOW, bridge);
+
 it("reports a lost connection 3 s after the last heartbeat, even if the socket is open", () => {
-  const open = { kind: "open", since: 0 } as const;
-  // The arguments are the socket, the time of the last frame, the current time and the state of the bridge.
-  expect(describeConnectionLoss(open, NOW - 2_900, NOW)).toBe("");
-  expect(describeConnectionLoss(open, NOW - 3_100, NOW)).toBe("Zooscope is not sending data.");
+  expect(describeOpenSocket({ silenceMs: 2_900 })).toBe("");
+  expect(describeOpenSocket({ silenceMs: 3_100 })).toBe("Zooscope is not sending data.");
 });
 
 it("gives the reason for a lost connection, but none during the first attempt to connect", () => {
-  const open = { kind: "open", since: 0 } as const;
-  expect(describeConnectionLoss(open, NOW, NOW, "down")).toBe(
-    "The bridge process, which monitors ZooKeeper, is unreachable.",
-  );
-  expect(describeConnectionLoss({ kind: "connecting", since: 0, isReconnect: false, reason: "" }, 0, NOW)).toBe("");
-  expect(
-    describeConnectionLoss({ kind: "waiting", since: 0, retryAt: NOW, reason: "The connection timed out." }, 0, NOW),
-  ).toBe("The connection timed out.");
+  expect(describeOpenSocket({ bridge: "down" })).toBe("The bridge process, which monitors ZooKeeper, is unreachable.");
+  const lastFrameAt = 0;
+  const firstAttempt = { kind: "connecting", since: 0, isReconnect: false, reason: "" } as const;
+  expect(describeConnectionLoss(firstAttempt, lastFrameAt, NOW)).toBe("");
+  const waitingToRetry = { kind: "waiting", since: 0, retryAt: NOW, reason: "The connection timed out." } as const;
+  expect(describeConnectionLoss(waitingToRetry, lastFrameAt, NOW)).toBe("The connection timed out.");
 });
 
 describe("getConnectionStatus", () => {
@@ -149,8 +149,9 @@ describe("getConnectionStatus", () => {
       reason: "Gone.",
       stale: true,
     });
+    const bridgeNow = NOW + 100;
     // The remaining 2.5 s are rounded up.
-    expect(formatConnectionState(result, NOW + 100)).toBe("OFFLINE, retry in 3 s");
+    expect(formatConnectionState(result, bridgeNow)).toBe("OFFLINE, retry in 3 s");
   });
 
   it("is connecting only on the first attempt, and offline on later ones", () => {
@@ -201,8 +202,10 @@ describe("ServerClock", () => {
 
   it("discards its samples after a clock adjustment", () => {
     const clock = new ServerClock();
-    clock.addSample(10_000, 10_000);
-    clock.addSample(10_000, 40_000);
+    const sentAt = 10_000;
+    clock.addSample(sentAt, sentAt);
+    // The browser's clock jumps 30 s ahead. If the first sample were kept, its offset of 0 would still win.
+    clock.addSample(sentAt, sentAt + 30_000);
     expect(clock.offset).toBe(-30_000);
   });
 

@@ -4,14 +4,14 @@ import { formatPrefixes, PathPermissions, permissionsFromNames } from "../../src
 
 // `permissionsFromNames` grants the named permissions everywhere, with /zookeeper as the only protected prefix.
 describe("PathPermissions", () => {
+  const protectedPrefixes = ["/zookeeper", "/app/protected"];
   const permissions = new PathPermissions(
     [
       { permission: "znode.create", prefix: "/app" },
       { permission: "subtree.delete", prefix: "/" },
       { permission: "subtree.export", prefix: "/" },
     ],
-    // The protected prefixes, which nobody may change.
-    ["/zookeeper", "/app/kept"],
+    protectedPrefixes,
   );
 
   it("apply to a prefix and its descendants, by whole segments", () => {
@@ -22,22 +22,25 @@ describe("PathPermissions", () => {
   });
 
   it("forbid changes under a protected prefix, and recursive changes to its ancestors", () => {
-    expect(permissions.allows("znode.create", "/app/kept")).toBe(false);
-    expect(permissions.allows("znode.create", "/app/kept/x")).toBe(false);
+    expect(permissions.allows("znode.create", "/app/protected")).toBe(false);
+    expect(permissions.allows("znode.create", "/app/protected/x")).toBe(false);
     expect(permissions.allowsInSubtree("subtree.delete", "/app")).toBe(false);
     expect(permissions.allowsInSubtree("subtree.delete", "/app/other")).toBe(true);
     expect(permissions.allowsInSubtree("subtree.delete", "/")).toBe(false);
-    // An export changes nothing, so protection does not apply to it.
+  });
+
+  it("allow exporting protected paths, because an export changes nothing", () => {
     expect(permissions.allowsInSubtree("subtree.export", "/")).toBe(true);
-    expect(
-      permissionsFromNames(["subtree.import"]).allowsInSubtree("subtree.import", "/"),
-      "an import at the root must be allowed, because it skips /zookeeper",
-    ).toBe(true);
-    expect(permissionsFromNames(["subtree.import"]).allowsInSubtree("subtree.import", "/zookeeper")).toBe(false);
+  });
+
+  it("allow an import at the root, because it skips /zookeeper, but not an import into /zookeeper", () => {
+    const importer = permissionsFromNames(["subtree.import"]);
+    expect(importer.allowsInSubtree("subtree.import", "/")).toBe(true);
+    expect(importer.allowsInSubtree("subtree.import", "/zookeeper")).toBe(false);
   });
 
   it("report a path as protected only if the user could otherwise change it", () => {
-    expect(permissions.isProtected("/app/kept/x")).toBe(true);
+    expect(permissions.isProtected("/app/protected/x")).toBe(true);
     expect(permissions.isProtected("/app/other")).toBe(false);
     // This user has no write permission.
     expect(permissionsFromNames(["subtree.export"]).isProtected("/zookeeper")).toBe(false);
@@ -61,20 +64,18 @@ describe("PathPermissions", () => {
     expect(formatPrefixes(["/a", "/b", "/c", "/d", "/e"])).toBe("under /a, /b, /c and 2 other paths");
   });
 
-  it("allow only reading unless there is a znode permission", () => {
+  it("allow more than reading with a znode permission, but not with a lab or audit permission", () => {
     expect(permissionsFromNames([]).canDoMoreThanRead).toBe(false);
     expect(permissionsFromNames(["node.kill", "audit.read"]).canDoMoreThanRead).toBe(false);
     expect(permissionsFromNames(["znode.set"]).canDoMoreThanRead).toBe(true);
   });
 
   it("offer only bulk actions for several znodes, and only read actions for a protected one", () => {
-    const ids = (paths: string[]) =>
-      permittedActions(permissionsFromNames(["znode.create", "znode.delete", "subtree.move"]), paths).map(
-        ({ id }) => id,
-      );
+    const writer = permissionsFromNames(["znode.create", "znode.delete", "subtree.move"]);
+    const actionsFor = (selectedPaths: string[]) => permittedActions(writer, selectedPaths).map(({ id }) => id);
     // "copy-path" and "compare" change nothing. "rename" and "move" both use the permission "subtree.move".
-    expect(ids(["/a"])).toEqual(["copy-path", "compare", "create", "rename", "move", "delete"]);
-    expect(ids(["/a", "/b"])).toEqual(["copy-path", "delete"]);
-    expect(ids(["/zookeeper/quota"])).toEqual(["copy-path", "compare"]);
+    expect(actionsFor(["/a"])).toEqual(["copy-path", "compare", "create", "rename", "move", "delete"]);
+    expect(actionsFor(["/a", "/b"])).toEqual(["copy-path", "delete"]);
+    expect(actionsFor(["/zookeeper/quota"])).toEqual(["copy-path", "compare"]);
   });
 });

@@ -144,7 +144,7 @@ describe("TopicStore", () => {
     store.handleFrame(delta({ a: 2 }, { seq: 2 }));
     expect(store.value("diagram")).toBeNull();
     expect(requests).toHaveLength(1);
-    // The store retries after 30 s.
+    // The store retries once, after 30 s. Waiting twice as long shows that no second retry follows.
     vi.advanceTimersByTime(60_000);
     expect(requests).toEqual(["subscribe diagram", "subscribe diagram"]);
     store.handleFrame(snapshot({ a: 3 }));
@@ -175,40 +175,46 @@ describe("TopicStore", () => {
     expect(receivedValues).toEqual([{ a: 1 }]);
   });
 
+  // During playback, the store is frozen, and `pin` sets the past value that a topic displays.
   it("shows pinned values while frozen and gives live listeners the latest", () => {
-    // During playback, the store is frozen, and `pin` sets the past value that a topic displays.
     const liveValues: unknown[] = [];
     store.subscribe("diagram", listener);
     store.live.subscribe("diagram", (value) => liveValues.push(value));
     store.handleFrame(snapshot({ a: 3 }));
-    const newTopics: string[] = [];
-    // The callback pins a value for each topic that is first subscribed to while the store is frozen.
-    store.freeze((topic) => {
-      newTopics.push(topic);
-      store.pin(topic, { of: topic }, /* problem */ null, { isJump: true });
-    });
+    store.freeze();
     store.pin("diagram", { a: 1 }, /* problem */ null, { isJump: true });
     store.pin("diagram", { a: 2 }, /* problem */ null, { isJump: false });
     store.handleFrame(delta({ a: 4 }, { seq: 2 }));
     expect(store.value("diagram")).toEqual({ a: 2 });
-    store.subscribe("summary", listener);
-    // A topic with only live listeners needs no pinned value, so it is in neither list below.
-    store.live.subscribe("groups", () => {});
-    expect(newTopics).toEqual(["summary"]);
-    expect(store.topics).toEqual(["diagram", "summary"]);
-    const isJump = true;
-    store.unfreeze(isJump);
+    store.unfreeze(/* isJump */ true);
     expect(receivedValues).toEqual([
       { a: 3 }, // The snapshot.
       null, // Null announces a jump in time.
       { a: 1 }, // The first pinned value.
       { a: 2 }, // The second pinned value, which is not a jump.
-      { of: "summary" }, // The value that the callback pinned.
       null, // Unfreezing is another jump.
-      { a: 4 }, // The latest value of "diagram".
-      null, // "summary" has no live value.
+      { a: 4 }, // The latest value.
     ]);
     expect(liveValues).toEqual([{ a: 3 }, { a: 4 }]);
+  });
+
+  it("lets the freeze callback pin a value for a topic that is first subscribed to while frozen", () => {
+    store.subscribe("diagram", () => {});
+    const newTopics: string[] = [];
+    store.freeze((topic) => {
+      newTopics.push(topic);
+      store.pin(topic, { of: topic }, /* problem */ null, { isJump: true });
+    });
+    store.subscribe("summary", listener);
+    // A topic with only live listeners needs no pinned value, so it is in neither list below.
+    store.live.subscribe("groups", () => {});
+    expect(newTopics).toEqual(["summary"]);
+    expect(store.topics).toEqual(["diagram", "summary"]);
+    store.unfreeze(/* isJump */ true);
+    expect(receivedValues).toEqual([
+      { of: "summary" }, // The value that the callback pinned before the listener was added.
+      null, // After unfreezing, "summary" has no value, because no snapshot has arrived.
+    ]);
   });
 
   it("ignores a snapshot that is not an object", () => {

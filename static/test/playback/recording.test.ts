@@ -7,15 +7,18 @@ import { Segment } from "../../src/playback/recording";
 /** A segment caches the value at every 50th frame. Such a frame is called a keyframe. */
 const KEYFRAME_INTERVAL = 50;
 
+const patchTime = (index: number): number => 1_000 + index * 10;
+
 // Patch i sets `n` to i, adds its own key and deletes the previous patch's key (null deletes). A skipped patch would
 // therefore leave a stale key behind.
 const patches = Array.from({ length: 300 }, (_, i): Frame => ({
-  at: 1_000 + i * 10,
+  at: patchTime(i),
   topic: "diagram",
   patch: { n: i, [`at${i}`]: true, ...(i ? { [`at${i - 1}`]: null } : {}) },
 }));
+const initialDiagram: Frame = { at: 990, topic: "diagram", data: { n: -1, name: "x" } };
 const frames: Frame[] = [
-  { at: 990, topic: "diagram", data: { n: -1, name: "x" } },
+  initialDiagram,
   { at: 990, topic: "timeline", data: {} },
   ...patches,
   { at: 4_000, topic: "diagram", data: { n: 1_000 } },
@@ -24,10 +27,10 @@ const frames: Frame[] = [
 const segment = new Segment({ begin: 990, end: 5_000, complete: true, frames });
 
 it("returns the value at any time, in any order", () => {
-  const value = (i: number) => ({ n: i, name: "x", [`at${i}`]: true });
+  const valueAfterPatch = (i: number) => ({ n: i, name: "x", [`at${i}`]: true });
   // Seek forward and backward, to 5 ms after patch i.
   for (const i of [299, 0, 120, 119, 121, 7, 299])
-    expect(segment.value("diagram", 1_000 + i * 10 + 5)).toEqual(value(i));
+    expect(segment.value("diagram", patchTime(i) + 5)).toEqual(valueAfterPatch(i));
 });
 
 it("returns a full value unchanged until the next patch", () => {
@@ -50,16 +53,16 @@ it("applies only the patches since the last keyframe when seeking backward", () 
       return patch!;
     },
   }));
-  const countedSegment = new Segment({ ...segment.data, frames: [frames[0]!, ...countedFrames] });
+  const countedSegment = new Segment({ ...segment.data, frames: [initialDiagram, ...countedFrames] });
   // This first read replays the patches from the start, and caches the keyframes.
-  countedSegment.value("diagram", patches[290]!.at);
+  countedSegment.value("diagram", patchTime(290));
   patchCount = 0;
-  expect(countedSegment.value("diagram", patches[280]!.at)).toMatchObject({ n: 280 });
+  expect(countedSegment.value("diagram", patchTime(280))).toMatchObject({ n: 280 });
   expect(patchCount).toBeLessThan(KEYFRAME_INTERVAL);
 });
 
 it("returns the same object while the value is unchanged", () => {
-  expect(segment.value("diagram", 1_005)).toBe(segment.value("diagram", 1_009));
+  expect(segment.value("diagram", patchTime(0) + 5)).toBe(segment.value("diagram", patchTime(1) - 1));
 });
 
 it("displays an event at the next timeline frame if that follows within 2 s", () => {

@@ -21,7 +21,7 @@ const HEADER = {
   label: "",
   from: 10,
   to: 30,
-  // The data for the time slider: a histogram of writes (`parts`) and notable events (`marks`).
+  // The data for the time slider. `first`, `last` and `parts` are dummies, which `RecordingFile` recalculates.
   overview: {
     first: 0,
     last: 99,
@@ -30,6 +30,7 @@ const HEADER = {
     marks: [{ at: 12, kind: "leader", message: "a leads", group: "" }],
   },
   changes: [
+    // A file also includes each znode's last change before the recording.
     change(5, "/app"),
     change(12, "/app"),
     change(13, "/app/b", "created"),
@@ -71,8 +72,10 @@ async function getTopicAt(at: number, topic: string) {
 }
 
 test("paginates children in the same way as the server", async () => {
+  const beforeDeletion = 15;
+  // A recording file always includes the field that lists deleted children, even if it is empty.
   for (const [topic, serverPage] of Object.entries(serverPages))
-    expect(await getTopicAt(15, topic), topic).toEqual({ deleted: {}, ...serverPage });
+    expect(await getTopicAt(beforeDeletion, topic), topic).toEqual({ deleted: {}, ...serverPage });
 });
 
 test("omits a child after its deletion", async () => {
@@ -93,6 +96,7 @@ test("counts the writes in each part of a time range", async () => {
 });
 
 test("serves the latest changes of a znode, including gaps", async () => {
+  // /app changed at 5, 12 and 29, and the gap is at 14. The limit drops the oldest of these.
   const history = await request("/api/history?path=%2Fapp&latest=true&limit=3&gaps=true");
   expect(history.map(({ at }: { at: number }) => at)).toEqual([12, 14, 29]);
 });

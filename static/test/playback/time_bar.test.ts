@@ -82,17 +82,18 @@ it("seeks while dragging, and snaps a click to an event", async () => {
   const track = page.find<SVGElement>(".time-svg");
   const width = Number(track.getAttribute("width"));
   track.setPointerCapture = () => {};
-  // The track covers the last 24 hours, so the fraction 0.5 is 12 hours ago and 0.75 is 6 hours ago.
-  const fire = (type: string, fraction: number) =>
-    track.dispatchEvent(new PointerEvent(type, { clientX: fraction * width }));
-  fire("pointerdown", 0.25);
-  fire("pointermove", 0.75);
-  fire("pointerup", 0.75);
-  fire("pointermove", 0.1);
-  // The press and the first move each seek. The move after the release does not.
+  // The track covers the last 24 hours.
+  const fire = (type: string, { hoursAgo }: { hoursAgo: number }) =>
+    track.dispatchEvent(new PointerEvent(type, { clientX: (1 - hoursAgo / 24) * width }));
+  fire("pointerdown", { hoursAgo: 18 });
+  fire("pointermove", { hoursAgo: 6 });
+  fire("pointerup", { hoursAgo: 6 });
+  fire("pointermove", { hoursAgo: 21 });
+  // The press and the first move each seek the player directly. The move after the release does not.
   expect(seekTo).toHaveBeenCalledTimes(2);
-  fire("pointerdown", 0.5);
-  fire("pointerup", 0.5);
+  fire("pointerdown", { hoursAgo: 12 });
+  fire("pointerup", { hoursAgo: 12 });
+  // Only a release dispatches a command: one for the drag, and one for the click.
   expect(page.commands).toEqual([
     { type: "seek", at: NOW - 6 * HOUR_MS },
     // `after` asks for the state just after the event.
@@ -105,7 +106,6 @@ it("reloads the overview three times after an event, and otherwise once a minute
   const overview = vi.spyOn(recording, "overview");
   const view = sample("failover");
   const model = createModel(recording);
-  // The first update sees the sample's events as new. For the next 8 s, the model reloads every 4 s.
   const requestSeconds: number[] = [];
   for (let second = 0; second < 130; second += 4) {
     overview.mockClear();
@@ -113,7 +113,10 @@ it("reloads the overview three times after an event, and otherwise once a minute
     if (overview.mock.calls.length) requestSeconds.push(second);
     await advanceClock(0);
   }
-  expect(requestSeconds).toEqual([0, 4, 8, 68, 128]);
+  // The first update sees the sample's events as new. Recording them can take 8 s, so the model polls every 4 s.
+  const secondsAfterEvent = [0, 4, 8];
+  const secondsWhileIdle = [8 + 60, 8 + 2 * 60];
+  expect(requestSeconds).toEqual([...secondsAfterEvent, ...secondsWhileIdle]);
 });
 
 it("renders nothing and stops polling if recording is disabled", async () => {

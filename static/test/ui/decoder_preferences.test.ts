@@ -1,26 +1,35 @@
 // Tests how the user's choice of a decoder for znode data is remembered. "auto" means that there is no preference.
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import { getPreferredDecoder, setPreferredDecoder } from "../../src/ui/decoder_preferences";
 
-test("a preference applies to siblings, unless it is a text encoding or the znode is a child of the root", () => {
-  localStorage.clear();
+beforeEach(() => localStorage.clear());
+
+test("a preference applies to siblings, but not to the parent or to children", () => {
   setPreferredDecoder("/config/a", "msgpack");
-  expect([
-    getPreferredDecoder("/config/b"),
-    getPreferredDecoder("/config"),
-    getPreferredDecoder("/config/a/b"),
-  ]).toEqual(["msgpack", "auto", "auto"]);
-  // "text-gbk" is a text encoding.
+  expect(getPreferredDecoder("/config/b")).toBe("msgpack");
+  expect(getPreferredDecoder("/config")).toBe("auto");
+  expect(getPreferredDecoder("/config/a/b")).toBe("auto");
+});
+
+test("a text encoding applies only to its znode, and the siblings keep their preference", () => {
+  setPreferredDecoder("/config/a", "msgpack");
   setPreferredDecoder("/config/a", "text-gbk");
-  expect(
-    [getPreferredDecoder("/config/a"), getPreferredDecoder("/config/b")],
-    "a text encoding must not be shared with siblings",
-  ).toEqual(["text-gbk", "msgpack"]);
+  expect(getPreferredDecoder("/config/a")).toBe("text-gbk");
+  expect(getPreferredDecoder("/config/b")).toBe("msgpack");
+});
+
+test("children of the root do not share a preference", () => {
   setPreferredDecoder("/top", "hex");
-  expect([getPreferredDecoder("/top"), getPreferredDecoder("/other")]).toEqual(["hex", "auto"]);
-  // Choosing "auto" removes the siblings' shared preference, but not the encoding of /config/a.
+  expect(getPreferredDecoder("/top")).toBe("hex");
+  expect(getPreferredDecoder("/other")).toBe("auto");
+});
+
+test("choosing auto removes the shared preference, but not a sibling's text encoding", () => {
+  setPreferredDecoder("/config/b", "msgpack");
+  setPreferredDecoder("/config/a", "text-gbk");
   setPreferredDecoder("/config/c", "auto");
-  expect([getPreferredDecoder("/config/a"), getPreferredDecoder("/config/b")]).toEqual(["text-gbk", "auto"]);
+  expect(getPreferredDecoder("/config/a")).toBe("text-gbk");
+  expect(getPreferredDecoder("/config/b")).toBe("auto");
 });
 
 test("only the latest 200 preferences are kept", () => {
@@ -29,6 +38,7 @@ test("only the latest 200 preferences are kept", () => {
 });
 
 test("invalid stored preferences are ignored", () => {
+  setPreferredDecoder("/config/a", "cbor");
   localStorage.setItem("zooscope-decoders", '{"broken":');
-  expect(getPreferredDecoder("/many/299/x")).toBe("auto");
+  expect(getPreferredDecoder("/config/a")).toBe("auto");
 });

@@ -24,7 +24,7 @@ describe("Tooltip", () => {
     expect(button.hasAttribute("aria-describedby")).toBe(false);
   });
 
-  it("closes when its element scrolls, unless the element has the focus", async () => {
+  it("stays open when its element scrolls while it has the focus", async () => {
     const page = await mount(TEMPLATE);
     const button = page.button("Pause");
     firePointer(button, "pointerover", "mouse");
@@ -32,8 +32,12 @@ describe("Tooltip", () => {
     button.focus();
     button.parentElement!.dispatchEvent(new Event("scroll"));
     expect(page.text("zs-tooltip")).toBe("Pause (Space)");
-    // A tap opens the tooltip of the span, which does not have the focus.
+  });
+
+  it("closes when its element scrolls without having the focus", async () => {
+    const page = await mount(TEMPLATE);
     firePointer(page.find("span"), "pointerdown", "touch");
+    expect(page.text("zs-tooltip")).toBe("Latest transaction ID");
     page.find("span").parentElement!.dispatchEvent(new Event("scroll"));
     expect(page.text("zs-tooltip")).toBe("");
   });

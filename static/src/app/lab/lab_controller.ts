@@ -57,9 +57,10 @@ export class LabController {
     const { services, onChange } = this.options;
     const { store } = services;
     store.subscribe("lab", onChange);
-    store.subscribe("scenario", (scenarios) => this.renderRun(scenarios));
+    store.subscribe("scenario", (scenarios) => this.renderAndScheduleHidingRun(scenarios));
+    // `store` follows the displayed time, while `store.live` has the current values even during time travel.
     store.live.subscribe("scenario", (scenarios) => this.showGroupOfNewRun(scenarios));
-    store.subscribe("classroom", (classroom) => this.loadParticipation(classroom));
+    store.subscribe("classroom", (classroom) => this.loadParticipationOnClassStart(classroom));
     // Use the live value, so that a follower still follows the lecturer during time travel.
     store.live.subscribe("classroom", (classroom) => this.followLecturer(classroom));
   }
@@ -108,7 +109,7 @@ export class LabController {
   }
 
   /** Renders the page now, and again when a finished run must be hidden. The topic does not change at that time. */
-  private renderRun(scenarios: Scenarios | null): void {
+  private renderAndScheduleHidingRun(scenarios: Scenarios | null): void {
     const { onChange } = this.options;
     clearTimeout(this.hideRunTimer);
     if (scenarios?.current?.ended_at) this.hideRunTimer = setTimeout(onChange, RECENT_RUN_MS + CLOCK_TOLERANCE_MS);
@@ -126,7 +127,7 @@ export class LabController {
   }
 
   /** Loads the user's own state in the class when a class begins. */
-  private loadParticipation(classroom: Classroom | null): void {
+  private loadParticipationOnClassStart(classroom: Classroom | null): void {
     // `admission` is "open" or "closed" during a class, and empty otherwise.
     const hasClass = Boolean(classroom?.admission);
     if (hasClass && !this.hasClass) void this.participation.load(this.options.isLecturer());

@@ -55,12 +55,12 @@ export class AlertsPage extends AppComponent {
   }
 
   private renderFiringAlert(alert: Alert): TemplateResult {
-    // An alert is `recovering` if its condition has cleared, but not yet for long enough to resolve it. It is `unknown`
-    // if its rule currently has no data.
-    const severity = alert.recovering ? "info" : alert.severity;
-    const status = alert.unknown ? "no current data" : alert.recovering && "recovering";
-    return html`<li class="alerts-row" data-severity=${severity}>
-      ${icon(severity === "info" ? "i-info" : "i-warn")}
+    // An alert is `recovering` if its condition has cleared, but not yet for long enough to resolve it. Its row is
+    // toned down, while its text keeps the actual severity.
+    const rowSeverity = alert.recovering ? "info" : alert.severity;
+    const status = formatAlertStatus(alert);
+    return html`<li class="alerts-row" data-severity=${rowSeverity}>
+      ${icon(rowSeverity === "info" ? "i-info" : "i-warn")}
       <div>
         <p class="alerts-message">${escapeInvisible(alert.message)}</p>
         <p class="alerts-details">
@@ -131,6 +131,11 @@ function renderPage(status: unknown, sections: unknown = nothing): TemplateResul
     </div>
     ${sections}
   </div>`;
+}
+
+function formatAlertStatus(alert: Alert): string {
+  if (alert.unknown) return "no current data";
+  return alert.recovering ? "recovering" : "";
 }
 
 function renderEmptyState(text: string): TemplateResult {

@@ -26,7 +26,9 @@ export function renderDeclarationHelp(group: Group): TemplateResult {
 export function buildDeclaration(group: Group): string {
   const prefix = getCommonPrefix(group.members.map(({ path }) => nameOf(path)));
   const parent = nameOf(group.path);
-  const pattern = prefix.length < MIN_PREFIX_LENGTH && /^[\w-]+$/.test(parent) ? `${parent}/.+` : `${prefix}.+`;
+  const isPrefixDistinctive = prefix.length >= MIN_PREFIX_LENGTH;
+  const canUseParentUnescaped = /^[\w-]+$/.test(parent);
+  const pattern = !isPrefixDistinctive && canUseParentUnescaped ? `${parent}/.+` : `${prefix}.+`;
   return (
     "from zkbridge.applications.declarations import Declaration\n\n" +
     `MY_APPLICATION = Declaration("My application", "${pattern}", "membership")`

@@ -24,15 +24,17 @@ export function renderLeaderBar(history: readonly Leadership[], now: number, hou
   const toPercent = (time: number) => Math.min(100, Math.max(0, ((time - start) / (now - start)) * 100));
   const terms = history.filter(({ until }) => until === undefined || until > start);
   const firstTermLeft = toPercent(terms[0]?.since ?? now);
-  const gaps = terms.map(({ until = now }, index) =>
-    renderGap(toPercent(until), toPercent(terms[index + 1]?.since ?? now)),
-  );
+  const gapsAfterTerms = terms.map(({ until = now }, index) => {
+    const nextTermStart = terms[index + 1]?.since ?? now;
+    return renderGap(toPercent(until), toPercent(nextTermStart));
+  });
   return html`<span class="leader-bar" role="img" aria-label=${describeTerms(terms)}>
-    ${renderGap(0, firstTermLeft)} ${gaps}
+    ${renderGap(0, firstTermLeft)} ${gapsAfterTerms}
     ${terms.map((term) => renderTerm(term, toPercent(term.since), toPercent(term.until ?? now)))}
   </span>`;
 }
 
+/** Draws an unobserved period, unless it is empty. `left` and `right` are percentages of the bar's width. */
 function renderGap(left: number, right: number): unknown {
   if (right <= left) return nothing;
   const position = { left: `${left}%`, width: `${right - left}%` };
@@ -47,9 +49,9 @@ function renderTerm({ leader, since, until }: Leadership, left: number, right: n
     : { left: `${left}%`, width: `${right - left}%` };
   const period = `${formatTimeOfDay(since)} to ${isCurrent ? "now" : formatTimeOfDay(until)}`;
   const tooltip = `${escapeInvisible(leader) || "No leader"}, ${period}`;
-  const leaderClass = isCurrent ? "is-current" : "";
+  const currentClass = isCurrent ? "is-current" : "";
   const label = leader && right - left >= MIN_LABELED_WIDTH_PERCENT ? renderTruncatedName(leader) : nothing;
-  return html`<i class=${leader ? leaderClass : "is-leaderless"} data-tooltip=${tooltip} style=${styles(position)}
+  return html`<i class=${leader ? currentClass : "is-leaderless"} data-tooltip=${tooltip} style=${styles(position)}
     >${label}</i
   >`;
 }

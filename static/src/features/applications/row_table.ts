@@ -34,7 +34,7 @@ export function renderRowTable(options: RowTableOptions): TemplateResult {
         ${[STATUS_COLUMN, ...columns].map((column) => renderHeader(column, options))}
       </tr>
     </thead>
-    <tbody @keydown=${moveFocus}>
+    <tbody @keydown=${moveFocusBetweenLinks}>
       ${repeat(
         rows,
         (row) => `${row.path} ${listKeyTerms(row, columns).join(" ")}`,
@@ -46,13 +46,19 @@ export function renderRowTable(options: RowTableOptions): TemplateResult {
 
 function renderHeader(column: TableColumn, { sort, onSort }: RowTableOptions): TemplateResult {
   const { id, title } = column;
-  const direction = { [id]: "ascending", [`-${id}`]: "descending" }[sort];
+  const direction = getSortDirection(column, sort);
   // The largest measurements are the interesting ones, so they come first.
   const [initialSort, reversedSort] = isMeasurement(column) ? [`-${id}`, id] : [id, `-${id}`];
   const sortAfterClick = sort === initialSort ? reversedSort : initialSort;
   return html`<th scope="col" data-numeric=${isMeasurement(column)} aria-sort=${direction ?? nothing}>
     <button @click=${() => onSort(sortAfterClick)}>${title}${direction ? icon("i-down") : nothing}</button>
   </th>`;
+}
+
+/** Returns null if the table is sorted by another column. */
+function getSortDirection({ id }: TableColumn, sort: string): "ascending" | "descending" | null {
+  if (sort === id) return "ascending";
+  return sort === `-${id}` ? "descending" : null;
 }
 
 /** Renders one row. Only the links in the first row are tab stops, and the arrow keys move to the other rows. */
@@ -131,7 +137,7 @@ function formatCell(value: string | number | undefined, column: TableColumn): st
   return column.type === "bytes" ? formatBytes(value) : formatCount(value);
 }
 
-function moveFocus(event: KeyboardEvent): void {
+function moveFocusBetweenLinks(event: KeyboardEvent): void {
   const body = event.currentTarget as HTMLTableSectionElement;
   const focused = event.target as HTMLAnchorElement;
   const row = focused.closest("tr")!;

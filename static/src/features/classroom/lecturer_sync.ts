@@ -55,15 +55,15 @@ export class LecturerSync {
   }
 
   private startPresentation(): void {
-    // Another lecturer may have published a URL since this browser last did.
+    // Compare with the class's actual URL, because another lecturer may have published one since this browser did.
     this.publishedUrl = this.url;
     this.publishIfChanged(this.localUrl);
   }
 
   private endPresentation(): void {
-    // Assume that the class has the local URL, so that "" counts as a change even if nothing was published yet.
-    this.publishedUrl = this.localUrl;
-    this.publishIfChanged("");
+    this.publishedUrl = "";
+    // Any browser that displays a page can end the presentation, even if another one started it.
+    if (this.localUrl) this.options.publish("");
   }
 
   private publishIfChanged(url: string): void {

@@ -42,7 +42,9 @@ export class PhoneApp extends Component {
   private readonly session = new PhoneSession({
     post: (path, body) => {
       const { api } = this.services;
-      return path === "/api/phones/answer" ? api.request("POST", path, { body: body! }) : api.request("POST", path);
+      // `request` is typed per endpoint, and only this one takes a body.
+      if (path === "/api/phones/answer") return api.request("POST", path, { body: body! });
+      return api.request("POST", path);
     },
     onChange: () => this.requestUpdate(),
     onWatchFired: () => void navigator.vibrate?.(VIBRATION_PATTERN_MS),
@@ -89,7 +91,7 @@ export class PhoneApp extends Component {
       onAnswer: (optionId) => void session.submitAnswer(questionId ?? "", optionId),
       onFollow: () => {
         // The student is leaving for the dashboard to follow the lecturer. The dashboard takes a while to load, so
-        // renew the student's session first. `keepalive` lets the request outlive this page.
+        // renew the student's session first by joining again. `keepalive` lets the request outlive this page.
         if (session.wantsSession) void api.request("POST", "/api/phones", { keepalive: true });
       },
     });

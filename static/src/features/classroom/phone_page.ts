@@ -101,6 +101,7 @@ function renderNotJoined(view: PhoneView, classroom: Classroom): unknown {
   if (view.isBusy || view.wantsSession) return renderMessage("Joining…", "Your phone is opening a session.");
   const isClosed = classroom.admission === "closed";
   const detail = isClosed ? "The class is closed, so no more phones can join." : "Join, and your phone becomes a node.";
+  // A closed class still admits the phones that have been in it.
   const hasJoinedBefore = view.name !== "";
   const offersJoin = !isClosed || hasJoinedBefore;
   return [renderMessage("You are not in line", detail), offersJoin ? renderJoin(view, "Join") : nothing];
@@ -125,14 +126,8 @@ function renderQueued(view: PhoneView, classroom: Classroom, position: QueuePosi
 function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone: Phone): unknown {
   const isRecent = (at: number | undefined) => at !== undefined && now - at < RECENT_EVENT_MS;
   const { last: departure } = classroom;
-  if (departure && isRecent(departure.at)) {
-    const wasAhead = departure.number < phone.number;
-    const lastOwnEventAt = Math.max(phone.since, phone.fired_at ?? 0);
-    const hasMovedUp = wasAhead && departure.at > lastOwnEventAt;
-    // The departure can be published before this phone's watch fires, so also check whom it watches.
-    const wasWatching = phone.watches === departure.name || departure.notified?.includes(name);
-    if (hasMovedUp && !wasWatching) return html`<b>${departure.name}</b> left, so you moved up. You were not notified.`;
-  }
+  if (departure && isRecent(departure.at) && hasMovedUpUnnotified(name, phone, departure))
+    return html`<b>${departure.name}</b> left, so you moved up. You were not notified.`;
   if (isRecent(phone.fired_at))
     return html`<b>Your watch fired.</b> ${describeWatchTrigger(classroom, phone)} You looked up your new predecessor.`;
   if (!isRecent(phone.since)) return nothing;
@@ -144,8 +139,19 @@ function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone
   return nothing;
 }
 
+/** Returns whether the latest news for a phone is the departure of a phone ahead of it that it was not watching. */
+function hasMovedUpUnnotified(name: string, phone: Phone, departure: NonNullable<Classroom["last"]>): boolean {
+  const wasAhead = departure.number < phone.number;
+  const isLatestEvent = departure.at > phone.since && departure.at > (phone.fired_at ?? 0);
+  const wasNotified = departure.notified?.includes(name);
+  // The departure can be published before this phone's watch fires.
+  const willBeNotified = phone.watches === departure.name;
+  return wasAhead && isLatestEvent && !wasNotified && !willBeNotified;
+}
+
 /** Explains why the znode that a phone was watching was deleted. */
 function describeWatchTrigger({ last: departure }: Classroom, { fired_by: name = "" }: Phone): string {
+  // The cause is known only for the latest departure.
   if (departure?.name !== name) return `${name}'s znode was deleted.`;
   if (departure.reason === "left") return `${name} left, and its znode was deleted immediately.`;
   // `silent_since` is set only if the session expired.
@@ -156,15 +162,15 @@ function describeWatchTrigger({ last: departure }: Classroom, { fired_by: name =
 
 function renderLeader({ name }: PhoneView, classroom: Classroom, phone: Phone): TemplateResult {
   const { last: departure } = classroom;
-  const tookOverFromDeparted = departure?.name === phone.fired_by;
+  const wasPromotedByDeparture = departure?.name === phone.fired_by;
   const wasOnlyRecipient = departure?.notified?.length === 1 && departure.notified[0] === name;
   const phoneCount = departure?.remaining_count ?? 0;
-  const mentionsOthers = tookOverFromDeparted && wasOnlyRecipient && phoneCount > 1;
+  const showsOnlyYouNote = wasPromotedByDeparture && wasOnlyRecipient && phoneCount > 1;
   const explanation =
     phone.fired_at === undefined
       ? html`Your znode <b>${formatPhoneZnode(phone)}</b> has the lowest sequence number. No vote was needed.`
       : html`${describeWatchTrigger(classroom, phone)} Your watch fired, and you now have the lowest sequence number.
-        ${mentionsOthers ? html`Of ${formatCount(phoneCount)} phones, <b>only yours was notified</b>.` : nothing}`;
+        ${showsOnlyYouNote ? html`Of ${formatCount(phoneCount)} phones, <b>only yours was notified</b>.` : nothing}`;
   return html`<svg class="phone-crown" viewBox="-1 -1 30 19" aria-hidden="true">
       <path d="M3 16L1 5L8.2 9.6L14 1L19.8 9.6L27 5L25 16Z" />
     </svg>

@@ -31,6 +31,7 @@ export class PhoneSession {
   private vote = { question: "", option: "" };
   /** When this phone's watch last fired. It is kept so that each firing is reported only once. */
   private lastFiredAt: number | undefined;
+  /** True from the start of an automatic join until `REJOIN_WINDOW_MS` after its response. */
   private isJoinThrottled = false;
 
   constructor(private readonly options: PhoneSessionOptions) {}
@@ -70,12 +71,13 @@ export class PhoneSession {
 
   /** Handles an update of the classroom's state: joins the election if necessary, and reports a fired watch. */
   update(classroom: Classroom): void {
-    // "no-lab" means that the classroom was unavailable. `admission` is set while it runs, so that error is out of
-    // date.
-    if (classroom.admission && this.problem?.code === "no-lab") this.problem = null;
+    const isClassroomRunning = Boolean(classroom.admission);
+    const failedWhileUnavailable = this.problem?.code === "no-lab";
+    if (isClassroomRunning && failedWhileUnavailable) this.problem = null;
     const phone = classroom.phones?.[this.name];
     if (!phone) {
-      const wantsToJoin = this.wantsSession || !this.name;
+      const hasNeverJoined = !this.name;
+      const wantsToJoin = this.wantsSession || hasNeverJoined;
       const canJoin = classroom.admission === "open" && !this.isBusy && !this.isJoinThrottled && !this.problem;
       if (wantsToJoin && canJoin) this.joinAutomatically();
       return;

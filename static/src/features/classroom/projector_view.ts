@@ -48,20 +48,22 @@ export function renderClassroom(view: ViewState): TemplateResult {
   }
 
   const isVoting = classroom.question?.open === true;
-  const event = describeLatestEvent(classroom, now);
-  const run = getRecentRun(view);
+  // `parts` make up a sentence about the event, and `steps` numbers the phones that the sentence mentions.
+  const { parts, steps } = describeLatestEvent(classroom, now);
   // A scripted scenario can show tables of results. They replace the diagram, and the scenario supplies the summary.
-  const tables = renderFeaturedTables(view);
-  const summary = run && tables ? escapeInvisible(describeRun(run)) : event.parts.map(renderPart);
-  // `event.steps` numbers the phones that the summary mentions. The numbers are hidden during a vote, like the summary.
-  const mainContent = tables ?? renderDiagram(view, classroom, isVoting ? new Map() : event.steps);
+  const scenarioRun = getRecentRun(view);
+  const scenarioTables = renderFeaturedTables(view);
+  const summary = scenarioRun && scenarioTables ? escapeInvisible(describeRun(scenarioRun)) : parts.map(renderPart);
+  // During a vote, the summary and its step numbers are hidden, because they could reveal the answer.
+  const visibleSummary = isVoting ? nothing : summary;
+  const visibleSteps = isVoting ? new Map<string, number>() : steps;
+  const mainContent = scenarioTables ?? renderDiagram(view, classroom, visibleSteps);
   // The QR code fills the main area until there is something else to show.
   const qrCode = renderQrCode(view, classroom);
 
-  // The summary is hidden during a vote, because it could reveal the answer.
   return html`<div class="projector" data-voting=${isVoting} data-unreachable=${classroom.unreachable === true}>
     <h1 class="visually-hidden">Classroom</h1>
-    <p class="projector-summary" role="status">${isVoting ? nothing : summary}</p>
+    <p class="projector-summary" role="status">${visibleSummary}</p>
     <div class="projector-main">${mainContent ?? qrCode}</div>
     ${renderSidebar(view, classroom, mainContent ? qrCode : nothing)} ${renderQuestionPanel(view)}
   </div>`;

@@ -58,9 +58,11 @@ export function renderQuestionPanel(view: ViewState, { isCompact = false } = {})
 }
 
 function getAccess(view: ViewState): QuestionAccess {
-  if (!view.playback) return view.permissions.has("scenario.run") ? "moderate" : "vote";
-  if (!getOpenQuestion(view)) return "read";
-  // `view.permissions` is empty while the page shows an earlier time (`playback`), so use the role instead.
+  const showsPast = Boolean(view.playback);
+  if (!showsPast) return view.permissions.has("scenario.run") ? "moderate" : "vote";
+  const isRecordedQuestion = getOpenQuestion(view) === null;
+  if (isRecordedQuestion) return "read";
+  // The question is open right now. `view.permissions` is empty while the page shows the past, so use the role.
   return view.role === "viewer" ? "vote" : "moderate";
 }
 
@@ -108,8 +110,8 @@ function renderVoteBar(question: Question, optionId: string): TemplateResult {
 
 function renderLecturerControls(view: ViewState, question: Question): TemplateResult | typeof nothing {
   const { open, correct, source } = question;
-  // The scenario is running the experiment that reveals the answer.
-  if (source === "scenario" && !open && !correct) return nothing;
+  const isWaitingForScenarioResult = source === "scenario" && !open && !correct;
+  if (isWaitingForScenarioResult) return nothing;
   const renderButton = (action: "close" | "skip", className: string, content: unknown, tooltip?: string) =>
     html`<button
       type="button"

@@ -21,22 +21,24 @@ export function splitQueue(
   const bySequenceNumber = (a: string, b: string) => phones[a]!.number - phones[b]!.number;
   const queue = getQueue(classroom);
   const departed = Object.keys(phones).filter((name) => hasRecentlyDeparted(phones[name], now));
-  // The phones that departed last remain featured for a while, if they were at the front of the queue. For a departed
-  // phone, `since` is the time of its departure.
-  const lastFeatured = queue[featuredSlots - 1];
-  const featuredDepartures = departed
-    .filter((name) => lastFeatured === undefined || bySequenceNumber(name, lastFeatured) < 0)
-    .sort((a, b) => phones[b]!.since - phones[a]!.since)
-    .slice(0, MAX_FEATURED_DEPARTURES);
-  const featured = [...featuredDepartures, ...queue.slice(0, featuredSlots - featuredDepartures.length)];
+  // The front of the queue is its first `featuredSlots` phones. If the queue is shorter, every position counts.
+  const lastAtFront = queue[featuredSlots - 1];
+  const wasAtFront = (name: string) => lastAtFront === undefined || phones[name]!.number < phones[lastAtFront]!.number;
+  const byLatestDeparture = (a: string, b: string) => phones[b]!.since - phones[a]!.since;
+  // Phones that have just departed from the front keep a slot, and the queue fills the remaining slots.
+  const featuredDepartures = departed.filter(wasAtFront).sort(byLatestDeparture).slice(0, MAX_FEATURED_DEPARTURES);
+  const remainingSlots = featuredSlots - featuredDepartures.length;
+  const featured = [...featuredDepartures, ...queue.slice(0, remainingSlots)];
   const others = [...queue, ...departed].filter((name) => !featured.includes(name));
   return { featured: featured.sort(bySequenceNumber), others: others.sort(bySequenceNumber) };
 }
 
 /** Returns the widest grid spacing with which all dots fit into the area. If none does, uses `MIN_DOT_SPACING`. */
 export function fitDotGrid(dotCount: number, width: number, height: number): { columns: number; spacing: number } {
-  for (let spacing = MAX_DOT_SPACING; ; spacing--) {
+  for (let spacing = MAX_DOT_SPACING; spacing > MIN_DOT_SPACING; spacing--) {
     const columns = Math.floor(width / spacing);
-    if (spacing <= MIN_DOT_SPACING || columns * Math.floor(height / spacing) >= dotCount) return { columns, spacing };
+    const rows = Math.floor(height / spacing);
+    if (columns * rows >= dotCount) return { columns, spacing };
   }
+  return { columns: Math.floor(width / MIN_DOT_SPACING), spacing: MIN_DOT_SPACING };
 }

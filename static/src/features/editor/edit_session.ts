@@ -236,15 +236,22 @@ export class EditSession {
     // Ignore the verdict if another request has started in the meantime.
     if (this.unknownSave !== pendingSave) return;
     this.unknownSave = verdict ?? { message: "No response within five minutes.", verdict: "undetermined" };
-    if (verdict?.verdict === "applied") {
-      // Another client may have written after this save, so compare the current data.
-      const current = await this.fetchCurrent();
-      if (current === "deleted") this.isDeleted = true;
-      else if (current === null) this.isDeleted = false;
-      else if (bytesEqual(current.data, data)) this.markSaved(current);
-      else this.conflict = current;
-    }
+    if (verdict?.verdict === "applied") this.handleAppliedSave(data, await this.fetchCurrent());
     this.onChange();
+  }
+
+  /** Checks an applied save against the current version, because another client may have changed the znode since. */
+  private handleAppliedSave(savedData: Uint8Array, current: VersionedData | "deleted" | null): void {
+    if (current === "deleted") {
+      this.isDeleted = true;
+    } else if (current === null) {
+      // The znode cannot be read, but the save (which may have re-created it) is the latest evidence that it exists.
+      this.isDeleted = false;
+    } else if (bytesEqual(current.data, savedData)) {
+      this.markSaved(current);
+    } else {
+      this.conflict = current;
+    }
   }
 
   /** Fetches the znode's current version. Returns null and sets `problem` if the data cannot be read. */

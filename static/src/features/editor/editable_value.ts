@@ -48,24 +48,31 @@ export async function openValue(
 ): Promise<OpenedValue> {
   const encodingLayers = decoded?.layers.slice(0, -1) ?? [];
   const formatLayer = decoded?.layers.at(-1);
-  // `content` is null if an encoding cannot be reproduced, and `contentLayout` also if the content is not UTF-8.
+  // `content` is null if an encoding cannot be reproduced.
   const content = await removeEncodings(data, encodingLayers, encodeCharset);
-  const contentLayout = content && decodeText(content.bytes);
+  const contentLayout = content && decodePrintableText(content.bytes);
   // Encodings are removed only if the content is a text format. Without encodings, any printable data can be edited.
   const isTextFormat = !formatLayer || TEXT_DECODERS.has(formatLayer.name);
   const allowsTextEditing = isTextFormat || encodingLayers.length === 0;
-  if (content && contentLayout && isPrintable(contentLayout) && allowsTextEditing) {
+  if (content && contentLayout && allowsTextEditing) {
     const syntax = detectSyntax(decoded);
     const layout = syntax === "json" ? expandSingleLineJson(contentLayout) : contentLayout;
     const notice = readOnlyNotice(formatLayer, "the raw text");
     return { text: layout.text, syntax, layout, encodings: content.encodings, notice };
   }
   // The content cannot be edited as text, so show the stored data instead: as text if possible, or else as hex.
-  const layout = decodeText(data);
-  if (layout && isPrintable(layout))
+  const layout = decodePrintableText(data);
+  if (layout) {
     return { text: layout.text, syntax: "text", layout, encodings: [], notice: encodedNotice(encodingLayers) };
+  }
   const notice = content ? readOnlyNotice(formatLayer, "the raw bytes") : encodedNotice(encodingLayers);
   return { text: formatHexLines(data), syntax: "hex", layout: null, encodings: [], notice };
+}
+
+/** Returns null unless `bytes` are printable UTF-8 text. */
+function decodePrintableText(bytes: Uint8Array): TextLayout | null {
+  const layout = decodeText(bytes);
+  return layout && isPrintable(layout) ? layout : null;
 }
 
 /**

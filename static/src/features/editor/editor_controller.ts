@@ -33,8 +33,8 @@ interface EditorHost extends ReactiveControllerHost {
  * In a review, `theirs` is the editable form of the target, and `mine` is the value that would be saved.
  *
  * A "value" is the editable form of a znode's bytes: text, together with what is needed to convert it back. There are
- * three. `baseValue` is what the user started from, `editedValue` is what the editor holds now, and `value` supplies
- * the options for converting it back.
+ * three. `baseValue` is what the user started from, `editedValue` is what the editor holds now, and `openedValue`
+ * supplies the options for converting it back.
  */
 export class EditorController implements ReactiveController {
   readonly session: EditSession;
@@ -45,7 +45,7 @@ export class EditorController implements ReactiveController {
    * The value as it was opened. Its `layout` (details such as line endings) and `encodings` are kept up to date. Its
    * text and syntax are not: `codeEditor` has the current ones.
    */
-  value: OpenedValue | null = null;
+  openedValue: OpenedValue | null = null;
   review: Review | null = null;
   /** The syntax errors in the text. */
   issues: readonly LocatedIssue[] = [];
@@ -196,11 +196,11 @@ export class EditorController implements ReactiveController {
   }
 
   setSyntax(syntax: Syntax): void {
-    const { codeEditor, value, editedValue } = this;
-    if (!codeEditor || !value || !editedValue || syntax === codeEditor.syntax) return;
+    const { codeEditor, openedValue, editedValue } = this;
+    if (!codeEditor || !openedValue || !editedValue || syntax === codeEditor.syntax) return;
     const converted = convertSyntax(editedValue, syntax);
     if (converted) {
-      this.value = { ...value, layout: converted.layout };
+      this.openedValue = { ...openedValue, layout: converted.layout };
       if (converted.text === editedValue.text) codeEditor.setSyntax(syntax);
       else codeEditor.reset(converted.text, syntax, converted.layout?.eol ?? "\n");
       this.convertBaseValue();
@@ -214,7 +214,7 @@ export class EditorController implements ReactiveController {
 
   /** Whether JSON that is indented for editing is saved on one line. */
   get savesOnOneLine(): boolean {
-    return this.value?.layout?.savesOnOneLine ?? false;
+    return this.openedValue?.layout?.savesOnOneLine ?? false;
   }
 
   setSavesOnOneLine(isEnabled: boolean): void {
@@ -233,10 +233,11 @@ export class EditorController implements ReactiveController {
     const { review, session } = this;
     if (session.phase === "saving") return;
     if (this.isUnmodifiedRevert) return this.close();
-    if (review && this.prompt !== "close") return review.isIdentical ? this.close() : this.resumeEditing();
+    const isClosePromptOpen = this.prompt === "close";
+    if (review && !isClosePromptOpen) return review.isIdentical ? this.close() : this.resumeEditing();
     const hasUnsavedEdits = this.isDirty && session.phase === "editing";
     if (!hasUnsavedEdits) return this.close();
-    if (this.prompt === "close") return this.dismissPrompt();
+    if (isClosePromptOpen) return this.dismissPrompt();
     this.prompt = "close";
     this.host.requestUpdate();
   }
@@ -267,7 +268,7 @@ export class EditorController implements ReactiveController {
       editedText: this.text,
       syntax: this.codeEditor.syntax,
       savesOnOneLine: this.savesOnOneLine,
-      originalLine: this.value?.layout?.originalLine ?? "",
+      originalLine: this.openedValue?.layout?.originalLine ?? "",
       keepsEncodings: this.keepsEncodings,
       editedAtMs: Date.now(),
     });
@@ -286,10 +287,10 @@ export class EditorController implements ReactiveController {
   }
 
   private get editedValue(): EditableValue | null {
-    const { codeEditor, value } = this;
-    if (!codeEditor || !value) return null;
-    const encodings = this.keepsEncodings ? value.encodings : [];
-    return { text: codeEditor.text, syntax: codeEditor.syntax, layout: value.layout, encodings };
+    const { codeEditor, openedValue } = this;
+    if (!codeEditor || !openedValue) return null;
+    const encodings = this.keepsEncodings ? openedValue.encodings : [];
+    return { text: codeEditor.text, syntax: codeEditor.syntax, layout: openedValue.layout, encodings };
   }
 
   /** Creates the code editor from the draft if there is one, and otherwise from the znode's current data. */
@@ -308,7 +309,7 @@ export class EditorController implements ReactiveController {
     }
     const value = await this.decode(session.base!.data);
     if (this.isClosed) return;
-    this.value = value;
+    this.openedValue = value;
     this.baseValue = value;
     this.codeEditor = this.createCodeEditor(value);
     void this.renderAndFocus();
@@ -352,12 +353,12 @@ export class EditorController implements ReactiveController {
   }
 
   private replaceValue({ text, syntax, layout, encodings }: EditableValue): void {
-    const { codeEditor, value } = this;
-    if (!codeEditor || !value) return;
+    const { codeEditor, openedValue } = this;
+    if (!codeEditor || !openedValue) return;
     // Remember encodings that the user has turned off, so that they can be turned on again.
     const areEncodingsTurnedOff = !this.keepsEncodings && encodings.length === 0;
-    const newEncodings = areEncodingsTurnedOff ? value.encodings : encodings;
-    this.value = { ...value, layout, encodings: newEncodings };
+    const newEncodings = areEncodingsTurnedOff ? openedValue.encodings : encodings;
+    this.openedValue = { ...openedValue, layout, encodings: newEncodings };
     const eol = layout?.eol ?? "\n";
     // Undo would not restore the syntax or the line ending, so a change to either clears the undo history.
     if (syntax !== codeEditor.syntax || eol !== codeEditor.eol) codeEditor.reset(text, syntax, eol);
@@ -365,7 +366,8 @@ export class EditorController implements ReactiveController {
   }
 
   private updateLayout(changes: Partial<TextLayout>): void {
-    if (this.value?.layout) this.value = { ...this.value, layout: { ...this.value.layout, ...changes } };
+    const { openedValue } = this;
+    if (openedValue?.layout) this.openedValue = { ...openedValue, layout: { ...openedValue.layout, ...changes } };
   }
 
   /** Converts `baseValue` to the current syntax if possible, so that switching the syntax is not an edit. */
@@ -389,9 +391,9 @@ export class EditorController implements ReactiveController {
   /** Updates `isDirty`, `byteLength` and the draft. This is slow for large values, so it is delayed while typing. */
   private refreshEditState(): void {
     this.cancelRefresh();
-    const { editedValue, value, baseValue } = this;
-    if (!editedValue || !value) return;
-    const removesEncodings = value.encodings.length > 0 && !this.keepsEncodings;
+    const { editedValue, openedValue, baseValue } = this;
+    if (!editedValue || !openedValue) return;
+    const removesEncodings = openedValue.encodings.length > 0 && !this.keepsEncodings;
     this.isDirty = !baseValue || !hasSameContent(editedValue, baseValue) || removesEncodings;
     this.byteLength = toContentBytes(editedValue)?.length ?? null;
     if (this.isDirty) this.saveDraft();

@@ -34,7 +34,7 @@ export class EditorDialog extends Component {
   ) {
     super();
     this.editor = new EditorController(this, services, path, earlierData);
-    // Only the notice of another client's change shows an age.
+    // The notice of another client's change shows its age, so render every second while there is one (0 is never).
     new ClockController(this, () => (this.editor.session.remoteChange ? 1_000 : 0));
   }
 
@@ -57,7 +57,7 @@ export class EditorDialog extends Component {
 
   protected override render(): TemplateResult {
     const { editor } = this;
-    const { review, value, session } = editor;
+    const { review, openedValue, session } = editor;
     return html`<dialog
       class="edit"
       aria-labelledby="edit-title"
@@ -67,7 +67,7 @@ export class EditorDialog extends Component {
     >
       ${renderEditorHeader(editor)} ${renderEditorNotices(editor)}
       <div class="edit-body">
-        ${value || session.problem ? nothing : html`<p class="edit-loading">Loading…</p>`}
+        ${openedValue || session.problem ? nothing : html`<p class="edit-loading">Loading…</p>`}
         <div class="edit-pane" ?hidden=${review !== null}>${editor.container}</div>
         <div class="edit-pane" ?hidden=${!review || review.isIdentical}>
           ${review ? this.renderDiffLabels(review) : nothing}
@@ -90,7 +90,8 @@ export class EditorDialog extends Component {
     this.diffView = review && !review.isIdentical ? this.createDiffView(review) : null;
     // If saving would overwrite another client's changes, focus the first button instead of Save, so that pressing
     // Enter does not overwrite them by accident.
-    this.querySelector<HTMLElement>(`.edit-choices ${overwritesChanges ? "button" : ".btn-main"}`)?.focus();
+    const buttonSelector = overwritesChanges ? ".edit-choices button" : ".edit-choices .btn-main";
+    this.querySelector<HTMLElement>(buttonSelector)?.focus();
   }
 
   private renderDiffLabels({ target, isMerged }: Review): TemplateResult {

@@ -13,30 +13,32 @@ import { describeLayout } from "./text_layout";
 
 /** Renders the title, a summary of the value, and the toolbar. */
 export function renderEditorHeader(editor: EditorController): TemplateResult {
-  const { path, codeEditor, value } = editor;
+  const { path, codeEditor, openedValue } = editor;
   const isReviewing = editor.review !== null;
   return html`<header class="edit-head">
     <h2 id="edit-title">${isReviewing ? "Save" : "Edit"} <bdi class="edit-path">${renderEscaped(path)}</bdi></h2>
     <p class="edit-summary">${summarize(editor)}</p>
-    ${codeEditor && value && !isReviewing ? renderToolbar(editor, codeEditor.syntax, value) : nothing}
+    ${codeEditor && openedValue && !isReviewing ? renderToolbar(editor, codeEditor.syntax, openedValue) : nothing}
   </header>`;
 }
 
 /** Returns a line such as "Version 3 · UTF-8 · 12 bytes". */
-function summarize({ session: { base, conflict }, value, keepsEncodings, byteLength }: EditorController): string {
-  if (!base || !value) return "";
+function summarize({ session, openedValue, keepsEncodings, byteLength }: EditorController): string {
+  const { base, conflict } = session;
+  if (!base || !openedValue) return "";
   if (conflict) return summarizeConflict(conflict, base);
   // `encodings` are layers such as gzip, which are removed for editing. `layout` describes the text, such as its line
   // endings, and is null for binary data.
-  const { encodings, layout } = value;
-  const isEncoded = keepsEncodings && encodings.length > 0;
-  // A charset other than UTF-8 counts as an encoding. `byteLength` assumes UTF-8, so it is omitted in that case.
-  const hasOtherCharset = isEncoded && encodings.some(({ name }) => name.startsWith(TEXT_DECODER_PREFIX));
+  const { encodings, layout } = openedValue;
+  const isSavedEncoded = keepsEncodings && encodings.length > 0;
+  // A charset other than UTF-8 is one of the `encodings`, so `describeEncodings` already names it.
+  const isSavedInOtherCharset = isSavedEncoded && encodings.some(({ name }) => name.startsWith(TEXT_DECODER_PREFIX));
   const parts = [`Version ${base.version}`];
   if (encodings.length) parts.push(describeEncodings(encodings) + (keepsEncodings ? "" : " (removed on save)"));
-  parts.push(layout ? describeLayout(layout, hasOtherCharset ? "text" : "UTF-8") : "bytes");
-  if (byteLength !== null && !hasOtherCharset)
-    parts.push(pluralize(byteLength, "byte") + (isEncoded ? " decoded" : ""));
+  parts.push(layout ? describeLayout(layout, isSavedInOtherCharset ? "text" : "UTF-8") : "bytes");
+  // `byteLength` assumes UTF-8, so it would be wrong for another charset.
+  if (byteLength !== null && !isSavedInOtherCharset)
+    parts.push(pluralize(byteLength, "byte") + (isSavedEncoded ? " decoded" : ""));
   return parts.join(" · ");
 }
 

@@ -18,10 +18,10 @@ const VERDICT_HEADLINES: Record<UnknownSave["verdict"], string> = {
 
 /** Renders the notes above the text: the restored draft, concurrent changes and errors. */
 export function renderEditorNotices(editor: EditorController): TemplateResult {
-  const { session, value } = editor;
+  const { session, openedValue } = editor;
   const { problem } = session;
   return html`<div class="edit-notes">
-    ${renderRestoredDraft(editor)} ${value?.notice ? renderNotice("plain", value.notice) : nothing}
+    ${renderRestoredDraft(editor)} ${openedValue?.notice ? renderNotice("plain", openedValue.notice) : nothing}
     ${session.isDeleted ? renderDeleted(editor) : renderRemoteChange(session)}
     ${problem ? renderNotice("problem", html`<b>${problem.message}</b> ${problem.hint ?? ""}`) : nothing}
     ${renderUnknownSave(session)}
@@ -81,8 +81,9 @@ function renderUnknownSave(session: EditSession): TemplateResult | typeof nothin
 /**
  * Warns if the value is too large. Encoded values are not checked, because their size is unknown until they are saved.
  */
-function renderSizeLimit({ byteLength, value, keepsEncodings }: EditorController): TemplateResult | typeof nothing {
-  if (byteLength === null || byteLength <= MAX_DATA_BYTES || (keepsEncodings && value?.encodings.length))
+function renderSizeLimit(editor: EditorController): TemplateResult | typeof nothing {
+  const { byteLength, openedValue, keepsEncodings } = editor;
+  if (byteLength === null || byteLength <= MAX_DATA_BYTES || (keepsEncodings && openedValue?.encodings.length))
     return nothing;
   const advice = `The editor’s limit is ${formatCount(MAX_DATA_BYTES)} bytes. Use an import for larger values.`;
   return renderNotice("problem", html`<b>The data is ${formatCount(byteLength)} bytes.</b> ${advice}`);

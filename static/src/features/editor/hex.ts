@@ -3,6 +3,7 @@ import { BREAKPOINTS } from "../../ui/breakpoints";
 import type { SyntaxIssue } from "./syntax";
 
 const WHITESPACE = " \t\r\n";
+const INCOMPLETE_BYTE_MESSAGE = "A hex digit is missing. Each byte has two.";
 
 type HexParseResult = { bytes: Uint8Array; issue: null } | { bytes: null; issue: SyntaxIssue };
 
@@ -29,8 +30,7 @@ export function parseHexLines(text: string): HexParseResult {
     if (digit === null) {
       const character = text.charAt(index);
       if (!WHITESPACE.includes(character)) return failAt(index, `'${character}' is not a hex digit.`);
-      // Whitespace within a byte is an error, which is reported after the loop.
-      if (highDigitIndex !== null) break;
+      if (highDigitIndex !== null) return failAt(highDigitIndex, INCOMPLETE_BYTE_MESSAGE);
     } else if (highDigitIndex === null) {
       highDigitIndex = index;
     } else {
@@ -38,7 +38,7 @@ export function parseHexLines(text: string): HexParseResult {
       highDigitIndex = null;
     }
   }
-  if (highDigitIndex !== null) return failAt(highDigitIndex, "A hex digit is missing. Each byte has two.");
+  if (highDigitIndex !== null) return failAt(highDigitIndex, INCOMPLETE_BYTE_MESSAGE);
   return { bytes: bytes.slice(0, length), issue: null };
 }
 

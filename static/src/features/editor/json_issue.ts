@@ -4,6 +4,8 @@ const MAX_DEPTH = 500;
 /** The number of characters that are examined at once when scanning a number or a literal such as `true`. */
 const MAX_TOKEN_LENGTH = 400;
 
+/** Matches the text up to the next whitespace, quote or JSON punctuation. */
+const UNQUOTED_TOKEN = /^[^\s,:[\]{}"]+/;
 const LITERAL_OR_NUMBER = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 const VALID_ESCAPE = /^(?:["\\/bfnrt]|u[0-9A-Fa-f]{4})/;
 
@@ -33,7 +35,7 @@ class JsonScanner {
   scanDocument(): void {
     this.scanValue(0);
     this.skipWhitespace();
-    if (this.position < this.text.length) this.fail("JSON can have only one value.");
+    if (!this.isAtEnd()) this.fail("JSON can have only one value.");
   }
 
   private scanValue(depth: number): void {
@@ -53,21 +55,17 @@ class JsonScanner {
     if (this.consume("}")) return;
     for (;;) {
       this.skipWhitespace();
-      if (this.text[this.position] !== '"')
-        this.fail(
-          this.text[this.position] === "}"
-            ? "Remove the comma before '}'."
-            : "Expected a property name in double quotes.",
-        );
+      if (this.text[this.position] === "}") this.fail("Remove the comma before '}'.");
+      if (this.text[this.position] !== '"') this.fail("Expected a property name in double quotes.");
       this.scanString();
       this.skipWhitespace();
       if (!this.consume(":")) this.fail("Expected ':' after the property name.");
       this.scanValue(depth + 1);
-      const end = this.position;
+      const valueEnd = this.position;
       this.skipWhitespace();
       if (this.consume("}")) return;
-      if (!this.consume(","))
-        this.fail(this.position < this.text.length ? "Expected ',' or '}'." : "The '}' is missing.", end);
+      if (this.isAtEnd()) this.fail("The '}' is missing.", valueEnd);
+      if (!this.consume(",")) this.fail("Expected ',' or '}'.", valueEnd);
     }
   }
 
@@ -79,11 +77,11 @@ class JsonScanner {
       this.skipWhitespace();
       if (this.text[this.position] === "]") this.fail("Remove the comma before ']'.");
       this.scanValue(depth + 1);
-      const end = this.position;
+      const valueEnd = this.position;
       this.skipWhitespace();
       if (this.consume("]")) return;
-      if (!this.consume(","))
-        this.fail(this.position < this.text.length ? "Expected ',' or ']'." : "The ']' is missing.", end);
+      if (this.isAtEnd()) this.fail("The ']' is missing.", valueEnd);
+      if (!this.consume(",")) this.fail("Expected ',' or ']'.", valueEnd);
     }
   }
 
@@ -109,7 +107,7 @@ class JsonScanner {
   }
 
   private scanScalar(): void {
-    const token = /^[^\s,:[\]{}"]+/.exec(this.text.slice(this.position, this.position + MAX_TOKEN_LENGTH))?.[0] ?? "";
+    const token = UNQUOTED_TOKEN.exec(this.text.slice(this.position, this.position + MAX_TOKEN_LENGTH))?.[0] ?? "";
     if (LITERAL_OR_NUMBER.test(token)) {
       this.position += token.length;
       // An integer can be longer than `MAX_TOKEN_LENGTH`, so skip its remaining digits.
@@ -120,8 +118,12 @@ class JsonScanner {
     this.fail(describeInvalidToken(token), this.position, this.position + token.length);
   }
 
+  private isAtEnd(): boolean {
+    return this.position >= this.text.length;
+  }
+
   private skipWhitespace(): void {
-    while (this.position < this.text.length && " \t\n\r".includes(this.text.charAt(this.position))) this.position += 1;
+    while (!this.isAtEnd() && " \t\n\r".includes(this.text.charAt(this.position))) this.position += 1;
   }
 
   private consume(character: string): boolean {

@@ -130,11 +130,8 @@ function mergeValues(
   // `findJsonIssue` returns an issue, or null for valid JSON.
   const breaksJson = mine.syntax === "json" && findJsonIssue(result.text) !== null && findJsonIssue(mine.text) === null;
   if (breaksJson) return null;
-  // Adopt the other client's layout and encodings, except where the user has changed those options.
-  const { savesOnOneLine, originalLine } = mine.layout;
-  const hasToggledOneLine = savesOnOneLine !== convertedBase.layout.savesOnOneLine;
-  const theirLayout = convertedTheirs.layout;
-  const layout = hasToggledOneLine ? { ...theirLayout, savesOnOneLine, originalLine } : theirLayout;
+  const layout = mergeLayouts(convertedBase.layout, convertedTheirs.layout, mine.layout);
+  // Adopt the other client's encodings, unless the user has chosen to save without any.
   const hasRemovedEncodings = base.encodings.length > 0 && !mine.encodings.length;
   const encodings = hasRemovedEncodings ? [] : theirs.encodings;
   const { text, conflictLines, incomingLines } = result;
@@ -143,6 +140,13 @@ function mergeValues(
     conflictLines,
     incomingLines,
   };
+}
+
+/** Adopts the other client's layout. If the user has toggled saving JSON on one line, that choice is kept. */
+function mergeLayouts(base: TextLayout, theirs: TextLayout, mine: TextLayout): TextLayout {
+  if (mine.savesOnOneLine === base.savesOnOneLine) return theirs;
+  // Joining JSON into one line reuses the spacing of `originalLine`, so the two fields belong together.
+  return { ...theirs, savesOnOneLine: mine.savesOnOneLine, originalLine: mine.originalLine };
 }
 
 /** Converts line endings to "\n". Text with mixed line endings is left unchanged, because its `eol` is already "\n". */

@@ -12,7 +12,7 @@ import { formatAge, formatDuration, formatTimeAgo, formatTimeOfDay } from "../..
 import type { LeaderTerm, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { timeTravelLink } from "../../playback/point_in_time";
-import { formatLeaderlessTime, getLeaderTerms, hasUnknownStart } from "./leader_terms";
+import { formatPolledOutage, getLeaderTerms, hasUnknownStart } from "./leader_terms";
 import "./leader_history.css";
 
 /** The number of recent terms that are always shown. Earlier terms are collapsed. */
@@ -82,9 +82,11 @@ function renderTerm(view: ViewState, term: LeaderTerm): TemplateResult {
 function formatTermDuration(term: LeaderTerm, now: number): string {
   if (term.until === undefined) return hasUnknownStart(term) ? "" : formatTimeAgo(now - term.since);
   const duration = formatDuration(term.until - term.since);
-  return term.last_observed || hasUnknownStart(term) ? `for ${duration} or longer` : duration;
+  const isPartlyObserved = term.last_observed || hasUnknownStart(term);
+  return isPartlyObserved ? `for ${duration} or longer` : duration;
 }
 
+/** Renders the outage before the term: the range that Zooscope's polling found, then the leader's own measurements. */
 function renderElection(term: LeaderTerm): unknown {
   if (term.first_observed) return "Election not observed.";
   const reportedTimes = [
@@ -94,11 +96,12 @@ function renderElection(term: LeaderTerm): unknown {
   const report = reportedTimes.length
     ? html`; <small>the leader reported ${reportedTimes.join(", including ")}</small>`
     : nothing;
-  return html`<b>${formatLeaderlessTime(term) || "unknown time"}</b> without a leader${report}.`;
+  return html`<b>${formatPolledOutage(term) || "unknown time"}</b> without a leader${report}.`;
 }
 
 function renderAccuracyNote(terms: readonly LeaderTerm[]): TemplateResult {
-  const hint = terms.some((term) => term.election !== undefined || term.exact)
+  const hasReportedTimes = terms.some((term) => term.election !== undefined || term.exact);
+  const hint = hasReportedTimes
     ? "Times reported by the leader (mntr, AdminServer) are exact."
     : "Enable mntr or AdminServer for exact times.";
   return html`<p class="status-note">

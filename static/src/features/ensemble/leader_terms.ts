@@ -21,8 +21,11 @@ export function hasUnknownStart(term: LeaderTerm): boolean {
   return Boolean(term.first_observed && !term.exact);
 }
 
-/** Formats the observed time without a leader before the term, such as "1 s to 3 s". Returns "" if it is unknown. */
-export function formatLeaderlessTime({ gap_low: minMs, gap_high: maxMs }: LeaderTerm): string {
+/**
+ * Formats how long there was no leader before the term. Polling yields only a range, such as "1 s to 3 s". Returns ""
+ * if the range is unknown.
+ */
+export function formatPolledOutage({ gap_low: minMs, gap_high: maxMs }: LeaderTerm): string {
   if (minMs === undefined || maxMs === undefined) return "";
   const min = formatDuration(minMs);
   const max = formatDuration(maxMs);
@@ -30,8 +33,8 @@ export function formatLeaderlessTime({ gap_low: minMs, gap_high: maxMs }: Leader
   return minMs < MIN_LOWER_BOUND_MS ? `less than ${max}` : `${min} to ${max}`;
 }
 
-/** Formats the time without a leader. The leader's exact measurement (`outage`) is preferred to the polled range. */
+/** Formats the outage before the term as the leader measured it, and falls back to the polled range. */
 export function formatElectionTime(term: LeaderTerm): string {
   if (term.outage !== undefined) return formatDuration(term.outage);
-  return formatLeaderlessTime(term) || "not observed";
+  return formatPolledOutage(term) || "not observed";
 }

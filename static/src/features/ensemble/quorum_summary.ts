@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatTimeAgo, formatTimeOfDay } from "../../format/times";
-import type { Ensemble, Problem, Servers } from "../../live/protocol";
+import type { Ensemble, LeaderTerm, Problem, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import { formatFindingCount, getActiveFindings } from "../health";
@@ -62,26 +62,33 @@ function renderCriticalFindings(view: ViewState): unknown {
 }
 
 function renderFacts(ensemble: Ensemble, servers: Servers, now: number): unknown[] {
-  const formatSince = (since: number) => `since ${formatTimeOfDay(since)}, ${formatTimeAgo(now - since)}`;
   const { leader } = ensemble;
   // A term is the period in which one server was the leader. The latest one comes first.
   const [term] = getLeaderTerms(servers);
   const epoch = ensemble.epoch === undefined ? nothing : renderFact("Epoch", ensemble.epoch);
   const hasTermEnded = term?.until !== undefined;
   if (!leader || !term || hasTermEnded) {
-    const since = servers.leaderless_since === undefined ? "" : formatSince(servers.leaderless_since);
-    return [renderFact("Leader", isQuorumLost(ensemble.quorum) ? "none" : "unknown", since), epoch];
+    const leaderlessNote = servers.leaderless_since === undefined ? "" : formatSince(servers.leaderless_since, now);
+    return [renderFact("Leader", isQuorumLost(ensemble.quorum) ? "none" : "unknown", leaderlessNote), epoch];
   }
   const label = ensemble.servers[leader]?.role === "standalone" ? "Standalone" : "Leader";
-  const since = hasUnknownStart(term) ? `since ${formatTimeOfDay(term.since)} or earlier` : formatSince(term.since);
-  // `outage` is how long the new leader could not serve clients, counted from when it noticed the failure.
-  const electionNote = term.outage === undefined ? "" : "excluding detection";
-  // `first_observed` marks the term that was in progress when Zooscope started, whose election it did not see.
-  return [
-    renderFact(label, `server ${escapeInvisible(leader)}`, since),
-    epoch,
-    term.first_observed ? nothing : renderFact("Last election", formatElectionTime(term), electionNote),
-  ];
+  const startNote = hasUnknownStart(term)
+    ? `since ${formatTimeOfDay(term.since)} or earlier`
+    : formatSince(term.since, now);
+  return [renderFact(label, `server ${escapeInvisible(leader)}`, startNote), epoch, renderLastElection(term)];
+}
+
+function formatSince(since: number, now: number): string {
+  return `since ${formatTimeOfDay(since)}, ${formatTimeAgo(now - since)}`;
+}
+
+/** Shows how long the election that began `term` took. */
+function renderLastElection(term: LeaderTerm): TemplateResult | typeof nothing {
+  // This term was already in progress when Zooscope started, so Zooscope did not see its election.
+  if (term.first_observed) return nothing;
+  // The leader measures an outage from when it noticed the failure, which omits the time that it took to notice.
+  const isMeasuredByLeader = term.outage !== undefined;
+  return renderFact("Last election", formatElectionTime(term), isMeasuredByLeader ? "excluding detection" : "");
 }
 
 function renderFact(label: string, value: string | number, note = ""): TemplateResult {

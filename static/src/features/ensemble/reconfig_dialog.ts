@@ -155,7 +155,8 @@ export class ReconfigDialog extends Dialog {
     const name = `server ${escapeInvisible(member.id)}`;
     const change = draft.edits.memberChanges.get(member.id);
     const isRemoved = change === "remove";
-    const role = change && !isRemoved ? change : (member.role ?? "participant");
+    const currentRole = member.role ?? "participant";
+    const role = change === "observer" || change === "participant" ? change : currentRole;
     const otherRole = role === "observer" ? "participant" : "observer";
     const status = escapeInvisible(preview.member_status[member.id]?.message ?? "");
     const toggleRole = () => this.edit(draft.withMemberChange(member, otherRole));
@@ -235,9 +236,9 @@ export class ReconfigDialog extends Dialog {
     </button>`;
     const forceHint = "Until it has joined, it counts as a server that is down.";
     const forceCheckbox = checkbox("Add anyway", forceHint, force, (value) => this.edit(draft.with({ force: value })));
-    // "invalid-state" means that the new server does not respond. Checking the box clears that error, so `force` must
-    // keep the box visible.
-    const offersForce = newServer !== null && (force || errorCode === "invalid-state");
+    const isNewServerUnresponsive = errorCode === "invalid-state";
+    // Checking the box clears that error, but the box must stay visible.
+    const offersForce = newServer !== null && (isNewServerUnresponsive || force);
     return html`${errorCode === "wrong-version" ? reloadButton : nothing} ${offersForce ? forceCheckbox : nothing}`;
   }
 }

@@ -119,13 +119,14 @@ function getLagCell(server: Server): ServerCell {
 }
 
 function getLatencyCell(server: Server, { latency_min: min, latency_max: max }: ServerDetail): ServerCell {
-  const { latency: averageLatency, requests: recentRequestCount } = server;
-  if (averageLatency === undefined) return UNKNOWN_CELL;
-  const average = formatDecimal(averageLatency);
+  const { latency: longTermLatency, recent_latency: recentLatency, requests: recentRequestCount } = server;
+  if (longTermLatency === undefined) return UNKNOWN_CELL;
+  const average = formatDecimal(longTermLatency);
   const range =
     min === undefined || max === undefined ? "" : `, ${formatDecimal(min)}–${WORD_JOINER}${formatDecimal(max)}`;
-  // The recent latency cannot be computed without a request count, so show the long-term average.
-  if (recentRequestCount === undefined) return { value: `${average} ms`, secondLine: `avg${range}` };
-  const value = server.recent_latency === undefined ? "idle" : `${formatDecimal(server.recent_latency)} ms`;
+  const areRecentRequestsMeasured = recentRequestCount !== undefined;
+  if (!areRecentRequestsMeasured) return { value: `${average} ms`, secondLine: `avg${range}` };
+  // There is no recent latency if there were no requests to average.
+  const value = recentLatency === undefined ? "idle" : `${formatDecimal(recentLatency)} ms`;
   return { value, secondLine: `avg ${average}${range}` };
 }

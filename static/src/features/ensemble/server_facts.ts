@@ -48,12 +48,12 @@ export function renderServerFacts(
 /** Formats when the server's role began. This is exact only if Zooscope saw the change or the server reports it. */
 export function formatRoleStart(server: Server, detail: ServerDetail, now: number): string {
   if (server.role === "unknown") return "";
-  // If Zooscope did not see the role change, `since` is only an upper bound, so use the time that the server reports.
-  const { since, since_or_earlier: isUpperBound } = server;
-  const reportedStart = isServing(server) ? detail.serving : undefined;
-  const start = isUpperBound ? reportedStart : since;
-  if (start === undefined) return `since ${formatTimeOfDay(since)} or earlier`;
-  return `since ${formatTimeOfDay(start)}, ${formatTimeAgo(now - start)}`;
+  const formatExactStart = (start: number) => `since ${formatTimeOfDay(start)}, ${formatTimeAgo(now - start)}`;
+  const sawRoleChange = !server.since_or_earlier;
+  if (sawRoleChange) return formatExactStart(server.since);
+  const { serving: reportedStart } = detail;
+  if (isServing(server) && reportedStart !== undefined) return formatExactStart(reportedStart);
+  return `since ${formatTimeOfDay(server.since)} or earlier`;
 }
 
 function renderLastZxid({ zxid, lag, role }: Server): TemplateResult | string {

@@ -44,8 +44,8 @@ export function renderServerPane(view: ViewState, serverId: string, detail: Serv
     return html`<h2 class="title">server ${escapeInvisible(serverId)}</h2>
       <p class="explanation">${ensemble ? "It is not in the ensemble’s configuration." : "No data yet."}</p>`;
   }
-  // For a server that is not serving, the role description already includes the reason.
-  const reason = isServing(server) && server.reason ? endSentence(capitalize(server.reason)) : "";
+  // Only a serving server needs a separate note. For the others, `describeRole` includes the reason.
+  const reasonNote = isServing(server) && server.reason ? endSentence(capitalize(server.reason)) : "";
   // `quorum_critical` means that the quorum is lost if this server fails. With a single voter, that needs no note.
   const isCritical = server.quorum_critical && countVoters(ensemble) > 1;
   // Explanations are hidden while they could reveal the answer to a classroom quiz question.
@@ -58,7 +58,7 @@ export function renderServerPane(view: ViewState, serverId: string, detail: Serv
         : html`<p class="explanation">${describeRole(server, ensemble)}</p>
             <zs-subject-findings kind="server" .subject=${serverId}></zs-subject-findings>`
     }
-    ${reason ? html`<p class="pane-note">${escapeInvisible(reason)}</p>` : nothing}
+    ${reasonNote ? html`<p class="pane-note">${escapeInvisible(reasonNote)}</p>` : nothing}
     ${renderServerFacts(server, detail, ensemble, view.now)}
     ${isCritical ? html`<p class="pane-note">If it fails, the quorum is lost.</p>` : nothing}
     ${detail.missing?.map(renderMissingMetricsNote)} ${renderLabActions(view, server, ensemble)}
@@ -94,8 +94,8 @@ function describeLeader(ensemble: Ensemble): string {
     ["following", "observing", "unknown"].includes(role),
   );
   const recipients = learners.length === 1 ? "the other server" : `the ${learners.length} other servers`;
-  const quorumHas = usesMajorityQuorum(ensemble) ? `${required} of ${size} servers have` : "a quorum has";
-  return `It orders all writes and sends them to ${recipients}. A write is committed when ${quorumHas} it on disk.`;
+  const commitCondition = usesMajorityQuorum(ensemble) ? `${required} of ${size} servers have it` : "a quorum has it";
+  return `It orders all writes and sends them to ${recipients}. A write is committed when ${commitCondition} on disk.`;
 }
 
 function withReason(statement: string, reason: string | undefined): string {

@@ -115,10 +115,15 @@ export class FindingDetails extends AppComponent {
   private readonly openSubject = (): void => {
     const { subject_kind: kind, subject } = this.finding;
     const { dispatch } = this.view;
-    if (kind === "session") return this.services.navigation.showSession({ id: subject, history: false });
-    dispatch({ type: "navigate", page: kind === "znode" ? "znodes" : "servers" });
-    if (kind === "znode") this.services.navigation.showZnode(subject);
-    if (kind === "server") dispatch({ type: "select", selection: { kind, id: subject } });
+    if (kind === "session") {
+      this.services.navigation.showSession({ id: subject, history: false });
+    } else if (kind === "znode") {
+      dispatch({ type: "navigate", page: "znodes" });
+      this.services.navigation.showZnode(subject);
+    } else {
+      dispatch({ type: "navigate", page: "servers" });
+      if (kind === "server") dispatch({ type: "select", selection: { kind, id: subject } });
+    }
   };
 
   private readonly toggleSilence = async (): Promise<void> => {

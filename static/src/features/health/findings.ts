@@ -5,7 +5,7 @@ import type { ViewState } from "../../live/view";
 
 export type FindingSeverity = Finding["severity"];
 
-export const SEVERITIES: readonly FindingSeverity[] = ["critical", "warning", "info"];
+const SEVERITIES: readonly FindingSeverity[] = ["critical", "warning", "info"];
 
 /** Among critical findings, those that can take the whole ensemble down come first, in this order. */
 const OUTAGE_CHECKS = ["quorum-lost", "session-close-size"];

@@ -11,7 +11,7 @@ import { overviewHooks } from "../overview";
 import { renderIncidents, renderPassedChecks, renderScans, renderSkippedChecks } from "./check_lists";
 import "./finding_details";
 import { FINDING_PARAM } from "./finding_link";
-import { getFindings, getReports, SEVERITIES } from "./findings";
+import { type FindingSeverity, getFindings, getReports } from "./findings";
 import { renderFindingsTable } from "./findings_table";
 import { formatFindingCount } from "./labels";
 import type { ScanName } from "./scan_control";
@@ -110,17 +110,15 @@ export class HealthPage extends AppComponent {
 
   /** Summarizes the findings by severity. Silenced findings are counted too, because their problems remain. */
   private renderHeadline(findings: readonly Finding[], passedCount: number): unknown {
-    // Each of these is a count such as "2 warnings", or "" if there are no findings of that severity.
-    const [criticalText, warningText] = SEVERITIES.map((severity) => {
-      const count = findings.filter((finding) => finding.severity === severity).length;
-      return count > 0 ? formatFindingCount(count, severity) : "";
-    });
+    const criticalText = describeCount(findings, "critical");
+    const warningText = describeCount(findings, "warning");
     if (criticalText || warningText) {
       const suffix = criticalText && warningText ? ` and ${warningText}` : nothing;
       return html`<b>${criticalText || warningText}</b>${suffix}`;
     }
-    const examinedCurrentTree = this.view.store.value("health")?.current;
-    if (!this.isCurrent || !examinedCurrentTree || passedCount === 0) return "Health unknown";
+    // The absence of findings is good news only if the page is up to date and checks have passed on an up-to-date tree.
+    const hasCheckedCurrentTree = this.view.store.value("health")?.current;
+    if (!this.isCurrent || !hasCheckedCurrentTree || passedCount === 0) return "Health unknown";
     return findings.length ? "No critical findings or warnings" : "No findings";
   }
 
@@ -151,6 +149,12 @@ export class HealthPage extends AppComponent {
       ? "The security checks have not been loaded."
       : "Security checks are not shown to your role.";
   }
+}
+
+/** Returns a count such as "2 warnings", or "" if no finding has this severity. */
+function describeCount(findings: readonly Finding[], severity: FindingSeverity): string {
+  const count = findings.filter((finding) => finding.severity === severity).length;
+  return count > 0 ? formatFindingCount(count, severity) : "";
 }
 
 /** Returns the scans for the Scans section. A scan that a skipped check needs appears in that check's row instead. */

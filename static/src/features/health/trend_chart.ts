@@ -56,6 +56,13 @@ export class TrendChart extends AppComponent {
     const colors = this.colors.value;
     const chartClass = this.chartModule.value?.TimeSeriesChart;
     if (!container || !samples || !chartClass || !colors || width === 0) return;
+    const ignoreCursorMove = (): void => {};
+    this.chart ??= new chartClass(container, ignoreCursorMove);
+    this.chart.update({ ...this.toChartData(samples), colors, width });
+  }
+
+  /** Converts the samples and the limit to the unit of the axis, in the form that `TimeSeriesChart` expects. */
+  private toChartData(samples: Required<FindingTrend>) {
     const { divisor } = this.getAxisUnit(samples.values);
     const { limit } = this.measurement;
     const { times } = samples;
@@ -63,9 +70,7 @@ export class TrendChart extends AppComponent {
     // The chart was made for server metrics, so it draws a line for `mean` inside a band from `min` to `max`. Here
     // there is no server, and a band from zero to the value fills the area below the line.
     const series = { serverId: "", min: values.map(() => 0), mean: values, max: values };
-    const ignoreCursorMove = (): void => {};
-    this.chart ??= new chartClass(container, ignoreCursorMove);
-    this.chart.update({
+    return {
       data: {
         times: times.map((timeMs) => timeMs / 1000),
         // The step only selects the format of the time labels. A hundredth of the duration is small enough that the
@@ -77,10 +82,8 @@ export class TrendChart extends AppComponent {
       isFractional: true,
       limit: limit ? limit / divisor : null,
       lineStyles: new Map(),
-      colors,
-      width,
       selectedServerId: null,
-    });
+    };
   }
 
   private renderChart({ times, values }: Required<FindingTrend>): TemplateResult {

@@ -18,10 +18,11 @@ export class DeletionNotice extends AppComponent {
   /** When the page noticed the deletion. This can be late, so it is used only if the history lacks the deletion. */
   @property({ attribute: false }) deletedAtMs = 0;
 
-  /** Loads the znode's changes, newest first, if recording is enabled. It reloads them when `deletedAtMs` changes. */
+  /** Loads the znode's changes, newest first, if recording is enabled. */
   private readonly history = new HistoryController(
     this,
     () => (this.view.recording ? { path: this.path, recursive: false, range: null } : null),
+    // The changes are loaded again whenever this key changes.
     () => String(this.deletedAtMs),
   );
 
@@ -36,10 +37,9 @@ export class DeletionNotice extends AppComponent {
     const { view } = this;
     const latestChange = this.history.entries?.find(({ change }) => change.path === this.path)?.change;
     const deletion = latestChange?.kind === "deleted" ? latestChange : null;
+    const elapsedMs = Math.max(0, view.now - (deletion?.at ?? this.deletedAtMs));
     // `from` is set if the deletion happened during a gap in the history, so that only a time range is known.
-    const time = deletion?.from
-      ? formatChangeTime(deletion, view.serverNow)
-      : formatTimeAgo(Math.max(0, view.now - (deletion?.at ?? this.deletedAtMs)));
+    const time = deletion?.from ? formatChangeTime(deletion, view.serverNow) : formatTimeAgo(elapsedMs);
     const author = deletion && renderChangeAuthor(this, deletion);
     return html`<div class="znode-deleted">
       <p role="status">

@@ -139,7 +139,9 @@ export class HistoryTab extends AppComponent {
       return html`${renderNote("Last value:")} ${this.renderLines(change, lines)}`;
     if (!isDataWrite(change)) return nothing;
     if (change.missing_reason) return renderNote(MISSING_VALUE_MESSAGES[change.missing_reason]);
-    return lines.length ? this.renderLines(change, lines) : renderNote(change.data ? "Data unchanged." : "No data.");
+    if (lines.length) return this.renderLines(change, lines);
+    // The diff is empty, so the write either repeated the old value or had no data.
+    return renderNote(change.data ? "Data unchanged." : "No data.");
   }
 
   private renderLines({ id }: RecordedChange, lines: readonly DiffLine[]): TemplateResult {
@@ -165,16 +167,18 @@ export class HistoryTab extends AppComponent {
       ${this.renderDeletedPaths(changes)} ${ownDeletion ? renderRestoreButton(this, ownDeletion) : nothing}`;
   }
 
-  /** Renders "OLDEST to NEWEST", or one time if both look the same. In a data directory, they differ by zxid. */
+  /** Renders "OLDEST to NEWEST", or one time if both look the same. */
   private renderTimeRange(oldest: RecordedChange, newest: RecordedChange): TemplateResult {
     const { serverNow, status } = this.view;
-    const hasSingleTime =
-      !status?.data_directory && formatChangeTime(oldest, serverNow) === formatChangeTime(newest, serverNow);
+    const showsZxids = Boolean(status?.data_directory);
+    const hasSingleTime = !showsZxids && formatChangeTime(oldest, serverNow) === formatChangeTime(newest, serverNow);
     return html`${hasSingleTime ? nothing : html`${this.renderTime(oldest)} to `}${this.renderTime(newest)}`;
   }
 
   private renderDeletedPaths(changes: readonly RecordedChange[]): TemplateResult | TemplateResult[] {
-    if (changes.some(({ id }) => this.expandedIds.has(id))) {
+    // Expanding a group stores the ID of its newest change. Check every ID, because newer deletions may join the group.
+    const isExpanded = changes.some(({ id }) => this.expandedIds.has(id));
+    if (isExpanded) {
       return changes.map(
         (change) => html`<p class="history-path">${this.renderPathLink(change.path)} ${this.renderTime(change)}</p>`,
       );

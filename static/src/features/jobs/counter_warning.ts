@@ -17,8 +17,9 @@ export function renderCounterWarning(
   const { counter_resets: resets = [], counter_reset_count: total = 0 } = report ?? {};
   if (!resets.length) return nothing;
   const unlistedCount = total - resets.length;
+  const warningTone = "unknown";
   return note(
-    "unknown",
+    warningTone,
     html`${headline ? html`<b>Sequence counters are reset.</b> Queues and locks rely on them. ` : nothing}Before clients
     use these parents, advance each counter by creating and deleting children.${resets.map(renderReset)}
     ${unlistedCount > 0 ? html`<br />And ${formatCount(unlistedCount)} more.` : nothing}`,

@@ -46,7 +46,7 @@ export async function loadHistorySide(api: ApiClient, path: string, atMs: number
   const query = { topic: znodeTopic(path), at: atMs };
   const { ok, value, problem } = await api.request("GET", "/api/recording/topic", { query });
   const znode = (ok ? value.value : {}) as Partial<Znode>;
-  const side = createSide("history", path, znode, problem?.message ?? explainMissingValue(znode));
+  const side = createSide("history", path, znode, problem?.message ?? explainIncompleteRecording(znode));
   return { ...side, caption: `${formatPointInTime(atMs, Date.now())}: ${side.caption}` };
 }
 
@@ -62,8 +62,7 @@ export async function loadFileSide(
 ): Promise<DiffSide> {
   const znode = await findExportedZnode(file, relativePath);
   if (!znode && mustExist) {
-    const error = "Values can be previewed only for files in Zooscope’s export format.";
-    return { ...createSide("file", path, {}, error), caption: "" };
+    return createUnreadableFileSide(path, "Values can be previewed only for files in Zooscope’s export format.");
   }
   if (!znode) return { ...createSide("file", path, { exists: false }), caption: "not in the file" };
   const data = znode.base64 ? fromBase64(znode.base64) : new TextEncoder().encode(znode.text ?? "");
@@ -76,14 +75,19 @@ export async function loadZipSide(zip: File, path: string, directory: string, re
     const { findZippedZnode } = await import("./zip_reader");
     const data = await findZippedZnode(zip, `${directory}/${relativePath}`);
     const side = createSide("file", path, { exists: data !== null });
-    return data ? { ...side, data, caption: "" } : { ...side, caption: "does not exist" };
+    return data ? { ...side, data, caption: "" } : side;
   } catch {
-    return { ...createSide("file", path, {}, "The browser cannot read this file from the zip."), caption: "" };
+    return createUnreadableFileSide(path, "The browser cannot read this file from the zip.");
   }
 }
 
+function createUnreadableFileSide(path: string, error: string): DiffSide {
+  return { ...createSide("file", path, {}, error), caption: "" };
+}
+
 /** Returns why a recorded value is missing or truncated, or "" if it is complete. */
-function explainMissingValue({ missing_reason: reason, stat, preview: loadedBytes = 0 }: Partial<Znode>): string {
+function explainIncompleteRecording(znode: Partial<Znode>): string {
+  const { missing_reason: reason, stat, preview: loadedBytes = 0 } = znode;
   if (reason) return MISSING_VALUE_MESSAGES[reason];
   const isTruncated = (stat?.data_length ?? 0) > loadedBytes;
   return isTruncated ? "This value is too large to compare here. See the History tab." : "";

@@ -61,13 +61,14 @@ export function formatDifferenceDetails({ differs = [] }: Difference): string {
 
 /** Returns the absolute path of a difference, or null if the znode exists only in an uploaded file. */
 export function resolveDifferencePath(job: Job, { path, status }: Difference): string | null {
-  const { to, right } = job.parameters;
-  // `right` is the root of the second subtree in a diff. It is absent if the right side is an uploaded file.
-  if (status === "only-right") return typeof right === "string" ? resolvePath(right, path) : null;
-  // If the job has a destination (`to`), the znode is normally there. A znode that a move skipped is still at the
-  // source (`job.path`). Only the report of a move has a count of moved znodes.
-  const wasSkippedByMove = status === "skip" && job.report?.counts["moved"] !== undefined;
-  return resolvePath(typeof to === "string" && !wasSkippedByMove ? to : job.path, path);
+  const { to: destinationRoot, right: rightRoot } = job.parameters;
+  // The right side of a diff has no root if it is an uploaded file.
+  if (status === "only-right") return typeof rightRoot === "string" ? resolvePath(rightRoot, path) : null;
+  // Only the report of a move has a count of moved znodes.
+  const isMove = job.report?.counts["moved"] !== undefined;
+  const wasLeftAtSource = isMove && status === "skip";
+  const isAtDestination = typeof destinationRoot === "string" && !wasLeftAtSource;
+  return resolvePath(isAtDestination ? destinationRoot : job.path, path);
 }
 
 export function resolvePath(root: string, relativePath: string): string {
@@ -105,9 +106,10 @@ export function buildDifferenceTree(differences: readonly Difference[]): Differe
     const parent = getRelativeParent(path);
     const lacksParentRow = parent !== "" && ancestors.at(-1) !== parent;
     const nextPath = differences[index + 1]?.path;
-    const sharesParent = nextPath !== undefined && isDescendant(nextPath, parent) && !isDescendant(nextPath, path);
-    // Add a grouping row if several differences share a parent that has no row yet.
-    if (lacksParentRow && sharesParent) addRow(null, parent);
+    const isNextInSiblingBranch =
+      nextPath !== undefined && isDescendant(nextPath, parent) && !isDescendant(nextPath, path);
+    // "a/x" followed by "a/y" needs a grouping row "a". Followed by "a/x/1", it does not: that row nests under "a/x".
+    if (lacksParentRow && isNextInSiblingBranch) addRow(null, parent);
     addRow(difference, path);
   }
   return rows;

@@ -30,18 +30,22 @@ interface Submission {
  */
 export class DryRunForm {
   private readonly form: FormController<JobResponse>;
-  /** Passes the argument of `submit` to `send`, which `form.submit()` calls synchronously. Null at all other times. */
-  private submission: Submission | null = null;
+  /** Replaces the default submission for the duration of a call to `submit`. */
+  private submissionOverride: Submission | null = null;
 
   constructor(
     private readonly host: Dialog,
     options: DryRunFormOptions,
   ) {
     const getFollowUps = (job: Job) => this.getFollowUps(job);
+    const send = () => {
+      const submission: Submission = this.submissionOverride ?? { dryRun: options.dryRunByDefault };
+      return options.send(submission.dryRun, submission.dryRunId ?? "");
+    };
     this.form = new FormController(host, {
       describe: () => options.describe(),
       isValid: () => options.isValid(),
-      send: () => options.send(this.submission?.dryRun ?? options.dryRunByDefault, this.submission?.dryRunId ?? ""),
+      send,
       onSuccess: ({ job }) => host.services.dialogs.open(new JobDialog(job.id, { getFollowUps })),
     });
   }
@@ -52,9 +56,10 @@ export class DryRunForm {
 
   /** Submits the form from code, regardless of `dryRunByDefault`. */
   submit(submission: Submission): void {
-    this.submission = submission;
+    // `form.submit` takes no arguments. It calls `send` synchronously, so the override can be cleared at once.
+    this.submissionOverride = submission;
     void this.form.submit();
-    this.submission = null;
+    this.submissionOverride = null;
   }
 
   /** Returns the buttons below a dry run's report: one to return to the form and, if possible, one to apply it. */

@@ -4,7 +4,10 @@ import { isUnder, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
 
 /** Where and when an export was made, as far as its file says. */
 export interface ExportOrigin {
-  /** The path to import into so that every znode returns to its original path. */
+  /**
+   * The path to import into so that every znode returns to its original path. If the first znode is /a/b, this is
+   * /a/b for a Zooscope export, /a for a ZooNavigator export, and / for a zkui export.
+   */
   root: string;
   /** The original path of the first znode in the file. */
   firstPath: string;

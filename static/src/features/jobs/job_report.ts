@@ -16,7 +16,7 @@ import {
   resolveDifferencePath,
   resolvePath,
 } from "./differences";
-import { isDryRun, isUpload, wasApplied } from "./job_summary";
+import { isDryRun, isZipUpload, wasApplied } from "./job_summary";
 import "./value_diff";
 import type { WriteNotice } from "./value_diff";
 import "./job_report.css";
@@ -152,11 +152,12 @@ export class JobReport extends AppComponent {
    */
   private get canCompareValues(): boolean {
     const { id, kind, parameters } = this.job;
-    const isUploadPreview = isUpload(this.job) && isDryRun(this.job);
-    if (kind !== "subtree.diff" && !isUploadPreview) return false;
-    // `right` is set for a diff against another live subtree, and `from` for a diff of two points in time.
-    const { right, from } = parameters;
-    return typeof right === "string" || typeof from === "number" || this.services.jobs.uploads.has(id);
+    const isZipImportPreview = isZipUpload(this.job) && isDryRun(this.job);
+    if (kind !== "subtree.diff" && !isZipImportPreview) return false;
+    const comparesTwoSubtrees = typeof parameters["right"] === "string";
+    const comparesTwoTimes = typeof parameters["from"] === "number";
+    const hasUploadedFile = this.services.jobs.uploads.has(id);
+    return comparesTwoSubtrees || comparesTwoTimes || hasUploadedFile;
   }
 
   private readonly addWriteNotice = (notice: WriteNotice): void => {
@@ -167,11 +168,11 @@ export class JobReport extends AppComponent {
   private async rerunDiff(resolvedPath: string): Promise<void> {
     const { api, toasts, jobs } = this.services;
     const { id, path, parameters } = this.job;
-    const file = jobs.uploads.get(id);
-    const body = { left: String(parameters["left"]), right: String(parameters["right"]) };
-    const outcome = await (file
-      ? jobs.upload("/api/jobs/diff-file", { path }, file)
-      : jobs.start("/api/jobs/diff", { body }));
+    const { left, right } = parameters;
+    const uploadedFile = jobs.uploads.get(id);
+    const outcome = uploadedFile
+      ? await jobs.upload("/api/jobs/diff-file", { path }, uploadedFile)
+      : await jobs.start("/api/jobs/diff", { body: { left: String(left), right: String(right) } });
     if (outcome.ok) {
       const rerunId = outcome.value.job.id;
       this.latestRerunId = rerunId;

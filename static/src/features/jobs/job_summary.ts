@@ -21,7 +21,7 @@ export function jobVerb(job: Job): string {
   let verb = VERBS[job.kind] ?? job.kind;
   if (isRename(job)) verb = "Rename";
   else if (isRestore(job)) verb = "Restore";
-  else if (isUpload(job)) verb = "Upload to";
+  else if (isZipUpload(job)) verb = "Upload to";
   else if (isFilteredDelete(job)) verb = "Delete by filter under";
   return isDryRun(job) ? `Dry run: ${verb.toLowerCase()}` : verb;
 }
@@ -44,8 +44,8 @@ function isFilteredDelete(job: Job): boolean {
   return "pattern" in job.parameters;
 }
 
-/** An upload is an import of a zip. */
-export function isUpload(job: Job): boolean {
+/** Whether the job imports a zip, as opposed to an export file. */
+export function isZipUpload(job: Job): boolean {
   return job.parameters["format"] === "zip";
 }
 

@@ -80,8 +80,13 @@ export class RestoreDialog extends Dialog {
     return create + overwrite;
   }
 
+  private get isParentMissing(): boolean {
+    return this.parent.exists === false;
+  }
+
   private get isLoading(): boolean {
-    return this.parent.exists !== false && this.preview.status !== TaskStatus.COMPLETE;
+    // Without a parent, the preview never starts.
+    return !this.isParentMissing && this.preview.status !== TaskStatus.COMPLETE;
   }
 
   protected override render(): TemplateResult {
@@ -101,7 +106,7 @@ export class RestoreDialog extends Dialog {
 
   private renderSummary(): TemplateResult | typeof nothing {
     const { report } = this;
-    if (this.parent.exists === false) return this.renderMissingParent();
+    if (this.isParentMissing) return this.renderMissingParent();
     if (this.isLoading) return html`<p role="status">Loading history…</p>`;
     if (!report) return nothing;
     return html`${renderPlan(report)} ${this.writeOptions.values.acl ? nothing : note("unknown", NO_ACL_WARNING)}`;
@@ -158,6 +163,8 @@ function renderPlan({ counts, differences }: Report): TemplateResult {
 }
 
 /** For a skipped znode, `differs` holds the reason. It is empty if the znode was skipped along with its parent. */
-function formatSkipReason({ differs: [reason] = [] }: Difference): string {
-  return reason ? (SKIP_REASONS[reason] ?? "exists with different content") : "parent skipped";
+function formatSkipReason({ differs }: Difference): string {
+  const reason = differs?.[0];
+  if (!reason) return "parent skipped";
+  return SKIP_REASONS[reason] ?? "exists with different content";
 }

@@ -39,8 +39,8 @@ export class TransferDialog extends Dialog {
   @state() private newName: string;
   /** The text that the user has typed to confirm a move or rename. It must equal the source path. */
   @state() private confirmation = "";
-  /** Whether the automatic dry run for `overwritePath` (see the constructor) has yet to start. */
-  private isDryRunPending = false;
+  /** Whether the dialog was opened to preview an overwrite, and that dry run has yet to start. */
+  private isOverwritePreviewPending = false;
 
   private readonly destination: DestinationField;
   private readonly writeOptions = new WriteOptions(this);
@@ -72,7 +72,7 @@ export class TransferDialog extends Dialog {
     if (overwritePath) {
       this.writeOptions.set({ existing: "overwrite" });
       this.destination.edit(overwritePath);
-      this.isDryRunPending = true;
+      this.isOverwritePreviewPending = true;
     }
   }
 
@@ -109,15 +109,14 @@ export class TransferDialog extends Dialog {
     // If the user cannot copy within the current cluster, default to the first other cluster.
     const choices = this.clusterChoices;
     const offersCurrentCluster = choices.some(({ value }) => value === CURRENT_CLUSTER);
-    if (!offersCurrentCluster) this.destination.cluster ||= choices[0]?.value ?? CURRENT_CLUSTER;
+    if (!offersCurrentCluster && this.destination.cluster === CURRENT_CLUSTER)
+      this.destination.cluster = choices[0]?.value ?? CURRENT_CLUSTER;
   }
 
-  /**
-   * Starts the dry run for `overwritePath` once the source has been counted, because the form is invalid until then.
-   */
+  /** Starts the preview of an overwrite once the source has been counted, because the form is invalid until then. */
   protected override updated(): void {
-    if (!this.isDryRunPending || !this.counter.total) return;
-    this.isDryRunPending = false;
+    if (!this.isOverwritePreviewPending || !this.counter.total) return;
+    this.isOverwritePreviewPending = false;
     this.form.submit({ dryRun: true });
   }
 

@@ -1,7 +1,4 @@
 // Compares the two values of one znode that a job has reported as different.
-//
-// The left side is the live znode, or its earlier state if the job compares two points in time. The right side is
-// another live znode, a later state, or an entry in an uploaded file.
 import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
@@ -15,7 +12,7 @@ import { AppComponent } from "../../ui/app_component";
 import { problemNote } from "../../ui/form";
 import { type DiffSide, loadFileSide, loadHistorySide, loadLiveSide, loadZipSide } from "./diff_side";
 import { resolvePath } from "./differences";
-import { isUpload } from "./job_summary";
+import { isZipUpload } from "./job_summary";
 import "./value_diff.css";
 
 /** A confirmation of a write, which the job's report shows above its list of differences. */
@@ -23,6 +20,13 @@ export interface WriteNotice {
   message: string;
   undo?: (() => void) | undefined;
 }
+
+/** What a job compares. The left side is the live znode, except in "two-times", where it is the earlier state. */
+type Comparison =
+  | { kind: "two-subtrees"; rightRoot: string }
+  | { kind: "two-times"; earlierMs: number; laterMs: number }
+  | { kind: "export-file"; file: File }
+  | { kind: "zip-upload"; file: File; directory: string };
 
 interface DiffSides {
   left: DiffSide;
@@ -55,7 +59,6 @@ export class ValueDiff extends AppComponent {
   @state() private problem: Problem | null = null;
   @state() private isWriting = false;
 
-  /** Loads both values. A side's `source` is "live", "history" or "file". Only a live side can be written to. */
   private readonly sides = new Task(this, {
     args: () => [this.difference.path],
     task: () => this.loadSides(),
@@ -72,14 +75,15 @@ export class ValueDiff extends AppComponent {
 
   protected override render(): TemplateResult {
     if (!this.sides.value) return html`<p class="field-message">Loading…</p>`;
-    const { left, right } = this.sides.value;
+    const sides = this.sides.value;
+    const { left, right } = sides;
     const error = left.error || right.error;
     const message = error || (bytesEqual(left.data, right.data) ? "The data is identical." : "");
     const aclsDiffer = left.exists && right.exists && !this.haveSameAcl(left, right);
     return html`<div class="value-diff" aria-busy=${this.isWriting}>
       <div class="value-diff-sides">
-        <div>${this.renderCaption(left, LEFT_CLASS)} ${error ? nothing : this.renderAction(left, right)}</div>
-        <div>${this.renderCaption(right, RIGHT_CLASS)} ${error ? nothing : this.renderAction(right, left)}</div>
+        <div>${this.renderCaption(left, LEFT_CLASS)} ${error ? nothing : this.renderAction("left", sides)}</div>
+        <div>${this.renderCaption(right, RIGHT_CLASS)} ${error ? nothing : this.renderAction("right", sides)}</div>
       </div>
       ${message ? html`<p class="field-message">${message}</p>` : this.mergeContainer}
       ${aclsDiffer ? html`<div class="value-diff-acls">${aclList(left.acl)}${aclList(right.acl)}</div>` : nothing}
@@ -90,29 +94,31 @@ export class ValueDiff extends AppComponent {
   private renderCaption({ source, path, caption }: DiffSide, className: string): TemplateResult {
     const show = () => this.showZnode?.(path);
     const link = html`<button type="button" class="link" @click=${show}>${renderZnodePath(path)}</button>`;
-    const fileLabel = isUpload(this.job) ? "Uploaded file" : "Export file";
+    const fileLabel = isZipUpload(this.job) ? "Uploaded file" : "Export file";
     return html`<p class=${className}>${source === "file" ? fileLabel : link} ${caption}</p>`;
   }
 
-  /** Renders the button that applies the value of `from` to the other side. */
-  private renderAction(from: DiffSide, to: DiffSide): TemplateResult | typeof nothing {
-    if (!this.canApply(from, to)) return nothing;
-    if (to.source === "history") {
-      // In a diff of two points in time, the only action is to revert the live znode to the earlier value.
-      const isEarlierValue = from === this.sides.value?.left;
-      return isEarlierValue ? this.renderRevertAction(from) : nothing;
-    }
+  /** Renders the button that writes the value of one side to the live tree. */
+  private renderAction(side: "left" | "right", { left, right }: DiffSides): TemplateResult | typeof nothing {
+    // For a zip upload, this diff only previews a dry run. The upload itself writes the values.
+    if (isZipUpload(this.job)) return nothing;
+    // A stale side is only the last known state during an outage, so it must not be used for a write.
+    if (left.isStale || right.isStale) return nothing;
+    const from = side === "left" ? left : right;
+    const to = side === "left" ? right : left;
+    if (!from.exists) return nothing;
+    // If both sides are past states, the live znode can be reverted to the earlier one, which is on the left.
+    const comparesTwoTimes = left.source === "history";
+    if (comparesTwoTimes) return side === "left" ? this.renderRevertAction(left) : nothing;
+    return to.source === "live" ? this.renderWriteAction(from, to) : nothing;
+  }
+
+  private renderWriteAction(from: DiffSide, to: DiffSide): TemplateResult | typeof nothing {
+    // A missing znode is created by a copy job, which cannot read from a file.
+    if (!to.exists && from.source === "file") return nothing;
     if (!this.services.permissions.paths.allows(to.exists ? "znode.set" : "subtree.copy", to.path)) return nothing;
     const verb = to.exists ? "Write to" : "Copy recursively to";
     return this.renderButton(`${verb} ${truncateName(to.path)}`, () => void this.write(from, to));
-  }
-
-  private canApply(from: DiffSide, to: DiffSide): boolean {
-    if (!from.exists || to.source === "file" || isUpload(this.job)) return false;
-    // A stale side is only the last known state during an outage, so it must not be used for a write.
-    if (from.isStale || to.isStale) return false;
-    // A missing znode is created by a copy job, which cannot read from a file.
-    return to.exists || from.source !== "file";
   }
 
   private renderRevertAction({ path, data }: DiffSide): TemplateResult | typeof nothing {
@@ -132,31 +138,44 @@ export class ValueDiff extends AppComponent {
     </button>`;
   }
 
+  private getComparison(): Comparison {
+    const { directory, right: rightRoot, from: earlierMs, to: laterMs } = this.job.parameters;
+    const file = this.services.jobs.uploads.get(this.job.id);
+    if (file && typeof directory === "string") return { kind: "zip-upload", file, directory };
+    if (file) return { kind: "export-file", file };
+    if (typeof rightRoot === "string") return { kind: "two-subtrees", rightRoot };
+    return { kind: "two-times", earlierMs: Number(earlierMs), laterMs: Number(laterMs) };
+  }
+
   private async loadSides(): Promise<DiffSides> {
     const { api } = this.services;
-    // Only a diff of two points in time has `earlierTimeMs`.
-    const { left: leftRoot = this.job.path, from: earlierTimeMs } = this.job.parameters;
+    const comparison = this.getComparison();
+    const { left: leftRoot = this.job.path } = this.job.parameters;
     const path = resolvePath(String(leftRoot), this.difference.path);
     const [live, earlier, right] = await Promise.all([
       loadLiveSide(api, path),
-      typeof earlierTimeMs === "number" ? loadHistorySide(api, path, earlierTimeMs) : null,
-      this.loadRightSide(path),
+      comparison.kind === "two-times" ? loadHistorySide(api, path, comparison.earlierMs) : null,
+      this.loadRightSide(comparison, path),
     ]);
     return { left: earlier ?? live, right, isDeleted: !live.exists && !live.error };
   }
 
-  private loadRightSide(leftPath: string): Promise<DiffSide> {
-    const { api, jobs } = this.services;
-    // Which of these parameters the job has depends on what it compares.
-    const { right: rightRoot, to: laterTimeMs, directory: zipDirectory } = this.job.parameters;
+  private loadRightSide(comparison: Comparison, leftPath: string): Promise<DiffSide> {
+    const { api } = this.services;
     const { path: relativePath, differs: differingProperties = [] } = this.difference;
-    const file = jobs.uploads.get(this.job.id);
-    // If a property such as the ACL differs, the job must have found the znode in the file.
-    const mustExistInFile = differingProperties.length > 0;
-    if (file && typeof zipDirectory === "string") return loadZipSide(file, leftPath, zipDirectory, relativePath);
-    if (file) return loadFileSide(file, leftPath, relativePath, mustExistInFile);
-    if (typeof rightRoot === "string") return loadLiveSide(api, resolvePath(rightRoot, relativePath));
-    return loadHistorySide(api, leftPath, Number(laterTimeMs));
+    switch (comparison.kind) {
+      case "two-subtrees":
+        return loadLiveSide(api, resolvePath(comparison.rightRoot, relativePath));
+      case "two-times":
+        return loadHistorySide(api, leftPath, comparison.laterMs);
+      case "export-file": {
+        // If a property such as the ACL differs, the job must have found the znode in the file.
+        const mustExistInFile = differingProperties.length > 0;
+        return loadFileSide(comparison.file, leftPath, relativePath, mustExistInFile);
+      }
+      case "zip-upload":
+        return loadZipSide(comparison.file, leftPath, comparison.directory, relativePath);
+    }
   }
 
   private async mountMergeView({ left, right }: DiffSides): Promise<void> {

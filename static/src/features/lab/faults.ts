@@ -69,8 +69,9 @@ export function formatFaultCountdown(fault: Fault, now: number): string {
   if (fault.until === undefined) return "";
   const remainingMs = fault.until - now;
   if (remainingMs <= 0) return "ends now";
-  // `formatAge` rounds down, but a countdown must round up.
-  return `${UNDO_LABELS[fault.undo]?.verb ?? "heals"} in ${formatAge(remainingMs + 999)}`;
+  // `formatAge` rounds down. Adding just under a second makes it round the seconds up, so that 200 ms is "1 s".
+  const remaining = formatAge(remainingMs + 999);
+  return `${UNDO_LABELS[fault.undo]?.verb ?? "heals"} in ${remaining}`;
 }
 
 /** Returns the toast for "Heal everything". Its detail names the exited nodes, which that action does not restart. */

@@ -68,9 +68,10 @@ export class LinkForm extends AppComponent {
     if (!this.linkExists(link))
       return renderPlaceholder(`The link between ${origin} and ${target} no longer exists. Select another one.`);
 
+    const joinsTwoServers = !isNode(link.from) && link.to !== ALL_SERVERS;
     return html`<aside class="link-form" aria-label="Selected link">
       <h3>${origin} <span aria-hidden="true">↔</span> ${target}</h3>
-      ${this.renderState(link)} ${isNode(link.from) || link.to === ALL_SERVERS ? this.renderTarget(link) : nothing}
+      ${this.renderState(link)} ${joinsTwoServers ? nothing : this.renderTargetSelect(link)}
       <fieldset>
         <legend>Direction</legend>
         ${this.renderDirection("both", "both directions")} ${this.renderDirection("outbound", `only from ${origin}`)}
@@ -96,11 +97,8 @@ export class LinkForm extends AppComponent {
 
   private renderState(link: SelectedLink): TemplateResult {
     const { view } = this;
-    const linkState = getLinkState(
-      view.lab,
-      link.from,
-      link.to === ALL_SERVERS ? getPeers(view, link.from) : [link.to],
-    );
+    const targets = link.to === ALL_SERVERS ? getPeers(view, link.from) : [link.to];
+    const linkState = getLinkState(view.lab, link.from, targets);
     const canHeal = linkState !== "open" && view.permissions.has("link.heal");
     // Healing covers both directions, regardless of the direction that is selected for the next fault.
     const heal: LabAction = {
@@ -114,7 +112,7 @@ export class LinkForm extends AppComponent {
     </div>`;
   }
 
-  private renderTarget({ from, to }: SelectedLink): TemplateResult {
+  private renderTargetSelect({ from, to }: SelectedLink): TemplateResult {
     const options = [ALL_SERVERS, ...getPeers(this.view, from)].map(
       (peer) => html`<option value=${peer} .selected=${peer === to}>${formatPeer(from, peer)}</option>`,
     );

@@ -11,7 +11,10 @@ import "./membership.css";
 
 const MAX_SERVERS = 7;
 
-/** The IDs differ only so that each button has its own busy state. A "participant" is a voting server. */
+/**
+ * Both buttons run the same action, which has no target. A running action is tracked by its method and `id`, so the
+ * second button has a made-up `id` to get its own busy state. A "participant" is a voting server.
+ */
 const ADD_BUTTONS = [
   { id: NO_TARGET, role: "participant", label: "Add server" },
   { id: "observer", role: "observer", label: "Add observer" },
@@ -27,7 +30,8 @@ export function renderMembership(view: ViewState): TemplateResult | typeof nothi
   const { ensemble } = view;
   if (!ensemble) return nothing;
   const members = Object.values(ensemble.servers).sort((a, b) => Number(a.id) - Number(b.id));
-  const nonMembers = Object.entries(ensemble.processes ?? {}).sort(([a], [b]) => Number(a) - Number(b));
+  const { processes: nonMemberStatesById } = ensemble;
+  const nonMembers = Object.entries(nonMemberStatesById ?? {}).sort(([a], [b]) => Number(a) - Number(b));
   const quorumHint = describeVoters(getVoters(ensemble).length);
   const joiningHint = isAddingServer(view) ? "; one is starting and will join" : "";
   // Hints are hidden while the class votes on a question, because they could reveal the answer.
@@ -67,7 +71,7 @@ function renderAddButtons(view: ViewState, serverCount: number): TemplateResult[
 function renderMember(view: ViewState, server: Server, ensemble: Ensemble): TemplateResult {
   const { id, actions = [] } = server;
   const select = () => view.dispatch({ type: "select", selection: { kind: "server", id } });
-  // The reason why the server cannot be removed, or "" if it can.
+  // The reason why the server cannot be removed, or "" if it can. Like the hints, it is hidden during a question.
   const blocker = getRemovalBlocker(server, ensemble);
   return html`<li data-down=${server.role === "down"}>
     <button class="member-name" @click=${select}>

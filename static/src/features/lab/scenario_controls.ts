@@ -24,6 +24,10 @@ export function focusScenarios(): void {
   section?.focus({ preventScroll: true });
 }
 
+/**
+ * Renders the button that runs the scenario `name`, or the reset button while its run is holding. With
+ * `holdsEndState`, the run that the button starts will hold when it has finished.
+ */
 export function renderRunButton(
   view: ViewState,
   name: string,
@@ -33,12 +37,13 @@ export function renderRunButton(
   const scenario = scenarios?.available[name];
   if (!scenarios || !scenario || !view.permissions.has("scenario.run")) return nothing;
   const { current } = scenarios;
-  const isActive = isRunActive(current) && current?.name === name;
-  if (isActive && current.state === "holding") return renderResetButton(view, current);
+  const isAnyScenarioActive = isRunActive(current);
+  const isThisScenarioActive = isAnyScenarioActive && current?.name === name;
+  if (isThisScenarioActive && current.state === "holding") return renderResetButton(view, current);
 
-  // The button is busy while this scenario is starting or running. It is blocked if no run can start now.
-  const isBusy = isActive || isActionRunning(view, "scenario.run", name);
-  const isBlocked = Boolean(scenario.blocked_reason) || isRunActive(current) || view.connection.stale;
+  // The button is busy while this scenario is starting, running or resetting. It is blocked if no run can start now.
+  const isBusy = isThisScenarioActive || isActionRunning(view, "scenario.run", name);
+  const isBlocked = Boolean(scenario.blocked_reason) || isAnyScenarioActive || view.connection.stale;
   const run = (): void => {
     if (isBusy) return;
     // `slow` adds pauses, so that viewers can follow the steps.
@@ -54,7 +59,7 @@ export function renderRunButton(
     aria-busy=${isBusy}
     @click=${run}
   >
-    ${icon("i-play")}${isActive ? "Running" : label}
+    ${icon("i-play")}${isThisScenarioActive ? "Running" : label}
   </button>`;
 }
 

@@ -40,10 +40,14 @@ export function describeGroup(diagram: Diagram, group: Group | undefined, brief 
 
 /** Returns whether the lowest sequence number wins, and the group is not part of a recognized application. */
 function isPlainLockOrElection(group: Group): boolean {
-  const { layout: applicationName, line: isRankedBySequence } = group;
-  // A recognized application is labeled with its name. Other groups get a generic label, such as "election".
-  const isRecognizedApplication = formatGroupKind(group) === applicationName;
-  return Boolean(isRankedBySequence) && !isRecognizedApplication;
+  const isRankedBySequence = Boolean(group.line);
+  return isRankedBySequence && !isRecognizedApplication(group);
+}
+
+/** Returns whether the group's label is an application's name, such as "Kafka", rather than a kind, such as "lock". */
+function isRecognizedApplication(group: Group): boolean {
+  const applicationName = group.layout;
+  return formatGroupKind(group) === applicationName;
 }
 
 function describeRule(group: Group | undefined): string {

@@ -27,16 +27,20 @@ export class ChangeBuffer {
   setRecent(value: Changes): void {
     const recent = Object.values(value.changes).sort((a, b) => b.id - a.id);
     const newOldest = recent.at(-1);
-    if (this.recent.length) this.reconcileWithPreviousValue(newOldest);
-    // The history may have been loaded while the topic was empty. It then includes changes that the topic now has.
-    else if (newOldest) this.older = this.older.filter((change) => isBefore(change, newOldest));
+    if (this.recent.length) {
+      this.reconcileWithPreviousValue(newOldest);
+    } else if (newOldest) {
+      // The history may have been loaded while the topic was empty. It then includes changes that the topic now has.
+      this.older = this.older.filter((change) => isBefore(change, newOldest));
+    }
     this.recent = recent;
   }
 
   /** Prepares `older` to follow a new value of the topic, whose oldest change is `newOldest`. */
   private reconcileWithPreviousValue(newOldest: Change | undefined): void {
-    const overlapEnd = this.recent.findLastIndex(({ id, zxid }) => id === newOldest?.id && zxid === newOldest.zxid);
-    const continuesPreviousValue = overlapEnd >= 0;
+    const previous = this.recent;
+    const newOldestIndex = previous.findLastIndex(({ id, zxid }) => id === newOldest?.id && zxid === newOldest.zxid);
+    const continuesPreviousValue = newOldestIndex >= 0;
     if (!continuesPreviousValue) {
       // This happens after time travel, for example.
       this.older = [];
@@ -44,7 +48,7 @@ export class ChangeBuffer {
     } else if (this.older.length) {
       // The topic holds a limited number of changes. Keep those that it has dropped, so that no change is missing
       // between `recent` and `older`.
-      const droppedChanges = this.recent.slice(overlapEnd + 1);
+      const droppedChanges = previous.slice(newOldestIndex + 1);
       this.older = [...droppedChanges, ...this.older];
     }
   }
@@ -61,13 +65,17 @@ export class ChangeBuffer {
     const isPageStale = oldest !== this.changes.at(-1);
     if (isPageStale) return;
     this.isHistoryExhausted = page.length < PAGE_SIZE;
-    // A "gap" is a period in which changes were not observed. A gap without a start time (`from`) only
-    // marks the beginning of the history, so it is omitted.
-    const pastChanges = page.filter(({ kind, from: gapStart }) => kind !== "gap" || gapStart).reverse();
+    // The page is sorted oldest first.
+    const pastChanges = page.filter((change) => !isStartOfHistory(change)).reverse();
     // The IDs count down from -1, so they cannot collide with those of the topic.
     const firstId = -this.older.length - 1;
     this.older = [...this.older, ...pastChanges.map((change, index) => toChange(change, firstId - index))];
   }
+}
+
+/** A "gap" is a period in which changes were not observed. One without a start time marks the start of the history. */
+function isStartOfHistory({ kind, from: gapStart }: PastChange): boolean {
+  return kind === "gap" && !gapStart;
 }
 
 function isBefore(change: Change, other: Change): boolean {

@@ -28,6 +28,7 @@ const ENTRY_START_TOLERANCE_MS = 1;
 const ENTRY_END_TOLERANCE_MS = 1_000;
 
 const MIN_ELECTION_WIDTH_PX = 2;
+/** The combined width of the bar's two parts. Its SVG element is 2 px wider, so that nothing is clipped. */
 const FAILOVER_BAR_WIDTH_PX = 96;
 const MAX_REMOVED_PATH_LENGTH = 60;
 
@@ -43,8 +44,9 @@ function renderContent(view: ViewState, width: number): TemplateResult {
   const { diagram } = view;
   const groups = Object.values(view.groups?.groups ?? {});
   const isGroupRemoved = Boolean(diagram?.group) && !getDisplayedGroup(view);
-  const otherGroupCount = isGroupRemoved ? groups.length : groups.length - 1;
-  const hasSelector = otherGroupCount > 0;
+  // If the displayed group has been removed, the selector still lists it.
+  const optionCount = groups.length + (isGroupRemoved ? 1 : 0);
+  const hasSelector = optionCount > 1;
   const minUncrowdedWidth = view.presentationMode ? WIDE_PRESENTATION_HEADING_PX : WIDE_HEADING_PX;
   const isCrowded = hasSelector && width < minUncrowdedWidth;
   const earlierEntry = getEarlierEntry(view);
@@ -53,6 +55,7 @@ function renderContent(view: ViewState, width: number): TemplateResult {
   // While the demo lab runs a workload, the caption reports its progress. In a crowded heading, that caption takes the
   // place of the failover bar.
   const showsFailover = failover !== null && !(isCrowded && getActiveWorkload(view));
+  // The class "is-current" emphasizes the notice that the diagram shows the current state, not the earlier entry.
   return html`<h2>The application</h2>
     ${
       caption ? html`<p class="diagram-caption ${earlierEntry ? "is-current" : ""}"><bdi>${caption}</bdi></p>` : nothing
@@ -105,7 +108,7 @@ function formatCause({ cause }: Failover): string {
 }
 
 /** Renders a bar that compares the time to detect the failure with the time to elect a successor. */
-function renderFailoverBar(failover: MeasuredFailover, brief: boolean): TemplateResult {
+function renderFailoverBar(failover: MeasuredFailover, isCrowded: boolean): TemplateResult {
   const totalMs = Math.max(1, failover.detection_ms + failover.election_ms);
   // An election takes milliseconds, so its part of the bar needs a minimum width to be visible.
   const electionWidth = Math.max(MIN_ELECTION_WIDTH_PX, (failover.election_ms / totalMs) * FAILOVER_BAR_WIDTH_PX);
@@ -113,7 +116,7 @@ function renderFailoverBar(failover: MeasuredFailover, brief: boolean): Template
   const election = formatDuration(failover.election_ms);
   const cause = formatCause(failover);
   const title = `Last failover, ${formatTimeOfDay(failover.at)}`;
-  const label = brief ? cause || "failover" : [title, cause].filter(Boolean).join(", ");
+  const label = isCrowded ? cause || "failover" : [title, cause].filter(Boolean).join(", ");
   const description =
     `${title}: ${cause || "leader lost"}. It took ${formatDuration(totalMs)}: ` +
     `${detection} until its znode was deleted, ${election} to elect a new leader`;

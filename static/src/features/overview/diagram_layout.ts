@@ -47,9 +47,9 @@ export interface DiagramLayout extends Arrangement {
 }
 
 export const ENSEMBLE_TITLE_WIDTH = 134;
-const TITLE_TO_METER_GAP = 44;
+export const TITLE_TO_METER_GAP = 44;
 /** The leftmost position of a quorum meter next to the ensemble's title. */
-export const MIN_METER_X = ENSEMBLE_TITLE_WIDTH + TITLE_TO_METER_GAP;
+const MIN_METER_X = ENSEMBLE_TITLE_WIDTH + TITLE_TO_METER_GAP;
 
 const UNCONSTRAINED_HEIGHT = 0;
 const MIN_WIDTH = 240;
@@ -70,9 +70,6 @@ const SINGLE_ROW_GAP = 34;
 const MULTI_ROW_GAP = 14;
 const MAX_GAP_REDUCTION = 12;
 const MAX_GAP_GROWTH = 40;
-
-/** Arranges the current nodes and servers for a given width, scale and density. */
-type Arranger = (width: number, scale: number, density?: RowDensity) => Arrangement;
 
 /** The fraction of a single row's change in height that goes to the space for arcs. */
 const ARC_SHARE_OF_SPARE_HEIGHT = 0.6;
@@ -111,6 +108,9 @@ export function layoutDiagram(
   const fit = natural.slots.rows > 1 ? fitMultipleRows : fitSingleRow;
   return { ...fit(natural, size, arrange, ensemble), naturalHeight: natural.height };
 }
+
+/** Arranges the current nodes and servers for a given width, scale and density. */
+type Arranger = (width: number, scale: number, density?: RowDensity) => Arrangement;
 
 type FittedArrangement = Omit<DiagramLayout, "naturalHeight">;
 
@@ -168,9 +168,10 @@ function fitRowToHeight(arrangement: Arrangement, ensemble: Ensemble | null, hei
   // `spareHeight` and both changes are negative if the row must shrink. The arcs take their share, and the gap with the
   // session lines takes the rest. The gap can shrink only a little, so the arcs absorb any further reduction.
   const arcShare = spareHeight * ARC_SHARE_OF_SPARE_HEIGHT;
-  const spareHeightWithSmallestGap = spareHeight + MAX_GAP_REDUCTION;
+  const isGapExhausted = spareHeight - arcShare < -MAX_GAP_REDUCTION;
+  const desiredArcChange = isGapExhausted ? spareHeight + MAX_GAP_REDUCTION : arcShare;
   const maxArcReduction = slots.arcHeight - MIN_ARC_HEIGHT;
-  const arcChange = clamp(Math.min(arcShare, spareHeightWithSmallestGap), -maxArcReduction, MAX_ARC_GROWTH);
+  const arcChange = clamp(desiredArcChange, -maxArcReduction, MAX_ARC_GROWTH);
   const gapChange = clamp(spareHeight - arcChange, -MAX_GAP_REDUCTION, MAX_GAP_GROWTH);
   return addEnsemble({ ...arrangement, slots: growArcs(slots, arcChange) }, ensemble, SINGLE_ROW_GAP + gapChange);
 }

@@ -39,6 +39,8 @@ const MARKER_OVERHANG_X = 10;
 const MARKER_OVERHANG_Y = 8;
 /** From the last baseline of a node's text to the start of its session line. */
 const LINE_START_GAP = 10;
+/** How far the tinted band extends beyond each side of the drawing. */
+const BAND_OVERHANG_X = 12;
 
 /** Renders the nodes, their watches and sessions, and the ensemble, for a container of `size`. */
 export function renderDiagramSvg(view: ViewState, size: Size): TemplateResult {
@@ -51,9 +53,11 @@ export function renderDiagramSvg(view: ViewState, size: Size): TemplateResult {
     const message = view.connection.state === "LIVE" ? "Loading the cluster." : "No data from the cluster yet.";
     return html`<p class="diagram-empty">${message}</p>`;
   }
+
   // While the demo lab runs a workload, each worker has a bar below its text.
   const workloadBars = getWorkloadBars(getActiveWorkload(view), diagram);
-  const layout = layoutDiagram(diagram, ensemble, size, workloadBars.size > 0, view.presentationMode);
+  const hasWorkload = workloadBars.size > 0;
+  const layout = layoutDiagram(diagram, ensemble, size, hasWorkload, view.presentationMode);
   const nodes = getLabeledNodes(diagram);
   const summaryEntry = getSelectedEntry(view.summary, view.eventChainId);
   const steps = anchorSteps(summaryEntry, diagram, view.timeline, Object.keys(ensemble?.servers ?? {}));
@@ -61,6 +65,7 @@ export function renderDiagramSvg(view: ViewState, size: Size): TemplateResult {
   const markers = layoutStepMarkers(steps, scene).map(({ step, center, radius }) =>
     renderStepMarker(step.n, center.x, center.y, radius, step.label),
   );
+
   const { width, height, scale, bandTop } = layout;
   const hasStorage = scene.writeCards.length > 0;
   const animateHeartbeats = reducedMotion?.matches === false && view.connection.state === "LIVE" && !view.frozen;
@@ -88,9 +93,9 @@ export function renderDiagramSvg(view: ViewState, size: Size): TemplateResult {
       </defs>
       <rect
         class="section-background ${hasStorage ? "of-storage" : ""}"
-        x="-12"
+        x=${-BAND_OVERHANG_X}
         y=${bandTop}
-        width=${width + 24}
+        width=${width + 2 * BAND_OVERHANG_X}
         height=${height - bandTop}
         rx="12"
       ></rect>
@@ -109,7 +114,11 @@ function getLabeledNodes(diagram: Diagram | null): Node[] {
   // An "orphaned" node is a persistent znode without a process, so it gets no label.
   const clients = nodes.filter((node) => node.state !== "orphaned");
   const labels = getShortLabels(clients.map(({ name }) => name));
-  return nodes.map((node) => (node.numeral ? node : { ...node, numeral: labels[clients.indexOf(node)] ?? "" }));
+  return nodes.map((node) => {
+    if (node.numeral) return node;
+    const numeral = node.state === "orphaned" ? "" : (labels[clients.indexOf(node)] ?? "");
+    return { ...node, numeral };
+  });
 }
 
 /** Returns "" if no node is selected. */

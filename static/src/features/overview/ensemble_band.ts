@@ -6,7 +6,7 @@ import type { Ensemble } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { firstFit } from "../../ui/text_width";
 import { describeEnsemble } from "./captions";
-import { type DiagramLayout, ENSEMBLE_TITLE_WIDTH, MIN_METER_X } from "./diagram_layout";
+import { type DiagramLayout, ENSEMBLE_TITLE_WIDTH, TITLE_TO_METER_GAP } from "./diagram_layout";
 import { overviewHooks } from "./extensions";
 import type { AnchoredStep } from "./step_anchors";
 import { measureQuorumMeter, renderQuorumMeter } from "./quorum_meter";
@@ -55,11 +55,12 @@ export function renderEnsembleBand(
   const meter = isMeterStacked
     ? renderQuorumMeter(ensemble, meterX, titleBaseline + STACKED_METER_OFFSET, width)
     : renderQuorumMeter(ensemble, meterX, titleBaseline);
-  const captionWidth = (isMeterStacked ? width - ENSEMBLE_TITLE_WIDTH : meterX - MIN_METER_X) - titleX;
+  const captionLeft = titleX + ENSEMBLE_TITLE_WIDTH;
+  const captionRight = isMeterStacked ? width : meterX - TITLE_TO_METER_GAP;
   // The caption is hidden while a class votes on a question, because it could reveal the answer.
   const caption = overviewHooks.hidesExplanations(view)
     ? ""
-    : firstFit(describeEnsemble(ensemble), captionWidth, CAPTION_FONT_SIZE);
+    : firstFit(describeEnsemble(ensemble), captionRight - captionLeft, CAPTION_FONT_SIZE);
   const hasNoServerResponded = ensemble.answered === false;
   return svg`
     ${renderReplicationArrows(layout.serverBoxes)}
@@ -103,15 +104,14 @@ function renderReplicationArrows(boxes: readonly ServerBox[]): SVGTemplateResult
   const leaderX = getCenterX(leader);
   const learnerXs = learners.map(getCenterX);
   const bottom = leader.y + leader.height;
-  const y = bottom + ARROW_TRUNK_OFFSET;
-  const segments = [
-    `M${leaderX} ${bottom + ARROW_TIP_OFFSET}V${y}`,
-    `M${Math.min(leaderX, ...learnerXs)} ${y}H${Math.max(leaderX, ...learnerXs)}`,
-    ...learnerXs.map((x) => `M${x} ${y}V${bottom + ARROW_SHAFT_OFFSET}`),
-  ];
+  const trunkY = bottom + ARROW_TRUNK_OFFSET;
+  const leaderStem = `M${leaderX} ${bottom + ARROW_TIP_OFFSET}V${trunkY}`;
+  const trunk = `M${Math.min(leaderX, ...learnerXs)} ${trunkY}H${Math.max(leaderX, ...learnerXs)}`;
+  const shafts = learnerXs.map((x) => `M${x} ${trunkY}V${bottom + ARROW_SHAFT_OFFSET}`);
+  const arrowheads = learnerXs.map((x) => `M${x} ${bottom + ARROW_TIP_OFFSET}l-4 6h8z`);
   return svg`<g class="replication-arrows">
-    <path d=${segments.join("")}></path>
-    <path class="replication-arrowhead" d=${learnerXs.map((x) => `M${x} ${bottom + ARROW_TIP_OFFSET}l-4 6h8z`).join("")}></path>
+    <path d=${leaderStem + trunk + shafts.join("")}></path>
+    <path class="replication-arrowhead" d=${arrowheads.join("")}></path>
   </g>`;
 }
 

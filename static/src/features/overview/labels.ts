@@ -42,13 +42,14 @@ export function getShortLabels(names: readonly string[]): string[] {
   const noLabels = names.map(() => "");
   const patterns = new Set(names.map(getNamePattern));
   if (patterns.size > MAX_NAME_PATTERNS) return noLabels;
+  const needsInitials = patterns.size > 1;
   const labelsByName = new Map<string, string>();
   for (const pattern of patterns) {
     const similarNames = names.filter((name) => getNamePattern(name) === pattern);
     const numbers = findDistinctNumbers(similarNames);
-    // With one pattern, no initial is needed. With several, it is undefined if the name does not start with a letter.
-    const initial = patterns.size > 1 ? /^\p{L}/u.exec(pattern)?.[0] : "";
-    if (!numbers || initial === undefined) return noLabels;
+    const firstLetter = /^\p{L}/u.exec(pattern)?.[0] ?? "";
+    if (!numbers || (needsInitials && !firstLetter)) return noLabels;
+    const initial = needsInitials ? firstLetter : "";
     similarNames.forEach((name, index) => labelsByName.set(name, initial + numbers[index]!));
   }
   const labels = names.map((name) => labelsByName.get(name)!);

@@ -20,6 +20,8 @@ interface LaneActivity {
   activeIds: Set<string>;
   /** The lanes that have a span at the end of the range. */
   aliveIds: Set<string>;
+  /** The lanes that appear in the summary entry. */
+  involvedIds: Set<string>;
   /** The last node that led during the range, or null if none did. */
   leaderId: string | null;
 }
@@ -28,7 +30,7 @@ const MAX_LISTED_NAMES = 4;
 /** When the lanes do not all fit, a scroll button covers the bottom line. */
 const SCROLL_BUTTON_LINES = 1;
 
-/** The order of lanes from top to bottom when they do not all fit. "Involved" nodes appear in the summary entry. */
+/** The order of lanes from top to bottom when they do not all fit. */
 const RANKS = { leader: 0, involved: 1, alive: 2, ensemble: 3, znodes: 4, exited: 5 };
 
 export function isNodeLane(laneId: string): boolean {
@@ -42,14 +44,20 @@ export function orderLanes(
   entry: SummaryEntry | null,
   visibleCount: number,
 ): LaneOrder {
-  const { activeIds, aliveIds, leaderId } = getActivity(timeline, range);
-  const involvedIds = getInvolvedLaneIds(timeline, entry);
-  const isRelevant = ({ id }: Lane): boolean => !isNodeLane(id) || activeIds.has(id) || involvedIds.has(id);
-  const lanes = timeline.lanes.filter(isRelevant);
-  const collapsed = timeline.lanes.filter((lane) => !isRelevant(lane));
+  const activity = getActivity(timeline, range, entry);
+  const lanes = timeline.lanes.filter((lane) => isRelevant(lane, activity));
+  const collapsed = timeline.lanes.filter((lane) => !isRelevant(lane, activity));
   const lineCount = lanes.length + (collapsed.length ? 1 : 0);
-  if (lineCount <= visibleCount) return { lanes, collapsed };
+  if (lineCount > visibleCount) sortByRank(lanes, activity, visibleCount - SCROLL_BUTTON_LINES);
+  return { lanes, collapsed };
+}
 
+function isRelevant({ id }: Lane, { activeIds, involvedIds }: LaneActivity): boolean {
+  return !isNodeLane(id) || activeIds.has(id) || involvedIds.has(id);
+}
+
+/** Sorts the lanes in place, but keeps the ensemble among the first `visibleLaneCount`. */
+function sortByRank(lanes: Lane[], { leaderId, involvedIds, aliveIds }: LaneActivity, visibleLaneCount: number): void {
   const getRank = ({ id }: Lane): number => {
     if (id === leaderId) return RANKS.leader;
     if (id === "ensemble") return RANKS.ensemble;
@@ -59,15 +67,12 @@ export function orderLanes(
   };
   lanes.sort((a, b) => getRank(a) - getRank(b));
 
-  // Move the ensemble up if it would be out of view.
-  const visibleLaneCount = visibleCount - SCROLL_BUTTON_LINES;
   const lastVisibleIndex = Math.max(0, visibleLaneCount - 1);
   const ensembleIndex = lanes.findIndex(({ id }) => id === "ensemble");
   if (ensembleIndex > lastVisibleIndex) {
     const [ensembleLane] = lanes.splice(ensembleIndex, 1);
     lanes.splice(lastVisibleIndex, 0, ensembleLane!);
   }
-  return { lanes, collapsed };
 }
 
 /** Returns the timeline with only its `maxCount` most important lanes, in their original order. */
@@ -77,12 +82,9 @@ export function limitLanes(
   entry: SummaryEntry | null,
   maxCount: number,
 ): Timeline {
-  // `orderLanes` reserves a line for a scroll button. There is none here, so add a line to compensate.
-  const countWithButton = maxCount + SCROLL_BUTTON_LINES;
-  // `orderLanes` sorts by importance only if there are fewer lines than lanes.
-  const maxCountThatSorts = timeline.lanes.length - 1;
-  const visibleCount = Math.min(countWithButton, maxCountThatSorts);
-  const { lanes } = orderLanes(timeline, range, entry, visibleCount);
+  const activity = getActivity(timeline, range, entry);
+  const lanes = timeline.lanes.filter((lane) => isRelevant(lane, activity));
+  sortByRank(lanes, activity, maxCount);
   const retainedIds = new Set(lanes.slice(0, maxCount).map(({ id }) => id));
   return { ...timeline, lanes: timeline.lanes.filter(({ id }) => retainedIds.has(id)) };
 }
@@ -110,7 +112,7 @@ function getInvolvedLaneIds(timeline: Timeline, entry: SummaryEntry | null): Set
   return new Set(ids.filter(Boolean));
 }
 
-function getActivity(timeline: Timeline, range: TimelineRange): LaneActivity {
+function getActivity(timeline: Timeline, range: TimelineRange, entry: SummaryEntry | null): LaneActivity {
   const activeIds = new Set<string>();
   const aliveIds = new Set<string>();
   let leaderId: string | null = null;
@@ -128,5 +130,5 @@ function getActivity(timeline: Timeline, range: TimelineRange): LaneActivity {
   for (const { lane, at } of Object.values(timeline.events)) {
     if (at >= range.start && at <= range.end) activeIds.add(lane);
   }
-  return { activeIds, aliveIds, leaderId };
+  return { activeIds, aliveIds, involvedIds: getInvolvedLaneIds(timeline, entry), leaderId };
 }

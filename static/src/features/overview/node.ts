@@ -58,11 +58,9 @@ export function renderNode(node: Node, options: NodeOptions): SVGTemplateResult 
   const { x, y } = getSlotCenter(slots, node.slot);
   const radius = slots.ringRadius;
   const state = getDisplayState(node);
-  // The distance from the node's center to the lower edge of its text or workload bar.
-  const bottom =
-    slots.workloadHeight && workloadBar
-      ? getWorkloadBarTop(slots) + slots.workloadHeight - WORKLOAD_BOTTOM_TRIM
-      : getBaseline(slots, getLastLineIndex(text)) + TEXT_BOTTOM_PADDING;
+  const bottom = getContentBottom(options);
+  // The name and the znode are the header lines, above the status lines. The znode comes last.
+  const znodeLineIndex = countHeaderLines(text) - 1;
   // If the layout has no lines from nodes to their servers, a small label (the chip) names the node's server instead.
   const chipServerId = !slots.hasSessionLines && node.state !== "dead" ? node.server : undefined;
   return svg`<g class="node is-${state}" transform="translate(${x} ${y})">
@@ -74,13 +72,20 @@ export function renderNode(node: Node, options: NodeOptions): SVGTemplateResult 
       ${isSelected ? renderSelection(text, slots, bottom) : nothing}
       ${renderNodeSymbol(node, options.diagram, radius, options.now)}
       ${text.name ? renderName(text, slots) : nothing}
-      ${text.znode ? renderZnode(text.znode, getBaseline(slots, countHeaderLines(text) - 1), slots) : nothing}
+      ${text.znode ? renderZnode(text.znode, getBaseline(slots, znodeLineIndex), slots) : nothing}
       ${renderStatusLines(text, slots)}
       ${workloadBar ? renderWorkloadBar(workloadBar, slots) : nothing}
       ${chipServerId ? renderServerChip(chipServerId, radius) : nothing}
     </g>
     ${state === "dead" && options.canDismiss ? renderDismissControl(node, radius, options.onDismiss) : nothing}
   </g>`;
+}
+
+/** Returns the y coordinate of the lower edge of the node's workload bar, or of its text if it has no bar. */
+function getContentBottom({ slots, text, workloadBar }: NodeOptions): number {
+  if (slots.workloadHeight && workloadBar)
+    return getWorkloadBarTop(slots) + slots.workloadHeight - WORKLOAD_BOTTOM_TRIM;
+  return getBaseline(slots, getLastLineIndex(text)) + TEXT_BOTTOM_PADDING;
 }
 
 /** Returns the suffix of the node's `is-*` CSS class. */

@@ -69,11 +69,12 @@ function describeExpiry(node: Node, diagram: Diagram, now: number): string {
 
 function describeLeader(node: Node, diagram: Diagram): SentencePart[] {
   const isAlive = node.state === "alive";
-  // A leader without a position was not chosen by sequence number. Otherwise, `diagram.next` is its successor's ID.
-  if (!node.position) return [isAlive ? "It leads." : "According to the tree it still leads."];
+  const isChosenBySequenceNumber = Boolean(node.position);
+  if (!isChosenBySequenceNumber) return [isAlive ? "It leads." : "According to the tree it still leads."];
   const reason = isAlive ? "It leads, because its number is the lowest. " : "According to the tree it still leads. ";
-  if (!diagram.next) return [reason, "It has no successor."];
-  return [reason, isAlive ? "If it fails, " : "When its znode is deleted, ", linkTo(diagram.next, diagram), " leads."];
+  const successorId = diagram.next;
+  if (!successorId) return [reason, "It has no successor."];
+  return [reason, isAlive ? "If it fails, " : "When its znode is deleted, ", linkTo(successorId, diagram), " leads."];
 }
 
 function describeFollower(node: Node, diagram: Diagram): SentencePart[] {
@@ -151,8 +152,9 @@ function describeConflict(node: Node, diagram: Diagram): string {
   const { leader } = diagram;
   const wronglyClaimsToLead = claimsToLead(node) && !node.leads;
   if (!leader) return wronglyClaimsToLead ? "The tree shows no leader." : "";
-  const acknowledgesOther = !claimsToLead(node) && Boolean(node.acknowledges) && node.acknowledges !== leader;
-  const hasConflict = wronglyClaimsToLead || (acknowledgesOther && node.id !== leader);
+  const isFollower = !claimsToLead(node) && node.id !== leader;
+  const acknowledgesWrongLeader = Boolean(node.acknowledges) && node.acknowledges !== leader;
+  const hasConflict = wronglyClaimsToLead || (isFollower && acknowledgesWrongLeader);
   return hasConflict ? `The tree shows that ${getNodeName(leader, diagram)} leads.` : "";
 }
 

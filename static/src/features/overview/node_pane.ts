@@ -71,21 +71,19 @@ function renderSentencePart(view: ViewState, part: SentencePart): TemplateResult
 function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateResult {
   // The state "dead" means that the session has ended.
   const hasSession = node.state !== "dead";
-  // A fact with a falsy value is omitted. `node.link` is a network fault, such as "partitioned", and `node.problem` is
-  // a mistake in the node's implementation of the election recipe.
+  const { link: networkFault, problem: recipeError } = node;
+  const joinedNote = hasSession && node.joined_at ? `, joined ${formatTimeOfDay(node.joined_at)}` : "";
+  // A fact with a falsy value is omitted.
   const facts: [string, unknown][] = [
     ["Session", node.session && html`<span class="mono">${escapeInvisible(node.session)}</span>`],
     ["Timeout", hasSession && renderTimeout(node, view.ensemble?.tick ?? 0)],
     [node.state === "alive" ? "Connected" : "Last server", hasSession && renderServer(view, node)],
-    ["Network", node.link && html`<b class="broken-link">${node.link}</b>`],
+    ["Network", networkFault && html`<b class="broken-link">${networkFault}</b>`],
     ["Ephemerals", renderEphemerals(view, node)],
     ["Watches", renderWatches(view, node, diagram)],
-    ["Recipe error", node.problem && html`<b class="broken-link">${escapeInvisible(node.problem)}</b>`],
+    ["Recipe error", recipeError && html`<b class="broken-link">${escapeInvisible(recipeError)}</b>`],
     ["Self-reported", renderSelfReport(node, diagram)],
-    [
-      "Process",
-      node.pid && `${node.pid}${hasSession && node.joined_at ? `, joined ${formatTimeOfDay(node.joined_at)}` : ""}`,
-    ],
+    ["Process", node.pid && `${node.pid}${joinedNote}`],
   ];
   return html`<dl class="facts">
     ${facts.map(([label, value]) =>
@@ -151,11 +149,12 @@ function renderZnodeLink(view: ViewState, path: string, symbolId: string): Templ
 
 function renderActions(view: ViewState, node: Node, diagram: Diagram): TemplateResult {
   const describe = (action: Action): string => describeNodeAction(action, node, diagram);
-  // `node.lab` means that the demo lab started the process. Such a node has a `pid` until its process exits.
-  const processActions = node.lab
+  const { lab: wasStartedByLab } = node;
+  const isRunning = node.pid !== undefined;
+  const processActions = wasStartedByLab
     ? [
         renderActionList(view, node.id, NODE_ACTIONS, node.actions ?? [], describe),
-        node.pid === undefined ? nothing : overviewHooks.renderNodeActions(view, node),
+        isRunning ? overviewHooks.renderNodeActions(view, node) : nothing,
       ]
     : html`<p class="pane-note">Zooscope did not start this process, so it cannot signal it.</p>`;
   return html`${processActions} ${renderExpireAction(view, node)}`;

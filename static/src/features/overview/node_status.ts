@@ -53,12 +53,15 @@ export function getNodeStatusLines(node: Node, diagram: Diagram, now: number): S
   if (isMissingHeartbeats(node)) return getExpiringLines(node, diagram, now);
   if (node.connection === "lost")
     return [line("fail", "session lost", "lost"), ...(node.link ? [line("fail", node.link)] : [])];
-  if (node.connection === "suspended") {
-    const partition = getPartition(node);
-    const connectionLine = partition ? line("fail", partition) : line("fail", "connection lost", "conn. lost", "lost");
-    return [connectionLine, node.leads ? line("lead", formatLeaderRole(diagram)) : getPositionLine(node, now)];
-  }
+  if (node.connection === "suspended") return getDisconnectedLines(node, diagram, now);
   return node.leads ? getConnectedLeaderLines(node, diagram, now) : getConnectedFollowerLines(node, diagram, now);
+}
+
+/** Describes a node that has lost its connection, but may still have its session. */
+function getDisconnectedLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
+  const partition = getPartition(node);
+  const connectionLine = partition ? line("fail", partition) : line("fail", "connection lost", "conn. lost", "lost");
+  return [connectionLine, node.leads ? line("lead", formatLeaderRole(diagram)) : getPositionAndAgeLine(node, now)];
 }
 
 function getConnectedLeaderLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
@@ -69,14 +72,14 @@ function getConnectedLeaderLines(node: Node, diagram: Diagram, now: number): Sta
 }
 
 function getConnectedFollowerLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
-  if (node.link) return [getLinkFaultLine(node.link), getPositionLine(node, now)];
+  if (node.link) return [getLinkFaultLine(node.link), getPositionAndAgeLine(node, now)];
   if (node.problem) return [getPositionLine(node), line("fail", "election bug", "bug")];
   const namesItselfAsLeader = node.acknowledges === node.id;
   const hasOtherLeader = Boolean(diagram.leader) && diagram.leader !== node.id;
   if (namesItselfAsLeader && hasOtherLeader)
-    return [line("fail", "still claims to lead", "claims to lead"), getPositionLine(node, now)];
+    return [line("fail", "still claims to lead", "claims to lead"), getPositionAndAgeLine(node, now)];
   if (hasJustJoined(node, now)) return [line("new", "just joined", "new"), getPositionLine(node)];
-  return [getPositionLine(node, now)];
+  return [getPositionAndAgeLine(node, now)];
 }
 
 function getLinkFaultLine(fault: string): StatusLine {
@@ -101,7 +104,7 @@ function getLeaderTermLines(node: Node, now: number): StatusLine[] {
 
 /** Reduces a node's status lines to one. A failure takes precedence. */
 export function selectSingleStatusLine(node: Node, lines: readonly StatusLine[]): StatusLine {
-  // Its first line alone, "paused", would look like a node that still has its session.
+  // Merge the two lines of such a node, because "paused" alone would suggest that it still has its session.
   if (isPausedWithoutSession(node)) return line("fail", "paused, session expired", "paused, no session", "paused");
   return lines.find(({ tone }) => tone === "fail") ?? lines[0]!;
 }
@@ -141,17 +144,22 @@ function getCountdownVariants(node: Node, remainingMs: number): string[] {
   return node.timeout ? [`${countdown} left of ${formatDuration(node.timeout)}`, ...variants] : variants;
 }
 
-/**
- * Returns the line with the node's position among the candidates. If `now` is given, the longest variant also shows the
- * time since the node joined.
- */
-function getPositionLine(node: Node, now?: number): StatusLine {
-  const { position, joined_at: joinedAt } = node;
+/** Returns the line with the node's position among the candidates. */
+function getPositionLine(node: Node): StatusLine {
+  const { position } = node;
   const ordinal = position === undefined ? null : formatOrdinal(position);
   const variants = ordinal ? [`${ordinal} in line`, ordinal] : [node.znode ? "member" : "not a candidate"];
-  const showsAge = now !== undefined && joinedAt !== undefined;
-  if (showsAge) variants.unshift(`${variants[0]} · ${formatAge(now - joinedAt)}`);
-  return { variants, tone: "plain", showsPosition: ordinal !== null, showsAge };
+  return { variants, tone: "plain", showsPosition: ordinal !== null, showsAge: false };
+}
+
+/** Returns the position line with an additional, longest variant that shows the time since the node joined. */
+function getPositionAndAgeLine(node: Node, now: number): StatusLine {
+  const positionLine = getPositionLine(node);
+  if (node.joined_at === undefined) return positionLine;
+  const { variants } = positionLine;
+  variants.unshift(`${variants[0]} · ${formatAge(now - node.joined_at)}`);
+  positionLine.showsAge = true;
+  return positionLine;
 }
 
 /** Returns everything that the diagram shows about a node, for screen readers. */

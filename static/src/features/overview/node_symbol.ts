@@ -44,11 +44,11 @@ const HATCHED_DISC_FONT_RATIO = 0.8;
 
 /** Renders the symbol for a node's state. A node whose session has ended has an empty ring. */
 export function renderNodeSymbol(node: Node, diagram: Diagram, radius: number, now: number): SVGTemplateResult {
-  if (node.state !== "dead") return renderWithSession(node, diagram, radius, now);
-  return svg`<circle class="empty-ring" r=${radius}></circle>${renderWithoutSession(node, radius)}`;
+  if (node.state !== "dead") return renderLiveNode(node, diagram, radius, now);
+  return svg`<circle class="empty-ring" r=${radius}></circle>${renderDeadNode(node, radius)}`;
 }
 
-function renderWithoutSession(node: Node, radius: number): SVGTemplateResult {
+function renderDeadNode(node: Node, radius: number): SVGTemplateResult {
   if (isPausedWithoutSession(node)) return renderPausedWithoutSession(node, radius);
   return isRunningWithoutSession(node) ? renderRunningWithoutSession(node, radius) : renderTombstone(node, radius);
 }
@@ -60,7 +60,7 @@ function getMetrics(radius: number) {
     : { ringStroke: 4.5, discStroke: 2.25, leaderStroke: 2.25, dashes: "6 4", fontSize: radius * 0.71 };
 }
 
-function renderWithSession(node: Node, diagram: Diagram, radius: number, now: number): SVGTemplateResult {
+function renderLiveNode(node: Node, diagram: Diagram, radius: number, now: number): SVGTemplateResult {
   const { ringStroke, fontSize: maxFontSize } = getMetrics(radius);
   const discRadius = radius * DISC_RATIO;
   const label = escapeInvisible(node.numeral).slice(0, MAX_LABEL_LENGTH);
@@ -83,8 +83,8 @@ function shrinkFontToFit(label: string, maxFontSize: number, discRadius: number)
   return Math.min(maxFontSize, (maxFontSize * discRadius * LABEL_FIT_RATIO) / labelWidth);
 }
 
-/** A starting node has not connected yet. An "orphaned" node is a persistent znode without a process. */
-function hasNoSession(node: Node): boolean {
+/** Neither has a session: a starting node has not connected yet, and an orphan is a znode without a process. */
+function isStartingOrOrphaned(node: Node): boolean {
   return node.state === "starting" || node.state === "orphaned";
 }
 
@@ -95,14 +95,17 @@ function renderSessionRing(
   radius: number,
   now: number,
 ): SVGTemplateResult | typeof nothing {
-  if (hasNoSession(node) || node.connection === "lost") return nothing;
+  if (isStartingOrOrphaned(node) || node.connection === "lost") return nothing;
   const state = getRingState(node, diagram);
   // The fraction of the timeout that remains. If it is unknown, an expiring ring is empty and any other ring is full.
   const fraction = getSessionFraction(node, now) ?? (state === "is-expiring" ? 0 : 1);
   if (fraction === 0) return nothing;
-  const fullRingDashes = node.connection === "suspended" || state === "is-stalled" ? "3 6" : nothing;
+  const isDashed = node.connection === "suspended" || state === "is-stalled";
+  const fullRingDashes = isDashed ? "3 6" : nothing;
+  const strokeWidth = getMetrics(radius).ringStroke * (isMissingHeartbeats(node) ? EXPIRING_STROKE_FACTOR : 1);
+  // The rotation makes the stroke start at the top.
   return svg`<circle class="session ${state}" r=${radius} transform="rotate(-90)"
-    stroke-width=${getMetrics(radius).ringStroke * (isMissingHeartbeats(node) ? EXPIRING_STROKE_FACTOR : 1)}
+    stroke-width=${strokeWidth}
     stroke-dasharray=${fraction < 1 ? getPartialRingDashes(radius, fraction) : fullRingDashes}></circle>`;
 }
 
@@ -121,17 +124,17 @@ function renderDisc(node: Node, radius: number): SVGTemplateResult {
       <circle class="leader-ring" r=${radius * 0.82} stroke-width=${leaderStroke}></circle>
       <circle class="leader-ring" r=${radius * 0.7} stroke-width=${leaderStroke}></circle>
       <circle class="leader-disc" r=${radius * 0.62}></circle>`;
-  const className = hasNoSession(node) ? "disc starting" : "disc";
+  const className = isStartingOrOrphaned(node) ? "disc starting" : "disc";
   return svg`<circle class=${className} r=${radius * DISC_RATIO} stroke-width=${discStroke}></circle>`;
 }
 
 /** Renders the disc of a process that does not respond. A plain circle in its center keeps the label legible. */
-function renderHatchedDisc(radius: number, coreClass: string): SVGTemplateResult {
+function renderHatchedDisc(radius: number, centerClass: string): SVGTemplateResult {
   const { discStroke, dashes } = getMetrics(radius);
   return svg`
     <circle class="hatched" fill="url(#diagram-hatch)" r=${radius * DISC_RATIO}
       stroke-width=${discStroke} stroke-dasharray=${dashes}></circle>
-    <circle class=${coreClass} r=${radius * 0.44}></circle>`;
+    <circle class=${centerClass} r=${radius * 0.44}></circle>`;
 }
 
 /** Renders the short label on the node's disc, such as "3" for node-3. */

@@ -35,6 +35,8 @@ const STEP_MARKER_WIDTH = 32;
 
 const WIDE_SLOT_PADDING = 8;
 const NARROW_SLOT_PADDING = 3;
+/** The name and the znode, which take precedence over a second status line. Tiny slots show neither. */
+const HEADER_LINE_COUNT = 2;
 /** The znode gets its own line only in a slot with this many lines, because the name and a status line come first. */
 const MIN_LINES_FOR_ZNODE = 3;
 /** When a znode's name is abbreviated, prefixes longer than this are replaced by an ellipsis. */
@@ -112,8 +114,8 @@ function fitStatusLine(line: StatusLine, slots: SlotGrid, markerWidth: number): 
 function fitNodeName(node: Node, diagram: Diagram, width: number, fontSize: number): string {
   const fullName = escapeInvisible(node.name);
   if (textWidth(fullName, fontSize, { bold: true }) <= width) return fullName;
-  const otherNames = Object.values(diagram.nodes).map(getBareName);
-  return truncateNameToWidth(getBareName(node), otherNames, width, fontSize, { bold: true });
+  const allNames = Object.values(diagram.nodes).map(getBareName);
+  return truncateNameToWidth(getBareName(node), allNames, width, fontSize, { bold: true });
 }
 
 /** Returns the node's name. For an anonymous client, which is named "session 0x…", returns only the session ID. */
@@ -158,11 +160,8 @@ function fitInlineZnodeName(path: string, width: number, { slotWidth, fontSize }
 /** Returns the status lines for which the slot has space. */
 function selectStatusLines(node: Node, diagram: Diagram, slots: SlotGrid, now: number): StatusLine[] {
   const lines = getNodeStatusLines(node, diagram, now);
-  // The name and the znode take precedence over a second status line. Tiny slots show neither.
-  const reservedLineCount = slots.detailLevel === "tiny" ? 0 : 2;
-  const fitsTwoLines = slots.lineCount - reservedLineCount >= 2;
-  if (fitsTwoLines) return lines;
-  return [selectSingleStatusLine(node, lines)];
+  const freeLineCount = slots.detailLevel === "tiny" ? slots.lineCount : slots.lineCount - HEADER_LINE_COUNT;
+  return freeLineCount > 1 ? lines : [selectSingleStatusLine(node, lines)];
 }
 
 /** In a crowded diagram, drops the variants that would fit for only some nodes, so that all look uniform. */

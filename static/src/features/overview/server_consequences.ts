@@ -48,8 +48,10 @@ export function forecastQuorum(server: Server, ensemble: Ensemble, method = "ser
  */
 function forecastMajorityQuorum(server: Server, ensemble: Ensemble, subject: string, recovery: string): QuorumForecast {
   const { size, required, has_quorum: hasQuorum } = ensemble.quorum;
-  const isUp = hasQuorum ? isServing(server) : server.role !== "down" && server.role !== "unknown";
-  const up = Math.max(0, countUpVoters(ensemble) - (isUp ? 1 : 0));
+  const isResponding = server.role !== "down" && server.role !== "unknown";
+  // Without a quorum no server serves clients, so a server counts as up if it responds.
+  const isUpNow = hasQuorum ? isServing(server) : isResponding;
+  const up = Math.max(0, countUpVoters(ensemble) - (isUpNow ? 1 : 0));
   if (!hasQuorum) {
     const outcome = `${subject} would leave ${up} of ${size} servers, and ${required} are needed.`;
     return { up, lost: true, message: `${describeMissingQuorum(ensemble)}. ${outcome}` };
@@ -119,16 +121,18 @@ export function getRemovalBlocker(server: Server, ensemble: Ensemble): string {
 /** Returns the text next to an action's button: what the action would do, or why it is unavailable. */
 export function describeServerAction(action: Action, server: Server, ensemble: Ensemble): string {
   const { method } = action;
-  const available = isAvailable(action, server.actions);
-  const isPaused = server.process === "paused";
   if (method === "server.remove") return describeRemoval(server, ensemble);
-  if (method === "server.resume")
-    return available ? "Resumes the process. It looks for the leader again." : "Only for a paused server.";
-  if (method === "server.start") {
-    if (available) return describeStart(server, ensemble);
-    return isPaused ? "It is paused. Resume it instead." : "It is running.";
-  }
-  if (available) return describeOutage(method, server, ensemble);
+  if (!isAvailable(action, server.actions)) return describeUnavailableAction(method, server);
+  if (method === "server.resume") return "Resumes the process. It looks for the leader again.";
+  if (method === "server.start") return describeStart(server, ensemble);
+  return describeOutage(method, server, ensemble);
+}
+
+function describeUnavailableAction(method: string, server: Server): string {
+  const isPaused = server.process === "paused";
+  if (method === "server.resume") return "Only for a paused server.";
+  if (method === "server.start") return isPaused ? "It is paused. Resume it instead." : "It is running.";
+  // The remaining actions are stop, kill, pause and wipe.
   if (!isPaused) return "It is not running.";
   return method === "server.pause" ? "It is already paused." : "A paused process cannot be stopped.";
 }

@@ -83,6 +83,8 @@ const WIDE_BADGE_MARGINS = 20;
 // The text in a box.
 const TEXT_INSET_WITHOUT_BADGE = 8;
 const TEXT_RIGHT_PADDING = 6;
+/** The width that must remain free next to a heading with both the title and the role. */
+const FULL_HEADING_SLACK = 1;
 const FONT_SIZES = { small: 14, medium: 15, large: 16 };
 const HEADING_FONT_SIZES = [FONT_SIZES.large, FONT_SIZES.medium];
 const MIN_WIDTH_FOR_MEDIUM_FONT = 160;
@@ -151,9 +153,10 @@ export function layoutServerText(box: ServerBox, now: number): ServerText {
 /** Shows "server 1 follower" above both status lines. Returns null if that heading does not fit. */
 function layoutWithFullHeading(content: BoxContent): ServerText | null {
   const { title, role, status, detail, isFailing, isLagging, width, lineFontSize } = content;
-  const headingFontSize = HEADING_FONT_SIZES.find(
-    (size) => textWidth(`${title} `, size, { bold: true }) + textWidth(role, size, { bold: true }) + 1 <= width,
-  );
+  const headingFontSize = HEADING_FONT_SIZES.find((size) => {
+    const headingWidth = textWidth(`${title} `, size, { bold: true }) + textWidth(role, size, { bold: true });
+    return headingWidth + FULL_HEADING_SLACK <= width;
+  });
   if (!headingFontSize) return null;
   const statusLine = fitLine(status, content, { bold: isFailing, tone: getFailureTone(content) });
   const detailLine = fitLine(detail, content, { bold: isLagging });
@@ -183,7 +186,10 @@ function layoutWithTitleHeading(content: BoxContent): ServerText {
   return { title, role: "", headingFontSize, lines, lineFontSize };
 }
 
-/** Shows the role above the main status line. A server that is not failing also gets `status`, unless that repeats. */
+/**
+ * Shows the role above the main status line. The second line shows the load (`status`), unless the server is failing or
+ * the main line already shows it.
+ */
 function layoutWithRoleHeading(content: BoxContent): ServerText {
   const { role, status, isFailing, width, lineFontSize } = content;
   const mainLine = fitMainLine(content);
@@ -213,13 +219,21 @@ function getFailureTone({ isFailing }: BoxContent): ServerTextLine["tone"] {
   return isFailing ? "fail" : "";
 }
 
-/** Returns the more important status line: preferably `status` if the server is failing, and otherwise `detail`. */
+/**
+ * Returns the main status line, for layouts that may have room for only one. It shows what is wrong (`status`) if the
+ * server is failing, and otherwise the replication progress (`detail`). If that does not fit, the other text is tried.
+ */
 function fitMainLine(content: BoxContent): ServerTextLine {
   const { status, detail, isFailing, isLagging, width, lineFontSize } = content;
   const style = { bold: isLagging };
-  if (isFailing) return textLine(fitLine([...status, ...detail], content).text, style);
-  const text = firstFit([...detail, ...status], width, lineFontSize, style);
-  return text ? textLine(text, style) : fitLine(detail, content, style);
+  if (isFailing) {
+    const { text: failureText } = fitLine([...status, ...detail], content);
+    return textLine(failureText, style);
+  }
+  const untruncatedText = firstFit([...detail, ...status], width, lineFontSize, style);
+  if (untruncatedText) return textLine(untruncatedText, style);
+  // Neither text fits, so truncate `detail`.
+  return fitLine(detail, content, style);
 }
 
 /** Returns a line with the first variant that fits. If none does, the last one is truncated. */

@@ -37,7 +37,8 @@ export function sortServers(servers: Readonly<Record<string, Server>>): Server[]
 
 /** Returns whether the server's state is unknown because Zooscope gets no response from it. */
 export function isUnreachable(server: Server): boolean {
-  return server.role === "unknown" && (server.contact ?? "responding") !== "responding";
+  const contact = server.contact ?? "responding";
+  return server.role === "unknown" && contact !== "responding";
 }
 
 export function formatRole(server: Server, labels = SHORT_ROLE_LABELS): string {
@@ -64,8 +65,7 @@ export function formatServerAddress(server: Server): string {
  */
 export function getServerStatusLines(server: Server, now: number): [string[], string[]] {
   const processState = server.process && server.process !== "running" ? `process ${server.process}` : "";
-  const knownReason = server.reason || processState;
-  const reason = escapeInvisible(knownReason || "no response");
+  const reason = escapeInvisible(server.reason || processState || "no response");
   const roleDuration = [formatRoleDuration(server, now)];
   if (server.role === "unknown") {
     const explanation = server.address ? [reason, "state unknown", "unknown"] : ["address unknown", "no address"];
@@ -100,7 +100,8 @@ function getLoadVariants(server: Server): string[] {
   if (latency) return [...connections.map((variant) => `${latency} · ${variant}`), latency];
   if (connections.length) return connections;
   // A server that does not respond to Zooscope can still have a known role.
-  return server.contact ? ["in sync, unreachable", "unreachable"] : ["responding"];
+  const isResponding = !server.contact;
+  return isResponding ? ["responding"] : ["in sync, unreachable", "unreachable"];
 }
 
 function getReplicationVariants(server: Server): string[] {

@@ -29,9 +29,11 @@ const HEARTBEAT_STAGGER_SECONDS = 0.31;
 
 // No line ends near the sides of a server's box. Each inset is a fraction of the box's width, up to a maximum.
 const MAX_LEFT_INSET = 28;
-const INSET_RATIO = 0.2;
-const FLAG_CLEARANCE = 12;
 const MAX_RIGHT_INSET = 44;
+const INSET_RATIO = 0.2;
+/** Added to the left inset of the leader's box, which has a flag there. */
+const LEADER_FLAG_CLEARANCE = 12;
+
 // The vertical distance from each end of a curve to its Bézier control point is a fraction of the curve's height.
 const MIN_CONTROL_OFFSET = 14;
 const CONTROL_OFFSET_RATIO = 0.52;
@@ -40,7 +42,7 @@ const CONTROL_OFFSET_RATIO = 0.52;
  * Lays out a line for each connected node. `starts` maps the ID of a node to the point where its line starts.
  * `selectedId` is "" if no node is selected. Selected and unresponsive lines come last, so they are painted on top.
  *
- * The ends are spread along the top of each server in the order of the nodes, so that few lines cross.
+ * The ends are spread along the top of each server in the left-to-right order of the nodes, so that few lines cross.
  */
 export function layoutSessionLines(
   nodes: readonly Node[],
@@ -67,8 +69,9 @@ function getPaintOrder({ kind }: SessionLine): number {
 
 /** Spaces `lineCount` ends evenly along the top of a box, away from its corners and from the leader's flag. */
 function getLineEnd(box: ServerBox, lineIndex: number, lineCount: number): Point {
-  const left = box.x + Math.min(MAX_LEFT_INSET, box.width * INSET_RATIO) + (box.isLeader ? FLAG_CLEARANCE : 0);
-  const right = box.x + box.width - Math.min(MAX_RIGHT_INSET, box.width * INSET_RATIO);
+  const inset = box.width * INSET_RATIO;
+  const left = box.x + Math.min(inset, MAX_LEFT_INSET) + (box.isLeader ? LEADER_FLAG_CLEARANCE : 0);
+  const right = box.x + box.width - Math.min(inset, MAX_RIGHT_INSET);
   const offset = ((right - left) * (lineIndex + 1)) / (lineCount + 1);
   return { x: Math.round(left + offset), y: box.y - 1 };
 }
@@ -104,10 +107,11 @@ function renderLine({ node, path, end, points, kind }: SessionLine, animateHeart
   const pathId = `session-${node.slot}`;
   const midpoint = points[0]!;
   const faultClass = node.link === "slow" ? "slow" : "broken";
+  const isHealthy = kind !== "unresponsive" && !node.link;
   return svg`<g class="session-line ${kind} ${node.link ? faultClass : ""}">
     <path id=${pathId} d=${path}></path>
     <circle cx=${end.x} cy=${end.y} r="4.5"></circle>
-    ${animateHeartbeats && kind !== "unresponsive" && !node.link ? renderHeartbeat(pathId, node.slot) : nothing}
+    ${animateHeartbeats && isHealthy ? renderHeartbeat(pathId, node.slot) : nothing}
     ${node.link ? renderLinkFault(node.link, midpoint) : nothing}
   </g>`;
 }

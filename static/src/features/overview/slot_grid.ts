@@ -113,11 +113,11 @@ export function layoutSlots(
 
   const defaultNameFontSize = detailLevel === "full" ? LARGE_FONT_SIZE : FONT_SIZE;
   const nameFontSize = presentationMode
-    ? Math.max(defaultNameFontSize, getPresentationFontSize(slotWidth, isCompact))
+    ? enlargeForPresentation(defaultNameFontSize, slotWidth, isCompact)
     : defaultNameFontSize;
-  // When presentation mode enlarges the name, the other text and the spacing grow with it.
+  // The spacing grows with any enlargement of the name. The other text grows only once the name exceeds the large size.
   const nameGrowth = nameFontSize - defaultNameFontSize;
-  const textGrowth = nameGrowth > 0 ? nameFontSize - LARGE_FONT_SIZE : 0;
+  const textGrowth = Math.max(0, nameFontSize - LARGE_FONT_SIZE);
   const fontSize = (detailLevel === "tiny" ? TINY_FONT_SIZE : FONT_SIZE) + textGrowth;
   const lineHeight = getDefaultLineHeight(detailLevel, density) + Math.round(nameGrowth * LINE_HEIGHT_GROWTH);
   const textOffset = isCompact ? COMPACT_TEXT_OFFSET : TEXT_OFFSET[detailLevel];
@@ -181,10 +181,12 @@ function getDetailLevel(slotWidth: number): DetailLevel {
   return slotWidth >= MIN_SLOT_WIDTH_FOR_DETAIL.small ? "small" : "tiny";
 }
 
-/** Returns the font size of names in presentation mode. For a narrow slot it is 0 or less, so the default size wins. */
-function getPresentationFontSize(slotWidth: number, isCompact: boolean): number {
-  const fontSize = PRESENTATION_FONT_SIZES.find(({ minSlotWidth }) => slotWidth >= minSlotWidth)?.fontSize ?? 0;
-  return isCompact ? fontSize - COMPACT_PRESENTATION_FONT_REDUCTION : fontSize;
+/** Returns the font size of names in presentation mode, which is never below `defaultSize`. */
+function enlargeForPresentation(defaultSize: number, slotWidth: number, isCompact: boolean): number {
+  const largestFit = PRESENTATION_FONT_SIZES.find(({ minSlotWidth }) => slotWidth >= minSlotWidth);
+  if (!largestFit) return defaultSize;
+  const reduction = isCompact ? COMPACT_PRESENTATION_FONT_REDUCTION : 0;
+  return Math.max(defaultSize, largestFit.fontSize - reduction);
 }
 
 function countTextLines(detailLevel: DetailLevel, rows: number): number {

@@ -13,6 +13,7 @@ import type { Diagram, Mark, Node, SummaryEntry, Timeline } from "../../live/pro
  * - `on`: the kind of its subject, such as "node" or "znode".
  * - `ref`: the ID or path of its subject.
  * - `also`: the IDs of any further subjects.
+ * - `path`: the znode that it concerns, if any. The parent of that znode is the step's group.
  * - `event`: the ID of its event in the timeline.
  */
 export type SummaryStep = Mark;
@@ -65,8 +66,8 @@ export function anchorSteps(
     // When a server fails, many clients reconnect at once. Show that step once, at the ensemble.
     if (involvesServer && otherRefs.length && eventKind === "reconnected")
       return [{ step, anchor: "ensemble", targetId: "" }];
-    const copies = [step, ...otherRefs.map((ref) => ({ ...step, ref }))];
-    return copies.map((copy) =>
+    const copyPerSubject = [step, ...otherRefs.map((ref) => ({ ...step, ref }))];
+    return copyPerSubject.map((copy) =>
       step.on === "server" ? anchorServerStep(copy, eventKind, serverIds) : anchorNodeStep(copy, eventKind, diagram),
     );
   });
@@ -97,9 +98,10 @@ function isInOtherGroup(step: SummaryStep, diagram: Diagram): boolean {
 /** Finds the node that a step refers to, by node id, by session id or by a znode that the node owns. */
 function findStepNode(diagram: Diagram, step: SummaryStep): Node | undefined {
   const nodes = Object.values(diagram.nodes);
-  const referenced = diagram.nodes[step.ref] ?? nodes.find((node) => node.session && node.session === step.ref);
+  const nodeById = diagram.nodes[step.ref] ?? nodes.find((node) => node.session && node.session === step.ref);
+  if (nodeById) return nodeById;
   const path = step.path || (step.on === "znode" ? step.ref : "");
-  if (referenced || !path) return referenced;
+  if (!path) return undefined;
   return nodes.find((node) => node.znode === path) ?? nodes.find((node) => node.ephemerals?.includes(path));
 }
 

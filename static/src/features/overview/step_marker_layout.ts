@@ -124,6 +124,7 @@ function createRequest(anchoredStep: AnchoredStep, scene: DiagramScene): MarkerR
     candidates: getCandidates(anchoredStep, scene, radius),
     nodeId: targetId,
     lineId: getLineId(anchoredStep, scene),
+    // Only the left and right edges limit the marker, so the box needs no height.
     slotRange: slotCenter && boxAround(slotCenter, slots.slotWidth / 2, 0),
   };
 }
@@ -152,6 +153,7 @@ export function getCandidates({ anchor, targetId }: AnchoredStep, scene: Diagram
   const aroundRing = getPointsAroundRing(center, scene.slots.ringRadius, radius);
   const lineBoxes = getTextBoxes(center, text, scene.slots);
   const nextToLine = (index: number): Point[] => getPointsNextToBox(lineBoxes[index], radius);
+  // From the top, the lines are the header (the node's name, then its znode), the status and the detail.
   const statusIndex = countHeaderLines(text);
   const detailIndex = statusIndex + 1;
   const lastHeaderIndex = statusIndex - 1;
@@ -253,7 +255,8 @@ export function findObstacles(scene: DiagramScene): Required<Obstacles> {
 
 function addArcObstacles({ boxes, circles, lines }: Obstacles, { id, kind, points, tip, label }: WatchArc): void {
   lines.push({ id, points });
-  if (kind === "watch") circles.push({ center: tip, radius: ARROWHEAD_RADIUS });
+  const hasArrowhead = kind !== "fired";
+  if (hasArrowhead) circles.push({ center: tip, radius: ARROWHEAD_RADIUS });
   if (!label) return;
   const labelCenter = { x: label.x, y: label.y - ARC_LABEL_RISE };
   boxes.push(boxAround(labelCenter, textWidth(label.text, ARC_LABEL_FONT_SIZE) / 2, ARC_LABEL_HALF_HEIGHT));

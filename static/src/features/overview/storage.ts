@@ -60,13 +60,15 @@ export function layoutWriteCards(
   width: number,
 ): WriteCard[] {
   const getWriterX = (write: Write): number => arrowStarts.get(write.node)?.x ?? 0;
-  let minX = 0;
+  const maxX = width - CARD_WIDTH;
+  let nextFreeX = 0;
   return writes
     .filter((write) => nodes[write.node])
     .toSorted((a, b) => getWriterX(a) - getWriterX(b))
     .map((write) => {
-      const x = Math.max(minX, Math.min(width - CARD_WIDTH, getWriterX(write) - CARD_WIDTH / 2));
-      minX = x + CARD_WIDTH + CARD_GAP;
+      const centeredX = getWriterX(write) - CARD_WIDTH / 2;
+      const x = Math.max(nextFreeX, Math.min(maxX, centeredX));
+      nextFreeX = x + CARD_WIDTH + CARD_GAP;
       const arrowStart = arrowStarts.get(write.node) ?? null;
       return {
         write,

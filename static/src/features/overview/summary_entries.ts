@@ -71,15 +71,21 @@ export function getSummaryAt(
 ): Summary | null {
   if (!recorded || !latest || scenario?.highlight_at === undefined) return recorded;
   const highlightAt = scenario.highlight_at;
-  if (at < highlightAt - HIGHLIGHT_LEAD_MS || at > highlightAt + MAX_HIGHLIGHT_DELAY_MS) return recorded;
-  // Find this run's first entry that ends at or after the highlight, with 1 ms of tolerance. The IDs of a run's
-  // entries start with the ID of the run.
-  const entry = latest.order
-    .map((id) => latest.entries[id]!)
-    .find(({ id, end = 0 }) => id.startsWith(scenario.run) && end >= highlightAt - 1);
+  const isAwayFromHighlight = at < highlightAt - HIGHLIGHT_LEAD_MS || at > highlightAt + MAX_HIGHLIGHT_DELAY_MS;
+  if (isAwayFromHighlight) return recorded;
+  const entry = findHighlightEntry(latest, scenario.run, highlightAt);
+  // If the recorded summary has the entry, it was already published at this time.
   if (!entry || recorded.entries[entry.id]) return recorded;
   const entrySoFar = { ...entry, marks: (entry.marks ?? []).filter((step) => step.at <= at) };
   return { entries: { ...recorded.entries, [entry.id]: entrySoFar }, order: [...recorded.order, entry.id] };
+}
+
+/** Returns the first entry of a scenario run that ends at or after the highlight, with 1 ms of tolerance. */
+function findHighlightEntry(summary: Summary, runId: string, highlightAt: number): SummaryEntry | undefined {
+  // The IDs of a run's entries start with the ID of the run.
+  return summary.order
+    .map((id) => summary.entries[id]!)
+    .find(({ id, end = 0 }) => id.startsWith(runId) && end >= highlightAt - 1);
 }
 
 /** Narrows the view's summary to the group in the diagram, unless that is the main group. */
@@ -95,8 +101,9 @@ function filterSummary(summary: Summary, diagram: Diagram, timeline: Timeline | 
     const entry = summary.entries[id]!;
     const steps = entry.marks ?? [];
     const involvesOnlyServers = steps.length > 0 && steps.every((step) => step.on === "server");
-    // `anchorSteps` locates each step in the diagram. `targetId` is "" if the step matches no node there.
-    return involvesOnlyServers || anchorSteps(entry, diagram, timeline, []).some(({ targetId }) => targetId);
+    if (involvesOnlyServers) return true;
+    // `anchorSteps` locates each step in the diagram. Without server IDs, only a step at a node gets a `targetId`.
+    return anchorSteps(entry, diagram, timeline, /* serverIds */ []).some(({ targetId }) => targetId);
   });
   return { ...summary, order };
 }

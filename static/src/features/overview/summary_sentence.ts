@@ -15,7 +15,10 @@ import type { Command, ViewState } from "../../live/view";
 /** Either a plain word with its trailing space, or the `Part` for a name or step number. */
 type SentenceToken = string | Part;
 
-/** Matches after each space, except between a number and its unit. */
+/**
+ * Matches after each space, except between a number and its unit: "in 20 ms flat" splits into "in ", "20 ms " and
+ * "flat". The first alternative is a space that follows no digit. The second follows a digit, but precedes no unit.
+ */
 const WORD_BOUNDARY = /(?<=(?:^|\D) )|(?<=\d )(?!(?:ms|s|min)\b)/;
 /** A phrase up to this length stays on one line. Longer ones may wrap, because names can have any length. */
 const MAX_NOWRAP_LENGTH = 40;
@@ -54,7 +57,8 @@ export function getSentenceLength(tokens: readonly SentenceToken[]): number {
 function splitIntoPhrases(parts: readonly Part[]): SentenceToken[][] {
   const phrases: SentenceToken[][] = [[]];
   for (const [partIndex, part] of parts.entries()) {
-    if ((part.kind ?? "text") !== "text") {
+    const isPlainText = (part.kind ?? "text") === "text";
+    if (!isPlainText) {
       phrases.at(-1)!.push(part);
       continue;
     }
@@ -62,7 +66,8 @@ function splitIntoPhrases(parts: readonly Part[]): SentenceToken[][] {
     for (const [wordIndex, word] of words.entries()) {
       phrases.at(-1)!.push(word);
       const precedesStepNumber = wordIndex === words.length - 1 && isStepNumber(parts[partIndex + 1]);
-      if (word.endsWith(" ") && !precedesStepNumber) phrases.push([]);
+      const endsPhrase = word.endsWith(" ") && !precedesStepNumber;
+      if (endsPhrase) phrases.push([]);
     }
   }
   return phrases;
@@ -75,7 +80,8 @@ function formatWord(word: string): string {
 
 /** Renders a phrase that should stay on one line. Only the space after it allows a line break. */
 function renderPhrase(view: ViewState, phrase: readonly SentenceToken[]): unknown {
-  if (phrase.every((token) => typeof token === "string")) return phrase.join("");
+  const isPlainText = phrase.every((token) => typeof token === "string");
+  if (isPlainText) return phrase.join("");
   const content = phrase.map((token, index) => {
     if (typeof token !== "string") return renderPart(view, token);
     // Spaces within the phrase must not break. The space after the last word moves outside the <span>.

@@ -26,32 +26,28 @@ export function renderEventSymbol({ lane, kind }: TimelineEvent): SVGTemplateRes
       return svg`
         <rect class="failure-fill" x="-8" y="-8" width="16" height="16" rx="3"></rect>
         <path class="failure-glyph" d="M-2.8 -4V4M2.8 -4V4"></path>`;
-    // A network link was cut or, in the next case, restored.
-    case "cut":
+    case "cut": // A network partition began. The glyph is a broken line.
       return svg`${FAILURE_DISC}<path class="failure-glyph" d="M-5 0H-2.2M2.2 0H5M-1.8 -4L1.8 4"></path>`;
-    case "healed":
+    case "healed": // The partition ended. The glyph is an unbroken line.
       return svg`${NODE_RING}<path class="node-glyph" d="M-3.6 0H3.6"></path>`;
     case "resumed":
     case "started":
       return svg`${NODE_RING}<path class="node-glyph" d="M-2 -3.2L3.4 0L-2 3.2Z"></path>`;
-    // A node ("leads") or a ZooKeeper server ("leading") became the leader.
-    case "leads":
-    case "leading":
+    case "leads": // A node became the leader.
+    case "leading": // A ZooKeeper server became the leader.
       return svg`<circle class="leader-dot" r="6"></circle>`;
-    // A node recognized the new leader.
-    case "acknowledged":
+    case "acknowledged": // A node recognized the new leader.
       return svg`
         <rect class="text-backdrop" x="-7" y="-7" width="14" height="14"></rect>
         <path class="check" d=${CHECK_PATH}></path>`;
     case "watch":
       return svg`<circle class="watch-dot" r="4.5"></circle>`;
-    // A node started a session or reconnected.
-    case "session":
+    case "session": // A node started a session.
     case "reconnected":
       return svg`<circle class="node-ring" r="5.5"></circle>`;
     case "expired":
-    case "suspended":
-    case "looking":
+    case "suspended": // A node lost its connection.
+    case "looking": // A ZooKeeper server is looking for a leader.
       return svg`<circle class="failure-fill" r="4.5"></circle>`;
     case "deleted":
       return svg`<circle class="failure-fill" r="3.5"></circle>`;

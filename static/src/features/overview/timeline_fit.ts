@@ -71,33 +71,36 @@ export function fitTimeline(
   const isNarrow = width < NARROW_TIMELINE_WIDTH_PX;
 
   const maxLanes = getMaxLanes(view);
-  const laneCount = Math.min(timeline.lanes.length, maxLanes);
-  const laneHeight = getLaneHeight(laneCount);
+  const cappedLaneCount = Math.min(timeline.lanes.length, maxLanes);
+  const laneHeight = getLaneHeight(cappedLaneCount);
   const visibleLaneCount =
     availableHeight === null
       ? estimateVisibleLaneCount(view.height, isNarrow)
       : Math.floor((availableHeight / zoom - 2 * LANES_PADDING_PX) / laneHeight);
 
   // A presentation does not scroll, so it drops the lanes that do not fit.
-  const displayedTimeline = presentationMode
-    ? limitLanes(timeline, range, entry, Math.min(maxLanes, Math.max(visibleLaneCount, 1)))
-    : timeline;
+  const presentedLaneCount = Math.min(maxLanes, Math.max(visibleLaneCount, 1));
+  const displayedTimeline = presentationMode ? limitLanes(timeline, range, entry, presentedLaneCount) : timeline;
+  // The layout moves important lanes up into this many lines. A presentation has already dropped its excess lanes.
+  const availableLineCount = presentationMode ? PRESENTATION_LINE_COUNT : Math.max(visibleLaneCount, MIN_VISIBLE_LANES);
   const layout = layoutTimeline(displayedTimeline, range, entry, {
     width,
     gutter: isNarrow ? NARROW_GUTTER_PX : GUTTER_PX,
     laneHeight,
     isNarrow,
-    visibleLaneCount: presentationMode ? PRESENTATION_LINE_COUNT : Math.max(visibleLaneCount, MIN_VISIBLE_LANES),
+    visibleLaneCount: availableLineCount,
   });
-  const lineCount = layout.rows.length + (layout.collapsedRow ? 1 : 0);
+  const usedLineCount = layout.rows.length + (layout.collapsedRow ? 1 : 0);
+  // A presentation's `layout.height` depends on the available height, so it cannot be the preferred height.
+  const presentationHeight = (cappedLaneCount * laneHeight + 2 * LANES_PADDING_PX) * zoom;
   return {
     layout,
     width,
     zoom,
     endsNow: now - range.end < 1,
     visibleLaneCount,
-    overflows: !presentationMode && lineCount > visibleLaneCount,
-    preferredHeight: presentationMode ? (laneCount * laneHeight + 2 * LANES_PADDING_PX) * zoom : layout.height,
+    overflows: !presentationMode && usedLineCount > visibleLaneCount,
+    preferredHeight: presentationMode ? presentationHeight : layout.height,
   };
 }
 

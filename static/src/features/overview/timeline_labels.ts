@@ -55,7 +55,7 @@ const DEFAULT_PRIORITY = 2;
 /** Ranks the numbered steps of the summary sentence above all other events. */
 const STEP_PRIORITY_BONUS = 10;
 /** In a narrow timeline, the label of an event with a lower priority omits the event's name. */
-const MIN_NARROW_PRIORITY = 6;
+const MIN_PRIORITY_FOR_NAME_IF_NARROW = 6;
 /** Outside bursts, an event has no label if a more important event in its lane is closer than this. */
 const MIN_LABELED_DISTANCE_PX = 26;
 
@@ -79,8 +79,8 @@ const SYMBOL_RADIUS_PX = { tick: 2, event: 6, step: 9, failure: 10 };
 /** A longer event name is truncated to `TRUNCATED_NAME_LENGTH`. */
 const MAX_NAME_LENGTH = 60;
 const TRUNCATED_NAME_LENGTH = 48;
-/** A shorter offset is formatted in milliseconds, so a label can omit its unit. */
-const MAX_UNITLESS_OFFSET_MS = 950;
+/** From this duration on, `formatDuration` switches from milliseconds to seconds. */
+const SECONDS_THRESHOLD_MS = 950;
 const SPAN_LABEL_MARGIN_PX = 10;
 const LABEL_PADDING_PX = 4;
 /** Spans rank between "session" and "reconnected" in `PRIORITIES`. */
@@ -111,7 +111,8 @@ function requestEventLabel(placed: PlacedEvent, burst: Burst | undefined, isNarr
   // An ordinary change to a znode is drawn as a small tick, without a label.
   const isRoutineWrite = event.lane === "znodes" && !burst && stepNumber === 0;
   const offsetMs = burst ? event.at - burst.start : 0;
-  const texts = isRoutineWrite ? [] : getEventTexts(event, offsetMs, isNarrow && priority < MIN_NARROW_PRIORITY);
+  const omitsName = isNarrow && priority < MIN_PRIORITY_FOR_NAME_IF_NARROW;
+  const texts = isRoutineWrite ? [] : getEventTexts(event, offsetMs, omitsName);
   const unnumberedRadius = event.kind === "data" || isRoutineWrite ? SYMBOL_RADIUS_PX.tick : SYMBOL_RADIUS_PX.event;
   const isBold = BOLD_KINDS.has(event.kind);
   return {
@@ -141,7 +142,7 @@ function getEventTexts(event: TimelineEvent, offsetMs: number, omitsName: boolea
   if (event.kind !== "acknowledged") texts.push(name);
   texts.push(offset);
   // The shortest form omits the unit, so it is offered only for offsets in milliseconds.
-  if (offsetMs < MAX_UNITLESS_OFFSET_MS) texts.push(`+${formatDecimal(offsetMs)}`);
+  if (offsetMs < SECONDS_THRESHOLD_MS) texts.push(`+${formatDecimal(offsetMs)}`);
   return [...texts, ...shortNames];
 }
 
@@ -154,7 +155,8 @@ function requestSpanLabel(span: PlacedSpan, events: readonly PlacedEvent[]): Sty
   const showsElection = events.some(
     ({ event, x, y }) => event.kind === "leads" && y === span.y && x >= span.left && x <= span.right,
   );
-  if (!isFailure && (span.kind !== "leading" || showsElection)) return null;
+  const needsLeaderLabel = span.kind === "leading" && !showsElection;
+  if (!isFailure && !needsLeaderLabel) return null;
   const variant = measure(getSpanText(span), { bold: true });
   const symbolRadius = isFailure ? SYMBOL_RADIUS_PX.failure : SYMBOL_RADIUS_PX.event;
   const fitsInSpan = variant.width + symbolRadius + SPAN_LABEL_MARGIN_PX < span.right - span.left;

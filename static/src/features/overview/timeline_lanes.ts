@@ -49,6 +49,8 @@ const ZIGZAG_STEP_PX = 5;
 /** An arrow stays clear of the symbols at its ends. */
 const CAUSE_CLEARANCE_PX = 8;
 const EFFECT_CLEARANCE_PX = 9;
+/** `overshoot` is how far the tip extends beyond the end of the curve. */
+const ARROWHEAD_PX = { width: 7, length: 6.5, overshoot: 2 };
 const STEP_MARKER_RADIUS_PX = 8.5;
 
 // The boxes behind labels, and the position of the text in them.
@@ -63,7 +65,10 @@ export function renderTimelineLanes(layout: TimelineLayout, options: LaneOptions
   const names = rows.map(({ lane }) => escapeInvisible(lane.name));
   // The ensemble's lane shows one continuous line instead of its "alive" spans. See `renderBaseline`.
   const ensembleY = rows.find(({ lane }) => lane.id === "ensemble")?.y;
-  const spans = layout.spans.filter(({ kind, y }) => kind !== "alive" || y !== ensembleY);
+  const spans = layout.spans.filter(({ kind, y }) => {
+    const isCoveredByBaseline = kind === "alive" && y === ensembleY;
+    return !isCoveredByBaseline;
+  });
   // An event that is a step of the summary sentence is drawn as a step marker instead of its symbol. The other
   // events have the step number 0.
   const plainEvents = layout.events.filter(({ stepNumber }) => stepNumber === 0);
@@ -154,7 +159,9 @@ function renderSpan(span: PlacedSpan, height: number): unknown {
 function getZigzagPath(x: number, height: number): string {
   let path = `M${x} 0`;
   let offset = ZIGZAG_AMPLITUDE_PX;
-  for (let y = ZIGZAG_STEP_PX; y <= height + ZIGZAG_STEP_PX - 1; y += ZIGZAG_STEP_PX) {
+  // The last step may pass the bottom edge, and is then shortened to end there.
+  const maxY = height + ZIGZAG_STEP_PX - 1;
+  for (let y = ZIGZAG_STEP_PX; y <= maxY; y += ZIGZAG_STEP_PX) {
     path += `L${x + offset} ${Math.min(y, height)}`;
     offset = -offset;
   }
@@ -173,9 +180,11 @@ function renderLink({ from, to, isWatch }: CausalLink): SVGTemplateResult {
   const startY = from.y + direction * CAUSE_CLEARANCE_PX;
   const endY = to.y - direction * EFFECT_CLEARANCE_PX;
   const middleY = (startY + endY) / 2;
+  const { width, length, overshoot } = ARROWHEAD_PX;
+  const tipY = endY + direction * overshoot;
   return svg`<g class=${className}>
     <path d="M${fromX} ${startY}C${fromX} ${middleY} ${toX} ${middleY} ${toX} ${endY}"></path>
-    <path class="cause-head" d="M${toX} ${endY + direction * 2}l-3.5 ${-direction * 6.5}h7z"></path>
+    <path class="cause-head" d="M${toX} ${tipY}l${-width / 2} ${-direction * length}h${width}z"></path>
   </g>`;
 }
 

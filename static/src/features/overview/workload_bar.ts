@@ -33,13 +33,13 @@ const BAR_TO_LABEL_BASELINE = 16;
 const FILL_INSET = 1;
 const MIN_FILL_WIDTH = 2;
 /** In a narrower slot, a label is only a number. */
-const MIN_SLOT_WIDTH_FOR_LABELS = 66;
+const MIN_SLOT_WIDTH_FOR_WORDS = 66;
 /** The sum of a label's left and right margins within its slot. */
 const LABEL_MARGINS = 4;
 const MAX_BAR_WIDTH = 72;
 const BAR_MARGINS = 10;
 const MIN_BAR_WIDTH = 24;
-const BAR_TO_RING_RATIO = 1.5;
+const BAR_WIDTH_PER_RING_RADIUS = 1.5;
 
 /** Returns the workload while it is creating tasks or finishing the remaining ones. */
 export function getActiveWorkload(view: ViewState): Workload | null {
@@ -139,16 +139,12 @@ function hasLabels(slots: SlotGrid): boolean {
 function getLabel({ variants }: WorkloadBar, slots: SlotGrid): string {
   if (!hasLabels(slots)) return "";
   // In narrow slots every label is a bare number, so that they look uniform.
-  const isNarrowSlot = slots.slotWidth < MIN_SLOT_WIDTH_FOR_LABELS;
+  const isNarrowSlot = slots.slotWidth < MIN_SLOT_WIDTH_FOR_WORDS;
   return firstFit(isNarrowSlot ? variants.slice(-1) : variants, slots.slotWidth - LABEL_MARGINS, FONT_SIZE);
 }
 
 function getBarWidth(slots: SlotGrid): number {
-  return Math.round(
-    Math.min(
-      MAX_BAR_WIDTH,
-      slots.slotWidth - BAR_MARGINS,
-      Math.max(MIN_BAR_WIDTH, slots.ringRadius * BAR_TO_RING_RATIO),
-    ),
-  );
+  const preferredWidth = Math.max(MIN_BAR_WIDTH, slots.ringRadius * BAR_WIDTH_PER_RING_RADIUS);
+  const availableWidth = slots.slotWidth - BAR_MARGINS;
+  return Math.round(Math.min(preferredWidth, availableWidth, MAX_BAR_WIDTH));
 }

@@ -77,11 +77,9 @@ export class KeyMetrics extends AppComponent {
     const isSinceElection = servers.length > 0 && servers.every(({ requests }) => requests === undefined);
     const getLatency = (server: Server) => (isSinceElection ? server.latency : server.recent_latency);
     const latencies = servers.map(getLatency).filter((latency) => latency !== undefined);
-    const tile = {
-      label: "Average latency",
-      target: SERVER_CHARTS,
-      ...this.getTrendFields(isSinceElection ? "average" : "latency"),
-    };
+    // The chart "average" is the latency since the election, and the chart "latency" is the recent latency.
+    const chartKind = isSinceElection ? "average" : "latency";
+    const tile = { label: "Average latency", target: SERVER_CHARTS, ...this.getTrendFields(chartKind) };
     if (!latencies.length) return { ...tile, value: NO_VALUE, note: servers.length ? "no recent requests" : "no data" };
     return {
       ...tile,
@@ -123,7 +121,10 @@ export class KeyMetrics extends AppComponent {
     if (status.chroot) return { ...tile, value, note: "in the chroot" };
     const trend = getTrend(this.chartCache?.data ?? null, "znodes", now);
     if (!trend) return { ...tile, value, note: "" };
-    const growth = Math.round(trend.values.findLast((count) => count !== null)! - trend.values[0]!);
+    // Null marks a gap in the data. A trend can end with a gap, but never starts with one.
+    const firstCount = trend.values[0]!;
+    const latestCount = trend.values.findLast((count) => count !== null)!;
+    const growth = Math.round(latestCount - firstCount);
     const note = `${growth < 0 ? "−" : "+"}${formatCount(Math.abs(growth))} in ${formatDuration(trend.durationMs)}`;
     return { ...tile, value, note, ...this.getTrendFields("znodes") };
   }

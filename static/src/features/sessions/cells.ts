@@ -85,15 +85,17 @@ function renderRoleLink(view: ViewState, role: GroupRole): TemplateResult {
   const symbol = leads
     ? html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`
     : glyph("ephemeral", { sequential: parseSequentialName(path) !== null });
-  // For an unrecognized group, `formatRole` already includes the count.
-  const count = kind && znodeCount > 1 ? ` (${formatCount(znodeCount)} znodes)` : nothing;
+  // The count is a suffix in "member of /a (3 znodes)", but part of the label in "3 ephemerals in /a".
+  const isRecognizedGroup = Boolean(kind);
+  const countSuffix = isRecognizedGroup && znodeCount > 1 ? ` (${formatCount(znodeCount)} znodes)` : nothing;
   const select = (): void => view.dispatch({ type: "select", selection: { kind: "znode", path } });
   return html`<button type="button" class="sessions-role" data-tooltip=${escapeInvisible(path)} @click=${select}>
-    ${symbol}<span>${formatRole(role)} <b>${escapeInvisible(group)}</b>${count}</span>
+    ${symbol}<span>${formatRole(role)} <b>${escapeInvisible(group)}</b>${countSuffix}</span>
   </button>`;
 }
 
 function formatRole({ kind, leads, znodes: znodeCount = 1 }: GroupRole): string {
   if (leads) return kind === "lock" ? "holds lock" : "leader of";
-  return !kind && znodeCount > 1 ? `${formatCount(znodeCount)} ephemerals in` : ROLE_LABELS[kind];
+  const isRecognizedGroup = Boolean(kind);
+  return !isRecognizedGroup && znodeCount > 1 ? `${formatCount(znodeCount)} ephemerals in` : ROLE_LABELS[kind];
 }

@@ -92,6 +92,7 @@ export class ExpireDialog extends Dialog {
       params: { id: this.sessionId },
       body: this.isForced ? {} : expected,
     });
+    // The dialog stays open after a failure, so catch up with the updates that were ignored during the request.
     if (!outcome.ok) this.preview = this.subscription.value ?? this.preview;
     if (outcome.problem?.code === "wrong-version") this.wasPreviewStale = true;
     return outcome;
@@ -112,7 +113,7 @@ export class ExpireDialog extends Dialog {
       return messageDialog("Session not found", message, this.close);
     }
     const fields = html`<h2 id="dialog-title">Expire ${this.sessionLabel}?</h2>
-      ${preview ? renderPreview(this.sessionId, preview) : html`<p>Loading…</p>`} ${this.renderConfirmation()}
+      ${preview ? renderPreview(this.sessionId, preview) : html`<p>Loading…</p>`} ${this.renderRefusalOrConfirmation()}
       ${this.wasPreviewStale ? this.renderForceCheckbox() : nothing}`;
     return this.form.render(fields, {
       label: ephemeralCount > 0 ? `Expire session and delete ${pluralize(ephemeralCount, "znode")}` : "Expire session",
@@ -121,7 +122,7 @@ export class ExpireDialog extends Dialog {
     });
   }
 
-  private renderConfirmation(): unknown {
+  private renderRefusalOrConfirmation(): unknown {
     const refusal = this.preview?.refusal;
     if (refusal) return note("problem", html`<b>${refusal.message}</b> ${refusal.hint ?? ""}`);
     if (!this.needsConfirmation) return nothing;

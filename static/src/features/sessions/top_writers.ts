@@ -23,6 +23,8 @@ const HOUR_MS = 3_600_000;
 const MIN_RATE_PERIOD_MS = 1_000;
 /** The value of the `hours` parameter that selects the whole history. */
 const ALL_HOURS = "0";
+const FILTER_PARAM = "writers";
+const EXPANDED_ID_PARAM = "writer";
 const COLUMN_LABELS = ["Session", "Writes", "Created", "Deleted", "Last write", "State"];
 
 interface WritersResult {
@@ -33,17 +35,16 @@ interface WritersResult {
 /** Sets the URL so that `TopWriters` shows only one session, expanded, over the whole history. */
 export function filterTopWriters(query: QueryParams, sessionId: string): void {
   query.setParam("hours", ALL_HOURS);
-  // "writers" is the search text, and "writer" is the ID of the expanded row.
-  query.setParam("writers", sessionId);
-  query.setParam("writer", sessionId);
+  query.setParam(FILTER_PARAM, sessionId);
+  query.setParam(EXPANDED_ID_PARAM, sessionId);
 }
 
 /** Ranks current and past sessions by their number of writes in the recorded history. */
 @customElement("zs-top-writers")
 export class TopWriters extends AppComponent {
   private readonly hours = new QueryParam<string>(this, "hours", "1", ["1", "24", ALL_HOURS]);
-  private readonly filter = new QueryParam<string>(this, "writers", "");
-  private readonly expandedId = new QueryParam<string>(this, "writer", "");
+  private readonly filter = new QueryParam<string>(this, FILTER_PARAM, "");
+  private readonly expandedId = new QueryParam<string>(this, EXPANDED_ID_PARAM, "");
 
   /** Reloads when the range or filter changes, and when the files of a ZooKeeper data directory finish loading. */
   private readonly task = new Task(this, {
@@ -116,16 +117,19 @@ export class TopWriters extends AppComponent {
     const isExpanded = this.expandedId.value === id;
     const toggle = (): string => (this.expandedId.value = isExpanded ? "" : id);
     const rate = writes > 0 ? html`<small>${formatRate(writes, getActiveMs(session, since, now))}</small>` : nothing;
-    const displayName = name || client || `Session ${id}`;
+    const title = name || client || `Session ${id}`;
+    // The subtitle has the ID and the client, unless the title already shows them.
+    const subtitleId = name || client ? id : nothing;
+    const subtitleClient = name && client ? escapeInvisible(client) : nothing;
     const details = html`<tr class="sessions-detail">
       <td colspan=${COLUMN_LABELS.length}><zs-writer-details .sessionId=${id}></zs-writer-details></td>
     </tr>`;
     return html`<tr class="sessions-row" data-open=${isExpanded}>
         <th scope="row" class="sessions-identity">
-          ${renderRowToggle(escapeInvisible(displayName), isExpanded, toggle)}
+          ${renderRowToggle(escapeInvisible(title), isExpanded, toggle)}
           <small class="sessions-id">
-            <span class="mono">${name || client ? id : nothing}</span>
-            ${name && client ? escapeInvisible(client) : nothing}
+            <span class="mono">${subtitleId}</span>
+            ${subtitleClient}
           </small>
         </th>
         <td data-name="Writes">${formatCount(writes)}${rate}</td>

@@ -115,16 +115,13 @@ export class ChildList implements ChildSource {
   refresh(expectedCount: number | undefined, summaryChildren: ReadonlyMap<string, number> = new Map()): void {
     this.usablePages = this.selectUsablePages();
     const [primary] = this.usablePages;
-    // While new pages load after scrolling, the previous total is more accurate than the count in the parent's row.
-    const isSwitchingPages = this.hasLoaded && this.pages.size > 0;
     if (primary) {
       this.hasLoaded = true;
       this.total = primary.exists ? primary.total : 0;
       if (this.filter === "") this.unfilteredTotal = this.total;
       this.note = this.getNote(primary);
-    } else if (expectedCount !== undefined && !isSwitchingPages) {
-      this.unfilteredTotal = expectedCount;
-      if (this.filter === "") this.total = expectedCount;
+    } else if (expectedCount !== undefined) {
+      this.estimateTotal(expectedCount);
     }
     this.tombstones = this.placeTombstones(this.collectTombstones(summaryChildren));
   }
@@ -133,6 +130,15 @@ export class ChildList implements ChildSource {
   rememberIndex(name: string, index: number): void {
     this.lastKnownIndexes.set(name, index);
     if (this.pages.size === 0) this.total = Math.max(this.total, index + 1);
+  }
+
+  /** Takes the totals from the parent's row while no page has a value. That count does not reflect the filter. */
+  private estimateTotal(expectedCount: number): void {
+    // While new pages load after scrolling, the previous total is more accurate than the count in the parent's row.
+    const isSwitchingPages = this.hasLoaded && this.pages.size > 0;
+    if (isSwitchingPages) return;
+    this.unfilteredTotal = expectedCount;
+    if (this.filter === "") this.total = expectedCount;
   }
 
   private selectUsablePages(): Children[] {
@@ -165,7 +171,8 @@ export class ChildList implements ChildSource {
       this.recentDeletions.set(tombstone.name, tombstone);
     for (const [name, eventTime] of summaryChildren) {
       if (Object.hasOwn(deleted, name)) continue;
-      tombstones.push({ kind: null, ...this.recentDeletions.get(name), name, at: eventTime, isFaded: true });
+      const rememberedDetails = this.recentDeletions.get(name);
+      tombstones.push({ kind: null, ...rememberedDetails, name, at: eventTime, isFaded: true });
     }
     // A map iterates in insertion order, so this forgets the oldest deletions.
     for (const name of this.recentDeletions.keys()) {

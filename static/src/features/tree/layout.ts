@@ -67,6 +67,14 @@ type LineSegment = SegmentContent & {
   source: ChildSource;
 };
 
+/** Lines that interrupt a list of children: either the subtree of an expanded child, or a tombstone. */
+interface Interruption {
+  /** The index of the child that follows the interruption. */
+  before: number;
+  expandedPath?: string;
+  tombstone?: Tombstone;
+}
+
 /**
  * Maps line numbers to znodes and back.
  *
@@ -131,8 +139,11 @@ export class TreeLayout {
   /** Like `getRanges`, but merged into one range per parent. */
   getRangesByParent(from: number, to: number): ChildRange[] {
     const merged = new Map<string, ChildRange>();
-    for (const range of this.getRanges(from, to))
-      merged.set(range.parent, { ...range, from: merged.get(range.parent)?.from ?? range.from });
+    for (const range of this.getRanges(from, to)) {
+      const earlierRange = merged.get(range.parent);
+      if (earlierRange) earlierRange.to = range.to;
+      else merged.set(range.parent, range);
+    }
     return [...merged.values()];
   }
 
@@ -148,26 +159,27 @@ export class TreeLayout {
     if (source.hasToolbar) append({ kind: "toolbar" });
     if (source.note) append({ kind: "note" });
 
-    // The list of children is interrupted by the subtree of each expanded child, and by each tombstone. Subtrees are
-    // collected first and the sort is stable, so a subtree stays directly under its parent even if a tombstone has the
-    // same position. `before` is the index of the child that follows the interruption.
-    const splits: { before: number; expandedPath?: string; tombstone?: Tombstone }[] = [];
-    for (const expandedPath of this.expandedChildren.get(parent) ?? []) {
-      const index = source.indexOf(nameOf(expandedPath));
-      if (index !== undefined && index < source.total) splits.push({ before: index + 1, expandedPath });
-    }
-    for (const { before, tombstone } of source.tombstones)
-      splits.push({ before: Math.min(before, source.total), tombstone });
-    splits.sort((a, b) => a.before - b.before);
-
     let firstIndex = 0;
-    for (const { before, expandedPath, tombstone } of splits) {
+    for (const { before, expandedPath, tombstone } of this.getInterruptions(parent, source)) {
       append({ kind: "children", firstIndex }, before - firstIndex);
       firstIndex = before;
       if (tombstone) append({ kind: "deleted", tombstone });
       if (expandedPath) this.appendChildren(expandedPath, depth + 1);
     }
     append({ kind: "children", firstIndex }, source.total - firstIndex);
+  }
+
+  /** Returns the interruptions among the children of `parent`, in display order. */
+  private getInterruptions(parent: string, source: ChildSource): Interruption[] {
+    const interruptions: Interruption[] = [];
+    for (const expandedPath of this.expandedChildren.get(parent) ?? []) {
+      const index = source.indexOf(nameOf(expandedPath));
+      if (index !== undefined && index < source.total) interruptions.push({ before: index + 1, expandedPath });
+    }
+    for (const { before, tombstone } of source.tombstones)
+      interruptions.push({ before: Math.min(before, source.total), tombstone });
+    // The sort is stable and subtrees were added first, so no tombstone separates an expanded child from its subtree.
+    return interruptions.sort((a, b) => a.before - b.before);
   }
 
   /** Returns the index of the last segment that starts at or before a line. */

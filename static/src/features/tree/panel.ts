@@ -78,7 +78,9 @@ export class TreePanel extends AppComponent {
     ];
     const hasChanged = inputs.some((input, index) => input !== this.renderedInputs[index]);
     this.renderedInputs = inputs;
-    return hasChanged || !this.detachTree;
+    // `updated` attaches the tree, so a panel that has just been connected must render.
+    const isTreeAttached = this.detachTree !== undefined;
+    return hasChanged || !isTreeAttached;
   }
 
   protected override updated(): void {

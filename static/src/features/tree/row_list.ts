@@ -29,13 +29,12 @@ export class RowList {
     let cursor = this.container.firstElementChild;
     for (const [key, [lineNumber, line]] of linesByKey) {
       let row = this.rowsByKey.get(key);
-      // If this line already has a row, detach the free rows at the cursor, so that the row can stay where it is.
-      // Moving the row ahead of them would give the same order, but the browser would have to lay the row out again.
-      if (row) cursor = detachFreeRows(cursor, freeRows);
-      // For a new line, prefer a free row that is already in the right place.
-      const freeRowAtCursor: RowElement | undefined = cursor ? freeRows.get(cursor) : undefined;
-      row ??= freeRowAtCursor ?? [...freeRows.values()].at(-1) ?? new RowElement();
-      freeRows.delete(row.element);
+      if (row) {
+        // Clear the way, so that the row can stay where it is. Moving it would make the browser lay it out again.
+        cursor = detachFreeRows(cursor, freeRows);
+      } else {
+        row = takeFreeRow(cursor, freeRows) ?? new RowElement();
+      }
       if (row.element === cursor) cursor = cursor.nextElementSibling;
       else this.container.insertBefore(row.element, cursor);
       row.update(line, lineNumber, lineNumber * ROW_HEIGHT_PX + shiftPx, context);
@@ -46,7 +45,14 @@ export class RowList {
   }
 }
 
-/** Detaches the consecutive free rows that begin at `start`. Returns the element that follows them. */
+/** Removes a row from `freeRows` and returns it. Prefers the row at the cursor, which does not have to be moved. */
+function takeFreeRow(cursor: Element | null, freeRows: Map<Element, RowElement>): RowElement | undefined {
+  const row = (cursor && freeRows.get(cursor)) ?? [...freeRows.values()].at(-1);
+  if (row) freeRows.delete(row.element);
+  return row;
+}
+
+/** Detaches the consecutive free rows that begin at `start`, which remain reusable. Returns the element after them. */
 function detachFreeRows(start: Element | null, freeRows: ReadonlyMap<Element, RowElement>): Element | null {
   let element = start;
   while (element && freeRows.has(element)) {
@@ -73,6 +79,7 @@ function indexByKey(lines: readonly NumberedLine[]): Map<string, NumberedLine> {
 /** Returns a line's path, or a substitute if it has none. Substitutes never start with a slash, unlike paths. */
 function getKey(line: TreeLine): string {
   if (line.kind === "deleted") return line.path;
+  // A znode's path is null until the znode is loaded.
   if (line.kind === "znode") return line.path ?? `${line.index} ${line.parent}`;
   return `${line.kind} ${line.parent}`;
 }

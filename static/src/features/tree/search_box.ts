@@ -173,6 +173,7 @@ export class TreeSearchBox extends AppComponent {
     // or start the search.
     if (search.activeIndex >= 0) return this.openHit(search.activeIndex);
     if (search.isPath || !search.text) {
+      // For an empty field, `goTo` shows an error message.
       const wasFound = await this.finder.goTo(search.text);
       if (wasFound) this.close();
     } else if (search.hits.length) {
@@ -261,6 +262,7 @@ export class TreeSearchBox extends AppComponent {
 
   private renderResults(hits: readonly SearchHit[]): TemplateResult {
     const { search } = this;
+    // `hits` is a new array on every render, so `guard` compares the values from which it is derived.
     const options = guard([search.results, search.fullData, search.fieldFilter, search.activeIndex], () =>
       repeat(
         hits,

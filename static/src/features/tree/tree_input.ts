@@ -153,8 +153,7 @@ export class TreeInput {
     } else if (key === "Escape" && selection.size) {
       selection.clear();
     } else if (action && line) {
-      // If there is no active line, this branch is skipped. The global keyboard shortcut then applies the action to the
-      // znode in the inspector.
+      // Without an active line, the key is left to the global shortcuts, which act on the znode in the inspector.
       this.host.services.znodeActions.run(action, this.getTargets(line), this.host.view);
     } else {
       return false;
@@ -163,15 +162,20 @@ export class TreeInput {
   }
 
   /**
-   * Adds all loaded rows in a range to the selection. The range ends at `endLine`. It starts at the selection's anchor,
-   * which an earlier click has set, or at `previousLine` if there is no anchor.
+   * Returns the number of the line at which a range starts: the selection's anchor, which an earlier click has set.
+   * If there is no anchor yet, `previousLine` becomes the anchor.
    */
+  private ensureAnchor(selection: ZnodeSelection, previousLine: TreeLine | undefined): number | undefined {
+    const anchorPath = selection.rangeStart(isLoaded(previousLine) ? previousLine.path : null);
+    if (anchorPath === null) return undefined;
+    selection.setAnchor(anchorPath);
+    return this.tree.layout.find(anchorPath);
+  }
+
+  /** Adds the loaded rows between the selection's anchor and `endLine` to the selection. */
   private checkRange(selection: ZnodeSelection, previousLine: TreeLine | undefined, endLine: number): void {
     const { layout } = this.tree;
-    const anchor = selection.rangeStart(isLoaded(previousLine) ? previousLine.path : null);
-    if (anchor !== null) selection.setAnchor(anchor);
-    const anchorLine = anchor === null ? undefined : layout.find(anchor);
-    const startLine = anchorLine ?? endLine;
+    const startLine = this.ensureAnchor(selection, previousLine) ?? endLine;
     const first = Math.min(startLine, endLine);
     const last = Math.max(startLine, endLine);
     const znodes: SelectedZnode[] = [];

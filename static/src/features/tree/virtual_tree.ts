@@ -180,7 +180,8 @@ export class VirtualTree {
     if (haveGroupsChanged) this.expandNewGroups(view);
     if (haveGroupsChanged || fingerprint !== this.viewFingerprint) this.scheduleRender();
     this.viewFingerprint = fingerprint;
-    if (view.status) this.revealSelection();
+    const hasViewLoaded = view.status !== null;
+    if (hasViewLoaded) this.revealSelection();
   }
 
   readonly handleScroll = (): void => {
@@ -368,7 +369,8 @@ export class VirtualTree {
    * Whether to rebuild the layout now. During scrolling this is throttled, unless visible rows are waiting for data.
    */
   private get isLayoutDue(): boolean {
-    if (this.layoutState !== "stale") return this.layoutState === "invalid";
+    if (this.layoutState === "current") return false;
+    if (this.layoutState === "invalid") return true;
     const now = performance.now();
     const { prefetcher } = this;
     const intervalMs = prefetcher.isFast(now) ? FAST_SCROLLING_UPDATE_INTERVAL_MS : SCROLLING_UPDATE_INTERVAL_MS;
@@ -380,9 +382,9 @@ export class VirtualTree {
     this.cache.setParents(new Map([...this.expandedPaths].map((path) => [path, this.getChildQuery(path)])));
     const { znodeSelection } = this.services;
     for (const [path, list] of this.cache.lists) {
-      const row = path === ROOT ? undefined : this.findRow(path);
+      const parentRow = path === ROOT ? undefined : this.findRow(path);
       // The list uses the child count from its parent's row until its first page has loaded.
-      const expectedChildCount = row && (row.children ?? 0);
+      const expectedChildCount = parentRow ? (parentRow.children ?? 0) : undefined;
       list.refresh(expectedChildCount, getSummaryChildren(this.highlights, path));
       if (!znodeSelection.size) continue;
       // A tombstone is the row of a deleted child. Deleted znodes must not stay checked for a bulk action.
@@ -413,8 +415,9 @@ export class VirtualTree {
     if (!elements) return;
     if (this.isLayoutDue) this.updateLayout();
     else viewport.setLineCount(this.layout.length);
-    if (pendingRevealPath !== null && this.layout.find(pendingRevealPath) !== undefined)
-      return this.reveal(pendingRevealPath);
+    const canRevealNow = pendingRevealPath !== null && this.layout.find(pendingRevealPath) !== undefined;
+    // `reveal` clears the pending path, and then renders at the new scroll position.
+    if (canRevealNow) return this.reveal(pendingRevealPath);
     const visible = viewport.getLineRange();
     // Scrolling can change which pages provide the rows, and then the layout must be rebuilt.
     const havePagesChanged = this.cache.setVisibleRanges(this.layout.getRangesByParent(visible.from, visible.to));

@@ -68,14 +68,13 @@ export class ZnodeSearch extends Observable {
 
   constructor(private readonly services: Pick<Services, "store" | "api" | "query">) {
     super();
-    const { query } = services;
-    this.text = query.getParam("search") ?? "";
-    this.mode = SEARCH_MODES.find((mode) => mode === query.getParam("search-mode")) ?? "substring";
-    this.fieldFilter = SEARCH_FIELDS.find((field) => field === query.getParam("search-in")) ?? null;
+    const urlParams = services.query;
+    this.text = urlParams.getParam("search") ?? "";
+    this.mode = SEARCH_MODES.find((mode) => mode === urlParams.getParam("search-mode")) ?? "substring";
+    this.fieldFilter = SEARCH_FIELDS.find((field) => field === urlParams.getParam("search-in")) ?? null;
     this.submittedText = this.text;
-    // `query` holds the URL's parameters, which are cleared when the user navigates to another page. The search stays
-    // open, so write them again.
-    query.subscribe(() => this.saveToUrl());
+    // Navigating to another page clears the URL's parameters. The search stays open, so write them again.
+    urlParams.subscribe(() => this.saveToUrl());
   }
 
   /** Whether the text is an absolute path. Enter then goes to that path, and the search covers only data. */
@@ -145,7 +144,8 @@ export class ZnodeSearch extends Observable {
     const query = { q: this.text, mode: this.mode, limit: this.limit, full_data: true };
     const options = { query, timeoutMs: FULL_DATA_TIMEOUT_MS };
     const { ok, value, problem } = await this.services.api.request("GET", "/api/search", options);
-    if (this.fullData !== pending) return;
+    const isSuperseded = this.fullData !== pending;
+    if (isSuperseded) return;
     const hits = ok ? value.hits.filter((hit) => hit.matched_in === "data") : [];
     const isStale = ok && typeof value.stale_since === "number";
     this.fullData = { isLoading: false, hits, partialCount: ok ? value.partial_count : 0, isStale, problem };
@@ -189,11 +189,11 @@ export class ZnodeSearch extends Observable {
   }
 
   private saveToUrl(): void {
-    const { query } = this.services;
+    const urlParams = this.services.query;
     const hasQuery = this.submittedText !== "" && !getQueryProblem(this.submittedText);
-    query.setParam("search", hasQuery ? this.submittedText : null);
-    query.setParam("search-mode", hasQuery && this.mode !== "substring" ? this.mode : null);
-    query.setParam("search-in", hasQuery ? this.fieldFilter : null);
+    urlParams.setParam("search", hasQuery ? this.submittedText : null);
+    urlParams.setParam("search-mode", hasQuery && this.mode !== "substring" ? this.mode : null);
+    urlParams.setParam("search-in", hasQuery ? this.fieldFilter : null);
   }
 
   /** Subscribes to the results for one field. The search uses the live tree even while the page shows the past. */

@@ -20,8 +20,8 @@ import "./page.css";
 const INITIAL_ROW_COUNT = 30;
 const REFRESH_INTERVAL_MS = 60_000;
 const REQUEST_TIMEOUT_MS = 60_000;
-/** Slightly less than an hour, so that a history that almost covers the selected time range counts as complete. */
-const ALMOST_HOUR_MS = 3_500_000;
+/** A history counts as complete if it covers this much (97%) of each hour in the selected time range. */
+const MIN_HISTORY_MS_PER_HOUR = 3_500_000;
 
 /** Shows which subtrees use the most storage, and which grow the fastest. */
 @customElement("zs-usage-page")
@@ -85,9 +85,10 @@ export class UsagePage extends AppComponent {
     const timeRange = html`<div class="segments" role="group" aria-label="Time range">
       ${timeRangeButtons(Number(this.hours.value), (hours) => (this.hours.value = String(hours)))}
     </div>`;
+    const hasHistory = !usage.problem;
     return html`<div class="usage-toolbar">
       <div class="segments" role="group" aria-label="Sort by">${sortButtons}</div>
-      ${usage.problem ? nothing : timeRange}
+      ${hasHistory ? timeRange : nothing}
     </div>`;
   }
 
@@ -97,14 +98,16 @@ export class UsagePage extends AppComponent {
     if (historyProblem) return problemNote(historyProblem);
     if (since === undefined) return nothing;
     // The history covers the period from `since` to `at`, which is when the usage was calculated.
-    const coversTimeRange = at - since >= Number(this.hours.value) * ALMOST_HOUR_MS;
-    if (coversTimeRange) return nothing;
-    return html`<p class="usage-note">The history starts ${formatDuration(at - since)} ago.</p>`;
+    const historyMs = at - since;
+    const requiredHistoryMs = Number(this.hours.value) * MIN_HISTORY_MS_PER_HOUR;
+    if (historyMs >= requiredHistoryMs) return nothing;
+    return html`<p class="usage-note">The history starts ${formatDuration(historyMs)} ago.</p>`;
   }
 
   private renderTable(usage: Usage): unknown {
     const { id: sortId, getValue, needsHistory } = this.sortColumn;
-    if (usage.problem && needsHistory) return nothing;
+    const hasHistory = !usage.problem;
+    if (needsHistory && !hasHistory) return nothing;
     const subtrees = rankSubtrees(usage, this.sortColumn);
     const [largest] = subtrees;
     if (!largest) return renderEmptyMessage(this.sortColumn);

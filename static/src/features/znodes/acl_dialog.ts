@@ -68,11 +68,14 @@ export class AclDialog extends Dialog {
 
   private get isValid(): boolean {
     const { draft, original } = this;
-    if (!original || getAclError(draft) || (this.causesLockout && !this.isLockoutConfirmed)) return false;
+    if (!original || getAclError(draft)) return false;
+    if (this.causesLockout && !this.isLockoutConfirmed) return false;
     if (this.isRecursive) return this.confirmation === this.path;
+    // After a conflict, even an unedited draft may be saved, to overwrite the other client's ACL.
+    if (this.conflicting) return true;
     // Saving requires a change. The comparison cannot see a new password, because digests are masked.
     const hasNewPassword = draft.some(({ password }) => password !== "");
-    return this.conflicting !== null || hasNewPassword || !aclsEqual(draft, original.entries);
+    return hasNewPassword || !aclsEqual(draft, original.entries);
   }
 
   override connectedCallback(): void {
@@ -90,7 +93,7 @@ export class AclDialog extends Dialog {
     const confirmLockout = (isChecked: boolean): void => {
       this.isLockoutConfirmed = isChecked;
     };
-    const singleLabel = conflicting ? "Overwrite" : "Save ACL";
+    const saveLabel = conflicting ? "Overwrite" : "Save ACL";
     return this.form.render(
       html`${pathHeading("ACL of", path)}
       ${renderAclForm({ draft, onChange, replacesAcl, identities: original.identities })}
@@ -98,7 +101,7 @@ export class AclDialog extends Dialog {
       ${this.renderRecursiveCheckbox()} ${isRecursive ? this.renderRecursiveOptions() : nothing}
       ${conflicting ? this.renderConflict(conflicting) : nothing}`,
       {
-        label: isRecursive ? "Apply recursively" : singleLabel,
+        label: isRecursive ? "Apply recursively" : saveLabel,
         destructive: isRecursive || causesLockout || conflicting !== null,
       },
     );

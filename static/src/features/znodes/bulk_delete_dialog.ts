@@ -80,7 +80,7 @@ export class BulkDeleteDialog extends Dialog {
   /** The selected paths that have children. The list is empty until every subtree has been counted. */
   private get subtreePaths(): string[] {
     const sizes = this.counter.all;
-    return this.paths.filter((path) => (sizes?.get(path)?.znodes ?? 0) > 1);
+    return this.paths.filter((path) => hasChildren(sizes?.get(path)));
   }
 
   /** The first selected subtree that the user is not allowed to delete recursively. */
@@ -121,6 +121,7 @@ export class BulkDeleteDialog extends Dialog {
       {
         label: total ? this.heading : "Delete",
         destructive: true,
+        // Without subtrees, there is no typed confirmation to keep Enter from deleting by accident.
         ...(subtreeCount > 0 ? {} : { focus: "cancel" }),
         pendingLabel: this.backup.pendingLabel || (isCounting ? "Counting…" : ""),
       },
@@ -140,7 +141,7 @@ export class BulkDeleteDialog extends Dialog {
     const size = this.confirmed?.sizes?.get(path);
     const znode = this.znodes.find((candidate) => candidate.path === path);
     if (!size?.exists || !znode) return { ok: false, problem: ALREADY_DELETED };
-    if (size.znodes > 1) return this.deleteSubtree(path, size.znodes);
+    if (hasChildren(size)) return this.deleteSubtree(path, size.znodes);
     const { version, czxid } = znode;
     if (version === ANY_VERSION) return { ok: false, problem: UNCHECKABLE_VERSION };
     return this.services.api.request("DELETE", "/api/znodes", { query: { path, version, czxid } });
@@ -158,8 +159,13 @@ export class BulkDeleteDialog extends Dialog {
   }
 }
 
+/** A subtree's count includes its root. */
+function hasChildren(size: SubtreeSize | undefined): boolean {
+  return (size?.znodes ?? 0) > 1;
+}
+
 function describeSize(size: SubtreeSize | null): string {
   if (!size) return "";
   if (!size.exists) return "Already deleted.";
-  return size.znodes > 1 ? `${pluralize(size.znodes, "znode")}, ${formatBytes(size.bytes)}` : "";
+  return hasChildren(size) ? `${pluralize(size.znodes, "znode")}, ${formatBytes(size.bytes)}` : "";
 }

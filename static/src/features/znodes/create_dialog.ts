@@ -52,11 +52,9 @@ export class CreateDialog extends Dialog {
    * Watches the znode at the entered path, so that the dialog can report a name that is already taken. While the name
    * is invalid, the path is "", which subscribes to nothing.
    */
-  private readonly existing = new ZnodeSubscription(
-    this,
-    () => (getNameError(this.parentPath, this.name, { parents: true }) ? "" : this.path),
-    { debounce: true },
-  );
+  private readonly existing = new ZnodeSubscription(this, () => (this.isPathWellFormed ? this.path : ""), {
+    debounce: true,
+  });
   private readonly form = new FormController<Changed>(this, {
     describe: () => `Create ${truncateName(this.path)}`,
     isValid: () => this.isValid,
@@ -78,6 +76,11 @@ export class CreateDialog extends Dialog {
     return joinPath(this.parentPath, this.name);
   }
 
+  private get isPathWellFormed(): boolean {
+    // `parents: true` permits slashes in the name.
+    return !getNameError(this.parentPath, this.name, { parents: true });
+  }
+
   private get ttlMs(): number | null {
     return parseDuration(this.ttlText);
   }
@@ -85,9 +88,9 @@ export class CreateDialog extends Dialog {
   private get acl(): AclDraft {
     const { aclPreset, editedAcl } = this;
     if (aclPreset === "custom" && editedAcl) return editedAcl;
-    // An unedited custom ACL starts as the read-only preset. That preset needs Zooscope to be authenticated.
-    const isOpen = aclPreset === "open" || !this.services.permissions.paths.hasZooKeeperAuth;
-    return (isOpen ? OPEN_ACL : READ_ONLY_ACL).map(toDraftEntry);
+    if (aclPreset === "open") return OPEN_ACL.map(toDraftEntry);
+    // The read-only preset is also the starting point of a custom ACL. It needs Zooscope to be authenticated.
+    return (this.services.permissions.paths.hasZooKeeperAuth ? READ_ONLY_ACL : OPEN_ACL).map(toDraftEntry);
   }
 
   private get nameError(): string {

@@ -113,13 +113,15 @@ export class DataTab extends AppComponent {
     const { content, decoder, match } = this;
     const { value: decoded, problem } = this.serverDecoder;
     const value = this.getDisplayedValue(decoded);
-    const isPartial = this.isTruncated && !decoded;
+    const showsOnlyPreview = this.isTruncated && !decoded;
     const previewSize = formatBytes(this.previewLength);
-    const size = isPartial ? `first ${previewSize} of ${formatBytes(this.dataLength)}` : formatSize(this.dataLength);
+    const size = showsOnlyPreview
+      ? `first ${previewSize} of ${formatBytes(this.dataLength)}`
+      : formatSize(this.dataLength);
     const warning = decoded?.warning || (problem && describeDecodingProblem(problem));
     const decoders = this.services.decoders.all;
 
-    const copyLabel = isPartial ? `Copy the first ${previewSize}` : getCopyLabel(value, decoded);
+    const copyLabel = showsOnlyPreview ? `Copy the first ${previewSize}` : getCopyLabel(value, decoded);
     const getText = (): string => (typeof value === "string" ? value : toHex(value));
 
     return html`<div class="znode-meta">
@@ -177,10 +179,11 @@ export class DataTab extends AppComponent {
 
   /** Describes the format of the data, such as "gzip, then JSON" or "JSON, UTF-8". */
   private describeFormat(decoded: DecodedData | null): string {
+    if (!decoded) return this.content.description;
     // Each layer is one step of the server's decoding, such as decompression.
-    const isLocalFormat =
-      !decoded || (decoded.layers.length <= 1 && Object.values(LOCAL_DECODERS).includes(decoded.decoder));
-    if (isLocalFormat) return this.content.description;
+    const hasNestedFormats = decoded.layers.length > 1;
+    const browserKnowsFormat = Object.values(LOCAL_DECODERS).includes(decoded.decoder);
+    if (browserKnowsFormat && !hasNestedFormats) return this.content.description;
     return escapeInvisible(decoded.layers.map(({ label }) => label).join(", then "));
   }
 

@@ -54,6 +54,7 @@ export class DeleteDialog extends Dialog {
     const latest = getRevision(this.znode.value);
     const isBackupRunning = this.backup.pendingLabel !== "";
     if (!latest || this.childCount > 0 || isBackupRunning) return false;
+    // The user can delete a changed znode once it is displayed, but must explicitly accept a re-created one.
     const wasRecreated = compareRevisions(this.accepted, latest) === "recreated";
     const isDisplayCurrent = compareRevisions(this.displayed, latest) === "same";
     return !wasRecreated && isDisplayCurrent;
@@ -70,13 +71,12 @@ export class DeleteDialog extends Dialog {
     if (this.znode.exists === false) {
       return messageDialog("Not found", html`<p>${renderZnodePath(path)} no longer exists.</p>`, this.close);
     }
-    // A difference is reported in a note with the tone "unknown", which is the style for warnings.
     const difference = compareRevisions(accepted, displayed);
     const changeWarning = `The znode just changed from version ${accepted?.version} to version ${displayed?.version}.`;
     return this.form.render(
       html`${pathHeading("Delete", path, "?")} ${znode ? this.renderSummary(znode) : html`<p>Loading…</p>`}
       ${this.hiddenAcls.render()} ${this.childCount > 0 ? this.renderChildrenError() : this.backup.render()}
-      ${difference === "changed" ? note("unknown", changeWarning) : nothing}
+      ${difference === "changed" ? renderWarning(changeWarning) : nothing}
       ${difference === "recreated" ? this.renderRecreatedWarning() : nothing}`,
       {
         label: difference === "changed" ? `Delete version ${displayed?.version}` : "Delete",
@@ -107,8 +107,7 @@ export class DeleteDialog extends Dialog {
   }
 
   private renderRecreatedWarning(): TemplateResult {
-    return note(
-      "unknown",
+    return renderWarning(
       html`This znode was deleted and re-created after you opened the dialog. The details above describe the new znode.
         <button type="button" class="link" @click=${() => (this.accepted = this.displayed)}>
           Continue with the new znode
@@ -140,6 +139,10 @@ export class DeleteDialog extends Dialog {
     this.close();
     toasts.add("done", `Deleted ${truncateName(this.path)}.`, "", { undo: znodeActions.getRestoreAction(this.path) });
   }
+}
+
+function renderWarning(content: TemplateResult | string): TemplateResult {
+  return note("unknown", content);
 }
 
 function getRevision(znode: Znode | null): ZnodeRevision | null {

@@ -16,7 +16,7 @@ export type ZooscopeIdentities = readonly (readonly [scheme: string, name: strin
 /** Whether an ACL entry applies to Zooscope's session. */
 type IdentityMatch = "yes" | "maybe" | "no";
 
-/** Returns the ways in which an ACL would lock out clients or Zooscope, the most severe first. */
+/** Returns the ways in which an ACL would lock out clients or Zooscope. Those that affect everyone come first. */
 export function findLockouts(entries: readonly AclEntry[], identities: ZooscopeIdentities = null): Lockout[] {
   const readAccess = checkAccess(entries, "r", identities);
   const adminAccess = checkAccess(entries, "a", identities);
@@ -60,8 +60,9 @@ function matchIdentity(entry: AclEntry & { user?: string }, identities: Zooscope
   if (identities.some(([scheme]) => scheme === "super")) return "yes";
   const names = identities.filter(([scheme]) => scheme === entry.scheme).map(([, name]) => name);
   if (entry.scheme === "digest") {
-    // Even with the same username, the password may differ.
+    // An entry that is being edited in a form has `user`. Otherwise, the username is part of the ID, "user:hash".
     const user = entry.user || digestUser(entry.id);
+    // Even with the same username, the password may differ.
     return names.some((name) => name.split(":")[0] === user) ? "maybe" : "no";
   }
   if (names.includes(entry.id)) return "yes";

@@ -46,55 +46,55 @@ export function needsServerDecoding(content: DataContent, isTruncated: boolean, 
 
 /** Asks Zooscope's web server to decode a znode's latest data. Requests are rate limited and run one at a time. */
 export class ServerDecoder implements ReactiveController {
-  private request: DecodeInput | null = null;
-  private response: { request: DecodeInput; decoded: DecodedData | null; problem: Problem | null } | null = null;
+  private latestInput: DecodeInput | null = null;
+  private response: { input: DecodeInput; decoded: DecodedData | null; problem: Problem | null } | null = null;
   private isBusy = false;
   private lastRequestMs = -Infinity;
 
-  /** `getRequest` is evaluated before each render. It returns null if there is nothing to decode. */
+  /** `getInput` is evaluated before each render. It returns null if there is nothing to decode. */
   constructor(
     private readonly host: AppComponent,
-    private readonly getRequest: () => DecodeInput | null,
+    private readonly getInput: () => DecodeInput | null,
   ) {
     host.addController(this);
   }
 
   /** The decoded data. To avoid flicker, the previous result is kept while newer data is being decoded. */
   get value(): DecodedData | null {
-    return this.response && isSameSource(this.response.request, this.request) ? this.response.decoded : null;
+    return this.response && isSameSource(this.response.input, this.latestInput) ? this.response.decoded : null;
   }
 
   get problem(): Problem | null {
-    return this.response && isSameRequest(this.response.request, this.request) ? this.response.problem : null;
+    return this.response && isSameInput(this.response.input, this.latestInput) ? this.response.problem : null;
   }
 
   hostUpdate(): void {
-    const request = this.getRequest();
-    if (request && isSameRequest(request, this.request)) return;
-    this.request = request;
-    if (request && !this.isBusy) void this.decodeLatest();
+    const input = this.getInput();
+    if (input && isSameInput(input, this.latestInput)) return;
+    this.latestInput = input;
+    if (input && !this.isBusy) void this.decodeLatest();
   }
 
   hostDisconnected(): void {
-    this.request = null;
+    this.latestInput = null;
   }
 
-  /** Decodes the current request, and repeats if a newer request has replaced it in the meantime. */
+  /** Decodes `latestInput` until the result is up to date. The host can replace or clear it during either `await`. */
   private async decodeLatest(): Promise<void> {
     this.isBusy = true;
-    while (this.request) {
+    while (this.latestInput) {
       const delayMs = this.lastRequestMs + MIN_REQUEST_INTERVAL_MS - performance.now();
       if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs));
-      const request: DecodeInput | null = this.request;
-      if (!request) break;
-      await this.decode(request);
-      if (isSameRequest(request, this.request)) break;
+      const input: DecodeInput | null = this.latestInput;
+      if (!input) break;
+      await this.decode(input);
+      if (isSameInput(input, this.latestInput)) break;
     }
     this.isBusy = false;
   }
 
-  private async decode(request: DecodeInput): Promise<void> {
-    const { path, data, decoder } = request;
+  private async decode(input: DecodeInput): Promise<void> {
+    const { path, data, decoder } = input;
     const { api } = this.host.services;
     this.lastRequestMs = performance.now();
     const outcome =
@@ -103,17 +103,17 @@ export class ServerDecoder implements ReactiveController {
         : await api.request("POST", "/api/decode", {
             body: { data: { encoding: "base64", value: data }, path, as: decoder },
           });
-    if (!isSameSource(request, this.request)) return;
-    this.response = { request, decoded: outcome.ok ? parseDecodedData(outcome.value) : null, problem: outcome.problem };
+    if (!isSameSource(input, this.latestInput)) return;
+    this.response = { input, decoded: outcome.ok ? parseDecodedData(outcome.value) : null, problem: outcome.problem };
     this.host.requestUpdate();
   }
 }
 
-/** Whether two requests are for the same znode and decoder, even if the data has changed. */
+/** Whether two inputs are for the same znode and decoder, even if the data has changed. */
 function isSameSource(left: DecodeInput, right: DecodeInput | null): boolean {
   return left.path === right?.path && left.decoder === right.decoder;
 }
 
-function isSameRequest(left: DecodeInput, right: DecodeInput | null): boolean {
+function isSameInput(left: DecodeInput, right: DecodeInput | null): boolean {
   return isSameSource(left, right) && left.mzxid === right?.mzxid && left.data === right.data;
 }

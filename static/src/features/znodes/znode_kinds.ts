@@ -32,7 +32,7 @@ export class ZnodeKinds {
     // Containers cannot be sequential.
     const candidates = znode.sequential ? "persistent or TTL" : "persistent, container or TTL";
     const explanation = `It is a ${candidates} znode. ZooKeeper does not expose the type to clients.`;
-    return { kind, label: label || "not ephemeral", explanation };
+    return { kind, label: znode.sequential ? label : "not ephemeral", explanation };
   }
 
   private resolve({ path, kind = "persistent", stat }: Znode): ZnodeKind {

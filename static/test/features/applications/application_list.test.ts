@@ -69,6 +69,7 @@ describe("the application list", () => {
 
   it("reports how many applications are omitted", async () => {
     const panel = await mountPanel({ groups: { ...GROUPS, omitted_count: 2_000 } });
+    // The header does not count the unrecognized ninth row.
     expect(panel.text("header p")).toMatch(/^The first 8 applications/);
     expect(panel.text()).toContain("2,000 more are omitted");
   });
@@ -90,22 +91,29 @@ describe("the application list", () => {
 
 // The leader bar shows who has led an application over time.
 describe("the leader bar", () => {
+  const minutesAgo = (minutes: number) => VIEW.now - minutes * 60_000;
+
   it("covers 1, 6 or 24 hours, whichever is the shortest range that includes every history", () => {
-    const now = 1e12;
-    const getHours = (minutes: number) =>
-      getLeaderBarHours({ "/a": [], "/b": [{ leader: "a", since: now - minutes * 60_000 }] }, now);
-    expect([0, 59, 61, 361, 2_000].map(getHours)).toEqual([1, 1, 6, 24, 24]);
+    const getBarHours = (since: number) =>
+      getLeaderBarHours({ "/never-led": [], "/led": [{ leader: "a", since }] }, VIEW.now);
+    expect(getBarHours(minutesAgo(0))).toBe(1);
+    expect(getBarHours(minutesAgo(59))).toBe(1);
+    expect(getBarHours(minutesAgo(61))).toBe(6);
+    expect(getBarHours(minutesAgo(6 * 60 + 1))).toBe(24);
+    // A longer history is cut off.
+    expect(getBarHours(minutesAgo(2_000))).toBe(24);
   });
 
   it("shows the time between two observed terms as unknown", async () => {
-    // pg1 led from 50 to 30 minutes ago. pg3 was first seen 15 minutes ago, and was already the leader then.
+    // `since_or_earlier` means that pg3 was already the leader when it was first seen.
     const terms = [
-      { leader: "pg1", since: VIEW.now - 3_000_000, until: VIEW.now - 1_800_000, session: "0x1" },
-      { leader: "pg3", since: VIEW.now - 900_000, since_or_earlier: true, session: "0x3" },
+      { leader: "pg1", since: minutesAgo(50), until: minutesAgo(30), session: "0x1" },
+      { leader: "pg3", since: minutesAgo(15), since_or_earlier: true, session: "0x3" },
     ];
     const panel = await mountPanel({ groups: { ...GROUPS, leader_history: { [ORDERS_DB]: terms } } });
     // The bar covers an hour. Its first unobserved part precedes pg1's term, and the second lies between the terms.
     const { style } = panel.root.querySelectorAll<HTMLElement>(`${row(ORDERS_DB)} .is-unobserved`)[1]!;
+    // The second part starts after 30 of the bar's 60 minutes, and lasts 15.
     expect([style.left, style.width]).toEqual(["50%", "25%"]);
   });
 });

@@ -1,5 +1,5 @@
 // An application's `layout` is the software that Zooscope has recognized, such as "HDFS". Its name is the last segment
-// of its path. Its `state` is "ok" (the default), "attention" or "broken".
+// of its path, or the whole path if it is unrecognized. Its `state` is "ok" (the default), "attention" or "broken".
 import { expect, it } from "vitest";
 import { application } from "../../../gallery/applications";
 import { getMemberName } from "../../../src/features/applications/application";

@@ -90,9 +90,9 @@ describe("the phone page", () => {
       notified: ["maple"],
       remaining_count: 3,
     };
-    const page = renderPage(
-      withOwnPhone({ fired_at: NOW, fired_by: "otter", watches: "", number: 1 }, { leader: "maple", last }),
-    );
+    const firstInQueue = { number: 1, watches: "" };
+    const firedWatch = { fired_at: NOW, fired_by: "otter" };
+    const page = renderPage(withOwnPhone({ ...firstInQueue, ...firedWatch }, { leader: "maple", last }));
     expect(page.querySelector(".leading h1")?.textContent).toBe("You lead");
     expect(text(page.querySelector(".phone-detail"))).toBe(
       "otter was silent for 4.1 s. Then its session expired, and its znode was deleted. Your watch fired, and" +
@@ -195,18 +195,31 @@ describe("PhoneSession", () => {
     return { options, session: new PhoneSession(options) };
   };
 
-  it("joins at once, reports each fired watch once, and rejoins after a restart", async () => {
+  /** A session joins automatically when it first sees an open class. */
+  const createJoinedSession = async () => {
     const { options, session } = createSession();
     session.update(CLASSROOM);
     await waitFor(() => expect(session.name).toBe("maple"));
+    return { options, session };
+  };
+
+  /** After a restart, the class is open but no longer lists any phone. */
+  const RESTARTED_CLASSROOM: Classroom = { admission: "open" };
+
+  it("reports each fired watch once", async () => {
+    const { options, session } = await createJoinedSession();
     session.update(CLASSROOM);
     expect(options.onWatchFired).not.toHaveBeenCalled();
     // Both updates have the same `fired_at`, so they describe the same notification.
     session.update(withOwnPhone({ fired_at: 5 }));
     session.update(withOwnPhone({ fired_at: 5, watches: "fern" }));
     expect(options.onWatchFired).toHaveBeenCalledTimes(1);
-    // After a restart, the class no longer lists this phone, which therefore sends a second join request.
-    session.update({ admission: "open" });
+  });
+
+  it("sends a second join request after the class restarts", async () => {
+    const { options, session } = await createJoinedSession();
+    session.update(CLASSROOM);
+    session.update(RESTARTED_CLASSROOM);
     expect(options.post.mock.calls).toEqual([["/api/phones"], ["/api/phones"]]);
   });
 
@@ -229,11 +242,9 @@ describe("PhoneSession", () => {
   });
 
   it("does not rejoin after leaving", async () => {
-    const { options, session } = createSession();
-    session.update(CLASSROOM);
-    await waitFor(() => expect(session.name).toBe("maple"));
+    const { options, session } = await createJoinedSession();
     session.update(withOwnPhone({ state: "gone", reason: "left" }));
-    session.update({ admission: "open" });
+    session.update(RESTARTED_CLASSROOM);
     expect(options.post).toHaveBeenCalledTimes(1);
   });
 });

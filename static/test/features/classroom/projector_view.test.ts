@@ -1,5 +1,8 @@
 // In the classroom, each student's phone has a ZooKeeper session and takes part in a leader election.
 //
+// A phone's `number` is the sequence number of its znode. Its state is "in" or "unresponsive" while it has a session,
+// and "gone" afterward.
+//
 // The permission "scenario.run" makes a user the lecturer. A view with `playback` shows a past time (time travel).
 import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
@@ -26,8 +29,10 @@ import type { Classroom, Phone, Question } from "../../../src/live/protocol";
 /**
  * Returns a class whose phones are in the order otter, maple, heron, birch, lynx, wren, tansy and so on.
  *
- * It also lists the previous leader, fern, which crashed. Its session expired 3 s ago, after 4.1 s of silence. The
- * optional question has four options, and 196 of 200 participants have answered it.
+ * It also lists the previous leader, fern, which crashed. Its session expired 3 s ago, after 4.1 s of silence. Only
+ * otter was notified, and it now leads. The session timeout is 4 s.
+ *
+ * The optional question has four options, and 196 of 200 participants have answered it.
  */
 function sampleClass({ phoneCount = 7, question }: { phoneCount?: number; question?: "open" | "closed" } = {}) {
   return buildClassroom(NOW, phoneCount, question ?? null);
@@ -85,6 +90,7 @@ describe("the class summary", () => {
   });
 
   it("gives no step number to a phone that has rejoined", () => {
+    // fern's new znode has a higher sequence number than those of the 200 other phones.
     const rejoinedPhone: Phone = { state: "in", since: NOW, number: 300 };
     const afterRejoin = { ...classroom, phones: { ...classroom.phones, fern: rejoinedPhone } };
     expect(describeLatestEvent(afterRejoin, NOW).steps.has("fern")).toBe(false);
@@ -325,9 +331,8 @@ describe("the projector view", () => {
     };
     expect(getQuestionText({ ...question, open: true })).toBe(`${question.introduction} ${question.text}`);
     expect(getQuestionText(question)).toBe("When does another node lead?");
-    expect(getQuestionText({ ...question, text: "Who is the next leader? Think of the numbers." })).toBe(
-      "Who is the next leader? Think of the numbers.",
-    );
+    const twoSentences = "Who is the next leader? Think of the numbers.";
+    expect(getQuestionText({ ...question, text: twoSentences })).toBe(twoSentences);
   });
 
   it("has no controls while a scenario demonstrates the answer", () => {

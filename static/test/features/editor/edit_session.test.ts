@@ -125,17 +125,19 @@ describe("saving", () => {
     expect(session.remoteChange?.version).toBe(3);
   });
 
-  test("distinguishes a re-creation from a change", async () => {
+  // This znode was created (czxid 0x99) after the last write to the data that is being edited (mzxid 0x10).
+  const recreatedStat = { ...stat(0, "0x99"), czxid: "0x99" };
+
+  test("recognizes a re-creation in a topic update", async () => {
     await session.open();
-    session.handleUpdate({ path: "/a", exists: true, stat: { ...stat(0, "0x99"), czxid: "0x99" } } as Znode, NOW);
+    session.handleUpdate({ path: "/a", exists: true, stat: recreatedStat } as Znode, NOW);
     expect(session.remoteChange).toEqual({ version: 0, noticedAtMs: NOW, isRecreated: true });
-    // `resume` continues a saved draft, which does not store the czxid. The znode has been re-created if its czxid is
-    // greater than the draft's mzxid.
+  });
+
+  test("recognizes a re-creation after resuming a saved draft", async () => {
     session.resume({ version: 3, mzxid: "0x10", data: utf8("old") });
     server.handlers.unshift(({ method }) =>
-      method === "GET"
-        ? { exists: true, kind: "persistent", data: btoa("new"), stat: { ...stat(0, "0x99"), czxid: "0x99" } }
-        : undefined,
+      method === "GET" ? { exists: true, kind: "persistent", data: btoa("new"), stat: recreatedStat } : undefined,
     );
     await session.checkForChanges();
     expect(session.remoteChange).toMatchObject({ version: 0, isRecreated: true });
@@ -229,12 +231,16 @@ describe("a deleted znode", () => {
     expect(session.problem?.code).toBe("no-znode");
   });
 
-  test("is detected from the topic or a failed save, and can be re-created", async () => {
+  test("is detected from the topic, until the topic reports that it exists again", async () => {
     await session.open();
     session.handleUpdate(DELETION_UPDATE, NOW);
     expect(session.isDeleted).toBe(true);
     session.handleUpdate(topicUpdate(3, "0x10"), NOW);
     expect(session.isDeleted).toBe(false);
+  });
+
+  test("is detected from a failed save, and can be re-created", async () => {
+    await session.open();
     respondToWrite = () => [404, { problem: { code: "no-znode", message: "The znode does not exist.", hint: "" } }];
     await session.save(utf8("new"));
     expect(session.isDeleted).toBe(true);
@@ -254,6 +260,7 @@ describe("a deleted znode", () => {
     { scheme: "digest", id: "bob:•••", keepsAcl: false },
   ])("is re-created with its ACL unless that has masked digests: $scheme", async ({ scheme, id, keepsAcl }) => {
     const acl = [{ scheme, id, perms: "rw" }];
+    // The session must send back only `scheme`, `id` and `perms`, and drop the response's extra `user` field.
     server.handlers.unshift(({ method }) =>
       method === "GET" ? { exists: true, data: "", stat: stat(3, "0x10"), acl: [{ ...acl[0], user: "" }] } : undefined,
     );

@@ -13,7 +13,10 @@ const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 describe("a value", () => {
   const open = (bytes: Uint8Array, decoded: DecodedData | null) =>
     openValue(bytes, decoded, async (text) => utf8(text));
-  /** Builds the server's decoding result. `names` are the formats that it found, outermost first. */
+  /**
+   * Builds the server's decoding result. `names` are the formats that it found, outermost first. `text` is null for
+   * binary data. The editor decodes the bytes itself, so an empty text will do otherwise.
+   */
   const decodedAs = (names: string[], language: DecodedData["language"], text: string | null = ""): DecodedData => ({
     decoder: names.at(-1) ?? "",
     layers: names.map((name) => ({ name, label: name })),
@@ -73,10 +76,10 @@ describe("a value", () => {
     expect(await open(utf8("a\u0000b"), null)).toMatchObject({ text: "61 00 62", syntax: "hex" });
   });
 
-  const layout = { text: "a", bom: true, eol: "\r\n" as const, savesOnOneLine: false, originalLine: "" };
+  const bomAndCrlf = { text: "a", bom: true, eol: "\r\n" as const, savesOnOneLine: false, originalLine: "" };
 
   test("converts to hex and back", () => {
-    const hex = convertSyntax({ text: "a\r\n", syntax: "text", layout }, "hex");
+    const hex = convertSyntax({ text: "a\r\n", syntax: "text", layout: bomAndCrlf }, "hex");
     // The byte order mark, "a" and CRLF.
     expect(hex?.text).toBe("ef bb bf 61 0d 0a");
     expect(convertSyntax({ text: hex?.text ?? "", syntax: "hex", layout: null }, "text")).toMatchObject({
@@ -92,11 +95,13 @@ describe("a value", () => {
   });
 
   test("keeps its layout when it is converted to JSON", () => {
-    expect(convertSyntax({ text: "a", syntax: "text", layout }, "json")).toEqual({ text: "a", layout });
+    // "a" is not valid JSON, so it is not indented either.
+    const json = convertSyntax({ text: "a", syntax: "text", layout: bomAndCrlf }, "json");
+    expect(json).toEqual({ text: "a", layout: bomAndCrlf });
   });
 
   test("is saved with its byte order mark", () => {
-    expect(toContentBytes({ text: "a", syntax: "text", layout })).toEqual(utf8("\ufeffa"));
+    expect(toContentBytes({ text: "a", syntax: "text", layout: bomAndCrlf })).toEqual(utf8("\ufeffa"));
   });
 
   // A review is the diff that the user sees before saving. `left` is the znode's current value, `right` is the edited
@@ -185,7 +190,7 @@ describe("a value", () => {
     });
     test("does not merge if the result would be invalid JSON", async () => {
       // The other client appends ",2" and the user deletes "1", which would merge to "[,2]". The blank lines keep the
-      // two changes apart, so that they do not conflict.
+      // two changes apart, so that they do not conflict. The user's text is then saved without the other change.
       const result = await review({
         original: "[\n \n1\n  \n]",
         theirs: "[\n \n1\n  \n,2]",

@@ -118,6 +118,7 @@ it("saves the edits that were made after leaving an earlier review", async () =>
 
 it("closes the review when the draft is discarded", async () => {
   typeAtEnd("x");
+  // The unsaved edit is kept as a draft, which the next editor restores.
   dialog.remove();
   await openEditor();
   await pressSave();
@@ -137,17 +138,21 @@ it("updates the age of another client's change", async () => {
   expect(dialogText()).toMatch(/Changed to version 1, 20\ss ago/);
 });
 
-it("does not overwrite a conflicting change with the save shortcut", async () => {
+/** The user appends lines after line 1 while another client changes that line. Adjacent changes are a conflict. */
+async function causeConflictAtLine1(): Promise<void> {
   typeAtEnd("\nlast\nmine");
   await writeConcurrently("FIRST", stat(1, "0x600000020"));
+}
+
+it("does not overwrite a conflicting change with the save shortcut", async () => {
+  await causeConflictAtLine1();
   expect(dialogText()).toContain("Conflict at line 1:");
   await pressSave();
   expect(page.writes).not.toContain("PUT /api/znodes");
 });
 
 it("merges a second concurrent change after the first conflict was resolved", async () => {
-  typeAtEnd("\nlast\nmine");
-  await writeConcurrently("FIRST", stat(1, "0x600000020"));
+  await causeConflictAtLine1();
   await press("Escape"); // Accepts the merge and resumes editing.
   await writeConcurrently("zero\nFIRST", stat(2, "0x600000030"));
   expect(dialog.editor.review).toMatchObject({ isMerged: true });

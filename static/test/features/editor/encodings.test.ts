@@ -44,25 +44,23 @@ describe("encodings", () => {
     const encoded = await applyEncodings(incompressible, result.encodings);
     expect([...encoded.subarray(0, 2)], "the gzip magic number").toEqual([0x1f, 0x8b]);
   });
-  test("preserves the alphabet, letter case and padding", async () => {
-    for (const [name, text] of [
-      ["base64", "_-8"],
-      ["base64", "/+8="],
-      ["base64", "QQ"],
-      ["hex", "0AFF"],
-      ["hex", "0aff"],
-    ] as const) {
-      const result = await removeOrFail(utf8(text), [layer(name)]);
-      expect(new TextDecoder().decode(await applyEncodings(result.bytes, result.encodings))).toBe(text);
-    }
+  test.each([
+    { name: "base64", text: "_-8", style: "the URL-safe alphabet" },
+    { name: "base64", text: "/+8=", style: "the standard alphabet and padding" },
+    { name: "base64", text: "QQ", style: "the lack of padding" },
+    { name: "hex", text: "0AFF", style: "uppercase" },
+    { name: "hex", text: "0aff", style: "lowercase" },
+  ])("preserves $style in $name", async ({ name, text }) => {
+    const result = await removeOrFail(utf8(text), [layer(name)]);
+    expect(new TextDecoder().decode(await applyEncodings(result.bytes, result.encodings))).toBe(text);
   });
   test.each([
-    ["base64", "QUJD\nREVG"],
-    ["hex", "0aFF"],
-    ["hex", "0a ff"],
-    ["snappy", "x"],
-    ["gzip", "x"],
-  ])("does not remove %s from %j, because it cannot reproduce those bytes", async (name, text) => {
+    { name: "base64", text: "QUJD\nREVG", reason: "saving would lose the line break" },
+    { name: "hex", text: "0aFF", reason: "saving would lose the mixed case" },
+    { name: "hex", text: "0a ff", reason: "saving would lose the space" },
+    { name: "snappy", text: "x", reason: "the encoding is not supported" },
+    { name: "gzip", text: "x", reason: "the data is not compressed" },
+  ])("does not remove $name if $reason", async ({ name, text }) => {
     expect(await remove(utf8(text), [layer(name)])).toBeNull();
   });
   test("removes a character set if it round-trips", async () => {

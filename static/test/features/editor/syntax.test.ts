@@ -7,6 +7,11 @@ import { formatYaml, findYamlIssues } from "../../../src/features/editor/yaml";
 import { formatJson } from "../../../src/format/json";
 import { random as createRandom } from "../tree/random";
 
+/** Removes the "▶" that marks the position of an error, and returns the text with that position. */
+function parseErrorMarker(markedText: string): { text: string; errorIndex: number } {
+  return { text: markedText.replace("▶", ""), errorIndex: markedText.indexOf("▶") };
+}
+
 describe("hex", () => {
   test("round-trips random bytes", () => {
     const random = createRandom(3);
@@ -18,14 +23,10 @@ describe("hex", () => {
   });
   test("accepts any whitespace between bytes", () =>
     expect(parseHexLines(" 0A0b\n0c\t0d\r\n").bytes).toEqual(Uint8Array.of(10, 11, 12, 13)));
-  test.each([
-    ["0", 0],
-    ["00 1", 3],
-    ["00 1 2", 3],
-    ["zz", 0],
-    ["00 0x", 4],
-    ["0\n0", 0],
-  ])("%j has an error at index %d", (text, index) => expect(parseHexLines(text).issue?.from).toBe(index));
+  test.each(["▶0", "00 ▶1", "00 ▶1 2", "▶zz", "00 0▶x", "▶0\n0"])("locates the error in %j", (markedText) => {
+    const { text, errorIndex } = parseErrorMarker(markedText);
+    expect(parseHexLines(text).issue?.from).toBe(errorIndex);
+  });
   test("counts the bytes of a line, including an incomplete one", () => {
     expect(countHexBytes("48 65 6")).toBe(3);
     expect(countHexBytes("")).toBe(0);
@@ -38,22 +39,26 @@ describe("hex", () => {
 
 describe("JSON", () => {
   test.each([
-    ['{"a": 1,}', 8],
-    ['{"a" 1}', 5],
-    ["[1 2]", 2],
-    ["{'a': 1}", 1],
-    ['["a', 1],
-    ["[01]", 1],
-    ["[tru]", 1],
-    ['{"a": }', 6],
-    ["[1", 2],
-    ["1 2", 2],
-    ['"\\x"', 1],
-    ['"a\nb"', 2],
-    ["", 0],
-    ["[+1]", 1],
-    ['{\n  "a": 1\n  "b": 2\n}', 10],
-  ])("%j has an error at index %d", (text, index) => expect(findJsonIssue(text)?.from).toBe(index));
+    '{"a": 1,▶}',
+    '{"a" ▶1}',
+    "{▶'a': 1}",
+    '[▶"a',
+    "[▶01]",
+    "[▶tru]",
+    '{"a": ▶}',
+    "[1▶",
+    "1 ▶2",
+    '"▶\\x"',
+    '"a▶\nb"',
+    "▶",
+    "[▶+1]",
+    // A missing comma is reported directly after the preceding value.
+    "[1▶ 2]",
+    '{\n  "a": 1▶\n  "b": 2\n}',
+  ])("locates the error in %j", (markedText) => {
+    const { text, errorIndex } = parseErrorMarker(markedText);
+    expect(findJsonIssue(text)?.from).toBe(errorIndex);
+  });
   test("agrees with JSON.parse on mutated input", () => {
     const random = createRandom(7);
     const validJson =

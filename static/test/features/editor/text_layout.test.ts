@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { decodeText, describeLayout, encodeText, isPrintable } from "../../../src/features/editor/text_layout";
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
+const layoutOf = (text: string) => decodeText(utf8(text))!;
 
 // U+FEFF is the byte order mark (BOM). `decodeText` removes a leading one from the text and sets `bom` instead.
 describe("text round trip", () => {
@@ -17,9 +18,10 @@ describe("text round trip", () => {
     "ä\u0000\u202e",
     "😀\n",
   ])("preserves the bytes of %j", (text) => {
-    const result = decodeText(utf8(text));
-    expect(result && encodeText(result)).toEqual(utf8(text));
-    expect(result && (result.bom ? "\ufeff" : "") + result.text).toBe(text);
+    const layout = layoutOf(text);
+    expect(encodeText(layout)).toEqual(utf8(text));
+    const removedBom = layout.bom ? "\ufeff" : "";
+    expect(removedBom + layout.text).toBe(text);
   });
   test("rejects invalid UTF-8", () => {
     // An invalid byte, an overlong encoding, a surrogate and a truncated sequence.
@@ -27,27 +29,13 @@ describe("text round trip", () => {
       expect(decodeText(Uint8Array.from(bytes))).toBeNull();
   });
   test("detects the byte order mark and CRLF line endings", () => {
-    expect(
-      describeLayout(
-        decodeText(utf8("\ufeffa\r\nb")) ?? {
-          text: "",
-          bom: false,
-          eol: "\n",
-          savesOnOneLine: false,
-          originalLine: "",
-        },
-      ),
-    ).toBe("UTF-8 with a byte order mark, CRLF line endings");
+    expect(describeLayout(layoutOf("\ufeffa\r\nb"))).toBe("UTF-8 with a byte order mark, CRLF line endings");
   });
   test("treats mixed line endings as LF and leaves the text unchanged", () => {
     expect(decodeText(utf8("a\r\nb\n"))).toMatchObject({ eol: "\n", text: "a\r\nb\n" });
   });
   test("treats tabs and line endings as printable, but not other control characters", () => {
-    expect(isPrintable({ text: "a\tb\r\n", bom: false, eol: "\n", savesOnOneLine: false, originalLine: "" })).toBe(
-      true,
-    );
-    expect(isPrintable({ text: "a\u0001", bom: false, eol: "\n", savesOnOneLine: false, originalLine: "" })).toBe(
-      false,
-    );
+    expect(isPrintable(layoutOf("a\tb\r\n"))).toBe(true);
+    expect(isPrintable(layoutOf("a\u0001"))).toBe(false);
   });
 });

@@ -1,10 +1,13 @@
 import { describe, expect, it } from "vitest";
 import {
+  type ChartData,
   findGaps,
   formatMetricValue,
   getAxisMax,
+  type MetricKind,
   parseChartData,
   summarizeSeries,
+  type TimeSeries,
 } from "../../../src/features/ensemble/chart_data";
 import type { Charts } from "../../../src/live/protocol";
 
@@ -15,11 +18,19 @@ const CHARTS: Charts = {
   length: 10_000,
   lines: [{ kind: "rate" }, { kind: "latency", server: "10" }, { kind: "latency", server: "2" }],
   // Each row has one cell for each line: a value, "min/mean/max", or "-" for none. The keys are times in seconds.
-  rows: { "100": "1 0.5 0.7", "101": "2 - 1/2.5/9", "104": "0" },
+  rows: {
+    "100": "1 0.5 0.7",
+    "101": "2 - 1/2.5/9",
+    "104": "0",
+  },
 };
-// The current time is 106.3 s, so the complete buckets are those of the seconds 96 to 105. `data.metrics[0]` is the
-// rate. `data.metrics[1]` is the latency, with a series for each server in numeric order.
+// The current time is 106.3 s, so the complete buckets are those of the seconds 96 to 105.
 const data = parseChartData(CHARTS, 106_300);
+
+function getSeries({ metrics }: ChartData, kind: MetricKind, serverId = ""): TimeSeries {
+  const metric = metrics.find((candidate) => candidate.kind === kind)!;
+  return metric.series.find((series) => series.serverId === serverId)!;
+}
 
 describe("parseChartData", () => {
   it("has a bucket for each step of the range that ends now", () => {
@@ -29,12 +40,19 @@ describe("parseChartData", () => {
   });
 
   it("uses null rather than 0 for missing values", () => {
-    expect(data.metrics[0]!.series[0]!.mean).toEqual([null, null, null, null, 1, 2, null, null, 0, null]);
-    const [first, second] = data.metrics[1]!.series;
-    expect([first!.serverId, second!.serverId]).toEqual(["2", "10"]);
-    // Bucket 5 is second 101.
-    expect([first!.min[5], first!.mean[5], first!.max[5]]).toEqual([1, 2.5, 9]);
-    expect(second!.mean[5]).toBeNull();
+    expect(getSeries(data, "rate").mean).toEqual([null, null, null, null, 1, 2, null, null, 0, null]);
+    expect(getSeries(data, "latency", "10").mean[data.times.indexOf(101)]).toBeNull();
+  });
+
+  it("groups the series by metric, with the servers in numeric order", () => {
+    expect(data.metrics.map(({ kind }) => kind)).toEqual(["rate", "latency"]);
+    expect(data.metrics[1]!.series.map(({ serverId }) => serverId)).toEqual(["2", "10"]);
+  });
+
+  it("splits a cell into its minimum, mean and maximum", () => {
+    const { min, mean, max } = getSeries(data, "latency", "2");
+    const bucket = data.times.indexOf(101);
+    expect([min[bucket], mean[bucket], max[bucket]]).toEqual([1, 2.5, 9]);
   });
 
   it("advances with the clock while no data arrives", () => {
@@ -42,7 +60,7 @@ describe("parseChartData", () => {
     expect(later.times.at(-1)).toBe(111);
     // Only second 104 is still in the range. It is not among the last three buckets, so there is no current value.
     expect(later.hasData.filter(Boolean)).toHaveLength(1);
-    expect(summarizeSeries(later.metrics[0]!.series[0]!)!.current).toBeNull();
+    expect(summarizeSeries(getSeries(later, "rate"))!.current).toBeNull();
   });
 
   it("ignores extra cells, and rows whose time is invalid or out of range", () => {
@@ -58,7 +76,7 @@ describe("parseChartData", () => {
 
 it("takes a summary's maximum from the buckets' maximums, so that it includes spikes", () => {
   // Server 2 has two buckets: 0.7, and 1/2.5/9. The mean is that of 0.7 and 2.5. Neither bucket is recent.
-  expect(summarizeSeries(data.metrics[1]!.series[0]!)).toEqual({ min: 0.7, mean: 1.6, max: 9, current: null });
+  expect(summarizeSeries(getSeries(data, "latency", "2"))).toEqual({ min: 0.7, mean: 1.6, max: 9, current: null });
 });
 
 it("has no summary for a series without values", () => {

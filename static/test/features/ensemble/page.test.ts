@@ -16,7 +16,7 @@ import { ENSEMBLE_SAMPLES } from "../../../gallery/ensembles";
 import { NOW, type SampleParts, view as createView } from "../../../gallery/samples";
 import "../../../src/features/classroom/overview_extension";
 import "../../../src/features/ensemble";
-import { formatElectionTime, formatLeaderlessTime } from "../../../src/features/ensemble/leader_terms";
+import { formatElectionTime, formatPolledOutage } from "../../../src/features/ensemble/leader_terms";
 import { groupMissingMetrics } from "../../../src/features/ensemble/missing_metrics";
 import { getSortedVotes, layoutVotes } from "../../../src/features/ensemble/quorum_meter";
 import { SERVER_COLUMNS } from "../../../src/features/ensemble/server_columns";
@@ -195,12 +195,12 @@ describe("the quorum meter", () => {
   it("puts serving voters first, and the threshold after the required ones", () => {
     const votes = getVotes({ 1: 1, 2: 1, 3: 1, 4: 1, 5: 1 });
     expect(votes.map(({ serverId }) => serverId)).toEqual(["1", "3", "5", "2", "4"]);
-    const { boxes, thresholdLeft } = layoutVotes(votes, 3);
+    const { boxes, thresholdLeft } = layoutVotes(votes, /* requiredWeight */ 3);
     expect(thresholdLeft).toBe(boxes[2]!.left + boxes[2]!.width + VOTE_GAP_PX / 2);
   });
 
   it("sizes votes by weight, and can put the threshold inside one", () => {
-    const { boxes, thresholdLeft, width } = layoutVotes(getVotes({ 1: 3, 3: 1, 5: 0 }), 2);
+    const { boxes, thresholdLeft, width } = layoutVotes(getVotes({ 1: 3, 3: 1, 5: 0 }), /* requiredWeight */ 2);
     expect(boxes[0]!.width).toBe(3 * VOTE_SIZE_PX + 2 * VOTE_GAP_PX);
     // The required weight of 2 is two thirds of the first box, which is 108 px wide.
     expect(thresholdLeft).toBe(72);
@@ -208,9 +208,9 @@ describe("the quorum meter", () => {
   });
 
   it("scales down huge weights", () => {
-    const { width, thresholdLeft } = layoutVotes(getVotes({ 1: 10 ** 15, 3: 1 }), 5 * 10 ** 14);
-    // A box is at most as wide as five votes, so the two boxes are no wider than six votes with their gaps (222 px).
-    expect(width).toBeLessThan(260);
+    const { width, thresholdLeft } = layoutVotes(getVotes({ 1: 10 ** 15, 3: 1 }), /* requiredWeight */ 5 * 10 ** 14);
+    // A box is at most as wide as five votes, so the two boxes are no wider than six votes with their gaps.
+    expect(width).toBeLessThanOrEqual(6 * VOTE_SIZE_PX + 5 * VOTE_GAP_PX);
     expect(thresholdLeft).toBeLessThan(width);
   });
 });
@@ -225,7 +225,7 @@ describe("election times", () => {
     [{ gap_low: 0, gap_high: 1_000 }, "less than 1 s"],
     [{ gap_low: 1_000, gap_high: 3_020 }, "1 s to 3 s"],
     [{ gap_low: 900, gap_high: 900 }, "900 ms"],
-  ])("formats the bounds %j", (bounds, text) => expect(formatLeaderlessTime(term(bounds))).toBe(text));
+  ])("formats the bounds %j", (bounds, text) => expect(formatPolledOutage(term(bounds))).toBe(text));
 
   it("prefers the leader's own measurement", () => {
     expect(formatElectionTime(term({ gap_low: 0, gap_high: 1_000, outage: 553 }))).toBe("553 ms");
@@ -254,16 +254,28 @@ describe("the server table", () => {
     expect(getKeys({ 1: { watches: 0, open_files: 3 } })).toEqual(expect.arrayContaining(["watches", "open-files"]));
   });
 
-  // Each case is [server fields, value, second line]. The second line has the average and the range since the server
-  // started. U+2060 is a word joiner, which keeps the range on one line.
-  it.each<[Partial<Server>, string, string]>([
-    [{ recent_latency: 507, requests: 20 }, "507 ms", "avg 0.5, 0–\u2060508"],
-    [{ requests: 0 }, "idle", "avg 0.5, 0–\u2060508"],
-    [{}, "0.5 ms", "avg, 0–\u2060508"],
-  ])("prefers the recent latency to the average: %j", (fields, value, secondLine) => {
-    const { getCell } = SERVER_COLUMNS.find(({ key }) => key === "latency")!;
-    const server: Server = { id: "1", address: "zk1:2181", role: "following", since: NOW, latency: 0.5, ...fields };
-    expect(getCell(server, { latency_min: 0, latency_max: 508 }, NOW)).toEqual({ value, secondLine });
+  describe("for a server whose long-term latency averages 0.5 ms and ranges from 0 to 508 ms", () => {
+    const WORD_JOINER = "\u2060";
+    const RANGE = `0–${WORD_JOINER}508`;
+
+    function getLatencyCell(recent: Pick<Server, "recent_latency" | "requests">) {
+      const { getCell } = SERVER_COLUMNS.find(({ key }) => key === "latency")!;
+      const server: Server = { id: "1", address: "zk1:2181", role: "following", since: NOW, latency: 0.5, ...recent };
+      return getCell(server, { latency_min: 0, latency_max: 508 }, NOW);
+    }
+
+    it("shows the latency of recent requests above the average", () => {
+      const cell = getLatencyCell({ recent_latency: 507, requests: 20 });
+      expect(cell).toEqual({ value: "507 ms", secondLine: `avg 0.5, ${RANGE}` });
+    });
+
+    it("shows that the server is idle if it had no recent requests", () => {
+      expect(getLatencyCell({ requests: 0 })).toEqual({ value: "idle", secondLine: `avg 0.5, ${RANGE}` });
+    });
+
+    it("shows the average as the value if the number of recent requests is unknown", () => {
+      expect(getLatencyCell({})).toEqual({ value: "0.5 ms", secondLine: `avg, ${RANGE}` });
+    });
   });
 
   it("has a common version only if all servers agree", () => {

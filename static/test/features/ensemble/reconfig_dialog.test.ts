@@ -43,6 +43,10 @@ async function editMember(dialog: Fixture, label: string): Promise<void> {
 
 const submitButton = (dialog: Fixture) => dialog.find<HTMLButtonElement>("button[type=submit]");
 
+/** Clicks a member's role button, whose text is "Make observer" followed by the visually hidden "server 1". */
+const changeRole = (dialog: Fixture, serverId: number, role: "observer" | "participant") =>
+  editMember(dialog, `Make ${role} server ${serverId}`);
+
 async function submit(dialog: Fixture, label: string): Promise<void> {
   expect(dialog.text("button[type=submit]")).toContain(label);
   submitButton(dialog).click();
@@ -82,10 +86,10 @@ describe("ReconfigDialog", () => {
 
   it("changes a role and reverts it", async () => {
     const dialog = await openDialog();
-    await editMember(dialog, "Make observer server 1");
+    await changeRole(dialog, 1, "observer");
     expect(dialog.text(".reconfig-members li")).toContain("becomes an observer");
     expect(dialog.button("Make server 1 an observer").disabled).toBe(false);
-    await editMember(dialog, "Make participant server 1");
+    await changeRole(dialog, 1, "participant");
     expect(dialog.button("Reconfigure").disabled).toBe(true);
   });
 
@@ -128,7 +132,8 @@ describe("ReconfigDialog", () => {
   it("offers to reload after a concurrent change", async () => {
     let version = VERSION;
     const conflict = { problem: { code: "wrong-version", message: "The configuration has changed.", hint: "" } };
-    const dialog = await openDialog((request) => previewWith(request, { version }) ?? [409, conflict]);
+    const rejectReconfig: RequestHandler = ({ pathname }) => (pathname === RECONFIG_URL ? [409, conflict] : undefined);
+    const dialog = await openDialog((request) => previewWith(request, { version }), rejectReconfig);
     await editMember(dialog, "Remove server 3");
     await submit(dialog, "Remove server 3");
     expect(dialog.text(".note")).toContain("The configuration has changed.");

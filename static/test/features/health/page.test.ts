@@ -93,15 +93,27 @@ describe("HealthPage", () => {
     expect(page.texts(".finding-details")).toEqual([]);
   });
 
-  it("never presents missing or stale results as healthy", async () => {
-    // There are no results, then only skipped checks, and then results that are out of date.
-    expect((await mount(PAGE)).text("h1")).toBe("Health unknown");
-    expect((await mountPage({ health: { skipped: healthy.health.skipped! } })).text("h1")).toBe("Health unknown");
-    expect((await mountPage({ health: { ...healthy.health, current: false } })).text("h1")).toBe("Health unknown");
+  it("reports unknown health before any results arrive", async () => {
+    const page = await mount(PAGE);
+    expect(page.text("h1")).toBe("Health unknown");
+  });
+
+  it("reports unknown health if every check was skipped", async () => {
+    const page = await mountPage({ health: { skipped: healthy.health.skipped! } });
+    expect(page.text("h1")).toBe("Health unknown");
+  });
+
+  it("reports unknown health if the results are out of date", async () => {
+    const page = await mountPage({ health: { ...healthy.health, current: false } });
+    expect(page.text("h1")).toBe("Health unknown");
+  });
+
+  it("stops presenting passed checks as current when the quorum is lost", async () => {
     const page = await mountPage(healthy);
     expect(page.text("h1")).toBe("No findings");
     await page.setView({ connection: { state: "NO QUORUM", since: NOW, reason: "", stale: false } });
     expect(page.text("h1")).toBe("Health unknown");
+    // The heading is followed by the number of passed checks: 3 health checks and 1 security check.
     expect(page.text("summary")).toBe("Passed when last checked 4");
   });
 

@@ -47,11 +47,12 @@ async function mountHistory(changes: RecordedChange[], znode: Znode | null = nul
 it("lists each change with its author and a button to revert to it", async () => {
   const changes = [
     change(1, { kind: "created", version: 0, data: btoa("one") }),
-    change(2, { author: "anna", data: btoa("two") }),
+    change(2, { author: "anna", version: 1, data: btoa("two") }),
     change(3, { session: "0x7", version: 2, missing_reason: "expired" }),
   ];
   const page = await mountHistory(changes, { path: PATH, exists: true });
   expect(page.texts(".history li")).toEqual([
+    // This change has no Revert button, because its value has expired.
     expect.stringMatching(/^Version 2.*session 0x7 from an unknown address This value was removed by .* limits\.$/),
     // "onetwo" is the text of a diff: the removed line "one", followed by the added line "two".
     expect.stringMatching(/^Version 1.*anna onetwo Revert…$/),
@@ -59,8 +60,8 @@ it("lists each change with its author and a button to revert to it", async () =>
   ]);
   const edits: string[] = [];
   page.services.editor.open = (path, value) => void edits.push(`${path} ${new TextDecoder().decode(value)}`);
-  // This is the Revert button of the oldest change.
-  page.find(".history li:last-child .btn-quiet").click();
+  const oldestRevertButton = page.find(".history li:last-child .btn-quiet");
+  oldestRevertButton.click();
   expect(edits).toEqual([`${PATH} one`]);
 });
 
@@ -80,6 +81,7 @@ it("includes descendants on request and keeps that in the URL", async () => {
   const page = await mountHistory([change(1, { kind: "created" }), change(2, { kind: "created", path: `${PATH}/a` })]);
   expect(page.texts(".history-path")).toEqual([]);
   await page.click("Include descendants");
+  // Only the changes of descendants are labeled with a path.
   expect(page.texts(".history-path")).toEqual([`${PATH}/a`]);
   expect(page.services.query.getParam("history")).toBe("subtree");
 });
@@ -95,17 +97,17 @@ it("applies a requested time range only to its own znode", async () => {
   expect(lastQuery()).not.toHaveProperty("from");
 });
 
-/** Returns the deletions of the children "0", "1" and so on by session 0x7. Their sequence starts at 2. */
-const childDeletions = (count: number) =>
+/** Returns the deletions of the children "0", "1" and so on by session 0x7. */
+const childDeletions = ({ count, firstSequence }: { count: number; firstSequence: number }) =>
   Array.from({ length: count }, (_, index) =>
-    change(index + 2, { kind: "deleted", path: `${PATH}/${index}`, session: "0x7" }),
+    change(firstSequence + index, { kind: "deleted", path: `${PATH}/${index}`, session: "0x7" }),
   );
 
 it("groups consecutive deletions by one session", async () => {
   const page = await mountHistory([
     change(0, { kind: "created" }),
     change(1, { kind: "deleted", path: `${PATH}/other`, session: "0x6" }),
-    ...childDeletions(40),
+    ...childDeletions({ count: 40, firstSequence: 2 }),
     change(42, { kind: "deleted", session: "0x7" }),
   ]);
   await page.click("Include descendants");
@@ -116,12 +118,13 @@ it("groups consecutive deletions by one session", async () => {
     expect.stringMatching(/^Created/),
   ]);
   await page.click("and 40 more");
+  // The expanded group lists the children from the last one deleted to the first.
   expect(page.text(".history li")).toMatch(/^41 znodes deleted.*\/config\/39 .*\/config\/0 /);
 });
 
 it("says that a group of deletions may continue on the next page", async () => {
   // A page holds 50 changes.
-  const page = await mountHistory(childDeletions(60));
+  const page = await mountHistory(childDeletions({ count: 60, firstSequence: 2 }));
   await page.click("Include descendants");
   expect(page.text(".history li")).toMatch(/^At least 50 znodes deleted/);
 });
@@ -177,8 +180,9 @@ it("names the author in the deletion notice", async () => {
 });
 
 it("treats a short page as possibly truncated if its values reach the byte limit", () => {
-  // The server ends a page once its values total 4 MB. Each of these pages has five values.
-  const page = (valueBytes: number) => [1, 2, 3, 4, 5].map((id) => change(id, { data: btoa("x".repeat(valueBytes)) }));
-  expect(mayBeTruncated(page(900_000))).toBe(true);
-  expect(mayBeTruncated(page(42_000))).toBe(false);
+  const fiveWritesOf = (valueBytes: number) =>
+    [1, 2, 3, 4, 5].map((sequence) => change(sequence, { data: btoa("x".repeat(valueBytes)) }));
+  // The server ends a page once its values total 4 MB. These pages total 4.5 MB and 0.21 MB.
+  expect(mayBeTruncated(fiveWritesOf(900_000))).toBe(true);
+  expect(mayBeTruncated(fiveWritesOf(42_000))).toBe(false);
 });

@@ -20,10 +20,16 @@ describe("resolveDifferencePath", () => {
     expect(resolve(diff, "x", "only-right")).toBe("/b/c/x");
     expect(resolve(diff, "", "only-left")).toBe("/a");
     expect(resolve({ path: "/" }, "x", "only-left")).toBe("/x");
-    // The right side is an uploaded file, so the znode has no path in the tree.
-    expect(resolve({ parameters: { name: "export.ndjson" } }, "x", "only-right")).toBeNull();
-    // A copy creates the znode at its destination, `to`.
-    expect(resolve({ parameters: { to: "/b" } }, "x", "create")).toBe("/b/x");
+  });
+
+  it("returns null for a znode that exists only in an uploaded file", () => {
+    const diffWithFile = { parameters: { name: "export.ndjson" } };
+    expect(resolve(diffWithFile, "x", "only-right")).toBeNull();
+  });
+
+  it("resolves a created znode against the destination of a copy", () => {
+    const copy = { parameters: { to: "/b" } };
+    expect(resolve(copy, "x", "create")).toBe("/b/x");
   });
 
   it("resolves a skipped znode against the source of a move, but against the destination of a copy", () => {
@@ -42,7 +48,11 @@ it("labels changes as planned after a dry run or an aborted job", () => {
   expect(label({ state: "done" })).toBe("created");
   expect(label({ state: "done", parameters: { dry_run: true } })).toBe("to create");
   expect(label({ state: "canceled" })).toBe("to create");
-  expect(formatDifferenceStatus("same", true)).toBe("identical");
+});
+
+it("keeps the label of an unchanged znode after the job was applied", () => {
+  const isApplied = true;
+  expect(formatDifferenceStatus("same", isApplied)).toBe("identical");
 });
 
 describe("buildDifferenceTree", () => {
@@ -53,8 +63,15 @@ describe("buildDifferenceTree", () => {
     );
 
   it("nests descendants and groups siblings under their parent", () => {
-    // The first row is the root of the subtree, whose relative path is "".
-    const expected = ["~ ", "  ~ a", "    ~ x", "  b/c", "    ~ 1", "    ~ 2", "  ~ b/d"];
+    const expected = [
+      "~ ", // The root of the subtree, whose relative path is "".
+      "  ~ a",
+      "    ~ x",
+      "  b/c", // Groups its two children.
+      "    ~ 1",
+      "    ~ 2",
+      "  ~ b/d", // This is the only difference directly under "b", so "b" gets no row.
+    ];
     expect(outline("", "a", "a/x", "b/c/1", "b/c/2", "b/d")).toEqual(expected);
   });
 

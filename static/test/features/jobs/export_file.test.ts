@@ -3,26 +3,33 @@ import { parseFileName } from "../../../src/ui/download";
 import { parseExportOrigin, readExportOrigin, suggestDestination } from "../../../src/features/jobs/export_file";
 
 // These are the beginnings of export files from Zooscope, zkui and ZooNavigator. All contain data from /app/jobs.
-// The paths in a zkui export are relative to /, and those in this ZooNavigator export are relative to /app.
+// To restore the original paths, they must be imported into /app/jobs, / and /app, respectively.
 const ZOOSCOPE_EXPORT =
   '{"zooscope":"export","format":2,"path":"/app/jobs","cluster":"prod","at":"2026-11-26T10:00:00Z"}\n';
 const ZKUI_EXPORT = "#App Config Dashboard (ACD) dump created on :Thu\n/app/jobs=first=a=b\n";
 const ZOONAVIGATOR_EXPORT = '[{"h":{"path":"/app/jobs","data":"","acl":[]},"t":[]}]';
 
-// If the selected subtree contains the original location, the suggested destination reproduces the original paths.
-// Otherwise the znodes go under the selected path.
-it.each([
-  [ZOOSCOPE_EXPORT, "/", "/app/jobs"],
-  [ZOOSCOPE_EXPORT, "/app", "/app/jobs"],
-  [ZOOSCOPE_EXPORT, "/app/jobs", "/app/jobs"],
-  [ZOOSCOPE_EXPORT, "/restored", "/restored/jobs"],
-  [ZOOSCOPE_EXPORT.replace("/app/jobs", "/"), "/restored", "/restored"],
-  [ZKUI_EXPORT, "/app", "/"],
-  [ZKUI_EXPORT, "/restored", "/restored"],
-  [ZOONAVIGATOR_EXPORT, "/app", "/app"],
-  [ZOONAVIGATOR_EXPORT, "/restored", "/restored"],
-])("suggests a destination for the file %s: with %s selected, it is %s", (text, selectedPath, to) => {
-  expect(suggestDestination(parseExportOrigin(text)!, selectedPath)).toBe(to);
+function suggestFor(fileText: string, { selectedPath }: { selectedPath: string }): string {
+  return suggestDestination(parseExportOrigin(fileText)!, selectedPath);
+}
+
+it("suggests restoring the original paths if they are in the selected subtree", () => {
+  expect(suggestFor(ZOOSCOPE_EXPORT, { selectedPath: "/" })).toBe("/app/jobs");
+  expect(suggestFor(ZOOSCOPE_EXPORT, { selectedPath: "/app" })).toBe("/app/jobs");
+  expect(suggestFor(ZOOSCOPE_EXPORT, { selectedPath: "/app/jobs" })).toBe("/app/jobs");
+  expect(suggestFor(ZKUI_EXPORT, { selectedPath: "/app" })).toBe("/");
+  expect(suggestFor(ZOONAVIGATOR_EXPORT, { selectedPath: "/app" })).toBe("/app");
+});
+
+it("suggests a child of an unrelated selected path, named after the root of a Zooscope export", () => {
+  expect(suggestFor(ZOOSCOPE_EXPORT, { selectedPath: "/restored" })).toBe("/restored/jobs");
+});
+
+it("suggests an unrelated selected path itself for an export of / or from another tool", () => {
+  const wholeTreeExport = ZOOSCOPE_EXPORT.replace("/app/jobs", "/");
+  expect(suggestFor(wholeTreeExport, { selectedPath: "/restored" })).toBe("/restored");
+  expect(suggestFor(ZKUI_EXPORT, { selectedPath: "/restored" })).toBe("/restored");
+  expect(suggestFor(ZOONAVIGATOR_EXPORT, { selectedPath: "/restored" })).toBe("/restored");
 });
 
 it("reads where and when a large gzipped export was made", async () => {

@@ -33,9 +33,8 @@ it("starts with a dry run and keeps the options until they are applied", async (
   await selectFile(page);
   await page.choose("overwrite");
   await page.click("Dry run");
-  expect(page.lastWrite?.query.toString()).toBe(
-    "path=%2Fapp&existing=overwrite&ephemerals=skip&acl=true&parents=true&dry_run=true",
-  );
+  const defaultOptions = "ephemerals=skip&acl=true&parents=true";
+  expect(page.lastWrite?.query.toString()).toBe(`path=%2Fapp&existing=overwrite&${defaultOptions}&dry_run=true`);
   expect(page.text(".report")).toContain("3 to create");
   await page.click("Change options");
   expect(page.radio("overwrite").checked).toBe(true);

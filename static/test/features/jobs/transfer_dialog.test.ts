@@ -24,7 +24,7 @@ it("rejects an invalid destination", async () => {
   for (const [destination, error] of [
     ["/app", "same as the source"],
     ["/app/x", "inside the source"],
-    ["/zookeeper/x", "do not have permission"],
+    ["/zookeeper/x", "do not have permission"], // /zookeeper is protected, even from an operator.
     ["app", "must start with '/'"],
   ] as const) {
     await page.fill("To", destination);
@@ -36,7 +36,7 @@ it("describes the destination, and requires confirmation for a move", async () =
   const page = await openTransfer("move");
   await page.fill("To", "/none/x");
   await waitFor(() => expect(page.text()).toContain("/none does not exist and will be created."));
-  // The "Existing znodes" option appears only if the destination exists.
+  // The "Existing znodes" option appears only if the destination may exist.
   await page.fill("To", "/there");
   await waitFor(() => expect(page.text()).toContain("Existing znodes"));
   await page.fill("To", "/new");
@@ -44,15 +44,8 @@ it("describes the destination, and requires confirmation for a move", async () =
   expect(page.button("Move").disabled).toBe(true);
   await page.fill(CONFIRM_LABEL, "/app");
   await page.click("Move");
-  expect(page.lastWrite?.body).toEqual({
-    path: "/app",
-    to: "/new",
-    confirm: "/app",
-    existing: "fail",
-    ephemerals: "skip",
-    acl: true,
-    parents: true,
-  });
+  const defaultOptions = { existing: "fail", ephemerals: "skip", acl: true, parents: true };
+  expect(page.lastWrite?.body).toEqual({ path: "/app", to: "/new", confirm: "/app", ...defaultOptions });
 });
 
 it("offers only permitted clusters as targets, and allows a copy to the same path on another cluster", async () => {
@@ -75,6 +68,7 @@ it("offers only permitted clusters as targets, and allows a copy to the same pat
   select.value = "test";
   select.dispatchEvent(new Event("change"));
   await page.settle();
+  // The page cannot check a path on another cluster, so it assumes that the destination may exist.
   expect(page.text()).toContain("Existing znodes");
   await page.click("Dry run");
   expect(page.lastWrite?.body).toMatchObject({ path: "/app", to: "/app", cluster: "test", dry_run: true });

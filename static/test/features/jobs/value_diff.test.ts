@@ -94,6 +94,7 @@ it("names both sides and counts the differences", () => {
 
 it("labels a last known value, and does not offer to write it", async () => {
   // During an outage, the server returns its last known value, marked with `stale_since` and without a stat or ACL.
+  // Without a stat, the version defaults to 0.
   page.server.handlers.unshift(({ path }) =>
     path === "/a/x" ? { exists: true, data: btoa("old"), stale_since: 1_000 } : undefined,
   );
@@ -144,6 +145,7 @@ it("trusts the report that two ACLs differ, although they look equal with their 
   await page.click("Write to /b/x");
   expect(znodes["/b/x"]).toMatchObject({ data: "left" });
   expect(page.text(".value-diff")).toContain("Its ACL contains password digests");
+  // The row still counts as a difference, because its ACL was not copied.
   expect(page.text(".report")).toContain("1 differ");
 });
 
@@ -180,6 +182,7 @@ it("copies all differences after a dry run", async () => {
   await page.click("Diff");
   expect(page.text(".button-row")).toContain("Copy all to the left…");
   await page.click("Copy all to the right…");
+  // "Copy all" overwrites the data and ACLs of the right side. An empty `cluster` means the current one.
   const body = {
     path: "/a",
     to: "/b",
@@ -207,17 +210,17 @@ it("shows the values from an export file only while the page still has the file"
     "a.ndjson",
   );
   // A diff against a file has no `right` parameter.
-  const job = (id: string) => ({ ...diffJob(id), parameters: { left: "/a" } });
+  const fileDiffJob = (id: string) => ({ ...diffJob(id), parameters: { left: "/a" } });
   page.server.handlers.unshift(({ pathname }) =>
-    pathname === "/api/jobs/diff-file" ? { job: job("rerun") } : undefined,
+    pathname === "/api/jobs/diff-file" ? { job: fileDiffJob("rerun") } : undefined,
   );
-  await page.openJob(job("file-diff"));
+  await page.openJob(fileDiffJob("file-diff"));
   expect(
     page.root.querySelector("[data-status=differs] [aria-expanded]"),
     "without the file, as after a reload, the row must not be expandable",
   ).toBeNull();
   page.services.jobs.uploads.set("file-diff", file);
-  await page.openJob(job("file-diff"));
+  await page.openJob(fileDiffJob("file-diff"));
   await page.click("/a/x");
   expect(page.text(".value-diff-sides")).toMatch(/^\/a\/x version 3 Export file\s*Write to \/a\/x$/);
   await page.click("Write to /a/x");

@@ -16,9 +16,9 @@ import type { Fault, Lab, Link } from "../../../src/live/protocol";
 const SERVERS = ["server-1", "server-2", "server-3"];
 
 /** Returns a lab in which the given links are faulty and all others are healthy ("open"). */
-function lab(...keys: [key: string, state: Link["state"]][]): Lab {
+function lab(...faultyLinks: [id: string, state: Link["state"]][]): Lab {
   const links = Object.fromEntries(
-    keys.map(([key, state]) => [key, { origin: key.split(">")[0]!, to: key.split(">")[1]!, state }]),
+    faultyLinks.map(([id, state]) => [id, { origin: id.split(">")[0]!, to: id.split(">")[1]!, state }]),
   );
   return { faults: {}, links, processes: {} };
 }
@@ -97,11 +97,12 @@ describe("a fault", () => {
   });
 
   it("counts down in whole seconds, rounding up, and has no countdown without an end time", () => {
-    expect(formatFaultCountdown(fault({ until: 43_200 }), 1_000)).toBe("heals in 43 s");
-    expect(formatFaultCountdown(fault({ until: 43_200, undo: "node.resume" }), 43_100)).toBe("resumes in 1 s");
-    expect(formatFaultCountdown(fault({ until: 43_200 }), 43_200)).toBe("ends now");
-    expect(formatFaultCountdown(fault({ until: 3_601_000 }), 1_000)).toBe("heals in 1 h");
-    expect(formatFaultCountdown(fault({}), 1_000)).toBe("");
+    const now = 1_000;
+    expect(formatFaultCountdown(fault({ until: now + 42_200 }), now)).toBe("heals in 43 s");
+    expect(formatFaultCountdown(fault({ until: now + 100, undo: "node.resume" }), now)).toBe("resumes in 1 s");
+    expect(formatFaultCountdown(fault({ until: now }), now)).toBe("ends now");
+    expect(formatFaultCountdown(fault({ until: now + 3_600_000 }), now)).toBe("heals in 1 h");
+    expect(formatFaultCountdown(fault({}), now)).toBe("");
   });
 
   it("is undone by the action for its kind", () => {
@@ -110,6 +111,7 @@ describe("a fault", () => {
       id: "node-1>ensemble",
       body: { from: "node-1", to: "ensemble", both: false },
     });
+    // A server action takes the server's ID, without the "server-" prefix.
     expect(getUndoAction(fault({ kind: "server.kill", undo: "server.start", subject: "server-2" }))).toEqual({
       method: "server.start",
       id: "2",

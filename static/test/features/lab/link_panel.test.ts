@@ -52,6 +52,7 @@ it("keeps the input when the view changes, and sends the values that are not zer
 });
 
 it.each([
+  // Seen from a server, the ensemble is "the other servers". Seen from a node, it is "all servers".
   ["link.slow", "server-1>ensemble", "Slow server 1 and the other servers"],
   ["link.cut", "node-3>server-2", "Partition node-3 and server 2"],
   ["link.heal", "node-3>ensemble", "Heal node-3 and all servers"],

@@ -3,23 +3,30 @@ import { getQuorumWarning, getPartitionConfirmation } from "../../../src/feature
 import { formatShortList } from "../../../src/features/lab/faults";
 import type { Lab } from "../../../src/live/protocol";
 
+const ISOLATION_WARNING = "Isolating server 1 loses the quorum.";
+const PAIR_WARNING = "Separating servers 1 and 2 loses the quorum.";
+
 /**
  * `quorum_warnings` has a text for each network link whose partition would lose the quorum, keyed by "FROM>TO". For a
- * server, "ensemble" means all other servers. The texts "all" and "one" are only placeholders.
+ * server, "ensemble" means all other servers.
  */
 const lab: Lab = {
   faults: {},
   links: {},
   processes: {},
-  quorum_warnings: { "server-1>ensemble": "all", "server-1>server-2": "one", "server-2>server-1": "one" },
+  quorum_warnings: {
+    "server-1>ensemble": ISOLATION_WARNING,
+    "server-1>server-2": PAIR_WARNING,
+    "server-2>server-1": PAIR_WARNING,
+  },
 };
 
 describe("a partition", () => {
   it("has the same quorum warning in either direction", () => {
-    expect(getQuorumWarning(lab, { from: "server-1", to: "ensemble" })).toBe("all");
+    expect(getQuorumWarning(lab, { from: "server-1", to: "ensemble" })).toBe(ISOLATION_WARNING);
     // `both: false` is a one-way partition.
-    expect(getQuorumWarning(lab, { from: "ensemble", to: "server-1", both: false })).toBe("all");
-    expect(getQuorumWarning(lab, { from: "server-2", to: "server-1" })).toBe("one");
+    expect(getQuorumWarning(lab, { from: "ensemble", to: "server-1", both: false })).toBe(ISOLATION_WARNING);
+    expect(getQuorumWarning(lab, { from: "server-2", to: "server-1" })).toBe(PAIR_WARNING);
   });
 
   it("has no quorum warning unless the lab lists one for its link", () => {

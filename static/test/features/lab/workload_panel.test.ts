@@ -50,8 +50,8 @@ it("starts a fixed number of tasks once the input is valid", async () => {
 
 it("starts creating tasks at a fixed rate if their total is within the limit", async () => {
   const panel = await mountPanel(null);
-  // Switch from a fixed number of tasks to a fixed rate.
-  panel.find("label:last-of-type input[type=radio]").dispatchEvent(new Event("change"));
+  const fixedRateOption = panel.find("label:last-of-type input[type=radio]");
+  fixedRateOption.dispatchEvent(new Event("change"));
   await panel.settle();
   await panel.fill("Tasks per second", "500");
   await panel.fill("Duration", "600");

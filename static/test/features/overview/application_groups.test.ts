@@ -16,7 +16,10 @@ it("uses the application's own term for its leader", () => {
   const diagram = buildDiagram(brokers, { leader: "node-1", role: "controller" });
   expect(formatGroupKind(KAFKA)).toBe("Kafka");
   expect(describeGroup(diagram, KAFKA)).toBe("Kafka: node-1 is the controller.");
-  expect(getNodeStatusLines(diagram.nodes["node-1"]!, diagram, 0)[0]!.variants[0]).toContain("CONTROLLER");
+  const now = 0;
+  const [roleLine] = getNodeStatusLines(diagram.nodes["node-1"]!, diagram, now);
+  const [longestText] = roleLine!.variants;
+  expect(longestText).toContain("CONTROLLER");
   expect(describeGroup(buildDiagram(brokers, { leader: "" }), KAFKA)).toBe("Kafka: it has no controller.");
 });
 
@@ -56,9 +59,10 @@ it("labels similar groups so that they differ even if the closed menu cuts off t
     }),
     root,
   );
-  const labels = [...root.querySelectorAll(".diagram-group-select option")].map((option) =>
+  const visibleLabels = [...root.querySelectorAll(".diagram-group-select option")].map((option) =>
     option.textContent!.slice(0, visibleLength),
   );
-  expect(labels.slice(0, 3)).toEqual(["/election (electi", "/election_herd (e", "/election-ann (el"]);
-  expect(new Set(labels).size).toBe(4);
+  const fullLabels = ["/election (election)", "/election_herd (election)", "/election-ann (election)"];
+  expect(visibleLabels.slice(0, 3)).toEqual(fullLabels.map((label) => label.slice(0, visibleLength)));
+  expect(new Set(visibleLabels).size).toBe(groups.length);
 });

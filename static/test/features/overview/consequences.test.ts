@@ -77,7 +77,7 @@ describe("servers", () => {
   it("does not lose a vote if the killed server was still looking for a leader", () => {
     const looking = server(1, { role: "looking" });
     const degraded = ensemble([looking, server(2, { role: "leading" }), server(3)]);
-    degraded.quorum.up = 2;
+    // Only servers 2 and 3 are serving, both before and after the kill.
     expect(forecastQuorum(looking, degraded)).toMatchObject({ up: 2, lost: false });
   });
 
@@ -206,8 +206,8 @@ describe("nodes", () => {
   });
 
   it("omits positions if the group has no order", () => {
-    const { position: _first, ...unorderedLeader } = first;
-    const { position: _third, watches: _watches, ...unorderedMember } = third;
+    const { position: _leaderPosition, ...unorderedLeader } = first;
+    const { position: _memberPosition, watches: _memberWatches, ...unorderedMember } = third;
     const unordered = buildDiagram([unorderedLeader, unorderedMember], { leader: "node-1" });
     expect(toText(describeNode(unorderedLeader, unordered, NOW))).toBe("It leads.");
     expect(describeNodeKill(unorderedLeader, unordered)).toContain("It is the leader.");

@@ -1,11 +1,5 @@
-// Tests the heading and the captions of the overview's diagram.
-//
-// A group is a znode whose children represent nodes (client processes). `node(i)` builds "node-<i + 1>", and `chain`
-// makes the first node the leader and has each other node watch its predecessor. In the "failover" sample, node-5 has
-// replaced node-2 as the leader of /election.
-//
-// A diagram's `group` is the displayed group. Its `followed` group is the election that Zooscope keeps tracking, and
-// that the summary of recent events describes.
+// Tests how the overview describes the displayed group: in the diagram's heading, its markers and the cluster summary.
+// A group, such as an election or a service registry, is a znode whose children represent nodes (client processes).
 import { render } from "lit";
 import { expect, it } from "vitest";
 import { chain, node, NOW, sample, buildDiagram } from "../../../gallery/samples";
@@ -15,14 +9,35 @@ import { renderDiagramHeading } from "../../../src/features/overview/diagram_hea
 import { anchorSteps } from "../../../src/features/overview/step_anchors";
 import { layoutSlots } from "../../../src/features/overview/slot_grid";
 import { renderClusterSummary } from "../../../src/app/cluster_summary";
-import type { SummaryEntry, Failover, Group, Mark } from "../../../src/live/protocol";
+import type { SummaryEntry, Diagram, Failover, Group, Mark, Node } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 
 /** A height of 0 means that the height is not limited. */
 const SIZE = { width: 912, height: 0 };
-/** `layout` names the recognized recipe, and `line` means that the members are ranked by sequence number. */
-const ELECTION: Group = { path: "/election", kind: "election", layout: "course", members: [], leader: "", line: true };
+const ELECTION: Group = {
+  path: "/election",
+  kind: "election",
+  layout: "course", // The demo lab's naming scheme for znodes. No test depends on it.
+  line: true, // The members are ranked by sequence number.
+  members: [],
+  leader: "",
+};
 const REGISTRY: Group = { ...ELECTION, path: "/service_registry", kind: "registry" };
+
+function buildNode(id: `node-${number}`, overrides: Parameters<typeof node>[1] = {}): Node {
+  const slot = Number(id.replace("node-", "")) - 1;
+  return node(slot, overrides);
+}
+
+/** Returns the candidates of an election. The first one leads, and each of the others watches its predecessor. */
+function buildChain(...ids: `node-${number}`[]): Node[] {
+  return chain(ids.map((id) => buildNode(id)));
+}
+
+/** Returns a diagram that displays the registry, while the summary of recent events follows the election. */
+function buildRegistryDiagram(nodes: Node[], overrides: Partial<Diagram> = {}): Diagram {
+  return buildDiagram(nodes, { group: REGISTRY.path, followed: ELECTION.path, leader: "", ...overrides });
+}
 
 function headingText(view: ViewState): string {
   const root = document.createElement("div");
@@ -32,7 +47,7 @@ function headingText(view: ViewState): string {
 }
 
 it("distinguishes a chain of watches from a herd", () => {
-  const nodes = chain([node(0), node(1), node(2)]);
+  const nodes = buildChain("node-1", "node-2", "node-3");
   expect(describeWatches(buildDiagram(nodes))).toBe("each node watches its predecessor");
   const herd = nodes.map((member) => (member.watches ? { ...member, watches: ["node-1"] } : member));
   expect(describeWatches(buildDiagram(herd))).toBe("all nodes watch the leader (herd effect)");
@@ -40,7 +55,7 @@ it("distinguishes a chain of watches from a herd", () => {
     "Lowest number leads; all nodes watch the leader (herd effect).",
   );
   // Only node-4 watches the leader instead of its predecessor, so the watches are neither a chain nor a herd.
-  const mixed = chain([node(0), node(1), node(2), node(3)]).map((member) =>
+  const mixed = buildChain("node-1", "node-2", "node-3", "node-4").map((member) =>
     member.id === "node-4" ? { ...member, watches: ["node-1"] } : member,
   );
   expect(describeWatches(buildDiagram(mixed))).toBe("each arrow is a watch");
@@ -48,7 +63,7 @@ it("distinguishes a chain of watches from a herd", () => {
 
 it("says when watches are unknown or old, and does not draw unknown ones", () => {
   // The lab's nodes always report their watches. For an external client, an empty list means that they are unknown.
-  const external = chain([node(0), node(1), node(2)]).map((member) => ({ ...member, lab: false }));
+  const external = buildChain("node-1", "node-2", "node-3").map((member) => ({ ...member, lab: false }));
   const unreported = external.map((member) => ({ ...member, watches: [] }));
   // `certain: false` means that the znodes could belong to either recipe.
   expect(describeGroup(buildDiagram(unreported), { ...ELECTION, certain: false })).toBe(
@@ -67,16 +82,14 @@ it("says when watches are unknown or old, and does not draw unknown ones", () =>
 });
 
 it("reports no leader if a persistent znode has the lowest number", () => {
-  // `blocked_by` is the persistent znode.
-  const waiting = buildDiagram([node(1, { position: 2 })], { leader: "", blocked_by: "/election/c_0000000003" });
+  const persistentZnode = "/election/c_0000000003";
+  const waiting = buildDiagram([buildNode("node-2", { position: 2 })], { leader: "", blocked_by: persistentZnode });
   expect(describeGroup(waiting, ELECTION)).toBe("No leader: no session owns c_…3, the lowest number.");
 });
 
-/**
- * Returns a view that has the groups `ELECTION` and `REGISTRY`. In the failover, `before` and `after` are the old and
- * the new leader, and `detection_ms` is the time that ZooKeeper took to notice the failure.
- */
-const viewWithFailover = (failover: Failover = { at: 0, before: "", after: "" }): ViewState => {
+/** Returns a view of `ELECTION` and `REGISTRY`, five seconds after node-5 has replaced node-2 as the leader. */
+const viewWithFailover = (details: Partial<Failover> = {}): ViewState => {
+  const failover: Failover = { at: NOW - 5_000, before: "node-2", after: "node-5", ...details };
   const groups = [ELECTION, REGISTRY];
   const view = sample("failover", { width: 1600, height: 900 });
   return {
@@ -86,40 +99,23 @@ const viewWithFailover = (failover: Failover = { at: 0, before: "", after: "" })
   };
 };
 
-it("keeps the caption if a failover has no detection time", () => {
-  expect(
-    headingText(viewWithFailover({ at: NOW - 5_000, before: "node-2", after: "node-5", election_ms: 3 })),
-  ).toContain("Lowest number leads");
+it("shows the full caption and no timing if a failover has no detection time", () => {
+  const text = headingText(viewWithFailover({ election_ms: 3 }));
+  expect(text).toContain("Lowest number leads; each node watches its predecessor.");
+  expect(text).not.toContain("to detect");
 });
 
-it("shows the cause and duration of a failover", () => {
-  const text = headingText(
-    viewWithFailover({
-      at: NOW - 5_000,
-      before: "node-2",
-      after: "node-5",
-      detection_ms: 4_500,
-      election_ms: 3,
-      cause: "paused",
-    }),
-  );
+it("shortens the caption to show the cause and duration of a failover", () => {
+  const text = headingText(viewWithFailover({ cause: "paused", detection_ms: 4_500, election_ms: 3 }));
   expect(text).toContain("Lowest number leads.");
   expect(text).toContain("leader paused 4.5 s to detect");
   expect(text).toContain("3 ms to elect");
 });
 
-it("calls the delay a release instead of a detection if the leader's session was ended", () => {
-  const ended = headingText(
-    viewWithFailover({
-      at: NOW - 5_000,
-      before: "node-2",
-      after: "node-5",
-      detection_ms: 20,
-      election_ms: 3,
-      cause: "ended",
-    }),
-  );
-  expect(ended).toContain("session expired 20 ms to release");
+it("calls the delay a release instead of a detection if a user expired the leader's session", () => {
+  const expiredByUser = "ended";
+  const text = headingText(viewWithFailover({ cause: expiredByUser, detection_ms: 20, election_ms: 3 }));
+  expect(text).toContain("session expired 20 ms to release");
 });
 
 it("notes that the diagram is current while an earlier event is selected in the summary", () => {
@@ -127,27 +123,23 @@ it("notes that the diagram is current while an earlier event is selected in the 
   const earlier: SummaryEntry = { id: "c0", at: NOW - 60_000, parts: [], marks: [] };
   const viewingEarlier = {
     ...view,
-    // The ID of the selected entry. Null selects the latest one.
-    eventChainId: "c0",
+    eventChainId: earlier.id,
     summary: { entries: { ...view.summary!.entries, c0: earlier }, order: ["c0", ...view.summary!.order] },
   };
   expect(headingText(viewingEarlier)).toMatch(/The diagram shows the current state, not \d\d:\d\d:\d\d\./);
-  expect(headingText({ ...viewingEarlier, eventChainId: null })).not.toContain("The diagram shows the current state");
+  const viewingLatest = { ...viewingEarlier, eventChainId: null };
+  expect(headingText(viewingLatest)).not.toContain("The diagram shows the current state");
 });
 
 it("describes the member that last left a registry, but only for a while", () => {
-  const exited = node(3, {
+  const exited = buildNode("node-4", {
     state: "dead",
     since: NOW - 3_000,
     znode: "/service_registry/n_0000000002",
     detection_ms: 4_300,
     actions: ["dismiss"],
   });
-  const registry = buildDiagram([exited, node(0, { znode: "/service_registry/n_0000000004" })], {
-    group: "/service_registry",
-    followed: "/election",
-    leader: "",
-  });
+  const registry = buildRegistryDiagram([exited, buildNode("node-1", { znode: "/service_registry/n_0000000004" })]);
   const isBrief = false;
   expect(describeGroup(registry, REGISTRY, isBrief, NOW)).toBe(
     "node-4 left: its address n_…2 was deleted 4.3 s later.",
@@ -158,23 +150,24 @@ it("describes the member that last left a registry, but only for a while", () =>
   );
 });
 
-it("does not show an election's step markers in a registry", () => {
+/**
+ * Returns the part of the diagram that marks the summary's step "node-5's watch in /election fired". The step names
+ * only the node. The kind of its timeline event selects the part of that node.
+ */
+function getFiredWatchAnchor({ displayedGroup }: { displayedGroup: Group }): string {
   const view = sample("failover");
-  // A mark is a numbered step of the summary. This one is step 4, and refers to the timeline event "w" of node-5.
-  const marks: Mark[] = [{ n: 4, at: NOW, on: "node", ref: "node-5", event: "w" }];
-  const timeline = {
-    ...view.timeline!,
-    events: { w: { id: "w", lane: "node-5", at: NOW, kind: "watch" as const, label: "watch fired" } },
-  };
-  const entry: SummaryEntry = { id: "c", at: NOW, parts: [], marks };
+  const event = { id: "watch-fired", lane: "node-5", at: NOW, kind: "watch" as const, label: "watch fired" };
+  const step: Mark = { n: 1, at: NOW, on: "node", ref: "node-5", event: event.id };
+  const entry: SummaryEntry = { id: "failover", at: NOW, parts: [], marks: [step] };
+  const timeline = { ...view.timeline!, events: { [event.id]: event } };
+  const diagram = { ...view.diagram!, group: displayedGroup.path, followed: ELECTION.path };
   const serverIds: string[] = [];
-  /** Returns the part of the diagram at which the step's marker is drawn while `group` is displayed. */
-  const getAnchor = (group: string) => {
-    const diagram = { ...view.diagram!, group, followed: "/election" };
-    return anchorSteps(entry, diagram, timeline, serverIds)[0]!.anchor;
-  };
-  expect(getAnchor("/election")).toBe("watch");
-  expect(getAnchor("/service_registry")).toBe("none");
+  return anchorSteps(entry, diagram, timeline, serverIds)[0]!.anchor;
+}
+
+it("marks a fired watch on its arrow, but only while its election is displayed", () => {
+  expect(getFiredWatchAnchor({ displayedGroup: ELECTION })).toBe("watch");
+  expect(getFiredWatchAnchor({ displayedGroup: REGISTRY })).toBe("none");
 });
 
 it("keeps a removed group in the selector", () => {
@@ -187,12 +180,7 @@ it("keeps a removed group in the selector", () => {
 });
 
 it("names the election's leader in the cluster summary of a registry", () => {
-  const registry = buildDiagram([node(0), node(1)], {
-    group: "/service_registry",
-    followed: "/election",
-    followed_leader: "node-5",
-    leader: "",
-  });
+  const registry = buildRegistryDiagram([buildNode("node-1"), buildNode("node-2")], { followed_leader: "node-5" });
   const root = document.createElement("div");
   render(renderClusterSummary({ ...viewWithFailover(), diagram: registry }), root);
   expect(root.querySelector(".explanation")!.textContent!.replace(/\s+/g, " ").trim()).toBe(

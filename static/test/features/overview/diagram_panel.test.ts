@@ -5,20 +5,22 @@
 import { html, render } from "lit";
 import { afterEach, describe, expect, it } from "vitest";
 import { renderDiagram } from "../../../src/features/overview/diagram_panel";
-import { layoutDiagram } from "../../../src/features/overview/diagram_layout";
+import { layoutDiagram, REFERENCE_WIDTH } from "../../../src/features/overview/diagram_layout";
 import { anchorSteps } from "../../../src/features/overview/step_anchors";
 import { getSelectedEntry } from "../../../src/features/overview/summary_entries";
 import { textWidth } from "../../../src/ui/text_width";
 import type { Command, ViewState } from "../../../src/live/view";
 import { chain, node, sample, SAMPLES, buildDiagram } from "../../../gallery/samples";
 
+const UNLIMITED_HEIGHT = 0;
+
 let root: HTMLElement | null = null;
 
 function renderView(view: ViewState): HTMLElement {
   root ??= document.body.appendChild(document.createElement("div"));
-  // The rest of the page takes some of the window's width. A height of 0 means that the height is not limited.
+  // The rest of the page takes some of the window's width.
   const reservedWidth = view.width < 700 ? 32 : 330;
-  render(html`${renderDiagram(view, { width: view.width - reservedWidth, height: 0 })}`, root);
+  render(html`${renderDiagram(view, { width: view.width - reservedWidth, height: UNLIMITED_HEIGHT })}`, root);
   return root;
 }
 
@@ -43,8 +45,9 @@ it("gives each node and server a button whose label describes its state", () => 
   );
   // The seven nodes come first, followed by the three servers.
   expect(labels).toHaveLength(10);
-  expect(labels[4]).toMatch(/^node-5, LEADER, for 6 s, znode .*session on server 3$/);
-  expect(labels[8]).toMatch(/^server 2, quorum leader, /);
+  const [nodeLabels, serverLabels] = [labels.slice(0, 7), labels.slice(7)];
+  expect(nodeLabels[4]).toMatch(/^node-5, LEADER, for 6 s, znode .*session on server 3$/);
+  expect(serverLabels[1]).toMatch(/^server 2, quorum leader, /);
 });
 
 it("has one tab stop for the nodes and one for the servers", () => {
@@ -76,9 +79,8 @@ it("shows the legend that explains a node's session ring only if the legend fits
 it("selects a node with Enter and dismisses an exited node", () => {
   const commands: Command[] = [];
   const rendered = renderView({ ...sample("failover"), dispatch: (command) => commands.push(command) });
-  rendered
-    .querySelectorAll(".diagram-button")[2]!
-    .dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true }));
+  const node3Button = rendered.querySelectorAll(".diagram-button")[2]!;
+  node3Button.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true }));
   rendered.querySelector(".dismiss")!.dispatchEvent(new MouseEvent("click", { bubbles: true }));
   expect(commands).toEqual([
     { type: "select", selection: { kind: "node", id: "node-3" } },
@@ -106,17 +108,23 @@ it("anchors each numbered step of the summary at the part of the diagram that it
   ]);
 });
 
-it("adapts the diagram to the available space, but not below a legible height", () => {
+function layoutIn(size: { width: number; height: number }) {
   const { diagram, ensemble } = sample("failover");
-  // The diagram is designed for this width, and is scaled up in a wider container.
-  const designWidth = 912;
-  const layoutIn = (size: { width: number; height: number }) => layoutDiagram(diagram, ensemble, size);
-  const naturalHeight = layoutIn({ width: designWidth, height: 0 }).height;
+  return layoutDiagram(diagram, ensemble, size);
+}
+
+it("shrinks the diagram to the available height, but not below a legible height", () => {
+  const naturalHeight = layoutIn({ width: REFERENCE_WIDTH, height: UNLIMITED_HEIGHT }).height;
   const slightlyLowerHeight = naturalHeight - 30;
-  expect(layoutIn({ width: designWidth, height: slightlyLowerHeight }).height).toBeCloseTo(slightlyLowerHeight, 0);
+  expect(layoutIn({ width: REFERENCE_WIDTH, height: slightlyLowerHeight }).height).toBeCloseTo(slightlyLowerHeight, 0);
   const minLegibleHeight = 360;
-  expect(layoutIn({ width: designWidth, height: 100 }).height).toBeGreaterThan(minLegibleHeight);
-  expect(layoutIn({ width: 2 * designWidth, height: 1000 }).scale).toBeGreaterThan(1.4);
+  expect(layoutIn({ width: REFERENCE_WIDTH, height: 100 }).height).toBeGreaterThan(minLegibleHeight);
+});
+
+it("scales the diagram up in a large container", () => {
+  // Twice the width does not double the scale, which is also limited by the height and capped at 1.7.
+  const clearlyEnlargedScale = 1.4;
+  expect(layoutIn({ width: 2 * REFERENCE_WIDTH, height: 1000 }).scale).toBeGreaterThan(clearlyEnlargedScale);
 });
 
 it("shows no state for servers that have never responded", () => {

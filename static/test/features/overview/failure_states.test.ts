@@ -129,16 +129,18 @@ describe("while a server is looking for a leader", () => {
     looking,
   ]);
   it("counts serving voters, not responding ones", () => {
-    // All three servers respond, but only servers 1 and 2 serve clients. `up` in a forecast is the number left.
+    // All three servers respond, but only servers 1 and 2 serve clients.
     expect(threeServers.quorum.up).toBe(3);
+    // Killing the looking server still leaves those two.
     expect(describeServerAction(action("server.kill"), looking, threeServers)).toBe(
       "Leaves 2 of 3. There is still a quorum, and it can lose no more.",
     );
-    expect(forecastQuorum(threeServers.servers["1"]!, threeServers)).toMatchObject({ up: 1, lost: true });
+    const afterKillingServer1 = forecastQuorum(threeServers.servers["1"]!, threeServers, "server.kill");
+    expect(afterKillingServer1).toMatchObject({ up: 1, lost: true });
   });
   it("counts responding voters if there is no quorum", () => {
     const noQuorum = ensemble([looking, server(1, { role: "looking" }), server(2, { role: "down" })]);
-    expect(forecastQuorum(looking, noQuorum).message).toBe(
+    expect(forecastQuorum(looking, noQuorum, "server.kill").message).toBe(
       "There is no quorum now. Killing server 3 would leave 1 of 3 servers, and 2 are needed.",
     );
   });
@@ -167,14 +169,19 @@ describe("step markers", () => {
   type Point = { x: number; y: number };
   const getDistance = (a: Point, b: Point): number => Math.hypot(a.x - b.x, a.y - b.y);
 
-  it("are not placed on a newer session's line if they concern an ended session", () => {
-    // The step happened 10 s ago, so a node that joined 5 s ago has a newer session.
-    expect(anchorFor({ joined_at: NOW - 5_000 })).toBe("disc");
-    expect(anchorFor({ joined_at: NOW - 60_000 })).toBe("session");
-    expect(anchorFor({ state: "dead", joined_at: NOW - 60_000 })).toBe("detail");
+  it("are placed on the session line if the node still has the session that it had at that step", () => {
+    expect(anchorFor({ joined_at: step.at - 50_000 })).toBe("session");
   });
 
-  // Every second node is dead, so that it has two status lines.
+  it("are placed on the disc if the node has rejoined with a new session since that step", () => {
+    expect(anchorFor({ joined_at: step.at + 5_000 })).toBe("disc");
+  });
+
+  it("are placed on the second status line of a dead node, which has no session line", () => {
+    expect(anchorFor({ state: "dead", joined_at: step.at - 50_000 })).toBe("detail");
+  });
+
+  // node-2, node-4, node-6 and node-8 are dead, so that they have two status lines.
   const eightNodes = Array.from({ length: 8 }, (_, slot) =>
     node(
       slot,
@@ -204,15 +211,15 @@ describe("step markers", () => {
     const diagramScene = buildScene(eightNodes);
     const candidateY = (anchor: "status" | "detail") =>
       getCandidates({ step, anchor, targetId: "node-2" }, diagramScene, MARKER_RADIUS)[0]!.y;
-    expect(candidateY("detail")).toBeGreaterThan(candidateY("status") + 10);
+    const minLineSpacing = 10;
+    expect(candidateY("detail")).toBeGreaterThan(candidateY("status") + minLineSpacing);
   });
 
   it("avoid the rings of neighboring nodes if possible", () => {
     const diagramScene = buildScene(eightNodes);
     const { rings } = findObstacles(diagramScene);
-    for (const n of [1, 3, 5]) {
-      const targetId = `node-${n}`;
-      const marker = layoutStepMarkers([{ step: { ...step, n }, anchor: "disc", targetId }], diagramScene)[0]!;
+    for (const targetId of ["node-1", "node-3", "node-5"]) {
+      const marker = layoutStepMarkers([{ step, anchor: "disc", targetId }], diagramScene)[0]!;
       const touchedRings = rings
         .filter((ring) => ring.nodeId !== targetId)
         .filter((ring) => getDistance(ring.center, marker.center) < ring.radius + marker.radius);
@@ -224,6 +231,7 @@ describe("step markers", () => {
   const request = { step, radius: MARKER_RADIUS, lineId: "", nodeId: "a" };
 
   it("are placed on another node's ring if there is no other position", () => {
+    const insideOtherRing = { x: 0, y: 0 };
     const obstacles = {
       ...findObstacles(buildScene(eightNodes)),
       boxes: [],
@@ -231,7 +239,7 @@ describe("step markers", () => {
       lines: [],
       rings: [{ nodeId: "b", center: { x: 4, y: 0 }, radius: 9 }],
     };
-    expect(placeMarkers([{ ...request, candidates: [{ x: 0, y: 0 }] }], obstacles)).toHaveLength(1);
+    expect(placeMarkers([{ ...request, candidates: [insideOtherRing] }], obstacles)).toHaveLength(1);
   });
 
   it("stay within their node's grid cell unless there is no other position", () => {

@@ -45,6 +45,7 @@ it("never covers a symbol or another label, for random requests", () => {
 });
 
 it("places the label with the highest priority first", () => {
+  // The result is in order of placement. Both long variants fit: "high" on the right, and "low" on the left.
   const placed = placeLabels([createRequest("low", 200), createRequest("high", 240, { priority: 9 })], MIN_X, MAX_X);
   expect(placed.map((label) => label.text)).toEqual(["a long label high", "a long label low"]);
 });

@@ -86,9 +86,7 @@ it("always keeps the ensemble visible above the scroll button", () => {
   }
 });
 
-// The order of importance is: the leader, involved nodes, running nodes, the ensemble, the znodes. The ensemble is
-// always kept, though. The lanes that remain keep their original order.
-it("prefers the leader and the ensemble to exited nodes when limiting the lanes", () => {
+it("drops exited nodes first when limiting the lanes, and keeps the original order", () => {
   const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n5", exited: EXITED });
   const { lanes } = limitLanes(timeline, RANGE, entryAbout("n8"), SIX_LINES);
   expect(ids(lanes)).toEqual(["n5", "n6", "n7", "n8", "znodes", "ensemble"]);
@@ -97,6 +95,7 @@ it("prefers the leader and the ensemble to exited nodes when limiting the lanes"
 it("keeps the leader and the ensemble, and drops other running nodes, when limiting the lanes", () => {
   const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n8" });
   const { lanes } = limitLanes(timeline, RANGE, NO_ENTRY, SIX_LINES);
+  // The leader and the ensemble take two lines. Running nodes outrank the znodes, so the first four take the rest.
   expect(ids(lanes)).toEqual(["n1", "n2", "n3", "n4", "n8", "ensemble"]);
 });
 
@@ -106,12 +105,15 @@ it("keeps all lanes if there are fewer than the limit", () => {
 });
 
 it("names up to three lanes that are scrolled out of view", () => {
-  // The second argument of `describeHiddenLanes` is the number of visible lanes.
   const rows = NODES.map((id) => ({ lane: { id, name: id }, y: 0 }));
-  expect(describeHiddenLanes({ rows, collapsedRow: null }, 7)).toBe("1 more lane: n8");
-  expect(describeHiddenLanes({ rows, collapsedRow: null }, 3)).toBe("5 more lanes: n4, n5, n6 and 2 more");
-  // All eight lanes are visible, and only the line that lists the exited nodes is hidden.
-  expect(describeHiddenLanes({ rows, collapsedRow: { y: 0, text: "2 exited: a and b" } }, 8)).toBe(
-    "more: 2 exited: a and b",
-  );
+  const describeWithVisibleLanes = (count: number) => describeHiddenLanes({ rows, collapsedRow: null }, count);
+  expect(describeWithVisibleLanes(7)).toBe("1 more lane: n8");
+  expect(describeWithVisibleLanes(3)).toBe("5 more lanes: n4, n5, n6 and 2 more");
+});
+
+it("quotes the line of exited nodes if only that line is scrolled out of view", () => {
+  const rows = NODES.map((id) => ({ lane: { id, name: id }, y: 0 }));
+  const collapsedRow = { y: 0, text: "2 exited: a and b" };
+  const visibleLaneCount = rows.length;
+  expect(describeHiddenLanes({ rows, collapsedRow }, visibleLaneCount)).toBe("more: 2 exited: a and b");
 });

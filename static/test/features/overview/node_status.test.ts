@@ -12,7 +12,7 @@ import type { Ensemble } from "../../../src/live/protocol";
 import { chain, ensemble, node, NOW, server, buildDiagram } from "../../../gallery/samples";
 
 /** Returns the longest variant of each status line of node-2, in an election that node-1 leads. */
-const statusLines = (overrides: Parameters<typeof node>[1]) =>
+const node2StatusLines = (overrides: Parameters<typeof node>[1]) =>
   getNodeStatusLines(
     node(1, overrides),
     buildDiagram([node(0, { leads: true, position: 1 }), node(1, overrides)]),
@@ -21,42 +21,47 @@ const statusLines = (overrides: Parameters<typeof node>[1]) =>
 
 describe("getNodeStatusLines", () => {
   it("shows the session countdown and labels estimates", () => {
-    expect(statusLines({ state: "paused", expires_at: NOW + 1_900, expiry: "server" })).toEqual([
+    expect(node2StatusLines({ state: "paused", expires_at: NOW + 1_900, expiry: "server" })).toEqual([
       "paused",
       "1.9 s left of 4 s",
     ]);
     expect(
-      statusLines({ state: "unresponsive", cause: "kill -9", expires_at: NOW + 1_900, expiry: "estimated" }),
+      node2StatusLines({ state: "unresponsive", cause: "kill -9", expires_at: NOW + 1_900, expiry: "estimated" }),
     ).toEqual(["kill -9", "about 1.9 s left"]);
-    expect(statusLines({ state: "paused", expires_at: NOW - 5 })).toEqual(["paused", "expires now"]);
-    expect(statusLines({ state: "paused" })).toEqual(["paused"]);
+    expect(node2StatusLines({ state: "paused", expires_at: NOW - 5 })).toEqual(["paused", "expires now"]);
+    expect(node2StatusLines({ state: "paused" })).toEqual(["paused"]);
   });
-  it("distinguishes the actual leader from what a node believes", () => {
+  it("shows how long the leader has led", () => {
     const [leader] = chain([node(0)]);
     expect(getNodeStatusLines(leader!, buildDiagram([leader!]), NOW).map((line) => line.variants[0])).toEqual([
       "LEADER",
       "for 3 min",
     ]);
-    // Without `elected_at`, the node has the lowest sequence number but does not know that it leads.
-    const { elected_at: _, ...unaware } = leader!;
-    expect(getNodeStatusLines(unaware, buildDiagram([unaware]), NOW)[1]!.variants[0]).toBe("not notified yet");
+  });
+  it("flags a leader that does not know yet that it leads", () => {
+    // The node has the lowest sequence number, but no `elected_at`.
+    const unawareLeader = node(0, { leads: true, leads_since: NOW - 190_000, position: 1, acknowledges: "node-1" });
+    const [, secondLine] = getNodeStatusLines(unawareLeader, buildDiagram([unawareLeader]), NOW);
+    expect(secondLine!.variants[0]).toBe("not notified yet");
+  });
+  it("flags a waiting candidate that believes that it leads", () => {
     // `acknowledges` is the node that node-2 believes to be the leader: itself.
-    expect(statusLines({ position: 2, acknowledges: "node-2" })[0]).toBe("still claims to lead");
+    expect(node2StatusLines({ position: 2, acknowledges: "node-2" })[0]).toBe("still claims to lead");
   });
   it("shows the cause and detection time of a failure", () => {
-    const lines = statusLines({ state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_212 });
+    const lines = node2StatusLines({ state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_212 });
     expect(lines[0]).toMatch(/^kill -9 at \d\d:\d\d:\d\d$/);
     expect(lines[1]).toBe("detected after 4.2 s");
   });
   it("flags a node that implements the election incorrectly", () => {
-    expect(statusLines({ position: 3, joined_at: NOW - 12_000, problem: "Watches all children." })).toEqual([
+    expect(node2StatusLines({ position: 3, joined_at: NOW - 12_000, problem: "Watches all children." })).toEqual([
       "3rd in line",
       "election bug",
     ]);
   });
   it("describes a starting node and a waiting candidate", () => {
-    expect(statusLines({ state: "starting" })[0]).toBe("starting");
-    expect(statusLines({ position: 3, joined_at: NOW - 12_000 })).toEqual(["3rd in line · 12 s"]);
+    expect(node2StatusLines({ state: "starting" })[0]).toBe("starting");
+    expect(node2StatusLines({ position: 3, joined_at: NOW - 12_000 })).toEqual(["3rd in line · 12 s"]);
   });
   it("does not describe a lost connection as a partition", () => {
     const [first] = getNodeStatusLines(node(1, { connection: "suspended", position: 2 }), buildDiagram([]), NOW);
@@ -66,7 +71,7 @@ describe("getNodeStatusLines", () => {
 
 it("wraps the quorum description at phone width", () => {
   const phoneWidth = 358;
-  const quorum = (message: string): Ensemble => ({
+  const ensembleWithMessage = (message: string): Ensemble => ({
     ...ensemble([]),
     quorum: { size: 4, required: 3, up: 3, fault_tolerance: 0, has_quorum: false, message },
   });
@@ -74,11 +79,11 @@ it("wraps the quorum description at phone width", () => {
     "needs 3 of 4, but has no leader",
     "needs 3 of 4, has none confirmed and 4 servers unreachable",
   ]) {
-    const lines = wrapQuorumText(quorum(message), phoneWidth);
+    const lines = wrapQuorumText(ensembleWithMessage(message), phoneWidth);
     expect(lines.map(({ text }) => text).join(" ")).toBe(message);
-    expect(lines.every(({ end }) => end <= phoneWidth)).toBe(true);
+    expect(lines.every(({ end: rightEdge }) => rightEdge <= phoneWidth)).toBe(true);
     // Without a maximum width, the text is not wrapped.
-    expect(wrapQuorumText(quorum(message))).toHaveLength(1);
+    expect(wrapQuorumText(ensembleWithMessage(message))).toHaveLength(1);
   }
 });
 
@@ -90,6 +95,7 @@ it("computes the remaining fraction of the session timeout only for a node that 
 
 it("describes a node completely for screen readers", () => {
   const nodes = chain([node(0), node(1, { server: "2" })]);
+  // A node's sequence number is its index, so node-2 owns the znode that ends in 1.
   expect(getNodeAriaLabel(nodes[1]!, buildDiagram(nodes), null, NOW)).toBe(
     "node-2, 2nd in line · 3 min, znode /election/c_0000000001, watches node-1, session on server 2",
   );

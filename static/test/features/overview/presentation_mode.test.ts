@@ -38,28 +38,44 @@ it("renders names and sequence numbers at 22 px or more for five nodes at 1600 p
   expect(slots.fontSize * scale).toBeGreaterThanOrEqual(22);
 });
 
-it.each([1, 5, 7, 9, 12, 20, 30])(
-  "fits the sequence numbers of %i nodes into their slots in presentation mode",
-  (count) => {
-    const nodes = createNodes(count);
-    for (const size of [PROJECTOR_SIZE, SHORT_PROJECTOR_SIZE]) {
-      const { slots } = layoutFor(count, size);
-      for (const member of nodes) {
-        // The znode's name is either on a line of its own (`znode`) or next to the node's name (`inlineZnode`).
-        const { znode, inlineZnode, halfWidth } = layoutNodeText(member, buildDiagram(nodes), slots, Date.now());
-        expect((znode ?? inlineZnode)?.digits).toBe(String(member.number));
-        // An inline znode needs a gap to the next node's label. Any other label may fill its slot.
-        const gap = 10;
-        const tolerance = 1;
-        const maxWidth = inlineZnode ? slots.slotWidth - gap : slots.slotWidth + tolerance;
-        expect(2 * halfWidth).toBeLessThanOrEqual(maxWidth);
-      }
-    }
-    expect(layoutFor(count).slots.rows).toBeGreaterThan(0);
-  },
-);
+/** Lays out each node's label at both projector sizes. */
+function layoutLabels(count: number) {
+  const nodes = createNodes(count);
+  return [PROJECTOR_SIZE, SHORT_PROJECTOR_SIZE].flatMap((size) => {
+    const { slots } = layoutFor(count, size);
+    return nodes.map((member) => {
+      // The znode's name is either on a line of its own (`znode`) or next to the node's name (`inlineZnode`).
+      const { znode, inlineZnode, halfWidth } = layoutNodeText(member, buildDiagram(nodes), slots, Date.now());
+      return {
+        sequenceNumber: member.number,
+        displayedDigits: (znode ?? inlineZnode)?.digits,
+        isZnodeInline: Boolean(inlineZnode),
+        width: 2 * halfWidth,
+        slotWidth: slots.slotWidth,
+      };
+    });
+  });
+}
 
-it("keeps text lines apart in presentation mode", () => {
+const NODE_COUNTS = [1, 5, 7, 9, 12, 20, 30];
+
+it.each(NODE_COUNTS)("lays out %i nodes in at least one row", (count) => {
+  expect(layoutFor(count).slots.rows).toBeGreaterThan(0);
+});
+
+it.each(NODE_COUNTS)("shows the sequence number of each of %i nodes", (count) => {
+  for (const label of layoutLabels(count)) expect(label.displayedDigits).toBe(String(label.sequenceNumber));
+});
+
+it.each(NODE_COUNTS)("fits the labels of %i nodes into their slots", (count) => {
+  // An inline znode needs a gap to the next node's label. Any other label may fill its slot.
+  const minGapPx = 10;
+  const tolerancePx = 1;
+  for (const { width, slotWidth, isZnodeInline } of layoutLabels(count))
+    expect(width).toBeLessThanOrEqual(isZnodeInline ? slotWidth - minGapPx : slotWidth + tolerancePx);
+});
+
+it("makes the line height at least 5% larger than the font size", () => {
   for (const count of [1, 7, 9, 12]) {
     const { slots } = layoutFor(count);
     expect(slots.lineHeight).toBeGreaterThanOrEqual(slots.fontSize * 1.05);
@@ -80,6 +96,7 @@ it("dispatches the commands of the node bar's buttons in presentation mode", () 
     permissions: new Set(["node.kill", "node.stop", "node.pause", "node.resume"]),
     dispatch: (command) => commands.push(command),
   });
+  // The buttons have a fixed order. There is no Resume button, because the node does not offer that action.
   expect([...nodeBar.querySelectorAll(".btn-line")].map((button) => button.textContent?.trim())).toEqual([
     "Pause",
     "Stop…",

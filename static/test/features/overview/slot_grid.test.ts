@@ -2,10 +2,13 @@ import { describe, expect, it } from "vitest";
 import { findNeighbor } from "../../../src/features/overview/diagram_keyboard";
 import { getSlotCenter, layoutSlots } from "../../../src/features/overview/slot_grid";
 
+const DESKTOP_WIDTH = 912;
+const PHONE_WIDTH = 358;
+
 // A slot is the grid cell in which the diagram draws one node, as a ring.
 describe("layoutSlots", () => {
   it("keeps every slot inside the width, without overlap, for any count and width", () => {
-    for (const width of [280, 358, 640, 912, 1200, 1550])
+    for (const width of [280, PHONE_WIDTH, 640, DESKTOP_WIDTH, 1200, 1550])
       for (let count = 1; count <= 60; count++) {
         const slots = layoutSlots(width, count);
         expect(slots.columns * slots.rows).toBeGreaterThanOrEqual(count);
@@ -20,20 +23,20 @@ describe("layoutSlots", () => {
   });
 
   it("does not move existing slots while the number of columns stays the same", () => {
-    // The number of columns grows in steps: 7, 9, 12 and so on.
     const firstThreeCenters = (count: number) =>
-      JSON.stringify(Array.from({ length: count }, (_, i) => getSlotCenter(layoutSlots(912, count), i)).slice(0, 3));
-    expect(firstThreeCenters(5)).toBe(firstThreeCenters(7));
-    expect(firstThreeCenters(10)).toBe(firstThreeCenters(12));
+      [0, 1, 2].map((slot) => getSlotCenter(layoutSlots(DESKTOP_WIDTH, count), slot));
+    // Up to 7 nodes get 7 columns, and 10 to 12 nodes get 12 columns.
+    expect(firstThreeCenters(5)).toEqual(firstThreeCenters(7));
+    expect(firstThreeCenters(10)).toEqual(firstThreeCenters(12));
   });
 
   it("uses one row for up to twelve nodes if they fit, and several rows otherwise", () => {
-    expect(layoutSlots(912, 12).rows).toBe(1);
-    expect(layoutSlots(912, 13).rows).toBe(2);
+    expect(layoutSlots(DESKTOP_WIDTH, 12).rows).toBe(1);
+    expect(layoutSlots(DESKTOP_WIDTH, 13).rows).toBe(2);
     // A slot is at least 60 wide, so at most 15 fit into a row.
-    expect(layoutSlots(912, 40).rows).toBe(3);
+    expect(layoutSlots(DESKTOP_WIDTH, 40).rows).toBe(3);
     // On a phone, a slot is at least 50 wide.
-    expect(layoutSlots(358, 7).rows).toBe(1);
+    expect(layoutSlots(PHONE_WIDTH, 7).rows).toBe(1);
   });
 });
 

@@ -40,19 +40,21 @@ function findOverlaps(placed: readonly PlacedMarker[], obstacles: Obstacles): st
   return overlaps;
 }
 
-/** The steps of the samples have lower numbers than this, and the steps that the test adds have higher ones. */
-const SAMPLE_STEP_LIMIT = 10;
+/** The steps that the test adds are numbered from here, above those of any sample. */
+const FIRST_EXTRA_STEP = 11;
+const isSampleStep = (marker: AnchoredStep | PlacedMarker): boolean => marker.step.n < FIRST_EXTRA_STEP;
 
 /** Returns steps that crowd the diagram: six at each of the first three nodes, and two at each server. */
 function createExtraSteps(diagram: Diagram, serverIds: string[]): AnchoredStep[] {
   const nodeAnchors = ["disc", "status", "znode", "watch", "session", "disc"] as const;
   const firstNodes = Object.values(diagram.nodes).slice(0, 3);
   const nodeSteps = firstNodes.flatMap(({ id }): AnchoredStep[] =>
-    nodeAnchors.map((anchor, i) => ({ step: step(11 + i), anchor, targetId: id })),
+    nodeAnchors.map((anchor, i) => ({ step: step(FIRST_EXTRA_STEP + i), anchor, targetId: id })),
   );
+  const firstServerStep = FIRST_EXTRA_STEP + nodeAnchors.length;
   const serverSteps = serverIds.flatMap((id): AnchoredStep[] => [
-    { step: step(30), anchor: "server", targetId: id },
-    { step: step(31), anchor: "server", targetId: id },
+    { step: step(firstServerStep), anchor: "server", targetId: id },
+    { step: step(firstServerStep + 1), anchor: "server", targetId: id },
   ]);
   return [...nodeSteps, ...serverSteps];
 }
@@ -102,9 +104,9 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
     expect(findOverlaps(placed, findObstacles(scene))).toEqual([]);
     // The sample's own steps come first, so all of those that belong to a node or a server are placed.
     const sampleSteps = anchoredSteps.filter(
-      (marker) => marker.step.n < SAMPLE_STEP_LIMIT && marker.anchor !== "none" && marker.anchor !== "ensemble",
+      (marker) => isSampleStep(marker) && marker.anchor !== "none" && marker.anchor !== "ensemble",
     );
-    expect(placed.filter((marker) => marker.step.n < SAMPLE_STEP_LIMIT)).toHaveLength(sampleSteps.length);
+    expect(placed.filter(isSampleStep)).toHaveLength(sampleSteps.length);
   });
 });
 
@@ -184,22 +186,30 @@ it("anchors a server's step at that server, or at the ensemble if it names no se
   ]);
 });
 
-it("anchors a step at each affected node, except for mass reconnections", () => {
-  const view = sample("five");
-  // This step concerns node-2, node-3 and node-4. Its kind is that of the timeline event "m".
-  const notified = { n: 1, at: NOW, on: "node" as const, ref: "node-2", event: "m", also: ["node-3", "node-4"] };
-  const timeline = (kind: "watch" | "reconnected") => ({
-    ...view.timeline!,
-    events: { m: { id: "m", lane: "node-2", at: NOW, kind, label: "" } },
-  });
-  const anchorsFor = (marks: Mark[], kind: "watch" | "reconnected") =>
-    anchorSteps({ id: "c", at: NOW, parts: [], marks }, view.diagram, timeline(kind), ["1"]).map(describeAnchor);
-  expect(anchorsFor([notified], "watch")).toEqual(["1 disc node-2", "1 disc node-3", "1 disc node-4"]);
-  // If several nodes reconnect after a server failure, the step appears only once, at the ensemble.
+describe("a step about nodes", () => {
+  const threeNodes: [string, ...string[]] = ["node-2", "node-3", "node-4"];
   const serverFailure: Mark = { n: 2, at: NOW, on: "server", ref: "1" };
-  expect(anchorsFor([notified, serverFailure], "reconnected")).toEqual(["1 ensemble", "2 server 1"]);
-  expect(anchorsFor([{ ...notified, also: [] }, serverFailure], "reconnected")).toEqual([
-    "1 disc node-2",
-    "2 server 1",
-  ]);
+
+  /** Describes the anchors of a summary whose step 1 is an event of the given kind that concerns the given nodes. */
+  function getAnchors(kind: "watch" | "reconnected", nodeIds: [string, ...string[]], ...laterSteps: Mark[]): string[] {
+    const view = sample("five");
+    const [firstNodeId, ...otherNodeIds] = nodeIds;
+    const event = { id: "event-1", lane: firstNodeId, at: NOW, kind, label: "" };
+    const timeline = { ...view.timeline!, events: { [event.id]: event } };
+    const nodeStep: Mark = { n: 1, at: NOW, on: "node", ref: firstNodeId, also: otherNodeIds, event: event.id };
+    const entry = { id: "entry-1", at: NOW, parts: [], marks: [nodeStep, ...laterSteps] };
+    return anchorSteps(entry, view.diagram, timeline, [serverFailure.ref]).map(describeAnchor);
+  }
+
+  it("is anchored at each node's disc if the watches of several nodes fired", () => {
+    expect(getAnchors("watch", threeNodes)).toEqual(["1 disc node-2", "1 disc node-3", "1 disc node-4"]);
+  });
+
+  it("is anchored once, at the ensemble, if several nodes reconnect after a server failure", () => {
+    expect(getAnchors("reconnected", threeNodes, serverFailure)).toEqual(["1 ensemble", "2 server 1"]);
+  });
+
+  it("is anchored at the node's disc if only one node reconnects after a server failure", () => {
+    expect(getAnchors("reconnected", ["node-2"], serverFailure)).toEqual(["1 disc node-2", "2 server 1"]);
+  });
 });

@@ -9,6 +9,7 @@ import {
   getSummaryAt,
   getNextEntryId,
   getSummaryPosition,
+  HIGHLIGHT_LEAD_MS,
   withGroupSummary,
 } from "../../../src/features/overview/summary_entries";
 import { toPlainText } from "../../../src/features/overview/summary_sentence";
@@ -79,9 +80,12 @@ describe("the summary", () => {
     );
   });
 
-  it("shows the entry about a scenario's highlight during playback, although it was published later", () => {
-    // A highlight is a scenario's key moment. Here it is at 1,490 ms, and its two steps follow shortly afterward.
-    const marks = [1_500, 1_560].map((at, i) => ({ n: i + 1, at, on: "node" as const, ref: "node-2" }));
+  // A scenario is a scripted experiment, and its highlight is its key moment. The entry about the highlight is
+  // published only afterward, so playback copies it from the latest summary into the recorded one.
+  describe("during the playback of a scenario's highlight", () => {
+    const HIGHLIGHT_AT = 1_490;
+    const firstStep: Mark = { n: 1, at: HIGHLIGHT_AT + 10, on: "node", ref: "node-2" };
+    const secondStep: Mark = { n: 2, at: HIGHLIGHT_AT + 70, on: "node", ref: "node-2" };
     const run: ScenarioRun = {
       run: "run",
       name: "zombie",
@@ -89,23 +93,40 @@ describe("the summary", () => {
       state: "holding",
       user: "ann",
       started_at: 0,
-      highlight_at: 1_490,
+      highlight_at: HIGHLIGHT_AT,
     };
-    // `recorded` is the summary as it was during the highlight. `newest` also has the entries published afterward.
-    const recorded: Summary = { entries: { "run-1": { id: "run-1", at: 500, end: 900, parts: [] } }, order: ["run-1"] };
-    const later = ["run-2", "run-3"].map((id) => ({ id, at: 1_480, end: 1_560, parts: [], marks }));
-    const newest: Summary = {
-      entries: { ...recorded.entries, "run-2": later[0]!, "run-3": later[1]! },
-      order: ["run-1", "run-2", "run-3"],
+    const summaryOf = (...entries: SummaryEntry[]): Summary => ({
+      entries: Object.fromEntries(entries.map((entry) => [entry.id, entry])),
+      order: entries.map(({ id }) => id),
+    });
+    // An entry belongs to the run if its ID starts with the run's ID, which is "run".
+    const setupEntry: SummaryEntry = { id: "run-setup", at: 500, end: 900, parts: [] };
+    const highlightEntry: SummaryEntry = {
+      id: "run-highlight",
+      at: HIGHLIGHT_AT - 10,
+      end: secondStep.at,
+      parts: [],
+      marks: [firstStep, secondStep],
     };
-    // Well before the highlight, nothing is added.
-    expect(getSummaryAt(1_200, recorded, newest, run)).toBe(recorded);
-    // Between the two steps, the first entry about the highlight is added, with only the step that has happened.
-    const summary = getSummaryAt(1_520, recorded, newest, run)!;
-    expect(summary.order).toEqual(["run-1", "run-2"]);
-    expect(summary.entries["run-2"]!.marks).toEqual([marks[0]]);
-    // Once the recording contains the entry, nothing is added.
-    expect(getSummaryAt(1_600, newest, newest, run)).toBe(newest);
+    const recorded = summaryOf(setupEntry);
+    const latest = summaryOf(setupEntry, highlightEntry, { ...highlightEntry, id: "run-later" });
+
+    it("adds nothing before the replay of the highlight starts", () => {
+      const beforeReplay = HIGHLIGHT_AT - HIGHLIGHT_LEAD_MS - 1;
+      expect(getSummaryAt(beforeReplay, recorded, latest, run)).toBe(recorded);
+    });
+
+    it("adds the first entry that ends after the highlight, with only the steps that have happened", () => {
+      const betweenSteps = (firstStep.at + secondStep.at) / 2;
+      const summary = getSummaryAt(betweenSteps, recorded, latest, run)!;
+      expect(summary.order).toEqual(["run-setup", "run-highlight"]);
+      expect(summary.entries["run-highlight"]!.marks).toEqual([firstStep]);
+    });
+
+    it("adds nothing once the recording contains the entry", () => {
+      const recordedLater = latest;
+      expect(getSummaryAt(secondStep.at + 40, recordedLater, latest, run)).toBe(recordedLater);
+    });
   });
 
   it("follows the latest entry again after stepping forward to it", () => {
@@ -114,7 +135,7 @@ describe("the summary", () => {
     expect(getNextEntryId(view({ eventChainId: "b" }))).toBeNull();
   });
 
-  it("keeps the spaces around a step number", () => {
+  it("puts a no-break space before a step number, and keeps the ordinary space after it", () => {
     const parts: SummaryEntry["parts"] = [
       { text: "hbase", kind: "znode" },
       { text: " " },
@@ -224,6 +245,7 @@ describe("the summary", () => {
         },
       };
       const result = withGroupSummary(view({ classroom, diagram: diagramFor("/class") }));
+      // The "1" after "crashed" is a step number, and 4 s is the classroom's `timeout`.
       expect(renderToElement(result).querySelector(".headline")!.textContent.trim().replace(/\s+/g, " ")).toBe(
         "ember crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone " +
           "can take over.",

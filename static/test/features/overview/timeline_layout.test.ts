@@ -25,9 +25,10 @@ function layoutSample(name: string, durationMs = 14_000) {
 it("spreads out the events of a failover so that each cause precedes its effect", () => {
   const layout = layoutSample("failover");
   const xById = Object.fromEntries(layout.events.map(({ event, x }) => [event.id, x]));
-  // Without magnification, these events would be less than one pixel apart.
-  expect(xById[SESSION_EXPIRED]! + 8).toBeLessThan(xById[WATCH_FIRED]!);
-  expect(xById[WATCH_FIRED]! + 20).toBeLessThan(xById[SUCCESSOR_ELECTED]!);
+  const getGapPx = (causeId: string, effectId: string): number => xById[effectId]! - xById[causeId]!;
+  // Without magnification, both gaps would be under one pixel. The limits are loose bounds for a visible gap.
+  expect(getGapPx(SESSION_EXPIRED, WATCH_FIRED)).toBeGreaterThan(8);
+  expect(getGapPx(WATCH_FIRED, SUCCESSOR_ELECTED)).toBeGreaterThan(20);
   expect(layout.labels.map(({ text }) => text)).toContain("leads +14 ms");
 });
 

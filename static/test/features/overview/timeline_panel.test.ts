@@ -26,6 +26,7 @@ it("offers to go back to the oldest listed event if earlier events were omitted"
   const page = await mountTimeline({ view: { timeline, recording: {} as Recording } });
   await page.click("Time travel to them");
   const oldestEventMs = Math.min(...Object.values(timeline.events).map(({ at }) => at));
+  // The link goes to the event's own time, rounded up to a whole ms, and not to the next recorded state (`after`).
   expect(page.commands).toEqual([{ type: "seek", at: Math.ceil(oldestEventMs), after: false }]);
 });
 
@@ -63,10 +64,11 @@ it("draws the ensemble's line only after a server has responded", async () => {
   expect(page.texts(".lane-baseline.ensemble")).toHaveLength(0);
 });
 
-it("enlarges the tick labels to 16 px in presentation mode", async () => {
+it("enlarges the tick labels to at least 16 px in presentation mode", async () => {
   const page = await mountTimeline({ view: { presentationMode: true, width: 1600, height: 900 } });
-  const normalAxisHeight = 30;
-  const normalFontSize = 13;
-  const zoom = Number(page.find(".axis").getAttribute("height")) / normalAxisHeight;
-  expect(normalFontSize * zoom).toBeGreaterThanOrEqual(16);
+  // The axis is an SVG that is scaled as a whole, so its labels grow by the same factor as its height.
+  const unscaledAxisHeight = 30; // AXIS_HEIGHT_PX in timeline_panel.ts
+  const unscaledFontSize = 13; // .tick-label in timeline.css
+  const zoom = Number(page.find(".axis").getAttribute("height")) / unscaledAxisHeight;
+  expect(unscaledFontSize * zoom).toBeGreaterThanOrEqual(16);
 });

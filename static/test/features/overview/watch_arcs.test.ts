@@ -24,13 +24,16 @@ it("makes longer arcs higher, within the available height", () => {
     return Math.min(...points.map(({ y }) => y));
   });
   for (let i = 1; i < tops.length; i++) expect(tops[i]).toBeLessThan(tops[i - 1]!);
-  expect(Math.min(...tops)).toBeGreaterThanOrEqual(centerY - ringRadius - maxHeight - 1);
+  const ringTop = centerY - ringRadius;
+  const tolerance = 1;
+  expect(Math.min(...tops)).toBeGreaterThanOrEqual(ringTop - maxHeight - tolerance);
 });
 
 it("draws a fired watch alongside the active ones until it has faded", () => {
   // A fired watch fades out over 10 s. This one fired 4 s ago, so 60% of the fade remains.
   const nodes = chain([node(0), node(1), node(2, { fired: { on: "node-1", path: "/election/c", at: NOW - 4_000 } })]);
   const arcs = getArcs(nodes, { selectedId: "node-3" });
+  // node-2 watches node-1, and node-3 watches node-2.
   expect(arcs.filter((arc) => arc.kind === "watch")).toHaveLength(2);
   expect(arcs.find((arc) => arc.kind === "fired")!.fadeRemaining).toBeCloseTo(0.6);
   // node-3 is selected, so its active watch is emphasized.
@@ -41,11 +44,15 @@ it("draws a fired watch alongside the active ones until it has faded", () => {
 
 it("emphasizes only the arcs of the selected node and the leader in a multi-row diagram", () => {
   const nodes = chain(Array.from({ length: 40 }, (_, i) => node(i)));
-  // The 40 nodes fill three rows of 14 columns, which start with node-1, node-15 and node-29.
   const arcs = getArcs(nodes, { selectedId: "node-20" });
   const emphasizedIds = arcs.filter((arc) => arc.emphasis !== "pale").map((arc) => arc.id);
   expect(emphasizedIds.sort()).toEqual(["node-2 node-1", "node-20 node-19", "node-21 node-20"]);
-  // Arcs between rows would cross text, so the watched node is named in a label instead.
+});
+
+it("labels a watch on a node in another row with that node's number, because an arc would cross text", () => {
+  // The 40 nodes fill three rows of 14 columns, which start with node-1, node-15 and node-29.
+  const nodes = chain(Array.from({ length: 40 }, (_, i) => node(i)));
+  const arcs = getArcs(nodes, { selectedId: "node-20" });
   expect(arcs.filter((arc) => arc.label).map((arc) => [arc.id, arc.label!.text])).toEqual([
     ["node-15 node-14", "14"],
     ["node-29 node-28", "28"],

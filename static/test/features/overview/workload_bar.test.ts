@@ -40,21 +40,19 @@ describe("workload bars", () => {
   });
 
   it("show unassigned, queued and orphaned tasks", () => {
-    const value: Workload = {
-      state: "creating",
-      waiting: 250,
-      workers: {
-        // The keys are the workers' znodes. A worker is `gone` once its session has ended, which orphans its queue.
-        n_1: { node: "node-2", queue: 12, rate: 20.4 },
-        n_2: { node: "node-3", queue: 3, gone: true },
-        n_3: { node: "node-3", queue: 5, rate: 1 },
-        n_4: { queue: 7 },
-        n_5: { node: "node-1", queue: 4, gone: true },
-      },
+    // A node registers as a new worker in each session. When the session ends, the worker is `gone` and its queued
+    // tasks are orphaned.
+    const workers = {
+      liveOnNode2: { node: "node-2", queue: 12, rate: 20.4 },
+      goneOnNode3: { node: "node-3", queue: 3, gone: true },
+      liveOnNode3: { node: "node-3", queue: 5, rate: 1 },
+      withoutNode: { queue: 7 },
+      goneOnLeader: { node: "node-1", queue: 4, gone: true },
     };
-    const bars = getWorkloadBars(value, fiveNodes);
+    const bars = getWorkloadBars({ state: "creating", waiting: 250, workers }, fiveNodes);
+    // node-4 and node-5 have no workers, so they have no bars.
     expect([...bars.keys()]).toEqual(["node-1", "node-2", "node-3"]);
-    // The leader's bar is full at 500 unassigned tasks. `variants` are alternative labels, longest first.
+    // The leader's bar shows only unassigned tasks, and is full at 500. `variants` are its labels, longest first.
     expect(bars.get("node-1")).toEqual({
       fraction: 0.5,
       tone: "lead",
@@ -81,6 +79,7 @@ describe("workload bars", () => {
     const plainSlots = layoutSlots(width, nodeCount);
     const slots = withWorkloadSpace(plainSlots);
     const workloadHeight = slots.workloadHeight ?? 0;
+    // A bar's content does not depend on the grid, so every grid is tested with the bars of the largest sample.
     const fortyNodes = sample("forty").diagram;
     const bars = [...getWorkloadBars(workload(fortyNodes), fortyNodes).values()];
 
@@ -94,8 +93,9 @@ describe("workload bars", () => {
       // Both distances are measured from the center of a node. Above the center are its ring and the arcs of watches.
       const barBottom = getWorkloadBarTop(slots) + workloadHeight;
       const rowBottom = slots.rowHeight - slots.arcHeight - slots.ringRadius;
-      const tolerance = 8;
-      expect(barBottom).toBeLessThanOrEqual(rowBottom + tolerance);
+      // The gap above a bar (10) exceeds the row's bottom padding (8), so the bar's space overhangs the row slightly.
+      const maxOverhang = 8;
+      expect(barBottom).toBeLessThanOrEqual(rowBottom + maxOverhang);
     });
 
     it("have a label only if all nodes fit in one row, and never overflow their track", () => {

@@ -75,15 +75,20 @@ describe("the status banner", () => {
 });
 
 describe("the tiles", () => {
-  // The chart has 30 buckets of 10 s, in which the znode count grows from 100 to 390. The 10th bucket is missing.
-  const lastBucket = Math.floor(NOW / 10_000) - 1;
-  const rows = Array.from({ length: 30 }, (_, index) => [lastBucket - 29 + index, String(100 + 10 * index)]);
+  // The chart covers the last 5 minutes in 30 buckets. The znode count grows by 10 per bucket, from 100 to 390.
+  const BUCKET_MS = 10_000;
+  const BUCKET_COUNT = 30;
+  const firstBucket = Math.floor(NOW / BUCKET_MS) - BUCKET_COUNT;
+  const znodeCountsByBucket: Record<string, string> = {};
+  for (let i = 0; i < BUCKET_COUNT; i += 1) znodeCountsByBucket[firstBucket + i] = String(100 + 10 * i);
+  const gapBucket = firstBucket + 9;
+  delete znodeCountsByBucket[gapBucket];
   const charts: Charts = {
     span: "2h",
-    step: 10_000,
+    step: BUCKET_MS,
     length: 7_200_000,
     lines: [{ kind: "znodes", server: "1" }],
-    rows: Object.fromEntries(rows.toSpliced(9, 1)) as Record<string, string>,
+    rows: znodeCountsByBucket,
   };
   const ZNODES_TILE = 'a[href="/usage?sort=children"]';
 

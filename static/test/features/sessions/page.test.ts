@@ -32,11 +32,12 @@ describe("sessions table", () => {
   it("lists each session with its expiry time and the source of that time", async () => {
     const page = await mountPage(new SessionsBackend(8));
     const rows = page.texts(".sessions-row");
-    expect(rows).toHaveLength(9);
+    expect(rows).toHaveLength(8 + 1); // The clients and Zooscope.
     expect(rows[0]).toContain("node-1");
     // The expiry time was reported by the ensemble's leader, rather than estimated.
     expect(page.text(".sessions-countdown")).toContain("from leader");
     expect(rows[1]).toContain("disconnected");
+    // Only node-1 to node-7 own ephemeral znodes, and only node-2 has no connection.
     expect(page.text(".explanation")).toContain("9 sessions and 14 ephemeral znodes; 1 session has no connection");
     expect(page.text()).toContain("Zooscope’s own");
   });
@@ -147,20 +148,20 @@ describe("sessions table", () => {
 
   it("keeps an ended session in its position for as long as the bridge reports it", () => {
     const sessions = sampleSessions(8);
-    // The session at index 5 leaves the list, and is reported as ended by the user ann.
+    // The session at index 5 leaves the list. The cause "ended" means that a user expired it from Zooscope.
     const { id } = sessions[5]!;
     const query = new URLSearchParams();
-    const before = buildSessionRows({ ...querySessions(sessions, query), ended: {} }, []);
+    const rowsBefore = buildSessionRows({ ...querySessions(sessions, query), ended: {} }, []);
     const update = {
       ...querySessions(sessions.toSpliced(5, 1), query),
       ended: { [id]: { id, at: NOW, cause: "ended" as const, user: "ann" } },
     };
-    const after = buildSessionRows(update, before);
-    expect(formatEndCause(after[5]!.ended!)).toBe("expired by ann");
-    expect(after).toHaveLength(before.length);
+    const rowsAfter = buildSessionRows(update, rowsBefore);
+    expect(formatEndCause(rowsAfter[5]!.ended!)).toBe("expired by ann");
+    expect(rowsAfter).toHaveLength(rowsBefore.length);
     // The row survives further updates, until the bridge stops reporting the session as ended.
-    expect(buildSessionRows(update, after)[5]!.ended).not.toBeNull();
-    expect(buildSessionRows({ ...update, ended: {} }, after)).toHaveLength(before.length - 1);
+    expect(buildSessionRows(update, rowsAfter)[5]!.ended).not.toBeNull();
+    expect(buildSessionRows({ ...update, ended: {} }, rowsAfter)).toHaveLength(rowsBefore.length - 1);
   });
 
   it("renders hostile names as text", async () => {
@@ -223,7 +224,7 @@ describe("labels", () => {
     expect(formatSessionTotals(querySessions([], new URLSearchParams()))).not.toContain("0 sessions");
   });
 
-  it("does not predict an expiry while there is no leader", () => {
+  it("does not predict an expiry while there is no leader to expire sessions", () => {
     const sessions = { ...querySessions([session(0, {})], new URLSearchParams()), unconnected: 1 };
     expect(formatSessionTotals(sessions)).toContain("1 session has no connection and will expire");
     expect(formatSessionTotals({ ...sessions, has_leader: false })).toMatch(/1 session has no connection\.$/);

@@ -19,12 +19,13 @@ const EXPIRED_SESSION: SessionActivity = {
   cause: "expired",
   exists: false,
 };
+const SESSION_WITHOUT_START_TIME: SessionActivity = { id: "0x8", writes: 1_800, exists: true };
 /** The writers during the last hour. `unknown` counts the writes whose session is not known. */
 const WRITERS: SessionActivityList = {
   since: NOW - 3_600_000,
   writes: 9_000,
   unknown: 0,
-  sessions: [EXPIRED_SESSION, { id: "0x8", writes: 1_800, exists: true }],
+  sessions: [EXPIRED_SESSION, SESSION_WITHOUT_START_TIME],
 };
 const EXPIRED_SESSION_DETAIL = {
   since: 0,
@@ -51,8 +52,9 @@ describe("top writers", () => {
   it("lists sessions with their write rate and state", async () => {
     const text = (await mountWriters(WRITERS)).text();
     expect(text).toContain("worker-3");
-    // Two texts run together: "7,200" writes, and their rate over the hour, "2/s".
-    expect(text).toContain("7,2002/s");
+    const writeCount = "7,200";
+    const rateOverOneHour = "2/s";
+    expect(text).toContain(writeCount + rateOverOneHour);
     expect(text).toMatch(/expired, \d/);
     expect(text).toContain("Session 0x8");
     expect(text).not.toContain("session is unknown");
@@ -75,11 +77,12 @@ describe("top writers", () => {
     const text = (await mountWriters({ ...WRITERS, unknown: 8_000 })).text();
     expect(text).toContain("The session is unknown for 8,000 of 9,000 writes");
     expect(text).toContain("detected the changes later");
-    // If no session has a start time, Zooscope must be relying on watches, which do not identify the writer. The
-    // notice then recommends the --learner option. Only the first session has a start time, so omit it.
-    expect((await mountWriters({ ...WRITERS, unknown: 8_000, sessions: WRITERS.sessions.slice(1) })).text()).toContain(
-      "--learner",
-    );
+  });
+
+  it("recommends --learner for unattributed writes in watch mode", async () => {
+    // Only the transaction stream, which --learner enables, reports start times. Their absence implies watch mode.
+    const page = await mountWriters({ ...WRITERS, unknown: 8_000, sessions: [SESSION_WITHOUT_START_TIME] });
+    expect(page.text()).toContain("--learner");
   });
 
   it("says why a session ended only if its end was recorded", () => {

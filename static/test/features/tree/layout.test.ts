@@ -52,28 +52,27 @@ function flattenNaively(sources: Map<string, FakeSource>): string[] {
 
 function describeLine(line: TreeLine | undefined): string {
   if (!line) return "nothing";
-  if (line.kind === "znode") return line.path ?? "waiting";
+  if (line.kind === "znode") return line.path ?? "not loaded";
   return line.kind === "deleted" ? `deleted ${line.path}` : `${line.kind} ${line.parent}`;
 }
 
 function createRandomTree(rng: Random): Map<string, FakeSource> {
   const sources = new Map<string, FakeSource>();
   const grow = (path: string, depth: number): void => {
-    const names = Array.from({ length: rng.below(6) }, (_, at) => `n${at}`);
-    const tombstones = Array.from({ length: rng.below(3) }, (_, at): PlacedTombstone => ({
+    const names = Array.from({ length: rng.below(6) }, (_, index) => `n${index}`);
+    const tombstones = Array.from({ length: rng.below(3) }, (_, index): PlacedTombstone => ({
       // The index of the child that follows the tombstone.
       before: rng.below(names.length + 1),
-      tombstone: { name: `g${at}`, at: 0, kind: "ephemeral" },
+      tombstone: { name: `tombstone${index}`, at: 0, kind: "ephemeral" },
     })).sort((a, b) => a.before - b.before);
-    sources.set(
-      path,
-      createSource(names, { tombstones, hasToolbar: rng.below(4) === 0, note: names.length ? "" : "none" }),
-    );
+    const hasToolbar = rng.below(4) === 0;
+    const note = names.length ? "" : "No children";
+    sources.set(path, createSource(names, { tombstones, hasToolbar, note }));
     if (depth < 4) for (const name of names) if (rng.below(3) === 0) grow(joinPath(path, name), depth + 1);
   };
   grow(ROOT, 1);
   // This parent is expanded, but is not among the root's children. The layout must skip it.
-  sources.set("/deleted", createSource(["left"]));
+  sources.set("/deleted", createSource(["orphan"]));
   return sources;
 }
 
@@ -83,14 +82,14 @@ test("the layout matches a naively flattened tree", () => {
     const sources = createRandomTree(rng);
     const layout = new TreeLayout(sources);
     const expected = flattenNaively(sources);
-    expect(Array.from({ length: layout.length }, (_, at) => describeLine(layout.at(at)))).toEqual(expected);
+    expect(Array.from({ length: layout.length }, (_, index) => describeLine(layout.at(index)))).toEqual(expected);
     expect(layout.at(-1)).toBeUndefined();
     expect(layout.at(layout.length)).toBeUndefined();
-    expected.forEach((path, at) => {
+    expected.forEach((description, lineIndex) => {
       // Only the lines of existing znodes are described by a bare path.
-      if (path.startsWith("/")) expect(layout.find(path)).toBe(at);
+      if (description.startsWith("/")) expect(layout.find(description)).toBe(lineIndex);
     });
-    expect(layout.find("/deleted/left")).toBeUndefined();
+    expect(layout.find("/deleted/orphan")).toBeUndefined();
   }
 });
 
@@ -99,22 +98,23 @@ test("getRanges returns exactly the children that are on the given lines", () =>
   for (let round = 0; round < 200; round += 1) {
     const layout = new TreeLayout(createRandomTree(rng));
     // The range may start before the first line.
-    const from = rng.below(12) - 3;
-    const to = from + rng.below(10);
+    const startLine = rng.below(12) - 3;
+    const endLine = startLine + rng.below(10);
     const expected: string[] = [];
-    for (let at = from; at < to; at += 1) {
-      const line = layout.at(at);
+    for (let lineIndex = startLine; lineIndex < endLine; lineIndex += 1) {
+      const line = layout.at(lineIndex);
       if (line?.kind === "znode") expected.push(`${line.parent} ${line.index}`);
     }
-    const actual = layout.getRanges(from, to).flatMap(({ parent, from: first, to: last }) => {
-      return Array.from({ length: last - first }, (_, at) => `${parent} ${first + at}`);
-    });
+    const actual: string[] = [];
+    for (const { parent, from, to } of layout.getRanges(startLine, endLine)) {
+      for (let childIndex = from; childIndex < to; childIndex += 1) actual.push(`${parent} ${childIndex}`);
+    }
     expect(actual).toEqual(expected);
   }
 });
 
 test("100,000 children are laid out without reading each one", () => {
-  const names = Array.from({ length: 100_000 }, (_, at) => `n${at}`);
+  const names = Array.from({ length: 100_000 }, (_, index) => `n${index}`);
   const wide = createSource(names, { indexOf: (name) => Number(name.slice(1)) });
   const sources = new Map<string, ChildSource>([
     [ROOT, createSource(["wide", "last"])],
@@ -124,8 +124,8 @@ test("100,000 children are laid out without reading each one", () => {
   const readRow = vi.spyOn(wide, "at");
   const layout = new TreeLayout(sources);
   expect(readRow.mock.calls.length).toBeLessThan(10);
-  // Line 0 is /wide, so /wide/n500 is on line 501. Its two children shift all later lines by 2.
-  expect(layout.length).toBe(100_004);
+  expect(layout.length).toBe(["wide", "last"].length + names.length + ["a", "b"].length);
+  // The root has no line. Line 0 is /wide, so /wide/n500 is on line 501. Its two children shift all later lines by 2.
   expect(describeLine(layout.at(502))).toBe("/wide/n500/a");
   expect(describeLine(layout.at(504))).toBe("/wide/n501");
   expect(describeLine(layout.at(100_003))).toBe("/last");

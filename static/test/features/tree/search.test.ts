@@ -19,8 +19,9 @@ beforeEach(async () => {
   page = new TreeHarness();
   ({ forest: tree, root } = page);
   // The tree has 406 znodes: 3 at the top level, 3 under /election and 400 under /wide.
-  for (const path of ["/election", "/wide", "/config"])
-    tree.add(path, {}, path === "/config" ? "retry = <b>never</b>" : "");
+  tree.add("/election", {}, "");
+  tree.add("/wide", {}, "");
+  tree.add("/config", {}, "retry = <b>never</b>");
   for (let at = 0; at < 3; at += 1) tree.add(`/election/c_${formatSequence(at)}`, { kind: "ephemeral" });
   for (let at = 0; at < 400; at += 1) tree.add(`/wide/item-${at}`);
   await page.advance(100);
@@ -55,6 +56,19 @@ const hits = (): string[] =>
   [...root.querySelectorAll(".search-hit")].map((hit) => hit.querySelector(".hit-path")!.textContent!.trim());
 /** Returns the keys of the active search subscriptions. */
 const searches = (): string[] => [...tree.open].filter((topic) => topic.startsWith("search"));
+
+/** Returns a deletion as the history API reports it. */
+const recordedDeletion = (path: string, { minutesAgo = 0, author = "" } = {}): object => ({
+  id: path,
+  zxid: "0x1",
+  at: page.view.serverNow - minutesAgo * 60_000,
+  kind: "deleted",
+  path,
+  session: "",
+  author,
+  writes: 1,
+  missing_reason: "",
+});
 
 test("starts after a pause in typing, and shows progress and early hits", async () => {
   type("c");
@@ -168,7 +182,7 @@ test("reveals a hit under parents that were never expanded", async () => {
   expect(root.querySelector(".tree-rows")!.scrollTop).toBeGreaterThan(60 * ROW_HEIGHT_PX);
 });
 
-test("goes to a path in text mode, and treats it as a pattern in glob mode", async () => {
+test("goes to a path in text mode", async () => {
   type("/config");
   await page.advance(400);
   expect(searches(), "data must still be searched for the path").toEqual([
@@ -179,6 +193,9 @@ test("goes to a path in text mode, and treats it as a pattern in glob mode", asy
   await page.advance(1000);
   expect(page.view.selection).toEqual({ kind: "znode", path: "/config" });
   expect(field().value).toBe("");
+});
+
+test("treats a path as a pattern in glob mode", async () => {
   type("/wide/item-?9");
   await page.advance(400);
   await click("glob");
@@ -219,16 +236,11 @@ test("does not interpret HTML in znode data", async () => {
 
 test("searches all data on request, and reports what was skipped", async () => {
   // The full search is a REST request. `partial_count` is the number of znodes that it could not read in time.
-  const hit = (path: string, match: string): object => ({
-    path,
-    matched_in: match,
-    start: 0,
-    end: 5,
-    text: match === "data" ? "never ends" : "",
-  });
+  const nameHit = (path: string) => ({ path, matched_in: "name", start: 0, end: 5, text: "" });
+  const dataHit = (path: string) => ({ path, matched_in: "data", start: 0, end: 5, text: "never ends" });
   page.server.handlers.push(({ pathname, query }) =>
     pathname === "/api/search" && query.get("q") === "never" && query.get("full_data") === "true"
-      ? { hits: [hit("/never", "name"), hit("/config", "data"), hit("/long", "data")], partial_count: 2 }
+      ? { hits: [nameHit("/never"), dataHit("/config"), dataHit("/long")], partial_count: 2 }
       : undefined,
   );
   type("never");
@@ -236,7 +248,7 @@ test("searches all data on request, and reports what was skipped", async () => {
   expect(statusText()).toContain("in the first 1,024 bytes of data.");
   await click("Search all data");
   await page.advance(200);
-  // Only the response's hits in data is used. Path hits still come from the fake tree, which has no /never.
+  // The response's name hit is ignored. Path hits still come from the fake tree, which has no /never.
   expect(hits()).toEqual(["/config", "/long"]);
   expect(statusText()).toContain(
     "None in paths, 2 in data. The search timed out. For 2 znodes, only the first 1,024 bytes were searched",
@@ -275,23 +287,15 @@ test.each([
   ["a part of its name", "orders"],
   ["its whole path", "/app/orders"],
 ])("finds the root of a deleted subtree by %s, with time and author", async (_, text) => {
-  const deleted = (path: string, author: string): object => ({
-    id: path,
-    zxid: "0x1",
-    at: page.view.serverNow - 600_000,
-    kind: "deleted",
-    path,
-    session: "",
-    author: author,
-    writes: 1,
-    missing_reason: "",
-  });
+  const getDeletions = () => [
+    recordedDeletion("/app/orders/1", { minutesAgo: 10 }),
+    recordedDeletion("/app/orders", { minutesAgo: 10, author: "anna" }),
+  ];
   page.server.handlers.push(({ pathname, query }) =>
-    pathname === "/api/history" && query.get("q") === text
-      ? [200, [deleted("/app/orders/1", ""), deleted("/app/orders", "anna")]]
-      : undefined,
+    pathname === "/api/history" && query.get("q") === text ? [200, getDeletions()] : undefined,
   );
   type(text);
+  // Press Enter to go to a whole path.
   if (text.startsWith("/")) submit();
   await page.advance(800);
   await waitFor(() => {
@@ -318,17 +322,7 @@ test("queries the history again for each search, and shows that it is loading", 
   type("");
   await page.advance(800);
   // The znode is deleted between two searches for the same text.
-  deleted.push({
-    id: "1",
-    zxid: "0x1",
-    at: page.view.serverNow,
-    kind: "deleted",
-    path: "/orders/order-0042",
-    session: "",
-    author: "",
-    writes: 1,
-    missing_reason: "",
-  });
+  deleted.push(recordedDeletion("/orders/order-0042"));
   type("order-0042");
   await page.advance(800);
   await waitFor(() => {

@@ -67,23 +67,25 @@ test("the viewport stays in place when its first lines are deleted while others 
   expect(viewport.top).toBe(500 * ROW_HEIGHT_PX);
 });
 
-test("the ends of the scroll bar are the ends of the list despite drift", () => {
+test("the top of the scroll bar is the start of the list despite drift", () => {
   const viewport = createViewport({ topLine: 500 });
   names.splice(100, 0, ...Array.from({ length: 30 }, (_, at) => `n000099-${at}`));
   applyChanges(viewport);
   expect(viewport.top - viewport.scrollTop).toBe(30 * ROW_HEIGHT_PX);
   viewport.handleScroll(0);
   expect([viewport.top, viewport.shift]).toEqual([0, 0]);
-  // Create drift in the other direction, and scroll to the bottom.
-  viewport.handleScroll(500 * ROW_HEIGHT_PX);
-  viewport.saveAnchors(layout());
+});
+
+test("the bottom of the scroll bar is the end of the list despite drift", () => {
+  const viewport = createViewport({ topLine: 500 });
   names.splice(100, 30);
   applyChanges(viewport);
+  expect(viewport.top - viewport.scrollTop).toBe(-30 * ROW_HEIGHT_PX);
   viewport.handleScroll(names.length * ROW_HEIGHT_PX - viewport.height);
   expect([viewport.top, viewport.shift]).toEqual([(names.length - 20) * ROW_HEIGHT_PX, 0]);
 });
 
-test("drift near the start of the list must be corrected at once", () => {
+test("drift needs an immediate sync within one viewport height of the start of the list", () => {
   const nearStart = createViewport({ topLine: 10 });
   names.splice(5, 0, "a");
   applyChanges(nearStart);
@@ -91,14 +93,15 @@ test("drift near the start of the list must be corrected at once", () => {
   expect(nearStart.needsSync).toBe(true);
 });
 
-test("drift near the end of the list must be corrected at once", () => {
+test("drift needs an immediate sync within one viewport height of the end of the list", () => {
+  // The viewport shows lines 970 to 989 of 1,000.
   const nearEnd = createViewport({ topLine: 970 });
   names.splice(5, 2);
   applyChanges(nearEnd);
   expect(nearEnd.needsSync).toBe(true);
 });
 
-test("the scroll offset must be corrected at once if the list shrinks to above the viewport", () => {
+test("the scroll offset needs an immediate sync if the list shrinks to above the viewport", () => {
   const shrunk = createViewport({ topLine: 500 });
   names = names.slice(0, 30);
   applyChanges(shrunk);

@@ -28,25 +28,30 @@ describe("ACLs", () => {
       password: "s",
       perms: "rw",
     });
-    // A new entry has no ID yet. It needs a username without a colon, and a password.
-    expect(getAclEntryError({ ...entry, id: "", user: "bo:b" })).toContain("':'");
-    expect(getAclEntryError({ ...entry, id: "", user: "eve" })).toContain("password");
+  });
+
+  it("require a username without a colon, and a password, in a new digest entry", () => {
+    const newEntry = toDraftEntry({ scheme: "digest", id: "", perms: "rw" });
+    expect(getAclEntryError({ ...newEntry, user: "bo:b" })).toContain("':'");
+    expect(getAclEntryError({ ...newEntry, user: "eve" })).toContain("password");
   });
 
   // A lockout is the loss of READ or of ADMIN, so an ACL causes up to two. Its scope is "everyone" if no entry grants
   // the permission, "zooscope" if no such entry matches Zooscope, and "possible" if the match cannot be determined.
   const NO_LOCKOUT: string[] = [];
   const LOSES_BOTH = ["zooscope", "zooscope"];
+  const MAY_LOSE_ONE = ["possible"];
   const MAY_LOSE_BOTH = ["possible", "possible"];
+  const EVERYONE_LOSES_ONE = ["everyone"];
   const anyone = (perms: string) => ({ scheme: "world", id: "anyone", perms });
 
   it.each([
     [OPEN_ACL, NO_LOCKOUT],
     [READ_ONLY_ACL, NO_LOCKOUT],
-    [[anyone("r")], ["everyone"]], // No entry grants ADMIN.
-    [[anyone("cdwa")], ["everyone"]], // No entry grants READ.
+    [[anyone("r")], EVERYONE_LOSES_ONE], // No entry grants ADMIN.
+    [[anyone("cdwa")], EVERYONE_LOSES_ONE], // No entry grants READ.
     [[{ scheme: "digest", id: "bob:•••", perms: "cdrwa" }], MAY_LOSE_BOTH],
-    [[anyone("r"), { scheme: "ip", id: "10.0.0.1", perms: "a" }], ["possible"]], // Only ADMIN is in doubt.
+    [[anyone("r"), { scheme: "ip", id: "10.0.0.1", perms: "a" }], MAY_LOSE_ONE], // Only ADMIN is in doubt.
   ])("report the lockouts of %j if Zooscope's identities are unknown", (entries, scopes) => {
     expect(findLockouts(entries).map(({ scope }) => scope)).toEqual(scopes);
   });
@@ -62,8 +67,8 @@ describe("ACLs", () => {
     ["ip", "10.0.0.1", NO_LOCKOUT],
     ["ip", "10.0.0.2", LOSES_BOTH],
     ["ip", "10.0.0.0/8", MAY_LOSE_BOTH], // Address ranges are not evaluated.
-    ["sasl", "bob", LOSES_BOTH],
-    ["own", "bob", MAY_LOSE_BOTH], // A custom scheme has unknown rules.
+    ["sasl", "bob", LOSES_BOTH], // Zooscope has no SASL identity.
+    ["custom", "bob", MAY_LOSE_BOTH], // A custom scheme has unknown rules.
   ])("compare %s:%s with Zooscope's identities", (scheme, id, scopes) => {
     const entries = [{ scheme, id, perms: "cdrwa" }];
     expect(findLockouts(entries, ZOOSCOPE_IDENTITIES).map(({ scope }) => scope)).toEqual(scopes);

@@ -33,19 +33,26 @@ const press = (key: string): void => {
 const focusedLabel = (): string =>
   document.activeElement?.querySelector("b")?.textContent ?? document.activeElement?.tagName ?? "";
 
-test("focuses the first item and supports arrows, Home, End and type-ahead", async () => {
+test("focuses the first item, and the arrow keys wrap around at both ends", async () => {
   await openMenu(["/app", { children: 2 }]);
   expect(focusedLabel()).toBe("Copy path");
-  // The focus wraps around at both ends.
   press("ArrowUp");
   expect(focusedLabel()).toBe("Delete recursively…");
   press("ArrowDown");
   press("ArrowDown");
   expect(focusedLabel()).toBe("Diff…");
+});
+
+test("a letter focuses the next item that starts with it, and wraps around", async () => {
+  await openMenu(["/app", { children: 2 }]);
   press("m");
   expect(focusedLabel()).toBe("Move to…");
   press("c");
   expect(focusedLabel()).toBe("Copy path");
+});
+
+test("Home returns to the first item after End", async () => {
+  await openMenu(["/app", { children: 2 }]);
   press("End");
   press("Home");
   expect(focusedLabel()).toBe("Copy path");
@@ -114,7 +121,7 @@ test("a viewer has no menu, no actions and no job polling", async () => {
 });
 
 test("shows the shortcuts that work where it was opened", async () => {
-  const keys = (): Record<string, string> =>
+  const shortcutsByLabel = (): Record<string, string> =>
     Object.fromEntries(
       [...page.root.querySelectorAll("[role=menuitem]")].map((item) => [
         item.querySelector("b")?.textContent ?? "",
@@ -124,7 +131,7 @@ test("shows the shortcuts that work where it was opened", async () => {
   // Give the page an editor, so that "Edit data" appears.
   page.services.editor.open = () => {};
   await openMenu(["/app"]);
-  expect(keys()).toMatchObject({
+  expect(shortcutsByLabel()).toMatchObject({
     "Create child…": "n",
     "Edit data": "e",
     "Move to…": "m",
@@ -135,7 +142,7 @@ test("shows the shortcuts that work where it was opened", async () => {
   // Open the menu from the tree, which reserves letters for type-ahead.
   opener.setAttribute("role", "tree");
   await openMenu(["/app"]);
-  expect(keys()).toMatchObject({
+  expect(shortcutsByLabel()).toMatchObject({
     "Create child…": "Ins",
     "Edit data": "",
     "Move to…": "",

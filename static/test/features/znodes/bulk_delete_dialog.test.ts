@@ -20,6 +20,8 @@ const countAsLeaf: RequestHandler = ({ pathname }) =>
     ? { exists: true, znodes: 1, bytes: 3, ephemerals: 0, unreadable: 0, sessions: {} }
     : undefined;
 
+const acceptDeletions: RequestHandler = ({ method }) => (method === "DELETE" ? OK : undefined);
+
 /** Responds to the deletion of `failingPath` with `failure`, and accepts all other deletions. */
 function failDeletionOf(failingPath: string, failure: [status: number, body: object]): RequestHandler {
   return ({ method, path }) => {
@@ -87,9 +89,9 @@ describe("without children", () => {
   });
 
   it("deletes nothing if counting fails", async () => {
-    const page = await openBulkDelete([selected("/a"), selected("/b")], countFor("/a", 1), ({ pathname }) =>
-      pathname === "/api/subtree" ? [503, problem("bridge-unavailable", "The bridge did not respond.")] : undefined,
-    );
+    const failOtherCounts: RequestHandler = ({ pathname }) =>
+      pathname === "/api/subtree" ? [503, problem("bridge-unavailable", "The bridge did not respond.")] : undefined;
+    const page = await openBulkDelete([selected("/a"), selected("/b")], countFor("/a", 1), failOtherCounts);
     expect(page.text('[role="alert"]')).toContain("The bridge did not respond.");
     await page.click("Delete");
     expect(writeRequests(page)).toEqual([]);
@@ -97,9 +99,7 @@ describe("without children", () => {
 
   it("reports the progress in a toast if the dialog is closed early", async () => {
     let releaseRequest: () => void = () => {};
-    const page = await openBulkDelete([selected("/a"), selected("/b"), selected("/c")], countAsLeaf, ({ method }) =>
-      method === "DELETE" ? OK : undefined,
-    );
+    const page = await openBulkDelete([selected("/a"), selected("/b"), selected("/c")], countAsLeaf, acceptDeletions);
     // Hold back the first deletion until `releaseRequest` is called.
     const request = page.services.api.request.bind(page.services.api);
     page.services.api.request = async (...parameters) => {
@@ -123,7 +123,7 @@ describe("without children", () => {
 });
 
 describe("with children", () => {
-  const job = (path: string) => ({
+  const finishedJob = (path: string) => ({
     id: `j${path}`,
     kind: "subtree.delete",
     path,
@@ -139,6 +139,9 @@ describe("with children", () => {
     ended_at: 1,
   });
 
+  const acceptDeleteJobs: RequestHandler = ({ pathname, body }) =>
+    pathname === "/api/jobs/delete" ? [202, { job: finishedJob((body as { path: string }).path) }] : undefined;
+
   it("requires the total to be typed, and limits each recursive deletion to the count that was shown", async () => {
     let znodeCountOfA = 4;
     const counts: RequestHandler[] = [
@@ -149,13 +152,12 @@ describe("with children", () => {
     const page = await openBulkDelete(
       [selected("/a", 3), selected("/a/x"), selected("/b", 9), selected("/c")],
       ...counts,
-      ({ method, pathname, body }) => {
-        if (pathname === "/api/jobs/delete") return [202, { job: job((body as { path: string }).path) }];
-        return method === "DELETE" ? OK : undefined;
-      },
+      acceptDeleteJobs,
+      acceptDeletions,
     );
     // The total is 4 + 451 + 1. /a/x is not counted separately, because it is under /a.
     expect(page.text()).toContain("Delete 456 znodes?");
+    // 456 znodes of 100 bytes are 44.5 KiB.
     expect(page.text(".subtree-size")).toBe(
       "456 znodes with 44.5 KiB of data. 3 are ephemeral, owned by these sessions: session 0xbeef 3 znodes",
     );

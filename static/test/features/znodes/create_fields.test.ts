@@ -5,14 +5,18 @@ import { parseDuration } from "../../../src/features/znodes/parse_duration";
 import { predictSequentialName } from "../../../src/features/znodes/sequential_name";
 import type { Stat } from "../../../src/live/protocol";
 
+/** Returns the stat of a parent after this many of its children have been created and deleted. */
+function parentStat({ created, deleted }: { created: number; deleted: number }): Stat {
+  return { cversion: created + deleted, children: created - deleted } as Stat;
+}
+
 test("predictSequentialName counts creations, as ZooKeeper does", () => {
-  // Five creations and two deletions give cversion 7 and three children.
-  expect(predictSequentialName("c_", { cversion: 7, children: 3 } as Stat)).toBe("c_0000000005");
-  expect(predictSequentialName("", { cversion: 0, children: 0 } as Stat)).toBe("0000000000");
+  expect(predictSequentialName("c_", parentStat({ created: 5, deleted: 2 }))).toBe("c_0000000005");
+  expect(predictSequentialName("", parentStat({ created: 0, deleted: 0 }))).toBe("0000000000");
 });
 
-test("predictSequentialName returns null if the counter has overflowed or the parent's stat is unknown", () => {
-  expect(predictSequentialName("c_", { cversion: 2 ** 32, children: 0 } as Stat)).toBeNull();
+test("predictSequentialName returns null if the int32 counter overflows or the parent's stat is unknown", () => {
+  expect(predictSequentialName("c_", parentStat({ created: 2 ** 31, deleted: 2 ** 31 }))).toBeNull();
   expect(predictSequentialName("c_", null)).toBeNull();
 });
 
@@ -40,22 +44,24 @@ describe("DataInput", () => {
     expect(new DataInput("base64", btoa("hello")).size).toBe(5);
   });
 
-  // The last column is part of the expected error message, or "" if the input is valid.
+  it.each<[InputFormat, string]>([
+    ["json", '{"id": 9007199254740993}'],
+    ["base64", "aGVsbG8="],
+  ])("accepts %s %j", (format, text) => {
+    expect(new DataInput(format, text).error).toBe("");
+  });
+
   it.each<[InputFormat, string, string]>([
-    ["json", '{"id": 9007199254740993}', ""],
     ["json", "{", "not valid JSON"],
     ["json", " ", "Enter a JSON value"],
     ["hex", "de a", "digit is missing"],
     ["hex", "xyz", "'x' is not a hex digit (position 1)"],
-    ["base64", "aGVsbG8=", ""],
-    ["base64", "aGVsbG8", "incomplete"],
-    ["base64", "a=VsbG8=", "incomplete"],
+    ["base64", "aGVsbG8", "incomplete"], // The padding is missing.
+    ["base64", "a=VsbG8=", "incomplete"], // Padding is allowed only at the end.
     ["base64", "aGV-", "'-' is not allowed"],
     ["text", "\ud800", "unpaired surrogate"],
-  ])("validates %s %j", (encoding, text, expected) => {
-    const { error } = new DataInput(encoding, text);
-    if (expected) expect(error).toContain(expected);
-    else expect(error).toBe("");
+  ])("rejects %s %j", (format, text, expectedError) => {
+    expect(new DataInput(format, text).error).toContain(expectedError);
   });
 
   it("enforces the size limit", () => {

@@ -131,7 +131,7 @@ describe("DataTab", () => {
     // The last request has the last value, "19".
     expect(requests.at(-1)?.body?.data?.value).toBe(btoa(`${GZIP_HEADER}19`));
 
-    // The "raw" decoder shows that value as hex.
+    // The browser handles "raw" itself, and shows that value as hex: the header, and then 31 39 for "19".
     await chooseDecoder("raw");
     expect(codeText()).toContain("1f 8b 08 31 39");
   });

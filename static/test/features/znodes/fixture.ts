@@ -9,6 +9,8 @@ import { Fixture } from "../../support/mount";
 /** After a name is typed, the form waits briefly and then checks whether the znode exists. This delay covers that. */
 const TYPING_DELAY_MS = 290;
 
+const RESPONSE_DELAY_MS = 0;
+
 /** The response to a successful write. */
 export const OK: object = { result: "ok", zxid: "0x1" };
 
@@ -20,7 +22,7 @@ export const subtreeCount = ({ pathname }: { pathname: string }) =>
 
 /** A page that can open dialogs. `forest` is the fake znode tree that supplies its data. */
 export class ZnodeFixture extends Fixture {
-  constructor(readonly forest = new FakeTree(Date.now, 0)) {
+  constructor(readonly forest = new FakeTree(Date.now, RESPONSE_DELAY_MS)) {
     super({ store: forest.store, view: { selection: null, recording: null } });
   }
 
@@ -58,9 +60,7 @@ export class ZnodeFixture extends Fixture {
 
   /** Finds a control by its label or its accessible name. */
   control(name: string): HTMLInputElement {
-    const label = [...this.root.querySelectorAll("label")].find(
-      (candidate) => (candidate.querySelector("b") ?? candidate).textContent.trim() === name,
-    );
+    const label = [...this.root.querySelectorAll("label")].find((candidate) => getLabelTitle(candidate) === name);
     if (label?.htmlFor) return this.find(`#${label.htmlFor}`);
     return label?.querySelector("input") ?? this.find(`[aria-label="${name}"]`);
   }
@@ -72,9 +72,10 @@ export class ZnodeFixture extends Fixture {
     await this.settle(name === "Name" ? TYPING_DELAY_MS : 0);
   }
 
+  /** Toggles a checkbox, or selects a radio button. */
   async toggle(name: string): Promise<void> {
     const control = this.control(name);
-    control.checked = control.type === "radio" || !control.checked;
+    control.checked = control.type === "radio" ? true : !control.checked;
     control.dispatchEvent(new Event("change", { bubbles: true }));
     await this.settle();
   }
@@ -83,6 +84,11 @@ export class ZnodeFixture extends Fixture {
   submitNow(): void {
     this.find("form").dispatchEvent(new Event("submit", { cancelable: true }));
   }
+}
+
+/** Returns the bold title of a label, without the description that follows it, or else the label's whole text. */
+function getLabelTitle(label: HTMLLabelElement): string {
+  return (label.querySelector("b") ?? label).textContent.trim();
 }
 
 /** Mounts a page for a user with all permissions. `handlers` take precedence over the default responses. */

@@ -6,6 +6,8 @@ import { mountAsOperator, problem } from "./fixture";
 /**
  * Builds a response of /api/identity. `password` is the verdict on the password: "right", "wrong", or "" if the ACL
  * cannot tell. `ticket` is a token that exempts later requests from the rate limit on password guesses.
+ *
+ * Permissions are ACL letters ("r" is read, "w" is write). The unverified ones apply only if the password is correct.
  */
 const report = (overrides: object) => ({
   password: "",
@@ -26,12 +28,15 @@ describe("IdentityDialog", () => {
       { name: "open", unreadable: false },
       { name: "denied", unreadable: true },
     ];
-    // The responses for /app, /app/denied and /other, in that order.
-    const responses = [
-      report({ children }),
-      { ...report({ permissions: "", password: "wrong", children: null }), znode: { exists: true, unreadable: true } },
-      report({ password: "right" }),
-    ];
+    const appReport = report({ children });
+    const deniedReport = report({
+      password: "wrong",
+      znode: { exists: true, unreadable: true },
+      permissions: "",
+      children: null,
+    });
+    const otherReport = report({ password: "right" });
+    const responses = [appReport, deniedReport, otherReport];
     const page = await mountAsOperator(({ pathname }) =>
       pathname === "/api/identity" ? responses.shift() : undefined,
     );

@@ -8,7 +8,6 @@ import { mountAsOperator } from "./fixture";
 afterEach(() => localStorage.clear());
 
 // ZooKeeper also uses the ephemeralOwner field to mark container and TTL znodes, but those values are not sessions.
-
 it.each<[Partial<Row>, string[]]>([
   [{ kind: "persistent", owner: "0x0" }, []],
   [{ kind: "container", owner: "0x8000000000000000" }, []],
@@ -22,22 +21,28 @@ it.each<[Partial<Row>, string[]]>([
   expect(page.texts(".znode-owner")).toEqual(expected);
 });
 
-it.each([
-  ["digest", "alice:•••", true],
-  ["world", "anyone", false],
-])(
-  "warns that Zooscope shows the data to its users, unless anyone can read it anyway: %s:%s",
-  async (scheme, id, hasWarning) => {
-    const page = await mountAsOperator(({ pathname }) =>
-      pathname === "/api/acl" ? { acl: [{ scheme, id, perms: "r" }], aversion: 0 } : undefined,
-    );
-    page.forest.add("/app");
-    await page.showPane("/app");
-    await page.click("ACL");
-    expect(page.text(".znode-panel")).toContain("can read its data");
-    expect(page.text(".znode-panel").includes("every Zooscope user with access to this cluster")).toBe(hasWarning);
-  },
-);
+/** Returns the text of the ACL tab for a znode that only this identity can read. */
+async function getAclTabText(reader: { scheme: string; id: string }): Promise<string> {
+  const page = await mountAsOperator(({ pathname }) =>
+    pathname === "/api/acl" ? { acl: [{ ...reader, perms: "r" }], aversion: 0 } : undefined,
+  );
+  page.forest.add("/app");
+  await page.showPane("/app");
+  await page.click("ACL");
+  return page.text(".znode-panel");
+}
+
+it("warns that every Zooscope user can see data that the ACL restricts to one user", async () => {
+  const text = await getAclTabText({ scheme: "digest", id: "alice:•••" });
+  expect(text).toContain("can read its data");
+  expect(text).toContain("every Zooscope user with access to this cluster");
+});
+
+it("does not warn about Zooscope's users if the ACL lets anyone read the data", async () => {
+  const text = await getAclTabText({ scheme: "world", id: "anyone" });
+  expect(text).toContain("can read its data");
+  expect(text).not.toContain("every Zooscope user with access to this cluster");
+});
 
 it("replaces the edit button with the reason if Zooscope cannot write the data", async () => {
   let denial: object | null = { code: "acl-denied", message: "The ACL does not let Zooscope write.", hint: "" };

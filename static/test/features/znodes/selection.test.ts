@@ -4,10 +4,9 @@ import { MAX_SELECTED_ZNODES, ZnodeSelection } from "../../../src/features/znode
 describe("ZnodeSelection", () => {
   const znode = (path: string) => ({ path, version: 1, czxid: "0x1", children: 0 });
 
-  it("toggles znodes without selecting the anchor", () => {
+  it("toggles znodes without selecting the anchor, at which a range selection would start", () => {
     const selection = new ZnodeSelection();
-    // The anchor is the path at which a range selection starts.
-    selection.setAnchor("/shown");
+    selection.setAnchor("/start-of-range");
     selection.toggle(znode("/b"));
     expect(selection.paths).toEqual(["/b"]);
     selection.toggle(znode("/a"));
@@ -26,11 +25,11 @@ describe("ZnodeSelection", () => {
     expect(selection.size).toBe(MAX_SELECTED_ZNODES - 1);
   });
 
-  it("has no anchor after it is cleared", () => {
+  it("starts a range at the last toggled znode, until it is cleared", () => {
     const selection = new ZnodeSelection();
     selection.toggle(znode("/a"));
+    expect(selection.rangeStart("/fallback")).toBe("/a");
     selection.clear();
-    // `rangeStart` returns its argument only if there is no anchor.
-    expect(selection.rangeStart("/x")).toBe("/x");
+    expect(selection.rangeStart("/fallback")).toBe("/fallback");
   });
 });
