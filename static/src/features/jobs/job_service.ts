@@ -36,6 +36,7 @@ export class JobService extends Observable {
   readonly uploads = new Map<string, File>();
   private readonly endListeners = new Map<string, (job: Job) => void>();
   private pollTimer: ReturnType<typeof setTimeout> | undefined;
+  private startedJobCount = 0;
 
   constructor(
     private readonly api: ApiClient,
@@ -67,6 +68,7 @@ export class JobService extends Observable {
     const outcome = await this.api.request<"POST", JobPath>("POST", path, request as RequestOf<"POST", JobPath>);
     if (outcome.ok) {
       const { job } = outcome.value;
+      this.startedJobCount += 1;
       this.setJobs([job, ...this.all.filter(({ id }) => id !== job.id)]);
     }
     return outcome;
@@ -120,7 +122,10 @@ export class JobService extends Observable {
   /** Fetches the jobs, and keeps polling while any of them is running. */
   async refresh(): Promise<void> {
     clearTimeout(this.pollTimer);
+    const countBeforeRequest = this.startedJobCount;
     const { ok, value } = await this.api.request("GET", "/api/jobs");
+    // If a job was started during the request, the response may omit it.
+    if (this.startedJobCount !== countBeforeRequest) return this.refresh();
     const { user } = this.permissions;
     // Keep only the user's own jobs. The API returns everyone's jobs to users who can read the audit log.
     // If the user's name is not known (""), keep all jobs.

@@ -1,4 +1,4 @@
-import { beforeEach, expect, it, vi } from "vitest";
+import { beforeEach, expect, it, type MockInstance, vi } from "vitest";
 import { FakeApi } from "../../../gallery/fake_api";
 import { ApiClient } from "../../../src/api/client";
 import type { Job } from "../../../src/api/endpoints";
@@ -20,6 +20,7 @@ const DELETE_REQUEST = { body: { path: "/a", confirm: "/a", znodes: 1 } };
 let listedJobs: Job[];
 let toastTitles: () => string[];
 let server: FakeApi;
+let fetchSpy: MockInstance<typeof fetch>;
 let jobs: JobService;
 
 const pollCount = (): number => server.requests.filter(({ method }) => method === "GET").length;
@@ -28,6 +29,7 @@ beforeEach(() => {
   listedJobs = [RUNNING];
   server = new FakeApi();
   server.handlers.push(({ method }) => (method === "GET" ? { jobs: listedJobs } : [202, { job: RUNNING }]));
+  fetchSpy = vi.spyOn(server, "fetch");
   const client = new ApiClient(() => {}, server.fetch);
   const toasts = new ToastQueue();
   const addToast = vi.spyOn(toasts, "add");
@@ -82,4 +84,24 @@ it("returns the error and does not retry if a job is rejected", async () => {
     problem: { code: "too-many" },
   });
   expect(server.requests).toHaveLength(1);
+});
+
+it("keeps polling a new job if a list from before its start arrives late", async () => {
+  // The server has listed no jobs, but its response is delayed.
+  let deliverEmptyList!: () => void;
+  fetchSpy.mockReturnValueOnce(
+    new Promise((resolve) => (deliverEmptyList = () => resolve(Response.json({ jobs: [] })))),
+  );
+  const delayedRefresh = jobs.refresh();
+
+  await jobs.start("/api/jobs/delete", DELETE_REQUEST);
+  const onEnd = vi.fn();
+  void jobs.waitFor(RUNNING.id).then(onEnd);
+  deliverEmptyList();
+  await delayedRefresh;
+
+  const finishedJob = createJob({ id: RUNNING.id, state: "done" });
+  listedJobs = [finishedJob];
+  await vi.advanceTimersByTimeAsync(POLL_INTERVAL_MS);
+  expect(onEnd).toHaveBeenCalledWith(finishedJob);
 });
