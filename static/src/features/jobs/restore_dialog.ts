@@ -126,19 +126,18 @@ export class RestoreDialog extends Dialog {
   }
 
   private async runDryRun(): Promise<{ report: Report | null; problem: Problem | null }> {
-    this.changeId ||= await this.fetchLatestDeletionId();
+    if (!this.changeId) {
+      const { ok, value, problem } = await this.services.api.request("GET", "/api/history", {
+        query: { path: this.path, kind: "deleted", latest: true, limit: 1 },
+      });
+      if (!ok) return { report: null, problem };
+      this.changeId = value[0]?.id ?? "";
+    }
     if (!this.changeId) return { report: null, problem: NOT_RECORDED };
     const outcome = await this.send({ isDryRun: true });
     if (!outcome.ok) return { report: null, problem: outcome.problem };
     const { report = null, problem = null } = await this.services.jobs.waitFor(outcome.value.job.id);
     return { report, problem };
-  }
-
-  private async fetchLatestDeletionId(): Promise<string> {
-    const { ok, value } = await this.services.api.request("GET", "/api/history", {
-      query: { path: this.path, kind: "deleted", latest: true, limit: 1 },
-    });
-    return ok ? (value[0]?.id ?? "") : "";
   }
 
   private send({ isDryRun }: { isDryRun: boolean }): Promise<Outcome<JobResponse>> {
