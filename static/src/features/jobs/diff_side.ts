@@ -103,7 +103,7 @@ function explainHiddenValue({ redacted, unreadable, missing_reason: reason = "" 
 function createSide(source: DiffSide["source"], path: string, znode: ZnodeFields, error = ""): DiffSide {
   const stat = znode.stat ?? { version: 0, mzxid: "", aversion: 0 };
   const isStale = typeof znode.stale_since === "number";
-  const caption = znode.exists ? `version ${stat.version}` : "does not exist";
+  const caption = znode.exists ? `version ${znode.stat?.version ?? "unknown"}` : "does not exist";
   return {
     source,
     path,

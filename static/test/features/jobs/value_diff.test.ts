@@ -94,12 +94,11 @@ it("names both sides and counts the differences", () => {
 
 it("labels a last known value, and does not offer to write it", async () => {
   // During an outage, the server returns its last known value, marked with `stale_since` and without a stat or ACL.
-  // Without a stat, the version defaults to 0.
   page.server.handlers.unshift(({ path }) =>
     path === "/a/x" ? { exists: true, data: btoa("old"), stale_since: 1_000 } : undefined,
   );
   await page.click("/a/x");
-  expect(page.text(".value-diff-sides")).toBe("/a/x version 0 (last known state) /b/x version 7");
+  expect(page.text(".value-diff-sides")).toBe("/a/x version unknown (last known state) /b/x version 7");
   expect(page.root.querySelector(".value-diff-acls"), "an unknown ACL must not be shown as a difference").toBeNull();
 });
 
