@@ -40,7 +40,8 @@ export class ClassParticipation implements Participation {
     this.setAnswer(question, option);
     this.onChange();
     const outcome = await this.api.request("POST", "/api/phones/answer", { body: { question, option } });
-    if (!outcome.ok && this.answer === option) this.setAnswer(previousQuestion, previousAnswer);
+    const isCurrentAnswer = this.question === question && this.answer === option;
+    if (!outcome.ok && isCurrentAnswer) this.setAnswer(previousQuestion, previousAnswer);
     this.onChange();
     return outcome;
   }

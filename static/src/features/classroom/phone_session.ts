@@ -65,7 +65,7 @@ export class PhoneSession {
     this.options.onChange();
     const { ok, problem } = await this.options.post("/api/phones/answer", { question, option });
     this.problem = ok ? null : problem;
-    if (!ok && this.vote.option === option) this.vote.option = "";
+    if (!ok && this.getAnswer(question) === option) this.vote.option = "";
     this.options.onChange();
   }
 
