@@ -81,6 +81,8 @@ export class SubtreeCounter implements ReactiveController {
     await this.countAll(shouldCount);
     if (!this.host.isConnected) return;
     const delayMs = Math.max(MIN_REFRESH_DELAY_MS, REFRESH_DELAY_FACTOR * (performance.now() - startMs));
+    // If the host reconnected during a count, two rounds overlap. Keep only one timer.
+    clearTimeout(this.timer);
     this.timer = setTimeout(() => void this.poll(this.shouldRefresh), delayMs);
   }
 
