@@ -80,7 +80,9 @@ function describeRole(server: Server, ensemble: Ensemble): string {
     case "looking":
       return withReason("It is not serving clients", server.reason || "it has no leader");
     case "read-only":
-      return server.reason || "It has no connection to the quorum. It rejects writes, and reads may be stale.";
+      return escapeInvisible(
+        server.reason || "It has no connection to the quorum. It rejects writes, and reads may be stale.",
+      );
     case "down":
       return withReason("It is down", server.reason);
     case "unknown":
