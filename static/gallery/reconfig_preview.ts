@@ -20,13 +20,15 @@ const UNREACHABLE_STATUS = "does not respond: connection refused";
 
 const buildQuorum = ({ size, up }: { size: number; up: number }) => {
   const required = Math.floor(size / 2) + 1;
+  const hasQuorum = up >= required;
+  const margin = hasQuorum ? `can lose ${up - required || "none"}` : `has ${up || "none"}`;
   return {
     size,
     required,
     up,
     fault_tolerance: Math.max(0, up - required),
-    has_quorum: up >= required,
-    message: `needs ${required} of ${size}, can lose ${up - required || "none"}`,
+    has_quorum: hasQuorum,
+    message: `needs ${required} of ${size}, ${margin}`,
   };
 };
 
@@ -73,13 +75,14 @@ function buildPreview(request: ReconfigRequest, refusalCode = ""): object {
   const voters = after.filter(({ role }) => role !== "observer");
   // A new server whose address ends in ".9" is treated as unreachable.
   const unreachableIds = add.filter(({ host }) => host.endsWith(".9")).map(({ id }) => id);
+  const reachableVoters = voters.filter(({ id }) => !unreachableIds.includes(id));
   const refused = getRefusal(refusalCode, unreachableIds, force);
   return {
     version: VERSION,
     before: MEMBERS,
     after,
     quorum_before: buildQuorum({ size: MEMBERS.length, up: MEMBERS.length }),
-    quorum_after: buildQuorum({ size: voters.length, up: voters.length - unreachableIds.length }),
+    quorum_after: buildQuorum({ size: voters.length, up: reachableVoters.length }),
     message: describeVoterChange(MEMBERS.length, voters.length),
     member_status: Object.fromEntries(after.map(({ id }) => [id, getMemberStatus(id, unreachableIds)])),
     notes: remove.length

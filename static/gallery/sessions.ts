@@ -192,7 +192,7 @@ const CANDIDATE_WATCHES = Array.from({ length: CANDIDATE_COUNT - 1 }, (_, predec
   watcherId: sessionId(predecessorIndex + 1),
   watcherName: candidateName(predecessorIndex + 1),
   path: candidatePath(predecessorIndex),
-  server: String(serverNumber(predecessorIndex)),
+  server: String(serverNumber(predecessorIndex + 1)),
 }));
 
 /** Responds to `/api/watches` with the candidates' watches and Zooscope's own watch on the root. */
