@@ -24,10 +24,12 @@ function renderView(view: ViewState): HTMLElement {
   return root;
 }
 
-afterEach(() => {
+function removeRoot(): void {
   root?.remove();
   root = null;
-});
+}
+
+afterEach(removeRoot);
 
 describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
   it.each([390, 1280, 1600])("renders at %i px without invalid numbers or injected markup", (width) => {
@@ -62,7 +64,7 @@ it("shows the legend that explains a node's session ring only if the legend fits
   const legendShownAt: number[] = [];
   for (const width of windowWidths) {
     // A rendered diagram keeps its initial size, so start with a new one.
-    root = null;
+    removeRoot();
     const rendered = renderView({ ...sample("failover", { width, height: 900 }), diagram });
     const [, , viewBoxWidth] = rendered.querySelector(".diagram-svg")!.getAttribute("viewBox")!.split(" ");
     const legendLines = [...rendered.querySelectorAll(".ring-note text")];
