@@ -8,9 +8,11 @@ from __future__ import annotations
 import contextlib
 import os
 import shutil
+import signal
 import socket
 import struct
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
@@ -37,6 +39,15 @@ SETTINGS = {
     "preAllocSize": "65536",
     "maxSessionTimeout": str(SESSION_TIMEOUT_MS),
 }
+
+# On Linux, a process inherits the peak memory usage of the process that started it, and this one may have used over a
+# gigabyte in earlier benchmarks. So this small script starts each command, and prints its CPU seconds and peak kB.
+MEASURING_SCRIPT = """
+import resource, subprocess, sys
+subprocess.run(sys.argv[1:], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
+usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+print(usage.ru_utime + usage.ru_stime, usage.ru_maxrss)
+"""
 
 
 class Usage(NamedTuple):
@@ -106,13 +117,17 @@ def _send_requests(host: str, port: int, requests: Iterator[bytes]) -> None:
 
 def measure(command: Sequence[str | Path]) -> Usage:
     start = time.monotonic()
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+    with subprocess.Popen(
+        [sys.executable, "-c", MEASURING_SCRIPT, *command], stdout=subprocess.PIPE, process_group=0
+    ) as process:
         try:
-            _, status, usage = os.wait4(process.pid, 0)
-        finally:
-            process.kill()
-    assert status == 0, f"{command} failed"
-    return Usage(time.monotonic() - start, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1000)
+            output, _ = process.communicate()
+        except KeyboardInterrupt:
+            os.killpg(process.pid, signal.SIGKILL)
+            raise
+    assert process.returncode == 0, f"{command} failed"
+    cpu_seconds, peak_kb = map(float, output.split())
+    return Usage(time.monotonic() - start, cpu_seconds, peak_kb / 1000)
 
 
 def run_rounds() -> Rounds:
