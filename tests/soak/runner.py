@@ -248,6 +248,9 @@ class SoakRun:
         self.violations += [
             f"{text} (in a long-lived subscription)" for text in checks.check_children(actual, subscribed_rows)
         ]
+        await self._znode_client.until(
+            "all data has arrived", lambda: all(map(walk.is_complete, self._znode_client.values.values()))
+        )
         for path in SUBSCRIBED_ZNODES:
             shown = self._znode_client.values[format_topic("znode", path=path)]
             self.violations += checks.check_znode_topic(path, actual.get(path), shown)

@@ -24,6 +24,16 @@ def format_children_topic(path: str) -> str:
     return format_topic("children", path=path, limit=500)
 
 
+def is_complete(value: Mapping[str, Any] | None) -> bool:
+    """Return whether a topic's value has arrived, including the data if it is a 'znode' topic.
+
+    After a restart, the bridge withholds a znode's data for a few seconds, until it has rechecked the ACL.
+    """
+    if value is None:
+        return False
+    return "stat" not in value or value.get("preview", 0) >= value["stat"]["data_length"]
+
+
 async def read_all_rows(stack: Stack) -> tuple[dict[str, list[dict[str, Any]]], list[str]]:
     """Read the whole tree. Return the child rows of each parent, and any violations that the clients detected."""
     rows_by_parent: dict[str, list[dict[str, Any]]] = {}
@@ -68,7 +78,8 @@ async def _read_values(stack: Stack, topics: Sequence[str], violations: list[str
                 for topic in batch:
                     await client.subscribe(topic)
                 await client.until(
-                    "all values have arrived", lambda batch=batch: all(topic in client.values for topic in batch)
+                    "all values have arrived",
+                    lambda batch=batch: all(is_complete(client.values.get(topic)) for topic in batch),
                 )
                 for topic in batch:
                     values[topic] = client.values[topic]
