@@ -1,7 +1,7 @@
 """Measure how many clients this machine can serve at 20 frames per second with 1, 2 and 3 web processes.
 
-All clients connect at the start. The number of subscribed clients then increases in steps until the frame latency is
-too high. The baseline is a plain asyncio server that sends the same frames but has no users, permissions or topics.
+The number of clients increases in steps until the frame latency is too high. The baseline is a plain asyncio server
+that sends the same frames but has no users, permissions or topics.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class Step(msgspec.Struct):
 
 
 def ramp_up(origins: list[str], server_pids: list[int], cookies: list[str]) -> list[Step]:
-    """Subscribe clients in steps until the latency is too high or no clients remain. Return each step's results."""
+    """Add clients in steps until the latency is too high or no clients remain. Return each step's results."""
     pool = ClientPool(get_send_latency, [])
     steps: list[Step] = []
     processes = [psutil.Process(pid) for pid in server_pids]
@@ -61,9 +61,9 @@ def ramp_up(origins: list[str], server_pids: list[int], cookies: list[str]) -> l
         return sum(int(process.memory_info().rss) for process in processes)
 
     initial_memory = get_memory_bytes()
-    pool.open(origins, cookies, CLIENT_COUNTS[-1])
-    bytes_per_client = (get_memory_bytes() - initial_memory) / CLIENT_COUNTS[-1]
     for client_count in CLIENT_COUNTS:
+        # Clients connect only when they are needed, because idle ones also receive heartbeats and add to the load.
+        pool.open(origins, cookies, client_count)
         pool.subscribe("status", client_count)
         pool.read(WARMUP_SECONDS)
         pool.latencies_ms.clear()
@@ -72,6 +72,7 @@ def ramp_up(origins: list[str], server_pids: list[int], cookies: list[str]) -> l
         pool.read(DURATION_SECONDS)
         cores = (get_cpu_seconds() - initial_cpu_seconds) / (time.monotonic() - start)
         latencies = pool.latencies_ms["sent"]
+        bytes_per_client = (get_memory_bytes() - initial_memory) / client_count
         steps.append(
             Step(client_count, percentile(latencies, 0.5), percentile(latencies, 0.99), cores, bytes_per_client)
         )
