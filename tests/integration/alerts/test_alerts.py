@@ -65,6 +65,7 @@ async def test_alerts_and_charts_survive_quorum_loss_and_a_bridge_restart(
         await page.until("every server is measured", lambda: lines() >= expected_lines)
         await page.until("no alert fires", lambda: "firing" not in page.values.get("alerts", {"firing": 1}))
         await page.until("the lag is known", lambda: "state" not in page.values["alerts"]["rules"]["lag"])
+        await page.until("the overhead is measured", lambda: page.values.get("status", {}).get("overhead"))
         metrics = await asyncio.to_thread(scrape, monitored_stack, token)
         assert metrics["zooscope_bridge_up"] == 1
         assert metrics["zooscope_has_quorum"] == 1
