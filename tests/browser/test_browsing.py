@@ -103,6 +103,8 @@ def test_search_box_navigates_to_path(operator: Page, demo: Demo) -> None:
             for number in range(start, start + 250):
                 batch.create(f"/wide/item-{number:04}", b"")
             batch.commit()
+    # The search box looks a path up only once. This endpoint waits for the mirror to catch up.
+    operator.wait_until("the bridge has caught up", lambda: operator.request("GET", "/api/subtree?path=/wide").ok)
     operator.tab.keyboard.press("/")
     search_box = operator.tab.get_by_role("combobox", name="Search znodes")
     expect(search_box).to_be_focused()
@@ -275,6 +277,7 @@ def test_node_actions_are_reachable_by_keyboard(operator: Page) -> None:
 def test_tree_supports_keyboard_navigation(operator: Page) -> None:
     operator.open()
     tree = operator.tab.get_by_role("tree")
+    expect(operator.row("/election")).to_be_visible()
     tree.focus()
     operator.tab.keyboard.press("Home")
     operator.tab.keyboard.type("elec")

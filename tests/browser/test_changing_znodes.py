@@ -135,10 +135,12 @@ def test_path_scoped_user_can_write_only_under_granted_path(open_page: OpenPage,
         expect(ann.find("dialog.edit .edit-choices")).to_be_visible()
         ann.tab.keyboard.press("ControlOrMeta+s")
         expect(ann.find(".inspector .code")).to_contain_text("hers")
+        client.sync(ROOT_PATH)
         assert client.get(f"{ROOT_PATH}/anns")[0] == b"hers"
         choose_action(ann, "Delete")
         dialog(ann).get_by_role("button", name="Delete").click()
         expect(ann.find(".znode-deleted")).to_contain_text("Deleted")
+        client.sync(ROOT_PATH)
         assert not client.exists(f"{ROOT_PATH}/anns")
 
 
@@ -157,6 +159,7 @@ def test_acl_is_described_and_editable(operator: Page, demo: Demo) -> None:
         form.get_by_role("button", name="Save ACL").click()
         expect(operator.find(".acl")).to_contain_text("User bob can read its data and list its children.")
         expect(operator.find(".acl")).to_contain_text("digest:bob:•••")
+        client.sync(ROOT_PATH)
         acl, _ = client.get_acls(f"{ROOT_PATH}/acl")
         assert [(entry.id.scheme, entry.id.id.partition(":")[0], entry.perms) for entry in acl] == [
             ("world", "anyone", Permissions.ALL),
@@ -187,6 +190,7 @@ def test_bulk_delete_removes_selected_znodes(operator: Page, demo: Demo) -> None
         operator.tab.keyboard.press("Delete")
         dialog(operator).get_by_role("button", name="Delete 2 znodes").click()
         expect(dialog(operator)).to_contain_text("2 of 2 done.")
+        client.sync(ROOT_PATH)
         assert [name for name in client.get_children(ROOT_PATH) if name.startswith("0-")] == ["0-b"]
 
 
@@ -212,6 +216,7 @@ def test_bulk_delete_does_not_exceed_confirmed_count(operator: Page, demo: Demo)
         client.create(f"{ROOT_PATH}/1-b/late")
         delete_button.click()
         expect(dialog(operator)).to_contain_text("2 of 3 done; 1 failed.")
+        client.sync(ROOT_PATH)
         names = set(client.get_children(ROOT_PATH))
         assert "1-b" in names and not {"1-a", "1-c"} & names
 
@@ -258,6 +263,7 @@ def test_export_import_and_rename_subtree(operator: Page, demo: Demo, tmp_path: 
         assert client.get_children(f"{ROOT_PATH}/into") == []
         dialog(operator).get_by_role("button", name="Create 2 znodes").click()
         expect(dialog(operator)).to_contain_text("Imported 2 of 2 znodes")
+        client.sync(ROOT_PATH)
         assert client.get(f"{ROOT_PATH}/into/a")[0] == b"\x00\xff"
         operator.tab.keyboard.press("Escape")
         operator.tab.keyboard.press("F2")
@@ -267,6 +273,7 @@ def test_export_import_and_rename_subtree(operator: Page, demo: Demo, tmp_path: 
         expect(dialog(operator)).to_contain_text("Moved 3 znodes")
         expect(dialog(operator).get_by_role("heading")).to_contain_text("Rename")
         expect(operator.find(".inspector .znode-name")).to_contain_text("onto")
+        client.sync(ROOT_PATH)
         assert sorted(client.get_children(f"{ROOT_PATH}/onto")) == ["a", "b"]
         assert not client.exists(f"{ROOT_PATH}/into")
 
@@ -334,6 +341,7 @@ def test_diff_copies_all_differences(operator: Page, demo: Demo) -> None:
         dialog(operator).get_by_role("button", name="Copy all to the left").click()
         dialog(operator).get_by_role("button", name="Create 2, overwrite 1").click()
         expect(dialog(operator).get_by_role("button", name="Show in tree")).to_be_visible()
+        client.sync(ROOT_PATH)
         assert [client.get(f"{ROOT_PATH}/old/{path}")[0] for path in ("x", "y/z")] == [b"2", b"3"]
 
 

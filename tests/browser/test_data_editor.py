@@ -109,6 +109,7 @@ def test_concurrent_change_is_reported_with_diff(operator: Page, client: KazooCl
     expect(dialog).to_contain_text("Conflict at line 1:")
     button(dialog, "Save my changes").click()
     expect(dialog).to_have_count(0)
+    client.sync(ROOT_PATH)
     data, stat = client.get(path)
     assert (data, stat.version) == (b"first mine", 4)
 
@@ -129,6 +130,7 @@ def test_hex_editor_preserves_binary_data(operator: Page, client: KazooClient) -
     expect(dialog.locator(".edit-issue")).to_have_count(0)
     review_and_save(dialog)
     expect(dialog).to_have_count(0)
+    client.sync(ROOT_PATH)
     assert client.get(f"{ROOT_PATH}/bytes")[0] == data[1:] + b"\x00\xff"
 
 
@@ -140,6 +142,7 @@ def test_gzip_data_is_recompressed_on_save(operator: Page, client: KazooClient) 
     type_at_end(operator, "\n")
     review_and_save(dialog)
     expect(dialog).to_have_count(0)
+    client.sync(ROOT_PATH)
     assert gzip.decompress(client.get(f"{ROOT_PATH}/packed")[0]) == b'{"a": 1}\n'
 
 
@@ -165,6 +168,7 @@ def test_selected_encoding_is_used_to_read_and_save(operator: Page, client: Kazo
     type_at_end(operator, "上海")
     review_and_save(dialog)
     expect(dialog).to_have_count(0)
+    client.sync(ROOT_PATH)
     assert client.get(path)[0] == "服务器 北京\r\n上海".encode("gbk")
 
 
@@ -192,6 +196,7 @@ def test_draft_survives_closing_editor_and_deleting_znode(operator: Page, client
     expect(dialog).to_contain_text("This znode was deleted")
     button(dialog, "Re-create znode").click()
     expect(dialog).to_have_count(0)
+    client.sync(ROOT_PATH)
     assert client.get(path)[0] == b"kept and typed" and client.get_acls(path)[0] == acl
 
 
@@ -223,6 +228,7 @@ def test_revert_restores_earlier_value(operator: Page, client: KazooClient) -> N
     expect(dialog.locator(".cm-merge-b .cm-changedLine")).to_have_text('  "pool": 20,')
     button(dialog, "Save").click()
     expect(changes.locator("h3").first).to_contain_text("Version 2")
+    client.sync(ROOT_PATH)
     assert client.get(path)[0] == b'{"pool":20,"host":"a"}'
 
 
@@ -246,5 +252,6 @@ def test_deleted_subtree_can_be_found_attributed_and_restored(operator: Page, cl
     operator.tab.keyboard.press("Enter")
     button(dialog, "Show in tree").click()
     expect(operator.find(".inspector .znode-pane")).to_contain_text("all")
+    client.sync(ROOT_PATH)
     assert [client.get(path + suffix)[0] for suffix in ("", "/1", "/2")] == [b"all", b"one", b"two"]
     assert client.get_acls(f"{path}/2")[0] == acl

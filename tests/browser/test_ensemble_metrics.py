@@ -83,6 +83,7 @@ def test_election_duration_is_reported_by_new_leader(operator: Page) -> None:
     operator.open("/servers")
     expect(operator.find("#quorum-title")).to_contain_text("3 of 3 up")
     leader = wait_for_role(operator, "quorum leader")
+    expect(operator.find(".leader-term.is-current").first).to_be_visible()
     initial_term_count = operator.find(".leader-term").count()
     run_server_action(operator, leader, "Kill")
     expect(operator.find("#quorum-title")).to_contain_text("2 of 3 up: can lose none")

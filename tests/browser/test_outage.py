@@ -260,9 +260,11 @@ def check_imports(page: Page, ensemble: RunningEnsemble, exports: dict[str, str]
 
         partial_job = run_job(page, "/api/jobs/import?path=/partial&acl=false", exports["bare"])
         assert "4 znodes were skipped (2 unreadable, 1 missing from the last known state)" in partial_job["message"]
+        client.sync("/")
         assert sorted(client.get_children("/partial")) == ["config", "guarded"]
 
         assert run_job(page, "/api/jobs/import?path=/complete", exports["stream"])["state"] == "done"
+        client.sync("/")
         assert client.get("/complete/large")[0] == LARGE_VALUE
         assert client.get_acls("/complete/guarded")[0] == READ_ONLY_ACL
 

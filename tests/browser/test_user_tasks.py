@@ -171,6 +171,7 @@ def test_restore_deleted_subtree_from_export(operator: Page, client: KazooClient
     expect(dialog).to_contain_text(f"First new znodes: {jobs}, {jobs}/000, {jobs}/001.")
     user.click(operator.button("Create 301 znodes"))
     expect(dialog).to_contain_text(f"Imported 301 of 301 znodes to {jobs}.")
+    client.sync(jobs)  # The client's server may not have applied the bridge's writes yet.
     assert len(client.get_children(jobs)) == 300
     assert user.steps == 4
 
@@ -431,6 +432,7 @@ def test_copy_subtree_to_another_cluster(multi_cluster_page: Page, client: Kazoo
     user.click(multi_cluster_page.button("Copy Enter"))
     expect(dialog).to_contain_text("Copied 2 of 2 znodes to /app on test.")
     assert user.steps == 3
+    client.sync(ROOT_PATH)  # The client's server may not have applied the bridge's writes yet.
     assert client.exists(f"{ROOT_PATH}/test/app/jobs")
     multi_cluster_page.button("Show in tree").click()
     multi_cluster_page.tab.wait_for_url("**/c/test/znodes?znode=%2Fapp")

@@ -119,6 +119,8 @@ def list_notifications(*bridges: Bridge) -> list[tuple[str, str, str]]:
 @pytest.mark.thorough
 def test_standby_takes_over_when_the_sender_is_killed(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client, start_two_bridges(ensemble) as (first, second):
+        # Rules are evaluated once per second, so joining the election does not imply that the alert has fired.
+        wait_for("the alert fires", lambda: first.receiver.find("workers", "firing"))
         client.create(f"{WORKERS}/a", ephemeral=True, makepath=True)
         wait_for("the first bridge resolves the alert", lambda: first.receiver.find("workers", "resolved"))
         client.delete(f"{WORKERS}/a")

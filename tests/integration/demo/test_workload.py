@@ -123,6 +123,8 @@ async def test_each_task_is_done_exactly_once_while_nodes_fail(ensemble: Running
             fault_task.cancel()
             with contextlib.suppress(asyncio.CancelledError):
                 await fault_task
+        # The invariant check runs on its own timer, so it can lag behind the state.
+        await lab.mirrored.wait_until("all tasks are checked", lambda: lab.workload.checked == 1_000)
         workload = lab.workload
         assert (workload.created, workload.done, workload.waiting, workload.assigned) == (1_000, 1_000, 0, 0)
         assert workload.violation_count == 0 and workload.checked == 1_000

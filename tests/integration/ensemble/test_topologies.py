@@ -123,7 +123,11 @@ async def test_session_never_moves_between_standalone_servers(start: EnsembleFac
     async with proxied(*ports) as balancer, watch(*([balancer.port] if is_balanced else ports)) as view:
         await view.until("the alert fires", lambda: "separate-installations:" in view.alerts)
         assert view.alerts["separate-installations:"]["severity"] == "critical"
-        assert len(view.values["ensemble"]["foreign"]) == (1 if is_balanced else 2)
+        # Each address is identified separately, and the first foreign one is enough for the alert.
+        await view.until(
+            "all foreign addresses are identified",
+            lambda: len(view.values["ensemble"].get("foreign", [])) == (1 if is_balanced else 2),
+        )
         (shown,) = [name for name in servers if name in str(view.values["children?path=/"])]
         mirrored_server = servers.pop(shown)
         for server in servers.values():
@@ -158,9 +162,17 @@ async def test_ensemble_mixed_with_another_installation_is_reported(start: Ensem
     async with watch(*installations[0].ports, *installations[1].ports) as view:
         await view.until("the alert fires", lambda: "separate-installations:" in view.alerts)
         (other,) = [ensemble for ensemble in installations if view.values["status"]["server"] not in ensemble.hosts]
-        assert view.values["ensemble"]["foreign"] == other.hosts.split(",")
-        assert len(view.servers) == 3 + other_size - len(other.ports)
-        assert not {"down", "unknown"} & set(view.roles)
+        # Each address is identified separately, and the first foreign one is enough for the alert.
+        await view.until(
+            "all foreign addresses are identified",
+            lambda: view.values["ensemble"].get("foreign") == other.hosts.split(","),
+        )
+        await view.until(
+            "all servers of the shown installation are identified",
+            lambda: (
+                len(view.servers) == 3 + other_size - len(other.ports) and not {"down", "unknown"} & set(view.roles)
+            ),
+        )
 
 
 @pytest.mark.parametrize("settings", [{}, {"localSessionsEnabled": "true"}])

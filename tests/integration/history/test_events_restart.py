@@ -70,6 +70,10 @@ class View:
     def gaps(self) -> list[tuple[float, float | None]]:
         return sorted((span.start, span.end) for span in self.timeline.spans.values() if span.kind == "gap")
 
+    @property
+    def has_last_gap_ended(self) -> bool:
+        return bool(self.gaps) and self.gaps[-1][1] is not None
+
     def has_resumed(self, restart_count: int) -> bool:
         downtimes = sum("was not running" in sentence for sentence in self.sentences)
         has_leader = bool(self.ensemble_terms) and self.ensemble_terms[-1].until is None
@@ -184,7 +188,9 @@ def test_history_survives_sigterm_and_sigkill(
     fail_over(members, "pg1")
     serve.start()
     serve.sign_in()
-    second = serve.wait_for_view("the history resumes", lambda view: view.has_resumed(1) and view.leader == "pg1")
+    second = serve.wait_for_view(
+        "the history resumes", lambda view: view.has_resumed(1) and view.leader == "pg1" and view.has_last_gap_ended
+    )
     assert_restored(first, second)
     assert failover_sentence in second.sentences
     assert any(f"server {old_leader}" in sentence.lower() for sentence in second.sentences[:-1])
@@ -194,7 +200,10 @@ def test_history_survives_sigterm_and_sigkill(
     # Wait for the periodic save first, because a crash loses unsaved records.
     time.sleep(3 * SAVE_INTERVAL_SECONDS * TIMEOUT_SCALE)
     os.kill(serve.command.running()["bridge"], signal.SIGKILL)
-    third = serve.wait_for_view("the history resumes again", lambda view: view.has_resumed(2) and view.leader == "pg1")
+    third = serve.wait_for_view(
+        "the history resumes again",
+        lambda view: view.has_resumed(2) and view.leader == "pg1" and view.has_last_gap_ended,
+    )
     assert_restored(second, third)
     assert failover_sentence in third.sentences
     applications: Any = serve.user.get("/api/applications")

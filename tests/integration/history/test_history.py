@@ -224,6 +224,7 @@ def test_baseline_znodes_are_restored_with_acl_and_ttl(
         assert b'"ttl":3600000' in file.read_bytes().replace(b" ", b"")
         job = api.wait_for_job(api.upload("/api/jobs/import", file))
         assert job["state"] == "done", job
+        client.sync("/")  # The job may have written through another server.
         assert [client.get_acls(path)[0] for path in ("/app", "/app/orders")] == [CUSTOM_ACL, CUSTOM_ACL]
 
 
@@ -368,6 +369,7 @@ def test_znodes_that_predate_the_history_can_be_reverted_and_restored(ensemble: 
             restore = {"path": "/configs", "before": read_history(viewer, "/configs")[-1]["id"], "acl": False}
             job = api.wait_for_job(api.post("/api/jobs/restore", restore))
             assert job["report"]["counts"]["create"] == len(files) + 1, job
+        client.sync("/")  # The job may have written through another server.
         assert [path for path, value in files.items() if client.get(path)[0] != value] == []
 
 

@@ -97,6 +97,9 @@ async def test_charts_and_alerts_survive_a_restart(
     (alert,) = snapshot["data"]["firing"].values()
     assert alert["since"] == receiver.find("gone", "firing")[0]["since"]
 
+    await asyncio.to_thread(
+        wait_for, "new chart buckets are stored", lambda: len(read_bucket_numbers(directory)) > len(before)
+    )
     proxy_server = await asyncio.start_server(Proxy(shared_ensemble.plan.ports[0].client).accept, "127.0.0.1", port)
     async with proxy_server:
         await asyncio.to_thread(wait_for, "the alert resolves", lambda: receiver.find("gone", "resolved"), 60)

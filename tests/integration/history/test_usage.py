@@ -68,6 +68,8 @@ def test_usage_session_activity_and_diff_match_the_writes(
         member = client.create("/member", ephemeral=True)
         wait_for("the change is recorded", lambda: read_sessions(user, path="/member"), 20)
         before = time.time() * 1000
+        # The state at `before` includes all changes of that millisecond, so the session must end in a later one.
+        wait_for("the next millisecond begins", lambda: int(time.time() * 1000) > before)
     wait_for("the ephemeral is deleted", lambda: not ensemble_has(ensemble, member), 20)
     usage = user.get("/api/usage?hours=1")
     subtrees = {subtree["path"]: subtree for subtree in usage["subtrees"]}

@@ -168,6 +168,8 @@ async def test_action_that_would_break_the_quorum_requires_force(
         await browser.until(
             "three servers are serving", lambda: browser.values.get("ensemble", {}).get("quorum", {}).get("up") == 3
         )
+        # Servers that are still electing a leader also count as up.
+        await browser.until("there is a leader", lambda: browser.values["ensemble"].get("leader"))
         first_follower, second_follower = [
             item_id
             for item_id in browser.values["ensemble"]["servers"]

@@ -97,7 +97,11 @@ async def test_adding_an_observer_and_removing_the_leader(dedicated_demo: Comman
             "there is a new leader", lambda: browser.values["ensemble"].get("leader", "") not in ("", old_leader), 15
         )
         await browser.until("the bridge is live", lambda: browser.values["status"]["state"] == "live", 15)
-        assert browser.values["ensemble"]["quorum"]["message"] == "needs 2 of 2, can lose none"
+        await browser.until(
+            "both remaining voters are up",
+            lambda: browser.values["ensemble"]["quorum"]["message"] == "needs 2 of 2, can lose none",
+            15,
+        )
         voter = next(server_id for server_id in shown_servers(browser) if server_id != observer)
         status, response = await post(operator, f"/api/servers/{voter}/wipe")
         assert status == 409 and response["problem"]["code"] == "would-lose-quorum"

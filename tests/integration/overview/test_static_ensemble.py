@@ -63,7 +63,7 @@ async def test_servers_are_identified_without_false_outages(static: StaticEnsemb
 
             expected = {member.id: f"{member.host}:{member.port}" for member in static.plan.members}
             await page.until("all servers are identified", lambda: shown_addresses() == expected, 30)
-            assert page.values["status"]["state"] == "live"
+            await page.until("the bridge is live", lambda: page.values.get("status", {}).get("state") == "live")
 
             def charted_servers() -> set[str]:
                 return {line.get("server", "") for line in page.values.get("charts?span=10m", {}).get("lines", [])}

@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 from kazoo.security import make_acl
 
 from tests.benchmarks.trees import create_znodes
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.stack import Stack
+from tests.support.stack import LiveClient, Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 URL = "/api/jobs/delete-filtered"
 # This many znodes fill several pages of history results and several delete batches.
 ZNODE_COUNT = 600
+
+
+async def wait_for_transaction_stream(stack: Stack) -> None:
+    async with LiveClient(stack, "status") as page:
+        await page.until("the stream is in use", lambda: page.values.get("status", {}).get("transactions"), 40)
 
 
 @pytest.mark.parametrize("learner", ["", "plain"], ids=["watches", "learner"])
@@ -27,6 +34,8 @@ def test_dry_run_predicts_delete_and_restore(ensemble: RunningEnsemble, learner:
     }
     with stack, ensemble.client() as client:
         api = ApiClient(stack)
+        if learner:  # The bridge uses watches until the stream has caught up, and records no ACLs meanwhile.
+            asyncio.run(wait_for_transaction_stream(stack))
         client.create("/ready")
         wait_for("the history is recording", lambda: "created" in str(api.get("/api/history", path="/ready")))
         names = [f"n{number:03}" for number in range(ZNODE_COUNT)]

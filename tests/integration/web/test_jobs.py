@@ -140,8 +140,10 @@ def test_import_reports_acl_that_cannot_be_restored(api: ApiClient, client: Kazo
     assert message in dry_run["message"] and "0 are in conflict" in dry_run["message"], dry_run
     assert dry_run["report"]["differences"][1:] == [{"path": "secret", "status": "no-acl", "differs": ["secret"]}]
     job = api.wait_for_job(api.upload("/api/jobs/import", file, path="/app"))
+    client.sync("/")
     assert job["problem"]["message"] == message and client.exists("/app") is None, job
     job = api.wait_for_job(api.upload("/api/jobs/import", file, path="/app", acl="false"))
+    client.sync("/")
     assert job["state"] == "done" and client.get_acls("/app/secret")[0] == OPEN_ACL, job
 
 
@@ -386,6 +388,7 @@ def test_newly_unreadable_znode_is_not_exported_copied_or_moved(
     assert "1 znode was skipped (1 unreadable)" in copied["message"], copied
     moved = api.wait_for_job(api.post("/api/jobs/move", {"path": "/app", "to": "/moved", "confirm": "/app"}))
     assert "1 is unreadable" in moved["message"], moved
+    client.sync("/")
     assert client.get("/app/pw")[0] == b"s3cret" and client.get_acls("/app/pw")[0] == BOB_ONLY_ACL
     assert client.get_children("/copy") == client.get_children("/moved") == ["other"]
     diff = api.wait_for_job(api.post("/api/jobs/diff", {"left": "/app", "right": "/app"}))

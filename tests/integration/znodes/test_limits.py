@@ -8,7 +8,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.mirror_harness import clock, running_mirror
 from tests.support.stack import Stack
 from zkbridge.protocol.base import CommandError
@@ -50,6 +50,12 @@ async def test_write_is_rejected_if_any_server_has_a_lower_limit(
         assert mirrored.session.epoch == 1
 
 
+def connect_when_live(stack: Stack) -> ApiClient:
+    api = ApiClient(stack)
+    wait_for("the bridge is live", lambda: "stat" in api.get("/api/znodes", path="/", allow_stale="false"))
+    return api
+
+
 @pytest.mark.thorough
 def test_jobs_handle_large_znodes_only_if_the_servers_accept_them(
     make_ensemble: Factory, ensemble: RunningEnsemble, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -61,7 +67,7 @@ def test_jobs_handle_large_znodes_only_if_the_servers_accept_them(
         client.create("/app", b"top")
         client.create("/app/large", LARGE_DATA)
         with Stack(raised_limit.hosts) as stack:
-            api = ApiClient(stack)
+            api = connect_when_live(stack)
             api.download("/app", file)
             for endpoint, body in (
                 ("/api/jobs/copy", {"path": "/app", "to": "/copied"}),
@@ -72,7 +78,7 @@ def test_jobs_handle_large_znodes_only_if_the_servers_accept_them(
             for path in ("/copied/large", "/moved/large", "/app/large"):
                 assert client.get(path)[0] == LARGE_DATA
     with Stack(ensemble.hosts) as default_limit_stack:
-        api = ApiClient(default_limit_stack)
+        api = connect_when_live(default_limit_stack)
         job = api.wait_for_job(api.upload("/api/jobs/import", file, path="/app"))
         assert job["problem"]["code"] == "too-large" and "/app/large" in job["problem"]["message"], job
         with ensemble.client() as client:

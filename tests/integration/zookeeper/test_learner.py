@@ -127,6 +127,11 @@ async def test_changes_and_history_name_the_writing_session(ensemble: RunningEns
                     "the bridge is live", lambda: live_client.values.get("status", {}).get("state") == "live", 40
                 )
 
+                # The bridge can go live on watches alone, and changes made before the learner connects have no author.
+                await live_client.until(
+                    "the learner is connected", lambda: live_client.values["status"].get("transactions"), 40
+                )
+
                 def change() -> None:
                     client.create("/app/a", b"1")
                     client.set("/app/a", b"2")

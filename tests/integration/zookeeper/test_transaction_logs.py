@@ -6,7 +6,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.soak.transactions import committed
-from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 
 pytestmark = pytest.mark.ensemble
 
@@ -54,6 +54,10 @@ def test_server_with_outdated_epoch_file_is_recovered_and_its_log_parsed(make_en
     with ensemble.client() as client:
         client.create("/log")
     server = next(server_id for server_id in ensemble.processes if server_id != ensemble.leader())
+    # The write needed only a majority, which may not include this server.
+    wait_for(
+        "the server has logged the write", lambda: "/log" in [op.path for op in committed([ensemble.home(server)])]
+    )
     ensemble.kill(server)
     (ensemble.home(server) / "data/version-2/currentEpoch").write_text("0")
     ensemble.launch(server)

@@ -6,7 +6,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from tests.support.snapshots import set_version
 from tests.support.stack import Stack
 
@@ -35,6 +35,7 @@ def test_znodes_can_be_saved_and_deleted_at_any_version(
     ensemble.wait_until_serving()
     with Stack(ensemble.hosts) as stack:
         api = ApiClient(stack)
+        wait_for("the bridge is live", lambda: "stat" in api.get("/api/znodes", path="/", allow_stale="false"))
         for path, version in versions.items():
             url = f"/api/znodes?path={path}"
             stat = api.get(url)["stat"]
