@@ -4,7 +4,7 @@ import {
   describeNodeKill,
   forecastQuorum,
   ROLLING_RESTART,
-  explainServerAction,
+  getConfirmationParagraphs,
   describeNodeStop,
 } from "../features/overview";
 import type { PartitionRequest } from "../features/lab";
@@ -72,7 +72,7 @@ function getServerConfirmation(
   if (!server || !ensemble) return null;
   if (warning) return buildConfirmation(label, [warning], { losesQuorum: true });
   const losesQuorum = method !== "server.remove" && forecastQuorum(server, ensemble, method).lost;
-  return buildConfirmation(label, explainServerAction(method, server, ensemble), { losesQuorum });
+  return buildConfirmation(label, getConfirmationParagraphs(method, server, ensemble), { losesQuorum });
 }
 
 function getRollingRestartConfirmation(warning: string, view: ViewState): Confirmation {

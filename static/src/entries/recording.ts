@@ -8,13 +8,16 @@ const EVENT_DISPLAY_DELAY_MS = 500;
 
 /** Returns the time just after the first event of the recording from `from` to `to`, or `to` if it has no events. */
 function getDefaultStartAt(events: readonly { at: number }[], from: number, to: number): number {
-  const timesAfterEvents = events.filter(({ at }) => at > from).map(({ at }) => at + EVENT_DISPLAY_DELAY_MS);
-  return Math.min(to, ...timesAfterEvents);
+  const eventTimes = events.map(({ at }) => at).filter((at) => at > from);
+  if (!eventTimes.length) return to;
+  const firstEventAt = Math.min(...eventTimes);
+  return Math.min(firstEventAt + EVENT_DISPLAY_DELAY_MS, to);
 }
 
 async function play(root: HTMLElement, data: Element): Promise<void> {
   const file = await RecordingFile.read(data.textContent ?? "");
   data.remove();
+  // If the file is truncated, the placeholder in recording.html stays visible. It asks the user to download it again.
   if (!file) return;
   const { cluster, from, to, label, at: requestedStartAt, overview } = file.header;
   document.title = `${cluster}, recorded ${formatTimestamp(from)} · Zooscope`;
@@ -22,7 +25,7 @@ async function play(root: HTMLElement, data: Element): Promise<void> {
   start(root, {
     // There is no backend, so the WebSocket is replaced with a stub that never connects.
     socket: () => ({ send: () => false, start: () => {}, state: { kind: "refused", since: to, reason: "" } }),
-    // Time stands still at the end of the recording.
+    // The app's current time is `Date.now() + offset`, so this offset holds it at the end of the recording.
     clock: {
       addSample: () => {},
       get offset() {

@@ -27,9 +27,8 @@ export class FormController<Result = unknown> {
     private readonly host: AppComponent,
     private readonly options: FormOptions<Result>,
   ) {
-    // An edit clears the error, which renders the form again. That render would undo the edit if the field had not
-    // stored its new value yet. The error is therefore cleared only by the event on which the field stores its value:
-    // "change" for choices, and "input" for text.
+    // An edit clears the error, but only once the field has stored its value: on "change" for choices, and on "input"
+    // for text. Clearing it earlier would render the form with the old value, which would undo the edit.
     const clearProblem = ({ type, target }: Event): void => {
       const isChoice = (target as Element).matches("select, [type=checkbox], [type=radio], [type=file]");
       const isValueStored = isChoice ? type === "change" : type === "input";
@@ -59,6 +58,7 @@ export class FormController<Result = unknown> {
     const outcome = await this.options.send();
     this.isSubmitting = false;
     this.setProblem(outcome.problem);
+    // `auditId` is set only if the outcome is unknown. It identifies the audit log entry to poll for the outcome.
     const isOutcomeUnknown = outcome.auditId !== null;
     if (outcome.ok) this.options.onSuccess(outcome.value);
     else if (isOutcomeUnknown) void reportOutcome(api, toasts, description, outcome);

@@ -34,19 +34,24 @@ export class HealthPage extends AppComponent {
 
   constructor() {
     super();
+    // Advances `view.now`, so that the time left until a finding reaches its limit counts down.
     new ClockController(this);
   }
 
-  /** Whether the results are up to date. If they are not, the page shows the last known results. */
-  private get isCurrent(): boolean {
+  /**
+   * If this is false, the page shows the last known results. In the state "DATA DIRECTORY", the data comes from
+   * ZooKeeper's files, so there is no connection that could fall behind.
+   */
+  private get isViewUpToDate(): boolean {
     return ["LIVE", "DATA DIRECTORY"].includes(this.view.connection.state);
   }
 
   protected override render(): TemplateResult {
     const { width, height } = this.view;
     // `sized` renders for the measured size of the container. Until that is known, it uses the size of the window.
-    const createEmptyState = () => ({});
-    const content = sized({ width, height }, createEmptyState, (size) =>
+    // It can also keep state between renders, which this page does not need.
+    const createUnusedState = () => ({});
+    const content = sized({ width, height }, createUnusedState, (size) =>
       this.renderContent(size.width >= TWO_COLUMN_WIDTH_PX),
     );
     return html`<div class="status-page health-page">${content}</div>`;
@@ -97,7 +102,7 @@ export class HealthPage extends AppComponent {
       ${isWide && details ? html`<div class="health-side">${details}</div>` : nothing}
       <div class="health-sections">
         ${renderIncidents(view, incidents)} ${renderSkippedChecks(skipped, findings)} ${renderScans(listedScans)}
-        ${renderPassedChecks(passed, this.isCurrent, expandsPassedChecks)}
+        ${renderPassedChecks(passed, this.isViewUpToDate, expandsPassedChecks)}
       </div>
     </div>`;
   }
@@ -118,7 +123,7 @@ export class HealthPage extends AppComponent {
     }
     // The absence of findings is good news only if the page is up to date and checks have passed on an up-to-date tree.
     const hasCheckedCurrentTree = this.view.store.value("health")?.current;
-    if (!this.isCurrent || !hasCheckedCurrentTree || passedCount === 0) return "Health unknown";
+    if (!this.isViewUpToDate || !hasCheckedCurrentTree || passedCount === 0) return "Health unknown";
     return findings.length ? "No critical findings or warnings" : "No findings";
   }
 
@@ -135,7 +140,7 @@ export class HealthPage extends AppComponent {
     ]);
     const silencedCount = findings.filter(({ silence }) => silence).length;
     return [
-      this.isCurrent ? "" : "The data is not live, so these are the last known results.",
+      this.isViewUpToDate ? "" : "The data is not live, so these are the last known results.",
       `${pluralize(total, "check")}: ${counts}.`,
       silencedCount > 0 ? `${pluralize(silencedCount, "finding is", "findings are")} silenced.` : "",
     ].join(" ");

@@ -26,7 +26,12 @@ export {
   isQuorumLost,
   usesMajorityQuorum,
 } from "./quorum";
-export { describeServerAction, explainServerAction, forecastQuorum, getRemovalBlocker } from "./server_consequences";
+export {
+  describeServerAction,
+  forecastQuorum,
+  getConfirmationParagraphs,
+  getRemovalBlocker,
+} from "./server_consequences";
 export { formatRole, formatRoleDuration, formatServerAddress, ROLE_LABELS, sortServers } from "./server_status";
 export { showsApplicationList, showsApplicationPage } from "./shows_application_list";
 export {

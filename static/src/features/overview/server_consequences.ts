@@ -24,8 +24,11 @@ const GERUNDS: Record<string, string> = {
 };
 
 export interface QuorumForecast {
-  /** The number of voters that would still be up. */
-  up: number;
+  /**
+   * The number of voters that would still be up. Null if that number does not decide the outcome: the server is an
+   * observer, or the quorum is hierarchical.
+   */
+  remainingVoters: number | null;
   /** Whether the ensemble would have no quorum. */
   lost: boolean;
   message: string;
@@ -36,7 +39,7 @@ export function forecastQuorum(server: Server, ensemble: Ensemble, method = "ser
   const subject = `${GERUNDS[method] ?? "Killing"} server ${server.id}`;
   if (server.voter === false) {
     const message = `${subject} does not affect the quorum, because it has no vote.`;
-    return { up: ensemble.quorum.up, lost: false, message };
+    return { remainingVoters: null, lost: false, message };
   }
   const forecast = usesMajorityQuorum(ensemble) ? forecastMajorityQuorum : forecastHierarchicalQuorum;
   return forecast(server, ensemble, subject, method === "server.pause" ? "resumed" : "started again");
@@ -48,22 +51,25 @@ export function forecastQuorum(server: Server, ensemble: Ensemble, method = "ser
  */
 function forecastMajorityQuorum(server: Server, ensemble: Ensemble, subject: string, recovery: string): QuorumForecast {
   const { size, required, has_quorum: hasQuorum } = ensemble.quorum;
-  const isResponding = server.role !== "down" && server.role !== "unknown";
-  // Without a quorum no server serves clients, so a server counts as up if it responds.
-  const isUpNow = hasQuorum ? isServing(server) : isResponding;
-  const up = Math.max(0, countUpVoters(ensemble) - (isUpNow ? 1 : 0));
+  const remainingVoters = Math.max(0, countUpVoters(ensemble) - (isUp(server, ensemble) ? 1 : 0));
   if (!hasQuorum) {
-    const outcome = `${subject} would leave ${up} of ${size} servers, and ${required} are needed.`;
-    return { up, lost: true, message: `${describeMissingQuorum(ensemble)}. ${outcome}` };
+    const outcome = `${subject} would leave ${remainingVoters} of ${size} servers, and ${required} are needed.`;
+    return { remainingVoters, lost: true, message: `${describeMissingQuorum(ensemble)}. ${outcome}` };
   }
-  if (up < required) {
+  if (remainingVoters < required) {
+    const votersLeft = `${remainingVoters || "none"} of ${size} ${isOrAre(remainingVoters)} left`;
     const message =
-      `${subject} would lose the quorum: ${up || "none"} of ${size} ${up === 1 ? "is" : "are"} left, ` +
-      `and ${required} ${required === 1 ? "is" : "are"} needed. ` +
+      `${subject} would lose the quorum: ${votersLeft}, and ${required} ${isOrAre(required)} needed. ` +
       `Until a server is ${recovery} nothing can be written and no session can expire.`;
-    return { up, lost: true, message };
+    return { remainingVoters, lost: true, message };
   }
-  return { up, lost: false, message: `${subject} leaves ${up} of ${size} servers. ${describeMargin(up - required)}` };
+  const margin = describeMargin(remainingVoters - required);
+  const message = `${subject} leaves ${remainingVoters} of ${size} servers. ${margin}`;
+  return { remainingVoters, lost: false, message };
+}
+
+function isOrAre(count: number): string {
+  return count === 1 ? "is" : "are";
 }
 
 /**
@@ -77,22 +83,27 @@ function forecastHierarchicalQuorum(
   recovery: string,
 ): QuorumForecast {
   const { quorum } = ensemble;
-  const { up } = quorum;
-  if (!quorum.has_quorum)
-    return { up, lost: true, message: `${describeMissingQuorum(ensemble)}: the ensemble ${quorum.message}.` };
+  if (!quorum.has_quorum) {
+    // For example, "There is no quorum now: the ensemble needs 3 of 5 votes, has 2."
+    const message = `${describeMissingQuorum(ensemble)}: the ensemble ${quorum.message}.`;
+    return { remainingVoters: null, lost: true, message };
+  }
   if (server.quorum_critical) {
     const message =
       `${subject} would lose the quorum: the other servers do not have enough votes. ` +
       `Until it is ${recovery} nothing can be written and no session can expire.`;
-    return { up, lost: true, message };
+    return { remainingVoters: null, lost: true, message };
   }
-  return { up, lost: false, message: `${subject} keeps the quorum: the other servers have enough votes.` };
+  const message = `${subject} keeps the quorum: the other servers have enough votes.`;
+  return { remainingVoters: null, lost: false, message };
 }
 
-/**
- * Counts the voters that are up. With a quorum, these are the voters that serve clients. Without a quorum no server
- * serves clients, so they are the voters that respond.
- */
+/** A voter is up if it serves clients. Without a quorum none does, so a voter then counts as up if it responds. */
+function isUp(voter: Server, { quorum }: Ensemble): boolean {
+  return quorum.has_quorum ? isServing(voter) : voter.role !== "down" && voter.role !== "unknown";
+}
+
+/** Counts the voters of a majority quorum that are up. `quorum.up` is the backend's count of responding voters. */
 function countUpVoters(ensemble: Ensemble): number {
   return ensemble.quorum.has_quorum ? getVoters(ensemble).filter(isServing).length : ensemble.quorum.up;
 }
@@ -150,27 +161,32 @@ function describeStart(server: Server, ensemble: Ensemble): string {
   return `It catches up. Then ${Math.min(size, countUpVoters(ensemble) + 1)} of ${size} servers are up.`;
 }
 
-/**
- * Describes stopping, killing, pausing or wiping a server. Wiping and pausing have their own text unless they would
- * lose the quorum.
- */
+/** Describes stopping, killing, pausing or wiping a server. */
 function describeOutage(method: string, server: Server, ensemble: Ensemble): string {
-  const { up, lost } = forecastQuorum(server, ensemble, method);
-  if (method === "server.wipe" && !lost) return WIPE_CONSEQUENCE;
-  if (method === "server.pause" && !lost)
-    return server.role === "leading"
-      ? "Pauses the process. The other servers elect a new leader."
-      : "Pauses the process. It accepts connections but does not respond.";
+  const forecast = forecastQuorum(server, ensemble, method);
+  if (method === "server.wipe" && !forecast.lost) return WIPE_CONSEQUENCE;
+  if (method === "server.pause" && !forecast.lost) return describePause(server);
+  return describeQuorumEffect(forecast, server, ensemble);
+}
+
+function describePause(server: Server): string {
+  return server.role === "leading"
+    ? "Pauses the process. The other servers elect a new leader."
+    : "Pauses the process. It accepts connections but does not respond.";
+}
+
+function describeQuorumEffect({ remainingVoters, lost }: QuorumForecast, server: Server, ensemble: Ensemble): string {
   if (server.voter === false) return "Its clients move to other servers. The quorum is not affected.";
   if (!ensemble.quorum.has_quorum) return `${describeMissingQuorum(ensemble)}.`;
-  if (!usesMajorityQuorum(ensemble)) return lost ? "The quorum is lost." : "There is still a quorum.";
+  if (remainingVoters === null) return lost ? "The quorum is lost." : "There is still a quorum.";
   const { size, required } = ensemble.quorum;
-  return `Leaves ${up} of ${size}. ${lost ? "The quorum is lost." : describeMargin(up - required)}`;
+  const outcome = lost ? "The quorum is lost." : describeMargin(remainingVoters - required);
+  return `Leaves ${remainingVoters} of ${size}. ${outcome}`;
 }
 
 /** Returns the paragraphs of a confirmation dialog: the effects on the quorum, the leader and the connections. */
-export function explainServerAction(method: string, server: Server, ensemble: Ensemble): string[] {
-  if (method === "server.remove") return explainRemoval(server, ensemble);
+export function getConfirmationParagraphs(method: string, server: Server, ensemble: Ensemble): string[] {
+  if (method === "server.remove") return getRemovalParagraphs(server, ensemble);
   const { lost, message } = forecastQuorum(server, ensemble, method);
   const paragraphs = [message];
   if (method === "server.wipe")
@@ -188,7 +204,7 @@ export function explainServerAction(method: string, server: Server, ensemble: En
   return paragraphs;
 }
 
-function explainRemoval(server: Server, ensemble: Ensemble): string[] {
+function getRemovalParagraphs(server: Server, ensemble: Ensemble): string[] {
   const voterCount = countVoters(ensemble);
   const paragraphs = ["It leaves the ensemble. Then its process exits and its files are deleted."];
   if (server.voter !== false) paragraphs.push(`${describeVoterChange(voterCount, voterCount - 1)}.`);

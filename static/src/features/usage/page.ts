@@ -20,20 +20,22 @@ import "./page.css";
 const INITIAL_ROW_COUNT = 30;
 const REFRESH_INTERVAL_MS = 60_000;
 const REQUEST_TIMEOUT_MS = 60_000;
-/** A history counts as complete if it covers this much (97%) of each hour in the selected time range. */
-const MIN_HISTORY_MS_PER_HOUR = 3_500_000;
+const HOUR_MS = 3_600_000;
+/** A history counts as complete if it covers this fraction (about 97%) of the selected time range. */
+const MIN_HISTORY_COVERAGE = 35 / 36;
+const ALL_TIME = "0";
 
 /** Shows which subtrees use the most storage, and which grow the fastest. */
 @customElement("zs-usage-page")
 export class UsagePage extends AppComponent {
   @state() private showAllRows = false;
   private readonly sort = new QueryParam<string>(this, "sort", "size");
-  /** The time range in hours. "0" means all time. */
-  private readonly hours = new QueryParam<string>(this, "hours", "24", ["1", "24", "0"]);
+  /** The selected time range. */
+  private readonly hours = new QueryParam<string>(this, "hours", "24", ["1", "24", ALL_TIME]);
 
   private readonly task = new Task(this, {
     // The last argument is unused. It only reruns the task when a data directory has finished loading.
-    args: () => [this.hours.value, this.view.playback === null, this.view.status?.data_directory?.loading] as const,
+    args: () => [this.hours.value, this.isLive, this.view.status?.data_directory?.loading] as const,
     task: ([hours, isLive], { signal }) => (isLive ? this.load(hours, signal) : initialState),
   });
 
@@ -44,15 +46,15 @@ export class UsagePage extends AppComponent {
     });
   }
 
+  private get isLive(): boolean {
+    return this.view.playback === null;
+  }
+
   private get sortColumn(): SortableColumn {
     return SORTABLE_COLUMNS.find(({ id }) => id === this.sort.value) ?? SORTABLE_COLUMNS[0]!;
   }
 
-  /**
-   * Loads the usage. After an error, the previous result stays on screen.
-   *
-   * `problem` says why the request failed, whereas `usage.problem` says why a successful response has no history.
-   */
+  /** Loads the usage. If the request fails, `problem` says why, and the previous result stays on screen. */
   private async load(hours: string, signal: AbortSignal): Promise<{ usage: Usage | null; problem: Problem | null }> {
     const options = { query: { hours: Number(hours) }, timeoutMs: REQUEST_TIMEOUT_MS, signal };
     const { ok, value, problem } = await this.services.api.request("GET", "/api/usage", options);
@@ -85,10 +87,9 @@ export class UsagePage extends AppComponent {
     const timeRange = html`<div class="segments" role="group" aria-label="Time range">
       ${timeRangeButtons(Number(this.hours.value), (hours) => (this.hours.value = String(hours)))}
     </div>`;
-    const hasHistory = !usage.problem;
     return html`<div class="usage-toolbar">
       <div class="segments" role="group" aria-label="Sort by">${sortButtons}</div>
-      ${hasHistory ? timeRange : nothing}
+      ${hasHistory(usage) ? timeRange : nothing}
     </div>`;
   }
 
@@ -99,15 +100,15 @@ export class UsagePage extends AppComponent {
     if (since === undefined) return nothing;
     // The history covers the period from `since` to `at`, which is when the usage was calculated.
     const historyMs = at - since;
-    const requiredHistoryMs = Number(this.hours.value) * MIN_HISTORY_MS_PER_HOUR;
+    const hours = this.hours.value;
+    const requiredHistoryMs = hours === ALL_TIME ? 0 : Number(hours) * HOUR_MS * MIN_HISTORY_COVERAGE;
     if (historyMs >= requiredHistoryMs) return nothing;
     return html`<p class="usage-note">The history starts ${formatDuration(historyMs)} ago.</p>`;
   }
 
   private renderTable(usage: Usage): unknown {
     const { id: sortId, getValue, needsHistory } = this.sortColumn;
-    const hasHistory = !usage.problem;
-    if (needsHistory && !hasHistory) return nothing;
+    if (needsHistory && !hasHistory(usage)) return nothing;
     const subtrees = rankSubtrees(usage, this.sortColumn);
     const [largest] = subtrees;
     if (!largest) return renderEmptyMessage(this.sortColumn);
@@ -163,6 +164,11 @@ export class UsagePage extends AppComponent {
     this.view.dispatch({ type: "select", selection: { kind: "znode", path } });
     this.view.dispatch({ type: "navigate", page: "znodes" });
   }
+}
+
+/** `usage.problem` does not mean that the request failed. It says why the change history is unavailable. */
+function hasHistory(usage: Usage): boolean {
+  return !usage.problem;
 }
 
 /** Returns the subtrees that have a positive value in a column, largest first, and then by path. */

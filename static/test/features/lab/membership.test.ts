@@ -8,7 +8,7 @@ import { describeVoterChange, getFaultTolerance } from "../../../src/features/ov
 import {
   getRemovalBlocker,
   describeServerAction,
-  explainServerAction,
+  getConfirmationParagraphs,
 } from "../../../src/features/overview/server_consequences";
 import { getConfirmation } from "../../../src/app/confirmation";
 import type { ViewState } from "../../../src/live/view";
@@ -33,11 +33,11 @@ describe("changing the number of voters", () => {
     expect(describeServerAction(action("server.remove"), threeServers.servers["3"]!, threeServers)).toBe(
       "Leaves 2 voters, quorum of 2, fault tolerance drops from 1 to 0.",
     );
-    // `explainServerAction` returns the paragraphs of the confirmation dialog. Server 2 is the leader.
-    expect(explainServerAction("server.remove", threeServers.servers["2"]!, threeServers).at(-1)).toContain(
+    // Server 2 is the leader.
+    expect(getConfirmationParagraphs("server.remove", threeServers.servers["2"]!, threeServers).at(-1)).toContain(
       "a new leader is elected immediately",
     );
-    expect(explainServerAction("server.wipe", threeServers.servers["3"]!, threeServers)[0]).toContain(
+    expect(getConfirmationParagraphs("server.wipe", threeServers.servers["3"]!, threeServers)[0]).toContain(
       "Wiping server 3 leaves 2 of 3 servers. There is still a quorum",
     );
   });

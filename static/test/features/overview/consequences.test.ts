@@ -1,7 +1,7 @@
 // Tests the sentences that describe a server or a node (a ZooKeeper client) and predict the effect of an action on it.
 //
 // `server(1)` is a running follower. `node(0)` is a running client named "node-1". The `actions` of either are those
-// that are currently available. `forecastQuorum` predicts the effect of killing a server; its `up` is the number left.
+// that are currently available. `forecastQuorum` predicts the effect of killing a server.
 import { describe, expect, it } from "vitest";
 import { ensemble, node, server, buildDiagram } from "../../../gallery/samples";
 import { type Action, findAction } from "../../../src/features/overview/actions";
@@ -20,7 +20,7 @@ import {
 import {
   forecastQuorum,
   describeServerAction,
-  explainServerAction,
+  getConfirmationParagraphs,
 } from "../../../src/features/overview/server_consequences";
 import type { Node } from "../../../src/live/protocol";
 
@@ -35,7 +35,7 @@ describe("servers", () => {
 
   it("forecasts the remaining fault tolerance", () => {
     expect(forecastQuorum(server(3), threeServers)).toEqual({
-      up: 2,
+      remainingVoters: 2,
       lost: false,
       message: "Killing server 3 leaves 2 of 3 servers. There is still a quorum, and it can lose no more.",
     });
@@ -78,11 +78,12 @@ describe("servers", () => {
     const looking = server(1, { role: "looking" });
     const degraded = ensemble([looking, server(2, { role: "leading" }), server(3)]);
     // Only servers 2 and 3 are serving, both before and after the kill.
-    expect(forecastQuorum(looking, degraded)).toMatchObject({ up: 2, lost: false });
+    expect(forecastQuorum(looking, degraded)).toMatchObject({ remainingVoters: 2, lost: false });
   });
 
   it("explains that killing the leader starts an election", () => {
-    expect(explainServerAction("server.kill", server(2, { role: "leading", connections: 2 }), threeServers)).toEqual([
+    const leader = server(2, { role: "leading", connections: 2 });
+    expect(getConfirmationParagraphs("server.kill", leader, threeServers)).toEqual([
       "Killing server 2 leaves 2 of 3 servers. There is still a quorum, and it can lose no more.",
       "It leads the ensemble. Clients have to wait until a new leader is elected. " +
         "All connections are interrupted, but sessions stay alive.",
@@ -108,9 +109,9 @@ describe("servers with weighted votes", () => {
   const serverById = (id: string) => weighted.servers[id]!;
 
   it("uses the backend's quorum_critical flag instead of counting servers", () => {
-    expect(forecastQuorum(serverById("1"), weighted)).toMatchObject({ lost: true });
+    expect(forecastQuorum(serverById("1"), weighted)).toMatchObject({ remainingVoters: null, lost: true });
     expect(forecastQuorum(serverById("1"), weighted).message).toContain("would lose the quorum");
-    expect(forecastQuorum(serverById("3"), weighted)).toMatchObject({ lost: false });
+    expect(forecastQuorum(serverById("3"), weighted)).toMatchObject({ remainingVoters: null, lost: false });
     expect(describeServerAction(action("server.kill"), serverById("3"), weighted)).toBe("There is still a quorum.");
     expect(describeServerAction(action("server.kill"), serverById("1"), weighted)).toBe("The quorum is lost.");
   });

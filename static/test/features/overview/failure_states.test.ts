@@ -136,7 +136,7 @@ describe("while a server is looking for a leader", () => {
       "Leaves 2 of 3. There is still a quorum, and it can lose no more.",
     );
     const afterKillingServer1 = forecastQuorum(threeServers.servers["1"]!, threeServers, "server.kill");
-    expect(afterKillingServer1).toMatchObject({ up: 1, lost: true });
+    expect(afterKillingServer1).toMatchObject({ remainingVoters: 1, lost: true });
   });
   it("counts responding voters if there is no quorum", () => {
     const noQuorum = ensemble([looking, server(1, { role: "looking" }), server(2, { role: "down" })]);

@@ -10,30 +10,32 @@ import type { Services } from "../../../src/ui/services";
 
 const STEP_MS = 50;
 
-/** Runs the tree panel against a fake znode tree (`forest`) and a fake REST API (`server`). */
+/** Runs the tree panel against a fake znode tree and a fake REST API. */
 export class TreeHarness {
   readonly root = document.createElement("div");
-  readonly forest: FakeTree;
-  readonly server = new FakeApi();
+  readonly tree: FakeTree;
+  readonly api = new FakeApi();
   readonly services: Services;
   view: ViewState;
   private readonly publishView: (view: ViewState) => void;
 
   constructor() {
     const responseDelayMs = 1;
-    this.forest = new FakeTree(Date.now, responseDelayMs);
-    const { store } = this.forest;
+    this.tree = new FakeTree(Date.now, responseDelayMs);
+    const { store } = this.tree;
     const dispatch = (command: Command): void => {
       if (command.type === "select") this.view = { ...this.view, selection: command.selection };
     };
+    const ignoreRouteChange = (): void => {};
     this.services = createServices({
       store,
-      query: new Router(window, () => {}),
-      fetch: this.server.fetch,
+      query: new Router(window, ignoreRouteChange),
+      fetch: this.api.fetch,
       readClock: () => ({ now: this.view.now, serverNow: this.view.serverNow }),
       dispatch,
       onChange: () => {},
     });
+    // The sample only fills in the rest of the view, such as the connection state. The znodes come from `store`.
     this.view = { ...sample("failover"), store, dispatch, summary: null, selection: null, groups: null };
     this.publishView = provideServices(this.root, this.services);
     document.body.replaceChildren(this.root);

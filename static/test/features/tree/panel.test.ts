@@ -22,7 +22,7 @@ let root: HTMLElement;
 
 beforeEach(() => {
   page = new TreeHarness();
-  fakeTree = page.forest;
+  fakeTree = page.tree;
   root = page.root;
   fakeTree.add("/election");
   for (let at = 0; at < 3; at += 1)

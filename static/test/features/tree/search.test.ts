@@ -17,7 +17,8 @@ let root: HTMLElement;
 
 beforeEach(async () => {
   page = new TreeHarness();
-  ({ forest: tree, root } = page);
+  tree = page.tree;
+  root = page.root;
   // The tree has 406 znodes: 3 at the top level, 3 under /election and 400 under /wide.
   tree.add("/election", {}, "");
   tree.add("/wide", {}, "");
@@ -49,6 +50,9 @@ async function click(label: string): Promise<void> {
   match.click();
   await page.advance(50);
 }
+/** Waits until the search has reported its early hits, but has not finished. */
+const waitForSearchStart = (): Promise<void> => page.advance(400);
+const waitForSearchEnd = (): Promise<void> => page.advance(800);
 const submit = (): boolean =>
   root.querySelector("form")!.dispatchEvent(new Event("submit", { bubbles: true, cancelable: true }));
 const statusText = (): string => (root.querySelector(".search-status")?.textContent ?? "").replace(/\s+/g, " ").trim();
@@ -82,7 +86,7 @@ test("starts after a pause in typing, and shows progress and early hits", async 
     searchTopic("c_0", "data", "substring", DEFAULT_HIT_LIMIT),
   ]);
   expect(statusText()).toBe("3 in paths, none in the first 1,024 bytes of data, searched 162 of 406 Cancel");
-  await page.advance(600);
+  await waitForSearchEnd();
   expect(statusText()).toContain("3 in paths, none in the first 1,024 bytes of data.");
   expect(hits()).toEqual([0, 1, 2].map((at) => `/election/c_${formatSequence(at)}`));
   expect(root.querySelector(".search-hit mark")?.textContent).toBe("c_0");
@@ -92,22 +96,22 @@ test("starts after a pause in typing, and shows progress and early hits", async 
 test("does not trim the search text", async () => {
   tree.add("/two words");
   type("two ");
-  await page.advance(800);
+  await waitForSearchEnd();
   expect(hits()).toEqual(["/two words"]);
 });
 
 test("rejects text that is too long", async () => {
   type("x".repeat(1_001));
-  await page.advance(400);
+  await waitForSearchStart();
   expect(statusText()).toContain("1,001 characters. The limit is 1,000");
   expect(searches()).toEqual([]);
 });
 
 test("a new search replaces the previous one, and Escape ends it", async () => {
   type("item");
-  await page.advance(600);
+  await waitForSearchEnd();
   type("item-3");
-  await page.advance(600);
+  await waitForSearchEnd();
   expect(searches()).toEqual([
     searchTopic("item-3", "path", "substring", DEFAULT_HIT_LIMIT),
     searchTopic("item-3", "data", "substring", DEFAULT_HIT_LIMIT),
@@ -120,17 +124,17 @@ test("a new search replaces the previous one, and Escape ends it", async () => {
 
 test("offers to show 1,000 hits if the results are truncated", async () => {
   type("item");
-  await page.advance(800);
+  await waitForSearchEnd();
   expect(statusText()).toContain("First 200 in paths, none in the first 1,024 bytes of data. Show 1,000");
   await click("Show 1,000");
-  await page.advance(600);
+  await waitForSearchEnd();
   expect(hits()).toHaveLength(400);
 });
 
 test("can be canceled and restarted", async () => {
   tree.searchDurationMs = 60_000;
   type("item");
-  await page.advance(400);
+  await waitForSearchStart();
   expect(statusText()).toContain("searched 162 of 406");
   await click("Cancel");
   expect(searches()).toEqual([]);
@@ -143,7 +147,7 @@ test("can be canceled and restarted", async () => {
 
 test("arrow keys move through the hits, and Enter opens one", async () => {
   type("c_0");
-  await page.advance(600);
+  await waitForSearchEnd();
   await press("ArrowDown");
   await press("ArrowDown");
   expect(root.querySelector(".search-hit.active")?.id).toBe(field().getAttribute("aria-activedescendant"));
@@ -158,7 +162,7 @@ test("arrow keys move through the hits, and Enter opens one", async () => {
 
 test.each(["ArrowUp", "ArrowDown"])("Enter does not open a hit of the previous query after %s", async (key) => {
   type("c_0");
-  await page.advance(600);
+  await waitForSearchEnd();
   // ArrowDown highlights the first hit, and ArrowUp highlights none.
   await press(key);
   type("config");
@@ -172,10 +176,11 @@ test("reveals a hit under parents that were never expanded", async () => {
   // These 60 znodes sort before /z, so the tree has to scroll past them.
   for (let at = 0; at < 60; at += 1) tree.create(`/a${at}`);
   for (const path of ["/z", "/z/y", "/z/y/x"]) tree.create(path);
+  // Unlike `create`, `add` does not notify the panel. That is not needed here, because it has not loaded /z/y/x.
   for (let at = 0; at < 240; at += 1) tree.add(`/z/y/x/leaf-${at}`);
   await page.advance(1000);
   type("leaf-37");
-  await page.advance(600);
+  await waitForSearchEnd();
   submit();
   await page.advance(1000);
   expect(root.querySelector(".row.selected .row-name")?.textContent?.trim()).toBe("leaf-37");
@@ -184,7 +189,7 @@ test("reveals a hit under parents that were never expanded", async () => {
 
 test("goes to a path in text mode", async () => {
   type("/config");
-  await page.advance(400);
+  await waitForSearchStart();
   expect(searches(), "data must still be searched for the path").toEqual([
     searchTopic("/config", "data", "substring", DEFAULT_HIT_LIMIT),
   ]);
@@ -197,16 +202,16 @@ test("goes to a path in text mode", async () => {
 
 test("treats a path as a pattern in glob mode", async () => {
   type("/wide/item-?9");
-  await page.advance(400);
+  await waitForSearchStart();
   await click("glob");
-  await page.advance(600);
+  await waitForSearchEnd();
   expect(searches()).toContain(searchTopic("/wide/item-?9", "path", "glob", DEFAULT_HIT_LIMIT));
 });
 
 test("searches paths and data together, and groups the hits", async () => {
   tree.add("/never");
   type("never");
-  await page.advance(800);
+  await waitForSearchEnd();
   expect(statusText()).toContain("1 in paths, 1 in the first 1,024 bytes of data.");
   expect([...root.querySelectorAll(".hit-heading")].map((element) => element.textContent?.trim())).toEqual([
     "In paths",
@@ -222,13 +227,13 @@ test("searches paths and data together, and groups the hits", async () => {
 
 test("says where it has searched if nothing matches", async () => {
   type("nowhere");
-  await page.advance(800);
+  await waitForSearchEnd();
   expect(statusText()).toContain("No matches in paths or the first 1,024 bytes of data.");
 });
 
 test("does not interpret HTML in znode data", async () => {
   type("<b>never");
-  await page.advance(800);
+  await waitForSearchEnd();
   expect(root.querySelector(".hit-text")?.textContent?.trim()).toBe("retry = <b>never</b>");
   expect(root.querySelector(".search-hit mark")?.textContent).toBe("<b>never");
   expect(root.querySelector(".search-hit b")).toBeNull();
@@ -238,13 +243,13 @@ test("searches all data on request, and reports what was skipped", async () => {
   // The full search is a REST request. `partial_count` is the number of znodes that it could not read in time.
   const nameHit = (path: string) => ({ path, matched_in: "name", start: 0, end: 5, text: "" });
   const dataHit = (path: string) => ({ path, matched_in: "data", start: 0, end: 5, text: "never ends" });
-  page.server.handlers.push(({ pathname, query }) =>
+  page.api.handlers.push(({ pathname, query }) =>
     pathname === "/api/search" && query.get("q") === "never" && query.get("full_data") === "true"
-      ? { hits: [nameHit("/never"), dataHit("/config"), dataHit("/long")], partial_count: 2 }
+      ? [200, { hits: [nameHit("/never"), dataHit("/config"), dataHit("/long")], partial_count: 2 }]
       : undefined,
   );
   type("never");
-  await page.advance(800);
+  await waitForSearchEnd();
   expect(statusText()).toContain("in the first 1,024 bytes of data.");
   await click("Search all data");
   await page.advance(200);
@@ -258,7 +263,7 @@ test("searches all data on request, and reports what was skipped", async () => {
 test("renders hostile names as text, and escapes invisible characters", async () => {
   tree.add("/h-a\u202e<img src=x>");
   type("h-a");
-  await page.advance(800);
+  await waitForSearchEnd();
   expect(hits()).toEqual(["/h-a\\u202E<img src=x>"]);
   expect(root.querySelector("img")).toBeNull();
 });
@@ -266,19 +271,19 @@ test("renders hostile names as text, and escapes invisible characters", async ()
 test("reports an invalid regular expression", async () => {
   await click("regex");
   type("(");
-  await page.advance(800);
+  await waitForSearchEnd();
   expect(statusText()).toContain("missing )");
   expect(field().getAttribute("aria-invalid")).toBe("true");
   // The error does not prevent the next search, which matches the candidates 1 and 2.
   type("c_0+[12]$");
-  await page.advance(800);
+  await waitForSearchEnd();
   expect(hits()).toHaveLength(2);
 });
 
 test("keeps searching while the page is paused", async () => {
   tree.store.freeze();
   type("c_0");
-  await page.advance(800);
+  await waitForSearchEnd();
   expect(statusText()).toContain("3 in paths");
   tree.store.unfreeze();
 });
@@ -291,13 +296,13 @@ test.each([
     recordedDeletion("/app/orders/1", { minutesAgo: 10 }),
     recordedDeletion("/app/orders", { minutesAgo: 10, author: "anna" }),
   ];
-  page.server.handlers.push(({ pathname, query }) =>
+  page.api.handlers.push(({ pathname, query }) =>
     pathname === "/api/history" && query.get("q") === text ? [200, getDeletions()] : undefined,
   );
   type(text);
   // Press Enter to go to a whole path.
   if (text.startsWith("/")) submit();
-  await page.advance(800);
+  await waitForSearchEnd();
   await waitFor(() => {
     expect(
       [...root.querySelectorAll(".search-deleted li")].map((element) =>
@@ -311,7 +316,7 @@ test.each([
 
 test("queries the history again for each search, and shows that it is loading", async () => {
   const deleted: object[] = [];
-  page.server.handlers.push(({ pathname }) => (pathname === "/api/history" ? [200, deleted] : undefined));
+  page.api.handlers.push(({ pathname }) => (pathname === "/api/history" ? [200, deleted] : undefined));
   const listed = (): string[] =>
     [...root.querySelectorAll(".search-deleted bdi")].map((element) => element.textContent ?? "");
   type("order-0042");
@@ -324,7 +329,7 @@ test("queries the history again for each search, and shows that it is loading", 
   // The znode is deleted between two searches for the same text.
   deleted.push(recordedDeletion("/orders/order-0042"));
   type("order-0042");
-  await page.advance(800);
+  await waitForSearchEnd();
   await waitFor(() => {
     expect(listed()).toEqual(["/orders/order-0042"]);
   });
