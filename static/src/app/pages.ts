@@ -1,5 +1,5 @@
 import { html } from "lit";
-import "../features/alerts";
+import { loadAlertsPage } from "../features/alerts";
 import "../features/ensemble";
 import { loadHealthPage } from "../features/health";
 import { lab } from "./lab_loader";
@@ -69,6 +69,7 @@ export const PAGES: readonly Page[] = [
     icon: "i-bell",
     key: "!",
     description: "Alerts",
+    load: loadAlertsPage,
     render: () => html`<zs-alerts-page></zs-alerts-page>`,
     needsServers: true,
   },

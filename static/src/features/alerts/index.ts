@@ -1,2 +1,4 @@
 export { renderAlertBadge } from "./alert_badge";
-export { AlertsPage } from "./page";
+
+/** Defines `<zs-alerts-page>`. Its code is loaded on demand, because other pages need only the badge. */
+export const loadAlertsPage = (): Promise<unknown> => import("./page");

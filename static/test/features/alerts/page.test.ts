@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import { ALERTS } from "../../../gallery/charts_and_alerts";
 import { renderAlertBadge } from "../../../src/features/alerts";
+import "../../../src/features/alerts/page";
 import type { Alert, Alerts } from "../../../src/live/protocol";
 import { type Fixture, mount } from "../../support/mount";
 
