@@ -55,7 +55,9 @@ function renderAcceptButton({
 function renderOutageNote(view: ViewState): TemplateResult | typeof nothing {
   const { status, connection, permissions, recording, dispatch } = view;
   const staleSince = getStaleSince(view);
-  if (staleSince === null || connection.stale || (status?.lab && view.page === "overview")) return nothing;
+  // These pages demonstrate the outage itself, and need the space for their diagram or QR code.
+  const isDemonstration = status?.lab && (view.page === "overview" || view.page === "classroom");
+  if (staleSince === null || connection.stale || isDemonstration) return nothing;
   // The bridge has no znodes if it was started during the outage.
   const hasLoadedTree = Boolean(status?.znodes);
   if (hasLoadedTree) {
