@@ -136,6 +136,8 @@ function linkCauses(events: readonly PlacedEvent[], scale: TimelineScale): Causa
   return events.flatMap((effect) => {
     const cause = eventsById.get(effect.event.cause ?? "");
     if (!cause || cause.y === effect.y) return [];
+    // Every node acknowledges a new leader, so these links would fan out across the labels of all lanes.
+    if (effect.event.kind === "acknowledged") return [];
     const burst = findBurstAt(scale, effect.event.at);
     const isSameBurst = burst !== undefined && burst === findBurstAt(scale, cause.event.at);
     if (!isSameBurst && Math.abs(effect.x - cause.x) > MAX_LINK_WIDTH_PX) return [];

@@ -32,6 +32,15 @@ it("spreads out the events of a failover so that each cause precedes its effect"
   expect(layout.labels.map(({ text }) => text)).toContain("leads +14 ms");
 });
 
+it("links a fired watch to its cause, but not an acknowledgment", () => {
+  const { events, links } = layoutSample("failover");
+  const getEvent = (id: string) => events.find(({ event }) => event.id === id)!;
+  const linkedEffects = links.map(({ to }) => to);
+  expect(linkedEffects).toContain(getEvent(WATCH_FIRED));
+  expect(getEvent(SUCCESSOR_ACKNOWLEDGED).event).toMatchObject({ kind: "acknowledged", cause: SUCCESSOR_ELECTED });
+  expect(linkedEffects).not.toContain(getEvent(SUCCESSOR_ACKNOWLEDGED));
+});
+
 it("labels the events of a burst with their offset from its start, and other events without one", () => {
   const textById = Object.fromEntries(layoutSample("failover").labels.map(({ id, text }) => [id, text]));
   expect(textById).toMatchObject({
