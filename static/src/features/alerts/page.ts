@@ -126,7 +126,7 @@ export class AlertsPage extends AppComponent {
 function renderPage(status: unknown, sections: unknown = nothing): TemplateResult {
   return html`<div class="status-page">
     <div>
-      <h1 class="status-headline">Alerts</h1>
+      <h1 class="title">Alerts</h1>
       ${status}
     </div>
     ${sections}
