@@ -49,9 +49,18 @@ class ScreenshotTabs:
 
     def capture(self, name: str) -> None:
         for variant, page in self.pages.items():
+            page.tab.mouse.move(0, 0)  # A resting pointer would open a tooltip.
             page.tab.wait_for_timeout(300)
             page.tab.screenshot(path=self.directory / f"{name}-{variant}.png")
         print(f"  {name}")
+
+    def press(self, key: str) -> None:
+        for page in self.pages.values():
+            page.tab.keyboard.press(key)
+
+    def toggle_pause(self) -> None:
+        for page in self.pages.values():
+            page.find(".connection .toggle").click()
 
     def open_without_quorum(self, path: str) -> None:
         for page in self.pages.values():
@@ -81,13 +90,14 @@ def capture_demo_states(tabs: ScreenshotTabs, demo: Demo) -> None:
     tabs.capture("4-paused-node")
     page.run_action(page.node(follower), "Resume")
     page.wait_until("the node has resumed", lambda: follower in page.nodes_in_state("alive"), 20)
-    page.node(follower).click()
-    page.find(".action-group .action-row button", "Kill").first.click()
+    for variant in tabs.pages.values():
+        variant.node(follower).click()
+        variant.find(".action-group .action-row button", "Kill").first.click()
     tabs.capture("5-dialog")
-    page.tab.keyboard.press("Escape")
-    page.tab.keyboard.press("?")
+    tabs.press("Escape")
+    tabs.press("?")
     tabs.capture("5-keys")
-    page.tab.keyboard.press("Escape")
+    tabs.press("Escape")
     with demo.zookeeper() as client:
         client.ensure_path("/config")
         client.set("/config", b'{"queue":"/tasks","batch_size":20,"retry":{"max":3,"backoff_ms":250}}')
@@ -101,9 +111,9 @@ def capture_demo_states(tabs: ScreenshotTabs, demo: Demo) -> None:
         tabs.capture(f"7-{name}")
     capture_findings(tabs, demo)
     tabs.open("/")
-    page.button("Pause").click()
+    tabs.toggle_pause()
     tabs.capture("8-paused-page")
-    page.find(".connection .toggle").click()
+    tabs.toggle_pause()
     for number in servers_in_role(page, "follower"):
         page.run_action(page.server(number), "Kill", confirm=True)
         page.wait_until(f"server {number} is down", lambda number=number: server_roles(page)[number] != "follower")
