@@ -54,8 +54,8 @@ export class ConnectionMonitor {
       socket: getSocketState(),
       heartbeat: this.lastHeartbeat,
       status: store.latest("status"),
-      fresh: store.isFresh("status"),
-      outdated: store.outdated,
+      isStatusFromThisConnection: store.isFresh("status"),
+      hasOutdatedValues: store.outdated,
       offset: clock.offset,
       now: Date.now(),
     });

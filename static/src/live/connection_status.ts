@@ -47,10 +47,9 @@ export interface ConnectionInputs {
   heartbeat: { frame: Heartbeat; received: number } | null;
   /** The value of the `status` topic. */
   status: Status | null;
-  /** Whether `status` arrived on the current connection. */
-  fresh: boolean;
+  isStatusFromThisConnection: boolean;
   /** Whether any value on the page predates the current connection or the last restart of the bridge. */
-  outdated: boolean;
+  hasOutdatedValues: boolean;
   /** The bridge's clock minus the browser's clock, in ms. */
   offset: number;
   /** The current time on the browser's clock. */
@@ -93,13 +92,14 @@ function checkHeartbeat({ socket, heartbeat, offset, now }: ConnectionInputs): C
 
 /** Returns null if the page is not waiting for topics to be sent. */
 function checkTopics(inputs: ConnectionInputs): ConnectionStatus | null {
-  const { socket, heartbeat, status, fresh, outdated, offset } = inputs;
+  const { socket, heartbeat, status, isStatusFromThisConnection, hasOutdatedValues, offset } = inputs;
   // The wait began when the socket opened or when the bridge's state last changed, whichever was later.
   const since = Math.max(socket.since + offset, heartbeat?.frame.since ?? 0);
-  if (!status || !fresh) return { state: "CONNECTING", since, reason: "Waiting for data.", stale: true };
+  if (!status || !isStatusFromThisConnection)
+    return { state: "CONNECTING", since, reason: "Waiting for data.", stale: true };
   // These states would tell the user that the page is current, which is untrue until every topic has been resent.
   const impliesCurrentData = ["live", "catching-up", "read-only", "data-directory"].includes(status.state);
-  if (outdated && impliesCurrentData)
+  if (hasOutdatedValues && impliesCurrentData)
     return { state: "CONNECTING", since, reason: "Waiting for current data.", stale: true };
   return null;
 }

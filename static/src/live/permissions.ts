@@ -9,6 +9,10 @@ const MAX_LISTED_PREFIXES = 3;
 
 /** These permissions change nothing, so they also apply to protected paths, which nobody is allowed to change. */
 const READ_ONLY_PERMISSIONS: ReadonlySet<string> = new Set(["subtree.export"]);
+/** Matches the permissions for operations on znodes, such as "znode.set" and "subtree.export". */
+const ZNODE_OPERATION_PATTERN = /^(znode|subtree)\./;
+/** Allows the user to view znodes as another ZooKeeper identity. */
+const VIEW_AS_PERMISSION = "identity.use";
 
 /** Answers what the user is allowed to do at a znode path. */
 export class PathPermissions {
@@ -32,11 +36,11 @@ export class PathPermissions {
     return !this.isInProtectedSubtree(path);
   }
 
-  /** Checks a permission for the whole subtree at a path. */
-  allowsInSubtree(permission: string, path: string): boolean {
-    if (!this.allows(permission, path)) return false;
+  /** Checks a permission for a whole subtree. */
+  allowsInSubtree(permission: string, root: string): boolean {
+    if (!this.allows(permission, root)) return false;
     if (READ_ONLY_PERMISSIONS.has(permission)) return true;
-    const protectedDescendants = this.protectedPrefixes.filter((prefix) => isInSubtree(path, prefix));
+    const protectedDescendants = this.protectedPrefixes.filter((protectedPath) => isInSubtree(root, protectedPath));
     // An import skips the znodes in /zookeeper, so its subtree may contain that path.
     if (permission === "subtree.import") return protectedDescendants.every((prefix) => prefix === SYSTEM_PATH);
     return protectedDescendants.length === 0;
@@ -47,14 +51,14 @@ export class PathPermissions {
   }
 
   /** Whether protection is the only reason why the user cannot change this path. */
-  isProtected(path: string): boolean {
+  isBlockedOnlyByProtection(path: string): boolean {
     return this.isInProtectedSubtree(path) && this.writablePrefixes.some((prefix) => isInSubtree(prefix, path));
   }
 
   /** The roots of the subtrees in which the user can change znodes. */
   get writablePrefixes(): readonly string[] {
     const writeGrants = this.grants.filter(
-      ({ permission }) => /^(znode|subtree)\./.test(permission) && !READ_ONLY_PERMISSIONS.has(permission),
+      ({ permission }) => ZNODE_OPERATION_PATTERN.test(permission) && !READ_ONLY_PERMISSIONS.has(permission),
     );
     return subtreeRoots([...new Set(writeGrants.map(({ prefix }) => prefix))]);
   }
@@ -63,7 +67,8 @@ export class PathPermissions {
   get canDoMoreThanRead(): boolean {
     return (
       this.copyTargets.length > 0 ||
-      this.grants.some(({ permission }) => /^(znode|subtree|identity)\./.test(permission))
+      this.allowsAnywhere(VIEW_AS_PERMISSION) ||
+      this.grants.some(({ permission }) => ZNODE_OPERATION_PATTERN.test(permission))
     );
   }
 

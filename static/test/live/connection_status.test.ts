@@ -14,16 +14,13 @@ const status = (state: Status["state"], overrides: Partial<Status> = {}): Status
   epoch: 1,
   ...overrides,
 });
-/**
- * Returns the inputs for a healthy connection. `fresh` means that `status` arrived on the current connection, and
- * `outdated` that some other value did not. `offset` is the bridge's clock minus the browser's.
- */
+/** Returns the inputs for a healthy connection. `offset` is the bridge's clock minus the browser's. */
 const inputs = (overrides: Partial<ConnectionInputs> = {}): ConnectionInputs => ({
   socket: { kind: "open", since: NOW - 60_000 },
   heartbeat: { frame: { type: "heartbeat", at: NOW }, received: NOW - 400 },
   status: status("live"),
-  fresh: true,
-  outdated: false,
+  isStatusFromThisConnection: true,
+  hasOutdatedValues: false,
   offset: 0,
   now: NOW,
   ...overrides,
@@ -61,6 +58,7 @@ describe("getConnectionStatus", () => {
     ["connecting", "CONNECTING"],
   ] as const)("maps the status %s to %s", (state, label) => {
     const result = getConnectionStatus(inputs({ status: status(state) }));
+    // The `stale` flag means that the browser receives no updates. It does here, even if the bridge reports "stale".
     expect(result).toMatchObject({ state: label, since: NOW - 5_000, stale: false });
   });
 
@@ -69,7 +67,7 @@ describe("getConnectionStatus", () => {
     (state) => {
       const since = NOW - 300;
       const heartbeat = { frame: { type: "heartbeat" as const, at: NOW, since }, received: NOW - 100 };
-      expect(getConnectionStatus(inputs({ status: status(state), outdated: true, heartbeat }))).toMatchObject({
+      expect(getConnectionStatus(inputs({ status: status(state), hasOutdatedValues: true, heartbeat }))).toMatchObject({
         state: "CONNECTING",
         since,
         stale: true,
@@ -78,7 +76,8 @@ describe("getConnectionStatus", () => {
   );
 
   it("reports a cluster problem even if other values are outdated", () => {
-    expect(getConnectionStatus(inputs({ status: status("no-quorum"), outdated: true })).state).toBe("NO QUORUM");
+    const result = getConnectionStatus(inputs({ status: status("no-quorum"), hasOutdatedValues: true }));
+    expect(result.state).toBe("NO QUORUM");
   });
 
   it("says whether a live cluster's changes come from the transaction stream or from watches", () => {
@@ -114,7 +113,7 @@ describe("getConnectionStatus", () => {
   });
 
   it("never shows a status of an earlier connection as live", () => {
-    expect(getConnectionStatus(inputs({ fresh: false })).state).toBe("CONNECTING");
+    expect(getConnectionStatus(inputs({ isStatusFromThisConnection: false })).state).toBe("CONNECTING");
     expect(getConnectionStatus(inputs({ status: null })).state).toBe("CONNECTING");
   });
 

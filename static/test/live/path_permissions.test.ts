@@ -40,11 +40,11 @@ describe("PathPermissions", () => {
   });
 
   it("report a path as protected only if the user could otherwise change it", () => {
-    expect(permissions.isProtected("/app/protected/x")).toBe(true);
-    expect(permissions.isProtected("/app/other")).toBe(false);
+    expect(permissions.isBlockedOnlyByProtection("/app/protected/x")).toBe(true);
+    expect(permissions.isBlockedOnlyByProtection("/app/other")).toBe(false);
     // This user has no write permission.
-    expect(permissionsFromNames(["subtree.export"]).isProtected("/zookeeper")).toBe(false);
-    expect(permissionsFromNames(["znode.set"]).isProtected("/zookeeper/quota")).toBe(true);
+    expect(permissionsFromNames(["subtree.export"]).isBlockedOnlyByProtection("/zookeeper")).toBe(false);
+    expect(permissionsFromNames(["znode.set"]).isBlockedOnlyByProtection("/zookeeper/quota")).toBe(true);
   });
 
   it("list the writable prefixes, omitting nested and read-only ones", () => {

@@ -1,4 +1,4 @@
-// Compares the two values of one znode that a job has reported as different.
+// Compares the two values of one znode. A job, which is a background task on the server, has found that they differ.
 import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
@@ -21,19 +21,11 @@ export interface WriteNotice {
   undo?: (() => void) | undefined;
 }
 
-/** What a job compares. The left side is the live znode, except in "two-times", where it is the earlier state. */
-type Comparison =
-  | { kind: "two-subtrees"; rightRoot: string }
-  | { kind: "two-times"; earlierMs: number; laterMs: number }
-  | { kind: "export-file"; file: File }
-  | { kind: "zip-upload"; file: File; directory: string };
+type DiffSides =
+  | { kind: "two-subtrees" | "export-file" | "zip-upload"; left: DiffSide; right: DiffSide }
+  | { kind: "two-times"; left: DiffSide; right: DiffSide; isDeletedNow: boolean };
 
-interface DiffSides {
-  left: DiffSide;
-  right: DiffSide;
-  /** Whether the left side's path does not exist in the live tree. */
-  isDeleted: boolean;
-}
+type OptionalButton = TemplateResult | typeof nothing;
 
 // These classes give a caption the color of its side. They are shared with the diff in the znode editor.
 const LEFT_CLASS = "is-theirs";
@@ -75,15 +67,17 @@ export class ValueDiff extends AppComponent {
 
   protected override render(): TemplateResult {
     if (!this.sides.value) return html`<p class="field-message">Loading…</p>`;
-    const sides = this.sides.value;
-    const { left, right } = sides;
+    const { left, right } = this.sides.value;
     const error = left.error || right.error;
     const message = error || (bytesEqual(left.data, right.data) ? "The data is identical." : "");
     const aclsDiffer = left.exists && right.exists && !this.haveSameAcl(left, right);
+    // A stale side is only the last known state during an outage, so it must not be used for a write.
+    const isReadOnly = Boolean(error) || left.isStale || right.isStale;
+    const [leftButton, rightButton] = isReadOnly ? [nothing, nothing] : this.renderButtons(this.sides.value);
     return html`<div class="value-diff" aria-busy=${this.isWriting}>
       <div class="value-diff-sides">
-        <div>${this.renderCaption(left, LEFT_CLASS)} ${error ? nothing : this.renderAction("left", sides)}</div>
-        <div>${this.renderCaption(right, RIGHT_CLASS)} ${error ? nothing : this.renderAction("right", sides)}</div>
+        <div>${this.renderCaption(left, LEFT_CLASS)} ${leftButton}</div>
+        <div>${this.renderCaption(right, RIGHT_CLASS)} ${rightButton}</div>
       </div>
       ${message ? html`<p class="field-message">${message}</p>` : this.mergeContainer}
       ${aclsDiffer ? html`<div class="value-diff-acls">${aclList(left.acl)}${aclList(right.acl)}</div>` : nothing}
@@ -98,38 +92,40 @@ export class ValueDiff extends AppComponent {
     return html`<p class=${className}>${source === "file" ? fileLabel : link} ${caption}</p>`;
   }
 
-  /** Renders the button that writes the value of one side to the live tree. */
-  private renderAction(side: "left" | "right", { left, right }: DiffSides): TemplateResult | typeof nothing {
-    // For a zip upload, this diff only previews a dry run. The upload itself writes the values.
-    if (isZipUpload(this.job)) return nothing;
-    // A stale side is only the last known state during an outage, so it must not be used for a write.
-    if (left.isStale || right.isStale) return nothing;
-    const from = side === "left" ? left : right;
-    const to = side === "left" ? right : left;
-    if (!from.exists) return nothing;
-    // If both sides are past states, the live znode can be reverted to the earlier one, which is on the left.
-    const comparesTwoTimes = left.source === "history";
-    if (comparesTwoTimes) return side === "left" ? this.renderRevertAction(left) : nothing;
-    return to.source === "live" ? this.renderWriteAction(from, to) : nothing;
+  /** Renders the button of each side, which writes that side's value to the live tree. */
+  private renderButtons(sides: DiffSides): [left: OptionalButton, right: OptionalButton] {
+    const { left, right } = sides;
+    switch (sides.kind) {
+      case "two-subtrees":
+        return [this.renderWriteButton(left, right), this.renderWriteButton(right, left)];
+      case "export-file":
+        // A missing znode would have to be created by a copy job, which cannot read from a file.
+        return [nothing, left.exists ? this.renderWriteButton(right, left) : nothing];
+      case "two-times":
+        if (!left.exists) return [nothing, nothing];
+        return [sides.isDeletedNow ? this.renderRestoreButton(left) : this.renderRevertButton(left), nothing];
+      case "zip-upload":
+        // This is only a preview. The upload itself writes the values.
+        return [nothing, nothing];
+    }
   }
 
-  private renderWriteAction(from: DiffSide, to: DiffSide): TemplateResult | typeof nothing {
-    // A missing znode is created by a copy job, which cannot read from a file.
-    if (!to.exists && from.source === "file") return nothing;
+  private renderWriteButton(from: DiffSide, to: DiffSide): OptionalButton {
+    if (!from.exists) return nothing;
     if (!this.services.permissions.paths.allows(to.exists ? "znode.set" : "subtree.copy", to.path)) return nothing;
     const verb = to.exists ? "Write to" : "Copy recursively to";
     return this.renderButton(`${verb} ${truncateName(to.path)}`, () => void this.write(from, to));
   }
 
-  private renderRevertAction({ path, data }: DiffSide): TemplateResult | typeof nothing {
-    const { editor, permissions, znodeActions } = this.services;
-    if (this.sides.value?.isDeleted) {
-      const restore = znodeActions.getRestoreAction(path);
-      return restore ? this.renderButton("Restore…", restore) : nothing;
-    }
-    const edit = editor.open;
-    if (!edit || !permissions.paths.allows("znode.set", path)) return nothing;
-    return this.renderButton("Revert…", () => edit(path, data));
+  private renderRestoreButton({ path }: DiffSide): OptionalButton {
+    const restore = this.services.znodeActions.getRestoreAction(path);
+    return restore ? this.renderButton("Restore…", restore) : nothing;
+  }
+
+  private renderRevertButton({ path, data }: DiffSide): OptionalButton {
+    const openEditorWith = this.services.editor.open;
+    if (!openEditorWith || !this.services.permissions.paths.allows("znode.set", path)) return nothing;
+    return this.renderButton("Revert…", () => openEditorWith(path, data));
   }
 
   private renderButton(label: string, onClick: () => void): TemplateResult {
@@ -138,44 +134,36 @@ export class ValueDiff extends AppComponent {
     </button>`;
   }
 
-  private getComparison(): Comparison {
-    const { directory, right: rightRoot, from: earlierMs, to: laterMs } = this.job.parameters;
-    const file = this.services.jobs.uploads.get(this.job.id);
-    if (file && typeof directory === "string") return { kind: "zip-upload", file, directory };
-    if (file) return { kind: "export-file", file };
-    if (typeof rightRoot === "string") return { kind: "two-subtrees", rightRoot };
-    return { kind: "two-times", earlierMs: Number(earlierMs), laterMs: Number(laterMs) };
-  }
-
+  /** Loads both values. The job's parameters and its uploaded file determine the kind of comparison. */
   private async loadSides(): Promise<DiffSides> {
-    const { api } = this.services;
-    const comparison = this.getComparison();
-    const { left: leftRoot = this.job.path } = this.job.parameters;
-    const path = resolvePath(String(leftRoot), this.difference.path);
-    const [live, earlier, right] = await Promise.all([
-      loadLiveSide(api, path),
-      comparison.kind === "two-times" ? loadHistorySide(api, path, comparison.earlierMs) : null,
-      this.loadRightSide(comparison, path),
-    ]);
-    return { left: earlier ?? live, right, isDeleted: !live.exists && !live.error };
-  }
-
-  private loadRightSide(comparison: Comparison, leftPath: string): Promise<DiffSide> {
-    const { api } = this.services;
+    const { api, jobs } = this.services;
+    const { parameters } = this.job;
+    const { left: leftRoot = this.job.path, right: rightRoot, directory: zipDirectory } = parameters;
     const { path: relativePath, differs: differingProperties = [] } = this.difference;
-    switch (comparison.kind) {
-      case "two-subtrees":
-        return loadLiveSide(api, resolvePath(comparison.rightRoot, relativePath));
-      case "two-times":
-        return loadHistorySide(api, leftPath, comparison.laterMs);
-      case "export-file": {
-        // If a property such as the ACL differs, the job must have found the znode in the file.
-        const mustExistInFile = differingProperties.length > 0;
-        return loadFileSide(comparison.file, leftPath, relativePath, mustExistInFile);
-      }
-      case "zip-upload":
-        return loadZipSide(comparison.file, leftPath, comparison.directory, relativePath);
+    const path = resolvePath(String(leftRoot), relativePath);
+    const file = jobs.uploads.get(this.job.id);
+    const loadingLive = loadLiveSide(api, path);
+
+    if (file && typeof zipDirectory === "string") {
+      const [left, right] = await Promise.all([loadingLive, loadZipSide(file, path, zipDirectory, relativePath)]);
+      return { kind: "zip-upload", left, right };
     }
+    if (file) {
+      // If a property such as the ACL differs, the job must have found the znode in the file.
+      const mustExistInFile = differingProperties.length > 0;
+      const [left, right] = await Promise.all([loadingLive, loadFileSide(file, path, relativePath, mustExistInFile)]);
+      return { kind: "export-file", left, right };
+    }
+    if (typeof rightRoot === "string") {
+      const [left, right] = await Promise.all([loadingLive, loadLiveSide(api, resolvePath(rightRoot, relativePath))]);
+      return { kind: "two-subtrees", left, right };
+    }
+    const [live, earlier, later] = await Promise.all([
+      loadingLive,
+      loadHistorySide(api, path, Number(parameters["from"])),
+      loadHistorySide(api, path, Number(parameters["to"])),
+    ]);
+    return { kind: "two-times", left: earlier, right: later, isDeletedNow: !live.exists && !live.error };
   }
 
   private async mountMergeView({ left, right }: DiffSides): Promise<void> {
@@ -214,8 +202,9 @@ export class ValueDiff extends AppComponent {
       body: { data: { encoding: "base64", value: toBase64(from.data) }, version: stat.version, mzxid: stat.mzxid },
     });
     if (problem) return problem;
-    const edit = editor.open;
-    this.onWrite({ message: `Saved ${truncateName(path)}.`, undo: edit ? () => edit(path, oldData) : undefined });
+    const openEditorWith = editor.open;
+    const undo = openEditorWith ? () => openEditorWith(path, oldData) : undefined;
+    this.onWrite({ message: `Saved ${truncateName(path)}.`, undo });
     return null;
   }
 
@@ -241,17 +230,12 @@ export class ValueDiff extends AppComponent {
     return areReadable && bytesEqual(left.data, right.data) && this.haveSameAcl(left, right);
   }
 
-  /**
-   * Returns whether two sides have the same ACL. If an ACL may be missing or has masked password digests, the browser
-   * cannot compare the ACLs, so the job's report decides.
-   */
   private haveSameAcl(first: DiffSide, second: DiffSide): boolean {
-    const isReportedDifferent = this.difference.differs?.includes("acl") ?? false;
-    // An export file may omit ACLs, and the last known state may lack them.
-    const mayLackAcl = [first, second].some((side) => side.source === "file" || side.isStale);
-    if (!isReportedDifferent && mayLackAcl) return true;
-    // Masked digests look equal even if the passwords differ.
-    if (isReportedDifferent && first.acl.some(isMaskedDigest)) return false;
-    return aclsEqual(first.acl, second.acl);
+    const lookEqual = aclsEqual(first.acl, second.acl);
+    const jobFoundAclDifference = this.difference.differs?.includes("acl");
+    // Masked password digests always look equal, so they cannot prove that the difference is gone.
+    if (jobFoundAclDifference) return lookEqual && !first.acl.some(isMaskedDigest);
+    // A file or a last known state may lack its ACL, which does not count as a difference.
+    return lookEqual || [first, second].some((side) => side.source === "file" || side.isStale);
   }
 }

@@ -15,6 +15,8 @@ import { getQuorumWarning } from "./partitions";
 
 /** The latency that the inspector's Slow button adds. The form on the lab page allows other values. */
 const LATENCY_MS = 200;
+/** Link faults can be undone, so they fill only one bar of the severity meter. */
+const REVERSIBLE_SEVERITY = 1;
 
 /** Renders the inspector's buttons that partition, slow down or heal all links of a node or server. */
 export function renderLinkActions(view: ViewState, endpoint: string): TemplateResult | typeof nothing {
@@ -24,15 +26,16 @@ export function renderLinkActions(view: ViewState, endpoint: string): TemplateRe
   const actions = LINK_ACTIONS.filter((action) => view.permissions.has(action.method));
   if (!actions.length || !peers.length) return nothing;
   const state = getLinkState(view.lab, endpoint, peers);
+  const title = isServer(endpoint) ? "Links to the other servers" : "Link to the ensemble";
   return html`<div class="action-group" data-impact="undo">
-    <h3>${severityMeter(1)}${isServer(endpoint) ? "Links to the other servers" : "Link to the ensemble"}</h3>
+    <h3>${severityMeter(REVERSIBLE_SEVERITY)}${title}</h3>
     ${actions.map((action) => renderAction(view, endpoint, action, state))}
   </div>`;
 }
 
 function renderAction(view: ViewState, endpoint: string, action: Action, state: LinkState): TemplateResult {
   const { method } = action;
-  const link = { from: endpoint, to: ALL_SERVERS, both: true };
+  const link = { from: endpoint, to: ALL_SERVERS, both: true }; // In both directions.
   const disabled = (method === "link.heal" && state === "open") || (method === "link.cut" && state === "cut");
   const warning = method === "link.cut" && !disabled ? getQuorumWarning(view.lab, link) : "";
   // An action with a warning asks for confirmation, which the ellipsis in its label indicates.
@@ -55,9 +58,12 @@ function renderAction(view: ViewState, endpoint: string, action: Action, state: 
 }
 
 function describeEffect(endpoint: string, method: string, state: LinkState): string {
-  if (method === "link.heal")
-    return state === "open" ? "The link is healthy." : "Heals the link and delivers delayed packets.";
+  if (method === "link.cut") return describePartition(endpoint, state);
   if (method === "link.slow") return `Adds ${LATENCY_MS} ms of latency in each direction for one minute.`;
+  return state === "open" ? "The link is healthy." : "Heals the link and delivers delayed packets.";
+}
+
+function describePartition(endpoint: string, state: LinkState): string {
   if (state === "cut") return "Already partitioned.";
   return isServer(endpoint)
     ? "Isolates it from the other servers for one minute. Clients can still reach it."

@@ -105,5 +105,6 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
 ];
 
 export function getSessionColumns(status: Status | null): SessionColumn[] {
-  return SESSION_COLUMNS.filter(({ needsServers }) => !(needsServers && status?.data_directory));
+  const isViewingDataFiles = Boolean(status?.data_directory);
+  return SESSION_COLUMNS.filter((column) => !isViewingDataFiles || !column.needsServers);
 }

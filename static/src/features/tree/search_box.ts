@@ -15,7 +15,7 @@ import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";
 import type { PathFinder } from "./path_finder";
-import { keepFocus, searchHit, splitExcerpt } from "./search_hit";
+import { keepFocus, renderSearchHit, splitExcerpt } from "./search_hit";
 import { FIELD_LABELS, searchStatus } from "./search_status";
 import { SEARCH_FIELDS, type SearchHit, type ZnodeSearch } from "./znode_search";
 import "./search.css";
@@ -282,7 +282,7 @@ export class TreeSearchBox extends AppComponent {
 
   private renderHit(hit: SearchHit, index: number, isFirstInField: boolean): TemplateResult {
     const heading = html`<li class="hit-heading" role="presentation">In ${FIELD_LABELS[hit.matched_in]}</li>`;
-    const option = searchHit(hit, `hit-${index}`, index === this.search.activeIndex, () => this.openHit(index));
+    const option = renderSearchHit(hit, `hit-${index}`, index === this.search.activeIndex, () => this.openHit(index));
     return html`${isFirstInField ? heading : nothing}${option}`;
   }
 

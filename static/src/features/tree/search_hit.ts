@@ -6,25 +6,27 @@ import { glyph } from "../../ui/icons";
 import { FIELD_LABELS } from "./search_status";
 import type { SearchHit } from "./znode_search";
 
-/** Renders one option in the list of search results. */
-export function searchHit(hit: SearchHit, id: string, isActive: boolean, onSelect: () => void): TemplateResult {
+/**
+ * Renders one option in the list of search results. A hit in a znode's data has an excerpt in `text`, and `start` and
+ * `end` locate the match in that excerpt. For a hit in the path, they locate the match in the path.
+ */
+export function renderSearchHit(hit: SearchHit, id: string, isActive: boolean, onSelect: () => void): TemplateResult {
   const isSequential = parseSequentialName(nameOf(hit.path)) !== null;
-  const znode = [escapeInvisible(hit.path), formatZnodeKind(hit.kind, isSequential)].filter(Boolean).join(", ");
-  const label = [`In ${FIELD_LABELS[hit.matched_in]}`, znode, escapeInvisible(hit.text ?? "")];
-  // A hit in a znode's data has an excerpt in `text`, and `start` and `end` locate the match in that excerpt. For a hit
-  // in the path, they locate the match in the path.
-  const path = hit.text ? renderEscaped(hit.path) : highlight(hit.path, hit.start, hit.end);
+  const kindLabel = formatZnodeKind(hit.kind, isSequential);
+  const pathAndKind = [escapeInvisible(hit.path), kindLabel].filter(Boolean).join(", ");
+  const ariaLabelParts = [`In ${FIELD_LABELS[hit.matched_in]}`, pathAndKind, escapeInvisible(hit.text ?? "")];
+  const pathMarkup = hit.text ? renderEscaped(hit.path) : highlight(hit.path, hit.start, hit.end);
   return html`<li
     id=${id}
     class=${isActive ? "search-hit active" : "search-hit"}
     role="option"
     aria-selected=${isActive}
-    aria-label=${label.filter(Boolean).join(": ")}
+    aria-label=${ariaLabelParts.filter(Boolean).join(": ")}
     @mousedown=${keepFocus}
     @click=${onSelect}
   >
     ${glyph(hit.kind, { sequential: isSequential })}
-    <span class="hit-path"><bdi>${path}</bdi></span>
+    <span class="hit-path"><bdi>${pathMarkup}</bdi></span>
     ${hit.text ? html`<span class="hit-text"><bdi>${renderExcerpt(hit)}</bdi></span>` : nothing}
   </li>`;
 }

@@ -56,7 +56,7 @@ export class ZnodeActionBar extends AppComponent {
 
 /** Explains why this znode cannot be changed. Returns "" if the user can change it, or cannot change any znode. */
 function describeRestriction(permissions: PathPermissions, path: string): string {
-  if (permissions.isProtected(path)) {
+  if (permissions.isBlockedOnlyByProtection(path)) {
     return isInSubtree(SYSTEM_PATH, path)
       ? "ZooKeeper manages these znodes. They are read-only here."
       : "This path is protected by the Zooscope configuration.";

@@ -3,6 +3,7 @@
 // `eventChainId` is the ID of the entry that the user has selected. A node is a ZooKeeper client.
 import { render } from "lit";
 import { describe, expect, it, vi } from "vitest";
+// Installs the hook through which `withGroupSummary` gets the classroom's summary.
 import "../../../src/features/classroom/overview_extension";
 import { sample } from "../../../gallery/samples";
 import {
@@ -80,8 +81,8 @@ describe("the summary", () => {
     );
   });
 
-  // A scenario is a scripted experiment, and its highlight is its key moment. The entry about the highlight is
-  // published only afterward, so playback copies it from the latest summary into the recorded one.
+  // A scenario is a scripted experiment, and its highlight is its key moment. Playback shows the summary as it was at a
+  // past time (`recorded`). The entry about the highlight was published later, so it is taken from `present`.
   describe("during the playback of a scenario's highlight", () => {
     const HIGHLIGHT_AT = 1_490;
     const firstStep: Mark = { n: 1, at: HIGHLIGHT_AT + 10, on: "node", ref: "node-2" };
@@ -103,29 +104,31 @@ describe("the summary", () => {
     const setupEntry: SummaryEntry = { id: "run-setup", at: 500, end: 900, parts: [] };
     const highlightEntry: SummaryEntry = {
       id: "run-highlight",
-      at: HIGHLIGHT_AT - 10,
+      at: HIGHLIGHT_AT,
       end: secondStep.at,
       parts: [],
       marks: [firstStep, secondStep],
     };
+    const laterEntry: SummaryEntry = { id: "run-later", at: 3_000, end: 3_500, parts: [] };
     const recorded = summaryOf(setupEntry);
-    const latest = summaryOf(setupEntry, highlightEntry, { ...highlightEntry, id: "run-later" });
+    const present = summaryOf(setupEntry, highlightEntry, laterEntry);
 
     it("adds nothing before the replay of the highlight starts", () => {
       const beforeReplay = HIGHLIGHT_AT - HIGHLIGHT_LEAD_MS - 1;
-      expect(getSummaryAt(beforeReplay, recorded, latest, run)).toBe(recorded);
+      expect(getSummaryAt(beforeReplay, recorded, present, run)).toBe(recorded);
     });
 
     it("adds the first entry that ends after the highlight, with only the steps that have happened", () => {
       const betweenSteps = (firstStep.at + secondStep.at) / 2;
-      const summary = getSummaryAt(betweenSteps, recorded, latest, run)!;
+      const summary = getSummaryAt(betweenSteps, recorded, present, run)!;
       expect(summary.order).toEqual(["run-setup", "run-highlight"]);
       expect(summary.entries["run-highlight"]!.marks).toEqual([firstStep]);
     });
 
     it("adds nothing once the recording contains the entry", () => {
-      const recordedLater = latest;
-      expect(getSummaryAt(secondStep.at + 40, recordedLater, latest, run)).toBe(recordedLater);
+      const afterLastStep = secondStep.at + 1;
+      const recordedWithHighlight = summaryOf(setupEntry, highlightEntry);
+      expect(getSummaryAt(afterLastStep, recordedWithHighlight, present, run)).toBe(recordedWithHighlight);
     });
   });
 
@@ -189,45 +192,45 @@ describe("the summary", () => {
     expect(toPlainText(SUMMARY.entries["a"]?.parts ?? [])).toBe("node-2's watch fired, and <b>it</b> now leads.");
   });
 
-  // A group is a set of znodes, such as an election. The diagram displays `group`, and `followed` is the main group.
+  // A group is a znode whose children represent nodes, such as an election. The summary describes the main group.
   describe("for a group other than the main one", () => {
-    const node = (id: string, group: string, number: number): Node => ({
+    const MAIN_GROUP = "/election";
+    const OTHER_GROUP = "/election-ann";
+    const IRRELEVANT_NODE_FIELDS = { slot: 0, numeral: "", state: "alive", since: 0 } as const;
+    const node = (id: string, group: string, sequenceNumber: number): Node => ({
+      ...IRRELEVANT_NODE_FIELDS,
       id,
       name: id,
-      slot: number,
-      numeral: "",
-      state: "alive",
-      since: 0,
       group,
-      number,
-      znode: `${group}/c_${number}`,
+      number: sequenceNumber,
+      znode: `${group}/c_${sequenceNumber}`,
     });
-    const diagramFor = (group: string): Diagram => ({
-      nodes: { "0xa": node("0xa", group, 0), "0xb": node("0xb", group, 1) },
-      group,
-      followed: "/election",
+    const diagramFor = (displayedGroup: string): Diagram => ({
+      nodes: { "0xa": node("0xa", displayedGroup, 0), "0xb": node("0xb", displayedGroup, 1) },
+      group: displayedGroup,
+      followed: MAIN_GROUP,
     });
-    const step = (overrides: Partial<Mark>): Mark => ({ n: 1, at: 0, on: "node", ref: "", ...overrides });
+    const nodeStep = (ref: string, path: string): Mark => ({ n: 1, at: 0, on: "node", ref, path });
+    const serverStep: Mark = { n: 1, at: 0, on: "server", ref: "1" };
     const entryIds = (state: ViewState): string[] => withGroupSummary(state).summary!.order;
 
-    // Each entry's ID says what it is about. "displayed" is about the group /election-ann.
     const marksById: Record<string, Mark[]> = {
-      main: [step({ ref: "node-1", path: "/election/c_0" }), step({ on: "server", ref: "1" })],
-      displayed: [step({ ref: "0xa", path: "/election-ann/c_0" })],
-      ensemble: [step({ on: "server", ref: "2" })],
+      otherGroup: [nodeStep("0xa", `${OTHER_GROUP}/c_0`)],
+      serversOnly: [serverStep],
+      mainGroupAndServer: [nodeStep("node-1", `${MAIN_GROUP}/c_0`), serverStep],
     };
     const entries: Record<string, SummaryEntry> = {};
     for (const [id, marks] of Object.entries(marksById)) entries[id] = { id, at: 0, parts: [], marks };
-    const summary: Summary = { entries, order: ["displayed", "ensemble", "main"] };
+    const summary: Summary = { entries, order: ["otherGroup", "serversOnly", "mainGroupAndServer"] };
 
-    it("includes only entries about that group or about the ensemble", () => {
-      expect(entryIds(view({ summary, diagram: diagramFor("/election-ann") }))).toEqual(["displayed", "ensemble"]);
+    it("keeps the entries that involve a displayed node or nothing but servers", () => {
+      expect(entryIds(view({ summary, diagram: diagramFor(OTHER_GROUP) }))).toEqual(["otherGroup", "serversOnly"]);
       // In contrast, nothing is filtered out while the main group is displayed.
-      expect(entryIds(view({ summary, diagram: diagramFor("/election") }))).toEqual(["displayed", "ensemble", "main"]);
+      expect(entryIds(view({ summary, diagram: diagramFor(MAIN_GROUP) }))).toEqual(summary.order);
     });
 
     it("shows a placeholder if no entry remains", () => {
-      const state = view({ summary: { entries, order: ["main"] }, diagram: diagramFor("/elsewhere") });
+      const state = view({ summary: { entries, order: ["mainGroupAndServer"] }, diagram: diagramFor("/elsewhere") });
       expect(renderToElement(withGroupSummary(state)).querySelector(".headline")!.textContent.trim()).toBe(
         "No recent events in /elsewhere.",
       );
