@@ -1,6 +1,6 @@
 import { html } from "lit";
 import { loadAlertsPage } from "../features/alerts";
-import "../features/ensemble";
+import { loadServersPage } from "../features/ensemble";
 import { loadHealthPage } from "../features/health";
 import { lab } from "./lab_loader";
 import { loadSessionsPage } from "../features/sessions";
@@ -39,6 +39,7 @@ export const PAGES: readonly Page[] = [
     icon: "i-servers",
     key: "q",
     description: "Servers: quorum and charts",
+    load: loadServersPage,
     render: () => html`<zs-servers-page></zs-servers-page>`,
     needsServers: true,
   },

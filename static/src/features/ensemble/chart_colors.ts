@@ -2,11 +2,12 @@
 // read its computed style.
 import { html, type TemplateResult } from "lit";
 import { HUE_COUNT } from "./line_styles";
+import "./chart_colors.css";
 
 /** The indexes of the hues that distinguish the lines of a chart. */
 const HUES = Array.from({ length: HUE_COUNT }, (_, hue) => hue);
 
-/** metric_charts.css assigns a color to each of these. */
+/** chart_colors.css assigns a color to each of these. */
 const COLOR_NAMES = [
   "line",
   "band",

@@ -1,6 +1,6 @@
 import { html } from "lit";
 import { expect, it } from "vitest";
-import "../../../src/features/ensemble";
+import "../../../src/features/ensemble/page";
 import type { Charts } from "../../../src/live/protocol";
 import { mount } from "../../support/mount";
 

@@ -15,7 +15,7 @@ import { describe, expect, it } from "vitest";
 import { ENSEMBLE_SAMPLES } from "../../../gallery/ensembles";
 import { NOW, type SampleParts, view as createView } from "../../../gallery/samples";
 import "../../../src/features/classroom/overview_extension";
-import "../../../src/features/ensemble";
+import "../../../src/features/ensemble/page";
 import { formatElectionTime, formatPolledOutage } from "../../../src/features/ensemble/leader_terms";
 import { groupMissingMetrics } from "../../../src/features/ensemble/missing_metrics";
 import { getSortedVotes, layoutVotes } from "../../../src/features/ensemble/quorum_meter";
