@@ -63,3 +63,12 @@ def test_diagram_stays_in_place_when_headline_grows(operator_state: StorageState
     page = open_page(operator_state, viewport=PHONE_VIEWPORT).open()
     page.any_follower()
     assert page.tab.evaluate(MEASURE_DIAGRAM_SHIFT_SCRIPT) == 0
+
+
+@pytest.mark.usefixtures("demo")
+def test_more_menu_opens_a_page_and_closes(operator_state: StorageState, open_page: OpenPage) -> None:
+    page = open_page(operator_state, viewport=PHONE_VIEWPORT).open()
+    page.find(".tabbar button", "More").click()
+    page.find(".more-pages a", "Sessions").click()
+    expect(page.find(".sessions-page")).to_be_visible()
+    expect(page.find(".more-pages")).to_be_hidden()

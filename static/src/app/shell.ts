@@ -17,7 +17,8 @@ import "../features/production_overview";
 import { sprite } from "../ui/icons";
 import { RENDER_FAILURE } from "../ui/render_failure";
 import "../features/tree";
-import { renderPageLinks } from "./topbar";
+import "./topbar";
+import { renderTabBar } from "./page_links";
 import "./connection_banner";
 import "../ui/dialog_host";
 import "../ui/tooltip";
@@ -98,7 +99,7 @@ export class Shell extends AppComponent {
       <footer class="slot-time" aria-label="Time travel">
         <zs-time-bar .model=${this.timeBar} ?collapsed=${!showsTimeBar(view)}></zs-time-bar>
       </footer>
-      <div class="slot-tabbar tabbar">${renderPageLinks(view)}</div>
+      <div class="slot-tabbar tabbar">${renderTabBar(view)}</div>
       <div class="slot-tray">${showsSideColumns ? html`<zs-job-tray></zs-job-tray>` : nothing}</div>
       <div class="slot-menu"><zs-action-menu></zs-action-menu></div>
       <div class="slot-announcer visually-hidden"><zs-announcer></zs-announcer></div>

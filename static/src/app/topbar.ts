@@ -4,8 +4,6 @@ import "./topbar.css";
 import { html, nothing, svg, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { renderAlertBadge } from "../features/alerts";
-import { getHealthBadge } from "../features/health";
-import { overviewHooks } from "../features/overview";
 import { clusterUrl } from "../api/urls";
 import { formatDecimal, formatZxid, pluralize } from "../format/numbers";
 import { AppComponent } from "../ui/app_component";
@@ -13,10 +11,9 @@ import { ClockController } from "../ui/clock_controller";
 import { icon } from "../ui/icons";
 import { onPlainClick } from "../ui/on_plain_click";
 import { timeZone } from "../format/time_zone";
-import type { PageName, ViewState } from "../live/view";
+import type { ViewState } from "../live/view";
 import "../features/jobs";
-import { type Page, getAvailablePages } from "./pages";
-import { formatRoute } from "./router";
+import { renderTopBarLinks } from "./page_links";
 import { renderAccountMenu } from "./account_menu";
 import { getConnectionClockIntervalMs, renderConnectionIndicator } from "./connection_indicator";
 import { renderClusterSwitcher } from "./cluster_switcher";
@@ -51,10 +48,14 @@ export class TopBar extends AppComponent {
     // ZooKeeper data directory instead of a live cluster.
     const offersProjectorView = view.page === "overview" && !view.status?.data_directory;
     return html`
-      <a class="logo" href=${clusterUrl("/")} aria-label="Zooscope overview" @click=${navigateOnClick(view, "overview")}
+      <a
+        class="logo"
+        href=${clusterUrl("/")}
+        aria-label="Zooscope overview"
+        @click=${onPlainClick(() => view.dispatch({ type: "navigate", page: "overview" }))}
         >${LOGO}<span>Zooscope</span></a
       >
-      ${renderClusterSwitcher(view)} ${renderPageLinks(view)}
+      ${renderClusterSwitcher(view)} ${renderTopBarLinks(view)}
       <div class="header-stats">
         ${timeZone() === "utc" ? UTC_NOTE : nothing}
         ${
@@ -118,29 +119,6 @@ export class TopBar extends AppComponent {
     `;
   }
 }
-
-/** Renders the page navigation, which is in the top bar, or at the bottom on a phone. */
-export function renderPageLinks(view: ViewState): TemplateResult {
-  const link = ({ name, title, icon: iconId }: Page) => {
-    // The health badge is hidden during a classroom question, because a finding could reveal the answer.
-    const badge = name === "health" && !overviewHooks.hidesExplanations(view) ? getHealthBadge(view) : null;
-    const label = badge ? `${title}: ${badge.description}` : title;
-    return html`<a
-      href=${formatRoute({ page: name, selection: null })}
-      data-tooltip=${label}
-      aria-label=${label}
-      aria-current=${view.page === name ? "page" : nothing}
-      @click=${navigateOnClick(view, name)}
-      >${icon(iconId)}<span>${title}</span>${badge?.content}</a
-    >`;
-  };
-  // A global page covers all clusters, so its link is in the cluster switcher instead.
-  const pages = getAvailablePages(view).filter((page) => !page.isGlobal);
-  return html`<nav class="nav" aria-label="Pages">${pages.map(link)}</nav>`;
-}
-
-const navigateOnClick = (view: ViewState, page: PageName) =>
-  onPlainClick(() => view.dispatch({ type: "navigate", page }));
 
 function renderZxid(view: ViewState): TemplateResult | typeof nothing {
   if (!view.status?.zxid) return nothing;
