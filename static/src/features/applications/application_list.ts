@@ -31,7 +31,7 @@ import "./application_list.css";
 
 /** The filter field appears only if there are more applications than this. */
 const SHORT_LIST_LENGTH = 12;
-/** With more rows than this, each row is a single line. */
+/** With more rows than this, the rows are compact. */
 const MAX_TALL_ROWS = 7;
 const MAX_RENDERED_ROWS = 300;
 /** How often to redraw the leader bars. Each shows who led an application during the last hours. */
@@ -192,7 +192,7 @@ export class ApplicationList extends AppComponent {
       <span class="application-name" data-tooltip=${escapeInvisible(path)}>
         <b>${renderTruncatedName(getApplicationName(group), allNames)}</b> <small>${formatLayout(group)}</small>
       </span>
-      <span class="application-leader" data-label="Leader"
+      <span class="application-leader ${leader ? "has-leader" : ""}" data-label="Leader"
         ><span class="visually-hidden">Leader: </span>${leader ? renderTruncatedName(getMemberName(leader)) : "–"}</span
       >
       <span class="application-size" data-label="Members"

@@ -25,7 +25,9 @@ export function renderTile(host: AppComponent, tile: Tile): TemplateResult {
   const content = html`<span class="tile-label"
       >${tile.label} <small aria-hidden="true">${tile.chartDuration}</small></span
     >
-    <span class="tile-value"><b>${tile.value}</b> <small>${tile.unit} ${tile.note}</small></span>
+    <span class="tile-value"
+      ><b>${tile.value}</b> <small>${tile.unit}</small> <small class="tile-note">${tile.note}</small></span
+    >
     <span class="tile-chart">${tile.chart}</span>`;
   return html`<li data-tone=${tile.tone ?? ""}>${renderLink(host, tile.target, content, "tile")}</li>`;
 }
