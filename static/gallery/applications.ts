@@ -3,7 +3,11 @@
 // The protocol calls an application a `Group`, and its `layout` is the name of the product or recipe. The status line
 // of an application joins its `subject` (the leader's name), its `description` and its `problems`.
 import type { Group, Groups, Leadership, Member } from "../src/live/protocol";
-import { ensemble, NOW, server, buildDiagram, type SampleParts } from "./samples";
+import { NOW } from "./builders/clock";
+import { buildDiagram } from "./builders/diagram";
+import { ensemble } from "./builders/ensemble";
+import { server } from "./builders/server";
+import type { SampleParts } from "./builders/view";
 
 const HOUR_MS = 3_600_000;
 

@@ -1,145 +1,11 @@
 // Sample data with which the gallery previews the Servers page: ensembles of various sizes, with failures, hierarchical
-// quorums and missing metrics. A topic is a value that the page would normally receive from the backend.
-//
-// The metrics are arbitrary but plausible. Times are in milliseconds, relative to the fixed time `NOW`.
-import type {
-  QuorumSummary,
-  ServerDetail,
-  Ensemble,
-  MissingMetrics,
-  LeaderTerm,
-  Server,
-  Servers,
-} from "../src/live/protocol";
+// quorums and missing metrics. Times are in milliseconds, relative to the fixed time `NOW`.
+import type { MissingMetrics, Server, Servers } from "../src/live/protocol";
 import { type Overrides, withOverrides } from "./overrides";
-import { ensemble, NOW, server, type SampleParts } from "./samples";
-
-const MNTR_NOT_WHITELISTED: MissingMetrics = {
-  source: "mntr",
-  reason: "mntr is not in 4lw.commands.whitelist",
-  setting: "mntr in 4lw.commands.whitelist in zoo.cfg",
-};
-const ADMIN_PORT_UNKNOWN: MissingMetrics = {
-  source: "AdminServer",
-  reason: "the AdminServer port is not configured",
-  setting: "admin_port in Zooscope's cluster settings (ZooKeeper's default is 8080)",
-};
-
-/** Returns the metrics of the server with the given number, which starts at 1. */
-function detail(number: number, overrides: Overrides<ServerDetail> = {}): ServerDetail {
-  const defaults: ServerDetail = {
-    latency_min: 0,
-    latency_max: [9, 31, 14, 22, 8, 17, 40][number - 1] ?? 9,
-    source: "mntr",
-    watches: [3, 41, 5, 2, 8, 0, 1][number - 1] ?? 0,
-    ephemerals: 14,
-    data_size: 48_213,
-    // When the server started serving, which is the start of the current term in `leaderTerms`.
-    serving: NOW - 3_900_000,
-    open_files: 46 + number,
-    max_files: 20_000,
-    snapshot_zxid: "0x5000015f0",
-    snapshot_at: NOW - 312_000,
-  };
-  return withOverrides(defaults, overrides);
-}
-
-/** Summarizes a majority quorum in the same words as the backend. `sentences` are the explanation of the quorum. */
-function majorityQuorum(
-  servers: readonly Server[],
-  sentences: string[],
-  overrides: Partial<QuorumSummary> = {},
-): QuorumSummary {
-  const voters = servers.filter((member) => member.voter !== false);
-  const up = voters.filter((member) => !["down", "unknown"].includes(member.role));
-  const required = Math.floor(voters.length / 2) + 1;
-  const hasQuorum =
-    up.length >= required && servers.some((member) => member.role === "leading" || member.role === "standalone");
-  return {
-    status: `${up.length} of ${voters.length} up`,
-    verdict: hasQuorum ? `can lose ${up.length - required || "none"}` : "no quorum",
-    sentences,
-    // This `required` counts groups of servers. A majority quorum is modeled as a single group.
-    required: 1,
-    groups: [
-      {
-        name: "",
-        weight: voters.length,
-        required,
-        up_weight: up.length,
-        weights: Object.fromEntries(voters.map((member) => [member.id, 1])),
-      },
-    ],
-    ...overrides,
-  };
-}
-
-/**
- * Returns two past leader terms and the current one.
- *
- * `gap_low` and `gap_high` bound the time without a leader before a term. `election` and `outage` are durations that
- * the new leader measured. `exact` means that the leader itself reported `since`.
- */
-const leaderTerms = (): Record<string, LeaderTerm> => ({
-  1: {
-    epoch: 3,
-    leader: "3",
-    since: NOW - 7_400_000,
-    first_observed: true,
-    exact: true,
-    until: NOW - 5_310_000,
-    reason: "its process was killed",
-  },
-  2: {
-    epoch: 4,
-    leader: "2",
-    since: NOW - 5_308_640,
-    exact: true,
-    until: NOW - 3_901_100,
-    reason: "connection refused",
-    gap_low: 1_360,
-    gap_high: 1_360,
-    election: 259,
-    outage: 553,
-  },
-  3: { epoch: 5, leader: "2", since: NOW - 3_900_000, gap_low: 120, gap_high: 2_140 },
-});
-
-interface SampleOverrides {
-  /** Fields of the `servers` topic. */
-  serversTopic?: Partial<Servers>;
-  /** Fields of the quorum summary in the `servers` topic. */
-  quorumSummary?: Partial<QuorumSummary>;
-  /** Fields of the `ensemble` topic. */
-  ensembleTopic?: Partial<Ensemble>;
-}
-
-/** Builds the topics of the Servers page. `sentences` are the explanation of the quorum. */
-function ensembleSample(
-  servers: Server[],
-  sentences: string[],
-  { serversTopic = {}, quorumSummary = {}, ensembleTopic = {} }: SampleOverrides = {},
-): SampleParts {
-  const servingServers = servers.filter((member) => !["down", "looking"].includes(member.role));
-  const details = Object.fromEntries(
-    servingServers.map((member, i) => [
-      member.id,
-      detail(i + 1, member.role === "leading" ? { followers: servingServers.length - 1, observers: 0 } : {}),
-    ]),
-  );
-  return {
-    ensemble: ensemble(servers, ensembleTopic),
-    topics: {
-      servers: {
-        details,
-        quorum: majorityQuorum(servers, sentences, quorumSummary),
-        terms: leaderTerms(),
-        observed_since: NOW - 7_400_000,
-        ...serversTopic,
-      },
-    },
-  };
-}
+import { NOW } from "./builders/clock";
+import { ensembleSample, leaderTerms, serverDetail } from "./builders/ensemble_sample";
+import { server } from "./builders/server";
+import type { SampleParts } from "./builders/view";
 
 const LEADER: Overrides<Server> = { role: "leading", lag: undefined };
 
@@ -147,7 +13,8 @@ const LEADER: Overrides<Server> = { role: "leading", lag: undefined };
 const buildServers = ({ count, leader }: { count: number; leader: number }): Server[] =>
   Array.from({ length: count }, (_, i) => server(i + 1, i + 1 === leader ? LEADER : {}));
 
-const downServer = (overrides: Overrides<Server> = {}): Overrides<Server> => ({
+/** Returns the fields of a server that is down, and therefore reports no metrics. */
+const downFields = (overrides: Overrides<Server> = {}): Overrides<Server> => ({
   role: "down",
   since: NOW - 12_400,
   version: "",
@@ -180,9 +47,9 @@ function singleServer(): SampleParts {
 function fiveServers(): SampleParts {
   const servers = [
     server(1),
-    server(2, downServer({ process: "killed", reason: "its process was killed" })),
+    server(2, downFields({ process: "killed", reason: "its process was killed" })),
     server(3),
-    server(4, downServer({ reason: "the service on this port is not ZooKeeper: it returned a web page" })),
+    server(4, downFields({ reason: "the service on this port is not ZooKeeper: it returned a web page" })),
     server(5, LEADER),
   ];
   return ensembleSample(servers, [
@@ -194,7 +61,7 @@ function fiveServers(): SampleParts {
 function sevenServers(): SampleParts {
   const servers = [
     ...buildServers({ count: 5, leader: 5 }),
-    server(6, downServer()),
+    server(6, downFields()),
     server(7, { role: "observing", voter: false, lag: 1_204, latency: 42.4 }),
   ];
   return ensembleSample(servers, [
@@ -207,8 +74,8 @@ function sevenServers(): SampleParts {
 
 function noQuorum(): SampleParts {
   const servers = [
-    server(1, downServer({ process: "killed", reason: "its process was killed" })),
-    server(2, downServer({ process: "killed", reason: "its process was killed" })),
+    server(1, downFields({ process: "killed", reason: "its process was killed" })),
+    server(2, downFields({ process: "killed", reason: "its process was killed" })),
     server(3, {
       role: "looking",
       since: NOW - 11_200,
@@ -262,7 +129,7 @@ function weightedGroups(): SampleParts {
   };
   const servers = buildServers({ count: 7, leader: 4 }).map((member) => {
     const [group, weights] = Object.entries(weightsByGroup).find(([, candidates]) => member.id in candidates)!;
-    return withOverrides(member, { group, weight: weights[member.id]!, ...(member.id === "5" ? downServer() : {}) });
+    return withOverrides(member, { group, weight: weights[member.id]!, ...(member.id === "5" ? downFields() : {}) });
   });
   return ensembleSample(
     servers,
@@ -286,6 +153,7 @@ function weightedGroups(): SampleParts {
         ],
       },
       ensembleTopic: {
+        // The numbers count groups. Group 2 is down, because it has only half of its weight.
         quorum: {
           size: 3,
           required: 2,
@@ -299,6 +167,17 @@ function weightedGroups(): SampleParts {
     },
   );
 }
+
+const MNTR_NOT_WHITELISTED: MissingMetrics = {
+  source: "mntr",
+  reason: "mntr is not in 4lw.commands.whitelist",
+  setting: "mntr in 4lw.commands.whitelist in zoo.cfg",
+};
+const ADMIN_PORT_UNKNOWN: MissingMetrics = {
+  source: "AdminServer",
+  reason: "the AdminServer port is not configured",
+  setting: "admin_port in Zooscope's cluster settings (ZooKeeper's default is 8080)",
+};
 
 /** A cluster outside the demo lab that responds only to `srvr`, so that most metrics are missing. */
 function srvrOnly(): SampleParts {
@@ -324,6 +203,7 @@ function srvrOnly(): SampleParts {
         serversTopic: { details, terms: { 1: { epoch: 5, leader: "1", since: NOW - 400_000, first_observed: true } } },
       },
     ),
+    // The default status would mark the cluster as the demo lab.
     status: null,
   };
 }
@@ -347,7 +227,7 @@ function invalidResponses(): SampleParts {
       },
     ],
   };
-  topic.details["3"] = detail(3, {
+  topic.details["3"] = serverDetail(3, {
     open_files: 18_000,
     snapshot_at: undefined,
     snapshot_zxid: "",
@@ -362,6 +242,7 @@ function invalidResponses(): SampleParts {
   return sample;
 }
 
+/** The samples, by their names in the gallery. */
 export const ENSEMBLE_SAMPLES: Record<string, () => SampleParts> = {
   "ens-3": threeServers,
   "ens-1": singleServer,

@@ -3,15 +3,11 @@
 // Components subscribe to topics, which are named live values such as "znode?path=%2F". The tree answers each
 // subscription with a snapshot (the topic's complete value), and sends another whenever the value may have changed.
 import { TopicStore } from "../src/live/store";
-import type { Children, DeletedChild, Hit, Row, Search, Znode } from "../src/live/protocol";
-import { sequenceNumber } from "../src/format/names";
+import type { Children, DeletedChild, Row } from "../src/live/protocol";
+import { sequenceNumber } from "../src/format/sequential_names";
 import { joinPath, nameOf, parentOf } from "../src/format/paths";
-
-interface StoredZnode {
-  row: Row;
-  data: Uint8Array;
-  creationIndex: number;
-}
+import { hasInvalidRegex, searchZnodes } from "./fake_search";
+import { describeZnode, sortZnodes, type StoredZnode } from "./fake_znode";
 
 interface ChangeOptions {
   /** Whether subscribers see the change happen. */
@@ -20,12 +16,6 @@ interface ChangeOptions {
 
 /** How long a deleted znode stays in its parent's list. */
 const DELETED_CHILD_LIFETIME_MS = 10_000;
-
-/** How much of a znode's data the `znode` topic includes. */
-const PREVIEW_BYTES = 65_536;
-
-/** An arbitrary number of transactions between a znode's czxid and mzxid, so that the two differ. */
-const MZXID_OFFSET = 14;
 
 export class FakeTree {
   readonly store: TopicStore;
@@ -37,7 +27,9 @@ export class FakeTree {
   getOtherTopic: (name: string, query: URLSearchParams) => object | null = () => null;
   /** All znodes, by the parent's path and then by name. */
   private readonly children = new Map<string, Map<string, StoredZnode>>([["/", new Map()]]);
+  /** Recently deleted znodes, keyed like `children`. */
   private readonly deletedChildren = new Map<string, Map<string, DeletedChild>>();
+  /** The sorted names of children, by parent, order and filter. A parent can have 100,000 children. */
   private readonly sortCache = new Map<string, { revision: number; names: string[] }>();
   /** A counter for each parent that increases when a child changes. It invalidates `sortCache`. */
   private readonly revisions = new Map<string, number>();
@@ -49,6 +41,7 @@ export class FakeTree {
     private readonly now: () => number,
     public responseDelayMs = 4,
   ) {
+    // The callback receives the requests that the store would send over the WebSocket.
     this.store = new TopicStore((op, topic) => {
       if (op === "unsubscribe") this.open.delete(topic);
       else {
@@ -83,7 +76,9 @@ export class FakeTree {
     };
     if (notify) Object.assign(row, { changed_at: this.now(), change: "created" });
     const siblings = this.children.get(parent) ?? new Map<string, StoredZnode>();
-    this.children.set(parent, siblings.set(name, { row, data: bytes, creationIndex: (this.createdCount += 1) }));
+    this.createdCount += 1;
+    siblings.set(name, { row, data: bytes, creationIndex: this.createdCount });
+    this.children.set(parent, siblings);
     this.deletedChildren.get(parent)?.delete(name);
     this.updateChildCount(parent, { notify });
     this.recordChange(path, { notify });
@@ -115,7 +110,8 @@ export class FakeTree {
       at: this.now(),
       ...(znode.row.owner_name ? { owner_name: znode.row.owner_name } : {}),
     };
-    this.deletedChildren.set(parent, deletedChildren.set(deletedChild.name, deletedChild));
+    deletedChildren.set(deletedChild.name, deletedChild);
+    this.deletedChildren.set(parent, deletedChildren);
     setTimeout(() => {
       if (deletedChildren.get(deletedChild.name) === deletedChild) deletedChildren.delete(deletedChild.name);
       this.recordChange(path);
@@ -141,6 +137,7 @@ export class FakeTree {
     if (!notify) return;
     for (const topic of this.open) {
       const topicPath = new URLSearchParams(topic.slice(topic.indexOf("?"))).get("path");
+      // The grandparent is affected because its list of children shows the parent's child count.
       if (topicPath === path || topicPath === parent || topicPath === parentOf(parent)) this.sendSnapshot(topic);
     }
   }
@@ -151,11 +148,12 @@ export class FakeTree {
     const query = new URLSearchParams(topic.slice(topic.indexOf("?")));
     const otherData = this.getOtherTopic(name, query);
     if (otherData) return this.publish(topic, otherData);
+    const path = query.get("path") ?? "/";
     switch (name) {
       case "children":
         return this.publish(topic, this.listChildren(query));
       case "znode":
-        return this.publish(topic, this.describeZnode(query.get("path") ?? "/"));
+        return this.publish(topic, describeZnode(path, this.getZnode(path), this.now()));
       case "search":
         return this.sendSearchResults(topic, query);
     }
@@ -169,9 +167,12 @@ export class FakeTree {
 
   /** Sends partial results now, and the complete results after `searchDurationMs`. */
   private sendSearchResults(topic: string, query: URLSearchParams): void {
-    if (query.get("mode") === "regex" && !parseRegex(query.get("q") ?? "")) return this.sendRegexError(topic);
-    const completeResults = this.search(query, { progress: 1 });
-    this.publish(topic, this.search(query, { progress: 0.4 }));
+    if (hasInvalidRegex(query)) return this.sendRegexError(topic);
+    const allZnodes = [...this.children].flatMap(([parent, znodes]) =>
+      [...znodes.values()].map((znode) => ({ path: joinPath(parent, znode.row.name), znode })),
+    );
+    const completeResults = searchZnodes(allZnodes, query, { progress: 1 });
+    this.publish(topic, searchZnodes(allZnodes, query, { progress: 0.4 }));
     setTimeout(() => {
       if (this.open.has(topic)) this.publish(topic, completeResults);
     }, this.searchDurationMs);
@@ -184,43 +185,6 @@ export class FakeTree {
       topic,
       problem: { code: "bad-query", message: text, hint: "Use RE2 syntax." },
     });
-  }
-
-  /** Returns the results after `progress` (0 to 1) of the tree has been searched. */
-  private search(query: URLSearchParams, { progress }: { progress: number }): Search {
-    const searchText = query.get("q") ?? "";
-    const pattern = query.get("mode") === "regex" ? new RegExp(searchText) : globToRegex(searchText);
-    const inData = query.get("in") === "data";
-    const limit = Number(query.get("limit"));
-    const all = [...this.children].flatMap(([parent, znodes]) =>
-      [...znodes.values()].map((znode) => ({ path: joinPath(parent, znode.row.name), znode })),
-    );
-    const searched = Math.round(all.length * progress);
-    const hits: Record<string, Hit> = {};
-    let matchCount = 0;
-    for (const { path, znode } of all.slice(0, searched)) {
-      const text = inData ? new TextDecoder().decode(znode.data.subarray(0, 200)) : path;
-      const match = pattern.exec(text);
-      if (!match) continue;
-      if (matchCount < limit)
-        hits[matchCount] = {
-          path,
-          kind: znode.row.kind,
-          start: match.index,
-          end: match.index + match[0].length,
-          ...(inData ? { text } : {}),
-        };
-      matchCount += 1;
-    }
-    const isDone = progress === 1;
-    return {
-      hits,
-      searched,
-      total: all.length,
-      ...(isDone ? { done: true } : {}),
-      ...(isDone && matchCount > limit ? { truncated: true } : {}),
-      ...(inData ? { preview: 1024 } : {}),
-    };
   }
 
   private listChildren(query: URLSearchParams): Children {
@@ -241,171 +205,16 @@ export class FakeTree {
     const cached = this.sortCache.get(key);
     if (cached?.revision === revision) return cached.names;
     const znodes = [...(this.children.get(path)?.values() ?? [])].filter(({ row }) => row.name.includes(filter));
-    // Ties are broken by name below. `|| 0` replaces the NaN that results if neither name has a sequence number.
-    const comparators: Record<string, (a: StoredZnode, b: StoredZnode) => number> = {
-      name: () => 0,
-      number: (a, b) => (sequenceNumber(a.row.name) ?? Infinity) - (sequenceNumber(b.row.name) ?? Infinity) || 0,
-      newest: (a, b) => b.creationIndex - a.creationIndex,
-      size: (a, b) => (b.row.size ?? 0) - (a.row.size ?? 0),
-    };
-    znodes.sort((a, b) => comparators[sortBy]!(a, b) || (a.row.name < b.row.name ? -1 : 1));
+    sortZnodes(znodes, sortBy);
     const names = znodes.map(({ row }) => row.name);
     this.sortCache.set(key, { revision, names });
     return names;
   }
 
-  private describeZnode(path: string): Znode {
-    const root: StoredZnode = {
-      row: { name: "", kind: "persistent", children: this.children.get("/")?.size ?? 0 },
-      data: new Uint8Array(),
-      creationIndex: 0,
-    };
-    const znode = path === "/" ? root : this.children.get(parentOf(path))?.get(nameOf(path));
-    if (!znode) return { path, exists: false };
-    const { row, data, creationIndex } = znode;
-    const preview = data.subarray(0, PREVIEW_BYTES);
-    const children = row.children ?? 0;
-    return {
-      path,
-      exists: true,
-      kind: row.kind,
-      sequential: row.sequential ?? false,
-      unreadable: row.unreadable ?? false,
-      redacted: row.redacted ?? false,
-      preview: row.redacted ? 0 : preview.length,
-      data: row.redacted ? "" : btoa(String.fromCharCode(...preview)),
-      owner_name: row.owner_name ?? "",
-      is_leader: row.is_leader ?? false,
-      summary: row.owner_name
-        ? `An ephemeral znode owned by ${row.owner_name}.`
-        : `${row.kind === "ephemeral" ? "An" : "A"} ${row.kind ?? "persistent"} znode with ${children} children.`,
-      stat: {
-        czxid: zxid(creationIndex),
-        mzxid: zxid(creationIndex + MZXID_OFFSET + (row.version ?? 0)),
-        pzxid: zxid(creationIndex),
-        ctime: this.now() - 90_000,
-        mtime: this.now() - 660_000,
-        version: row.version ?? 0,
-        cversion: 0,
-        aversion: 0,
-        owner: row.owner ?? "0x0",
-        data_length: data.length,
-        children,
-      },
-      // Mostly fixed sample text, which need not agree with `stat`.
-      stat_fields: [
-        {
-          field: "czxid",
-          value: "0x500001a21",
-          description: "Transaction 6,689 of epoch 5 created this znode.",
-        },
-        {
-          field: "version",
-          value: String(row.version ?? 0),
-          description: "The data has been written 7 times since creation.",
-        },
-        {
-          field: "ephemeralOwner",
-          value: "0x200003a7c5e0004",
-          description:
-            "Ephemeral: owned by session 0x200003a7c5e0004 (node-4), and deleted when that session closes or " +
-            "expires.",
-        },
-        {
-          field: "numChildren",
-          value: String(children),
-          description: children ? "" : "An ephemeral znode cannot have children.",
-        },
-      ],
-    };
-  }
-
-  /** Builds a tree like the demo's. /tasks has 100,000 children, and /hostile has names that need escaping. */
-  static sample(now: () => number): FakeTree {
-    const tree = new FakeTree(now);
-    for (const path of [
-      "/election",
-      "/service_registry",
-      "/tasks",
-      "/assign",
-      "/config",
-      "/zookeeper",
-      "/hostile",
-      "/deep",
-    ])
-      tree.add(path);
-    tree.add("/service_registry", { kind: "container" });
-    const names = ["node-5", "node-6", "node-4", "node-7", "node-3", "node-1"];
-    names.forEach((owner, index) =>
-      tree.add(
-        `/election/c_${formatSequence(index + 4)}`,
-        { kind: "ephemeral", owner_name: owner, is_leader: index === 0 },
-        `10.0.0.${index}:9000`,
-      ),
-    );
-    ["node-3", "node-5", "node-4"].forEach((owner, index) =>
-      tree.add(
-        `/service_registry/n_${formatSequence(index + 11)}`,
-        { kind: "ephemeral", owner_name: owner },
-        '{"host":"10.0.0.3","port":9003}',
-      ),
-    );
-    for (let index = 0; index < 100_000; index += 1)
-      tree.add(`/tasks/task-${formatSequence(index)}`, {}, index % 7 ? "x".repeat(index % 900) : "");
-    for (let index = 1; index < 5; index += 1) {
-      tree.add(`/assign/worker-${index}`);
-      tree.add(`/assign/worker-${index}/task-${formatSequence(index)}`);
-    }
-    tree.write(
-      "/config",
-      '{"queue":"/tasks","batch_size":20,"retry":{"max":3,"backoff_ms":250},' +
-        '"leader_lease_ms":2000,"id":9007199254740993,"drain_on_stop":true,"empty":[]}',
-    );
-    tree.add("/config/rollout", { kind: "ttl" }, "canary");
-    tree.add("/config/secret", { unreadable: true });
-    tree.add("/config/keys", { redacted: true }, "opensesame");
-    tree.add(
-      "/config/blob",
-      {},
-      Uint8Array.from({ length: 70_000 }, (_, index) => (index * 37) & 255),
-    );
-    tree.add("/config/long", {}, Array.from({ length: 900 }, (_, index) => `key.${index} = value ${index}`).join("\n"));
-    for (const name of [
-      "<img src=x onerror=alert(1)>",
-      "a\u202egpj.exe",
-      "zero\u200bwidth",
-      "nb\u00a0space ",
-      "שלום",
-      "{{7*7}}",
-      "'\"><script>alert(1)</script>",
-      "__proto__",
-      "constructor",
-      "z͓̻̣͍a̺̫l̥̗g̫̘o",
-      "a".repeat(180),
-    ]) {
-      tree.add(joinPath("/hostile", name), {}, `<b>${name}</b>`);
-    }
-    let path = "/deep";
-    for (let index = 0; index < 14; index += 1) tree.add((path += `/level-${index}`));
-    return tree;
+  private getZnode(path: string): StoredZnode | undefined {
+    if (path !== "/") return this.children.get(parentOf(path))?.get(nameOf(path));
+    // The root has no parent, so it is not stored.
+    const row: Row = { name: "", kind: "persistent", children: this.children.get("/")?.size ?? 0 };
+    return { row, data: new Uint8Array(), creationIndex: 0 };
   }
 }
-
-/** Returns a plausible zxid in epoch 5. */
-const zxid = (counter: number): string => `0x5${(0x1a21 + counter).toString(16).padStart(8, "0")}`;
-
-/** Converts a glob to a regular expression: "*" matches within one path segment, and "?" matches one character. */
-function globToRegex(glob: string): RegExp {
-  const escapedGlob = glob.replace(/[^\p{L}\p{N}*?]/gu, "\\$&");
-  return new RegExp(escapedGlob.replace(/\*/g, "[^/]*").replace(/\?/g, "."));
-}
-
-function parseRegex(text: string): RegExp | null {
-  try {
-    return new RegExp(text);
-  } catch {
-    return null;
-  }
-}
-
-export const formatSequence = (number: number): string => String(number).padStart(10, "0");

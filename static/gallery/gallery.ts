@@ -10,7 +10,7 @@
 //
 // Example: ?sample=failover&theme=dark&w=912&chapter=c6&select=node-3&events=log
 import { html, nothing, render } from "lit";
-import "../src/ui/styles/tokens.css";
+import "../src/ui/styles/base.css";
 import "./gallery.css";
 import { Router } from "../src/app/router";
 import { createServices, provideServices } from "../src/app/services";

@@ -2,20 +2,20 @@
 //
 // Example query: ?theme=dark&path=/config&live. `path` selects a znode, and `live` simulates changes to the tree.
 import { html, render } from "lit";
-import "../src/ui/styles/tokens.css";
+import "../src/ui/styles/base.css";
 import "./tree.css";
 import type { Command, ViewState } from "../src/live/view";
 import { sprite } from "../src/ui/icons";
 import "../src/features/tree";
 import { Router } from "../src/app/router";
 import { createServices, provideServices } from "../src/app/services";
-import { formatSequence, FakeTree } from "./fake_tree";
+import { createSampleTree, formatSequence } from "./sample_tree";
 import { sample } from "./samples";
 
 const query = new URLSearchParams(location.search);
 document.documentElement.dataset["theme"] = query.get("theme") ?? "light";
 const root = document.getElementById("panels")!;
-const tree = FakeTree.sample(Date.now);
+const tree = createSampleTree(Date.now);
 let view: ViewState = {
   ...sample("failover", { width: innerWidth, height: innerHeight }),
   now: Date.now(),

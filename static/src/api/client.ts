@@ -3,7 +3,7 @@ import { type ActionBody, type ActionMethod, actionUrl, type ClassroomAction, ty
 import { clusterUrl } from "./urls";
 import { csrfToken } from "./csrf";
 import type { Problem } from "../live/protocol";
-import type { ActionResult, Me } from "./endpoints";
+import type { ActionResult } from "./endpoints";
 import type { ApiPath, Failure, HttpMethod, Outcome, RequestOf, ResponseOf } from "./types";
 
 /**
@@ -20,6 +20,18 @@ export const ACTION_TIMEOUTS_MS: Readonly<Record<string, number>> = {
   "server.wipe": 55_000,
   "server.remove": 30_000,
   "ensemble.reconfig": 25_000,
+};
+
+const UNKNOWN_OUTCOME: Problem = {
+  code: "unknown",
+  message: "No response from the server.",
+  hint: "The action may or may not have been applied. Check before you retry.",
+};
+
+const NO_RESPONSE: Problem = {
+  code: "failed",
+  message: "No response from the server.",
+  hint: "Nothing was changed. Try again.",
 };
 
 export type { Outcome };
@@ -100,38 +112,41 @@ export class ApiClient {
     method: HttpMethod,
     url: string,
     body?: object,
-    {
-      file = false,
-      timeoutMs = file || body instanceof Blob ? FILE_TIMEOUT_MS : DEFAULT_TIMEOUT_MS,
-      onProgress,
-      signal,
-      keepalive = false,
-    }: RequestOptions = {},
+    options: RequestOptions = {},
   ): Promise<Outcome<Value>> {
+    const { file: expectsFile, onProgress } = options;
     // A write that gets no response may still have been applied.
     const noResponseProblem = method === "GET" ? NO_RESPONSE : UNKNOWN_OUTCOME;
     let response: Response;
     try {
-      response = await this.fetcher(clusterUrl(url), {
-        method,
-        credentials: "same-origin",
-        headers: {
-          Accept: "application/json",
-          ...(method === "GET" ? {} : { "X-CSRFToken": csrfToken(), "X-Request-Id": generateRequestId() }),
-          ...(body ? { "Content-Type": body instanceof Blob ? body.type : "application/json" } : {}),
-        },
-        ...(body ? { body: body instanceof Blob ? body : JSON.stringify(body) } : {}),
-        keepalive,
-        signal: signal ? AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) : AbortSignal.timeout(timeoutMs),
-      });
+      response = await this.fetcher(clusterUrl(url), createRequestInit(method, body, options));
     } catch {
       return failure(noResponseProblem);
     }
-    if (!file || !response.ok) return readJsonOutcome<Value>(response, noResponseProblem);
+    if (!expectsFile || !response.ok) return readJsonOutcome<Value>(response, noResponseProblem);
     const download = onProgress ? withProgress(response, onProgress) : response;
     const blob = await download.blob().catch(() => null);
     return blob ? success({ file: blob, headers: response.headers } as Value) : failure(noResponseProblem);
   }
+}
+
+function createRequestInit(method: HttpMethod, body: object | undefined, options: RequestOptions): RequestInit {
+  const { signal, keepalive = false } = options;
+  const isUpload = body instanceof Blob;
+  const transfersFile = isUpload || options.file;
+  const timeout = AbortSignal.timeout(options.timeoutMs ?? (transfersFile ? FILE_TIMEOUT_MS : DEFAULT_TIMEOUT_MS));
+  return {
+    method,
+    credentials: "same-origin",
+    headers: {
+      Accept: "application/json",
+      ...(method === "GET" ? {} : { "X-CSRFToken": csrfToken(), "X-Request-Id": generateRequestId() }),
+      ...(body ? { "Content-Type": isUpload ? body.type : "application/json" } : {}),
+    },
+    ...(body ? { body: isUpload ? body : JSON.stringify(body) } : {}),
+    keepalive,
+    signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
+  };
 }
 
 async function readJsonOutcome<Value>(response: Response, noResponseProblem: Problem): Promise<Outcome<Value>> {
@@ -156,18 +171,6 @@ function withProgress({ body }: Response, onProgress: (bytes: number) => void): 
   });
   return new Response(body?.pipeThrough(counter) ?? null);
 }
-
-const UNKNOWN_OUTCOME: Problem = {
-  code: "unknown",
-  message: "No response from the server.",
-  hint: "The action may or may not have been applied. Check before you retry.",
-};
-
-const NO_RESPONSE: Problem = {
-  code: "failed",
-  message: "No response from the server.",
-  hint: "Nothing was changed. Try again.",
-};
 
 function success<Value>(value: Value): Outcome<Value> {
   return { ok: true, problem: null, value, auditId: null };
@@ -212,30 +215,4 @@ function generateRequestId(): string {
   bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80;
   const hex = [...bytes].map((byte) => byte.toString(16).padStart(2, "0")).join("");
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, "$1-$2-$3-$4-$5");
-}
-
-/** Converts an invite link for viewers into the link for classroom participants. */
-export const participantUrl = (url: string): string => url.replace("/invite/", "/phone/");
-
-/** Fetches the invite link for viewers, which the server returns only to operators. */
-export async function fetchInviteUrl(): Promise<{ url: string; problem: Problem | null }> {
-  try {
-    const response = await fetch(clusterUrl("/api/me"), {
-      credentials: "same-origin",
-      headers: { Accept: "application/json" },
-    });
-    const body = (await response.json()) as Me;
-    if (typeof body.invite_url === "string" && /^https?:\/\//.test(body.invite_url))
-      return { url: body.invite_url, problem: null };
-  } catch {
-    return { url: "", problem: { code: "failed", message: "Zooscope did not respond.", hint: "Try again." } };
-  }
-  return {
-    url: "",
-    problem: {
-      code: "failed",
-      message: "The invite link is not available.",
-      hint: "Look for it in the terminal where Zooscope was started.",
-    },
-  };
 }

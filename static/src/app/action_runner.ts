@@ -1,11 +1,12 @@
 import type { ActionMethod } from "../api/actions";
 import type { ActionResult } from "../api/endpoints";
 import { reportOutcome } from "../api/outcomes";
-import { findAction, ADD_NODE, ADD_SERVER, HEAL_ALL, ROLLING_RESTART, dismissNodes } from "../features/overview";
+import { findAction, ADD_SERVER, HEAL_ALL, ROLLING_RESTART, dismissNodes } from "../features/overview";
 import type { ViewState } from "../live/view";
 import type { Services } from "../ui/services";
 import { ConfirmDialog } from "./confirm_dialog";
 import { type ActionRequest, getConfirmation } from "./confirmation";
+import { describeAction } from "./describe_action";
 import type { PartitionRequest } from "./lab";
 import { lab } from "./lab_loader";
 
@@ -23,28 +24,29 @@ export class ActionRunner {
   ) {}
 
   run(request: ActionRequest<ActionMethod>): void {
-    const { method, body } = request;
+    const { method } = request;
     const view = this.getView();
     const action = findAction(method);
     if (!action || !view.permissions.has(action.permission ?? method)) return;
-    const partitionWarning = getPartitionWarning(request, view);
-    const losesQuorum = partitionWarning !== "" || pauseLosesQuorum(request, view);
-    // Only the start of a rolling restart is confirmed. Requests for its later steps have a body.
-    const continuesRestart = method === ROLLING_RESTART.method && body !== undefined;
-    const needsConfirmation = losesQuorum || (action.needsConfirmation && !continuesRestart);
-    if (needsConfirmation) this.confirm({ ...request, warning: partitionWarning });
+    const warning = getPartitionWarning(request, view);
+    const losesQuorum = warning !== "" || pauseLosesQuorum(request, view);
+    const needsConfirmation = action.needsConfirmation && !continuesRollingRestart(request);
+    if (losesQuorum || needsConfirmation) this.confirm({ ...request, warning });
     else void this.send(request);
   }
 
+  /** Removes dead nodes from the diagram. */
   async dismissNodes(ids: readonly string[]): Promise<void> {
     if (!this.getView().permissions.has("node.dismiss")) return;
     this.onNodesDismissed(await dismissNodes(this.services.api, this.services.toasts, ids));
   }
 
   private confirm(request: ActionRequest<ActionMethod>): void {
-    const send = (force: boolean): void =>
-      void this.send(force ? { ...request, body: { ...request.body, force } } : request);
-    this.services.dialogs.open(new ConfirmDialog(request, send));
+    const onConfirm = (acceptsQuorumLoss: boolean): void => {
+      if (acceptsQuorumLoss) void this.send({ ...request, body: { ...request.body, force: true } });
+      else void this.send(request);
+    };
+    this.services.dialogs.open(new ConfirmDialog(request, onConfirm));
   }
 
   private async send(request: ActionRequest<ActionMethod>): Promise<void> {
@@ -52,11 +54,8 @@ export class ActionRunner {
     const { api, toasts } = this.services;
     const outcome = await api.run(method, id, body);
     if (!outcome) return; // The same action is already running.
-    // The backend rejects an action that would lose the quorum, even if the page did not foresee that. The user can
-    // then confirm and force the action, unless it was already forced or it removes a server.
-    const wasForced = body && "force" in body;
-    const canForce = method !== "server.remove" && !wasForced;
-    if (outcome.problem?.code === "would-lose-quorum" && canForce)
+    // The backend can detect a loss of the quorum that the page did not foresee. Let the user force the action.
+    if (outcome.problem?.code === "would-lose-quorum" && canForce(request))
       return this.confirm({ ...request, warning: outcome.problem.message });
     void reportOutcome(api, toasts, describeAction(method, id), outcome);
     if (outcome.ok) this.handleSuccess(request, outcome.value);
@@ -66,11 +65,22 @@ export class ActionRunner {
     const { toasts } = this.services;
     if (method === ADD_SERVER.method)
       toasts.add("done", `Server ${String(result["id"])} joined.`, `${String(result["message"] ?? "")}.`);
-    // Only `ADD_NODE` returns a warning. It does so if it could not start all of the requested nodes.
+    // Only "Add node" returns a warning. It does so if it could not start all of the requested nodes.
     if (typeof result["warning"] === "string") toasts.add("problem", "Fewer nodes were started", result["warning"]);
     if (method === HEAL_ALL.method && lab) toasts.add("done", ...lab.describeHealResult(result, this.getView().lab));
     if (method === "node.dismiss") this.onNodesDismissed([id]);
   }
+}
+
+/** The request that starts a rolling restart has no body. Later requests, such as the one to cancel it, have one. */
+function continuesRollingRestart({ method, body }: ActionRequest<ActionMethod>): boolean {
+  return method === ROLLING_RESTART.method && body !== undefined;
+}
+
+/** Whether a request that was rejected to protect the quorum can be sent again with `force`. */
+function canForce({ method, body }: ActionRequest<ActionMethod>): boolean {
+  const wasForced = body && "force" in body;
+  return method !== "server.remove" && !wasForced;
 }
 
 /** Returns a warning if the request cuts a link and the resulting partition would leave no quorum. Otherwise, "". */
@@ -80,15 +90,4 @@ function getPartitionWarning({ method, body }: ActionRequest<ActionMethod>, view
 
 function pauseLosesQuorum(request: ActionRequest<ActionMethod>, view: ViewState): boolean {
   return request.method === "server.pause" && getConfirmation(request, view)?.losesQuorum === true;
-}
-
-/** Names an action in notifications: "Kill node-3", "Stop server 2", "Slow server 1 and the other servers". */
-export function describeAction(method: string, id: string): string {
-  const label = findAction(method)?.label ?? method;
-  if (!id || [ADD_NODE, ADD_SERVER, HEAL_ALL].some((action) => action.method === method)) return label;
-  // The ID of a link has the form "FROM>TO".
-  const [from = "", to = ""] = id.split(">");
-  if (method.startsWith("link.") && to && lab)
-    return `${label} ${lab.formatEndpoint(from)} and ${lab.formatPeer(from, to)}`;
-  return `${label} ${method.startsWith("server.") ? `server ${id}` : id}`;
 }

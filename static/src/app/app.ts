@@ -1,12 +1,3 @@
-// The page's central controller.
-//
-// - Topic: a named value in the store, which the backend keeps up to date.
-// - Hello: the first frame of a connection, which describes the user and the installation.
-// - Bridge: the backend process that connects to ZooKeeper.
-// - Group: a znode whose children represent an application's processes. The main group is the one shown by default.
-// - Time travel: showing a recorded past state. A recording file is a standalone HTML export with only such states.
-// - `lab`: the code for the demo lab and the classroom, in which students' pages can follow (mirror) the lecturer's. It
-//   is null until it has been loaded.
 import { showsApplicationList, getSummaryAt, withGroupSummary } from "../features/overview";
 import { focusTreeSearch } from "../features/tree";
 import { ExpireDialog } from "../features/sessions";
@@ -24,11 +15,14 @@ import type { ClockReading } from "../ui/clock";
 import type { Services } from "../ui/services";
 import type { ThemeSwitcher } from "../ui/theme";
 import { ActionRunner } from "./action_runner";
+import { closeTopmost } from "./close_topmost";
 import { GroupSubscription } from "./group_subscription";
 import type { LabController } from "./lab";
 import { lab, loadLab } from "./lab_loader";
 import { Navigation } from "./navigation";
-import type { Route, Router } from "./router";
+import { renderOnTopicChanges } from "./render_on_topic_changes";
+import type { Router } from "./router";
+import type { Route } from "./route";
 import { ShortcutsDialog } from "./shortcuts_dialog";
 
 export interface AppOptions {
@@ -40,17 +34,17 @@ export interface AppOptions {
   getSocketState: () => SocketState;
   /** Called when `view()` may return something new. */
   onChange: () => void;
-  /** The user's role until the server's hello arrives. */
+  /** The user's role until the server sends its first frame, the hello. */
   role: ViewState["role"];
   /** The cluster's label, such as "production". */
   label?: string;
-  /** The time at which a recording file opens. It is undefined on a live page. */
+  /** The time at which a recording file (a standalone HTML export) opens. It is undefined on a live page. */
   recordingStartAt?: number | undefined;
 }
 
 /**
- * With these commands the user takes over navigation. The page then stops following the lecturer, and dismisses any
- * toast about the displayed time.
+ * With these commands the user takes over navigation. A student's page then stops mirroring the lecturer's, and any
+ * toast about the displayed time is dismissed.
  */
 const NAVIGATION_COMMANDS = new Set<Command["type"]>([
   "navigate",
@@ -61,31 +55,32 @@ const NAVIGATION_COMMANDS = new Set<Command["type"]>([
   "toggle-pause",
 ]);
 
-/**
- * Some values, such as the zxid, change with every transaction. Such minor changes are rendered after this delay, so
- * that many of them share one render.
- */
-const MINOR_CHANGE_DELAY_MS = 1_000;
-
-/** The path that stands for the main group. */
+/** A group is a znode whose children represent an application's processes. This path selects the default group. */
 const MAIN_GROUP = "";
 const NO_PERMISSIONS: ReadonlySet<string> = new Set();
 /** The classroom state of a user who is not in a class. */
 const NOT_PARTICIPATING = { phone: "", question: "", answer: "", address: "" };
 
-/** Connects the parts of the page: it routes commands to them, and combines their state into the view state. */
+/**
+ * The page's central controller. It routes commands to the parts of the page, and combines their state into the view
+ * state. Most of that state comes from the store, whose topics are named values that the backend keeps up to date.
+ */
 export class App {
   readonly connection: ConnectionMonitor;
   readonly navigation: Navigation;
+  /** Shows recorded past states instead of the live one. */
   readonly timeTravel: TimeTravel;
   private readonly actionRunner: ActionRunner;
+  /**
+   * Controls the demo lab and the classroom, in which students' pages can follow (mirror) the lecturer's. It is null
+   * until the `lab` module has been loaded on demand.
+   */
   private labController: LabController | null = null;
   /** Whether to follow the lecturer once the lab code has loaded. After that, `labController` holds this state. */
   private followOnLoad = false;
   private permissions = NO_PERMISSIONS;
   private unsubscribeFromSecurity: (() => void) | null = null;
   private lastAppliedRoute: Route | null = null;
-  private minorChangeTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(private readonly options: AppOptions) {
     const { services, recording, clock, getSocketState, onChange } = options;
@@ -107,6 +102,7 @@ export class App {
       isRecordingFile: this.isRecordingFile,
       getServerNow: () => this.connection.serverNow,
       onChange: () => {
+        // Keep the students' playback in step with the lecturer's.
         if (this.timeTravel.player.playing) this.labController?.shareRoute(this.route);
         onChange();
       },
@@ -118,11 +114,7 @@ export class App {
   start(): void {
     const { services, router, onChange } = this.options;
     const { store } = services;
-    this.subscribeToStatus();
-    for (const topic of ["ensemble", "groups", "alerts", "health", "workload"] as const)
-      store.subscribe(topic, onChange);
-    // The summary changes constantly on a busy cluster. Only the overview shows it.
-    store.subscribe("summary", () => (this.navigation.page === "overview" ? onChange() : this.reportMinorChange()));
+    renderOnTopicChanges(services, this.navigation, onChange);
     store.subscribe("groups", () => this.closeDeletedGroup());
     this.navigation.group.switchTo(MAIN_GROUP);
     // A live page learns from the hello frame whether it is in a lab. A recording file has no hello frame, so it
@@ -149,10 +141,9 @@ export class App {
     const { store } = services;
     const { hello, heartbeat, status: liveStatus } = this.connection;
     const { group, page, selection, eventChainId, presentationMode } = this.navigation;
-    const { player, timeBar, isLive } = this.timeTravel;
+    const { player, isLive } = this.timeTravel;
     const status = store.value("status");
-    // The time bar's `overview` lists what has been recorded. It is null if no recording is available.
-    const hasRecording = timeBar.overview !== null;
+    // `withGroupSummary` narrows the summary of events to the open group.
     const view: ViewState = withGroupSummary({
       status,
       ensemble: store.value("ensemble"),
@@ -166,12 +157,13 @@ export class App {
       participation: this.labController?.participation ?? NOT_PARTICIPATING,
       following: this.labController?.following ?? { isLeading: false, isFollowing: this.followOnLoad, url: "" },
       ...this.readClock(),
-      // During time travel, `connection` is the recorded status, and `playback` has the real one.
+      // During time travel, `connection` is the status at the displayed time, and `playback.liveStatus` is the current
+      // one. A recording file has no current status.
       connection: isLive ? liveStatus : statusFromTopic(status),
       playback: isLive ? null : { playing: player.playing, liveStatus: this.isRecordingFile ? null : liveStatus },
       // The displayed time stands still if the live data is stale or the playback is paused.
       frozen: isLive ? liveStatus.stale : !player.playing,
-      recording: hasRecording ? recording : null,
+      recording: this.hasRecording ? recording : null,
       group: group.path,
       eventChainId,
       selection,
@@ -185,6 +177,7 @@ export class App {
       user: hello?.user ?? "",
       readOnly: hello?.read_only ?? false,
       viewers: heartbeat?.viewers ?? 0,
+      // A bridge is a backend process that connects to ZooKeeper.
       unreachableBridges: isLive ? (heartbeat?.bridges_down ?? []) : [],
       runningActions: services.api.busy,
       width: innerWidth,
@@ -211,29 +204,14 @@ export class App {
     return this.options.recordingStartAt !== undefined;
   }
 
+  private get hasRecording(): boolean {
+    // The time bar's `overview` lists what has been recorded.
+    return this.timeTravel.timeBar.overview !== null;
+  }
+
   private get route(): Route {
     const at = this.timeTravel.linkableTime;
     return { ...this.navigation.route, ...(at === null ? {} : { at }) };
-  }
-
-  /** Renders at once when the cluster's state changes. Other changes to the status are minor. */
-  private subscribeToStatus(): void {
-    const { services, onChange } = this.options;
-    let previousState: string | undefined;
-    services.store.subscribe("status", (status) => {
-      if (status?.state === previousState) return this.reportMinorChange();
-      previousState = status?.state;
-      if (status?.state === "live") services.toasts.dismissTransient();
-      onChange();
-    });
-  }
-
-  private reportMinorChange(): void {
-    if (this.minorChangeTimer !== undefined) return;
-    this.minorChangeTimer = setTimeout(() => {
-      this.minorChangeTimer = undefined;
-      this.options.onChange();
-    }, MINOR_CHANGE_DELAY_MS);
   }
 
   private handleCommand(command: Command): void {
@@ -254,13 +232,13 @@ export class App {
         // Presentation mode is unavailable for a data directory, which has no servers to show in the diagram.
         return navigation.setPresentationMode(!navigation.presentationMode && !this.view().status?.data_directory);
       case "toggle-pause":
-        timeTravel.player.toggle(this.view().now, { hasRecording: timeTravel.timeBar.overview !== null });
+        timeTravel.player.toggle(this.view().now, { hasRecording: this.hasRecording });
         return this.updateUrl();
       case "go-live":
         timeTravel.player.goLive();
         return this.updateUrl();
       case "seek":
-        void timeTravel.seek(command.at, command.after).then(() => {
+        void timeTravel.seek(command.at, { afterEvent: command.after ?? false }).then(() => {
           const [slowestSpeed] = SPEEDS;
           if (command.slowMotion) timeTravel.player.play(slowestSpeed);
         });
@@ -280,7 +258,10 @@ export class App {
       case "focus-search":
         return this.focusSearch();
       case "escape":
-        return this.closeTopmost();
+        return closeTopmost(this.options.services, navigation, {
+          canGoLive: !timeTravel.isLive && !this.isRecordingFile,
+          goLive: () => this.dispatch({ type: "go-live" }),
+        });
       case "open-dialog":
         return this.openDialog(command);
       default:
@@ -288,6 +269,7 @@ export class App {
     }
   }
 
+  /** Handles the first frame of a connection, which describes the user and the installation. */
   private handleHello(hello: Hello): void {
     this.permissions = new Set(hello.permissions ?? []);
     const hasSeveralClusters = (hello.clusters ?? []).length > 1;
@@ -341,9 +323,11 @@ export class App {
     const { player } = this.timeTravel;
     const { play } = route;
     if (player.playing) player.stop();
-    // A route from the lecturer may describe a running playback, which has advanced since the route was sent.
+    // A route from the lecturer has `play` if a playback is running. That playback was at `route.at` when the server's
+    // clock read `play.since`, and has advanced since then.
     const playedMs = play ? (this.connection.serverNow - play.since) * play.speed : 0;
     const at = route.at === undefined ? this.options.recordingStartAt : route.at + playedMs;
+    // The router reports an invalid time in the URL as NaN.
     if (Number.isNaN(at)) {
       this.timeTravel.showNotice(
         "The URL has an invalid timestamp.",
@@ -375,6 +359,7 @@ export class App {
     const { store } = this.options.services;
     const { at } = this.timeTravel.player;
     if (at === null) return store.value("summary");
+    // During time travel, `value` is the recorded value of a topic, and `latest` is the live one.
     return getSummaryAt(at, store.value("summary"), store.latest("summary"), store.latest("scenario")?.current);
   }
 
@@ -386,28 +371,6 @@ export class App {
   private getAvailableZnodeActions(): ZnodeActionId[] {
     const paths = this.getZnodeTargets().map(({ path }) => path);
     return paths.length ? this.options.services.znodeActions.available(paths).map(({ id }) => id) : [];
-  }
-
-  /** Handles the Escape key by closing one thing: a menu, a selection, the inspector or the current mode. */
-  private closeTopmost(): void {
-    const { navigation } = this;
-    const { selection } = navigation;
-    const { znodeActions, jobs, znodeSelection } = this.options.services;
-    const canGoLive = !this.timeTravel.isLive && !this.isRecordingFile;
-    // Time travel ends before presentation mode does.
-    if (navigation.presentationMode && !canGoLive) {
-      // Presentation mode shows a selected client or server in a bar, so close that bar first. A selected znode has
-      // no such bar.
-      if (selection && selection.kind !== "znode") navigation.select(null);
-      else navigation.setPresentationMode(false);
-      return;
-    }
-    if (znodeActions.menu) znodeActions.closeMenu();
-    else if (jobs.isTrayOpen) jobs.setTrayOpen(false);
-    else if (znodeSelection.size > 0) znodeSelection.clear();
-    else if (canGoLive) this.dispatch({ type: "go-live" });
-    else if (selection || navigation.isApplicationOpen) navigation.closeInspector();
-    else navigation.eventChainId = null;
   }
 
   private focusSearch(): void {

@@ -1,35 +1,37 @@
 // The cluster summary in the inspector (the side panel).
 //
-// A group is a detected election, lock or registry, and its member processes are called nodes. A group's `layout` is
-// the name of its application or recipe. The demo lab shows one group as a diagram, whereas other clusters list their
-// groups as applications.
+// A group is a set of znodes that Zooscope has recognized as an election, a lock or a registry. The overview page
+// either lists all groups as applications, or shows one of them as a diagram.
 import { type TemplateResult, html, nothing } from "lit-html";
 import { formatApplicationSummary } from "../features/applications";
 import { showsApplicationList, countVoters, formatGroupKind } from "../features/overview";
-import { escapeInvisible, renderTruncatedName } from "../format/names";
-import { pluralize, formatCount } from "../format/numbers";
-import { formatTimeOfDay } from "../format/times";
-import type { Overhead, Group, Node } from "../live/protocol";
+import { escapeInvisible } from "../format/names";
+import { renderTruncatedName } from "../format/truncated_names";
+import { pluralize } from "../format/numbers";
+import type { Group } from "../live/protocol";
 import type { ViewState } from "../live/view";
+import { describeLeadership } from "./describe_leadership";
+import { renderOverheadNote } from "./overhead_note";
 
 const MAX_LISTED_GROUPS = 12;
 
-/** The layout of the demo lab's own election, which is not worth naming as an application. */
+/** A layout is the name of a group's application or recipe. That of the demo lab's election is not shown. */
 const LAB_LAYOUT = "course";
 
 /** Renders the inspector's content while nothing is selected: facts about the cluster, and its groups. */
 export function renderClusterSummary(view: ViewState): TemplateResult {
-  const { status, diagram } = view;
-  // A data directory is read from files, so it has no running servers.
-  const ensemble = status?.data_directory ? null : view.ensemble;
+  const { status } = view;
   if (!status) return html`<p class="explanation">No data from the cluster yet.</p>`;
+  // A data directory is read from files, so it has no running servers.
+  const ensemble = status.data_directory ? null : view.ensemble;
   const groups = Object.values(view.groups?.groups ?? {});
   const paths = groups.map(({ path }) => escapeInvisible(path));
   const omittedCount = groups.length - MAX_LISTED_GROUPS;
   // `answered` is false until any server has responded.
   const isQuorumKnown = ensemble && ensemble.answered !== false;
-  const hasApplicationName = !showsApplicationList(view) && diagram?.layout && diagram.layout !== LAB_LAYOUT;
-  const selectable = view.page === "znodes" || status.data_directory ? "a znode" : "a node, a server or a znode";
+  const applicationName = getDiagramApplicationName(view);
+  const canSelectOnlyZnodes = view.page === "znodes" || status.data_directory;
+  const selectable = canSelectOnlyZnodes ? "a znode" : "a node, a server or a znode";
   return html`
     <h2 class="title">
       ${escapeInvisible(status.cluster)} <span>${ensemble ? pluralize(countVoters(ensemble), "server") : nothing}</span>
@@ -51,13 +53,13 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
           : nothing
       }
       ${
-        hasApplicationName
+        applicationName
           ? html`<dt>Application</dt>
-              <dd>${diagram.layout}</dd>`
+              <dd>${applicationName}</dd>`
           : nothing
       }
     </dl>
-    ${status.overhead ? renderOverhead(status.overhead) : nothing}
+    ${status.overhead ? renderOverheadNote(status.overhead) : nothing}
     ${
       groups.length
         ? html`<h3 class="pane-heading">${status.lab ? "Groups in the tree" : "Applications"}</h3>
@@ -74,105 +76,38 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
   `;
 }
 
+/** Returns the name of the application that the diagram shows, or "" if there is none to mention. */
+function getDiagramApplicationName(view: ViewState): string {
+  if (showsApplicationList(view)) return "";
+  const layout = view.diagram?.layout ?? "";
+  return layout === LAB_LAYOUT ? "" : layout;
+}
+
 function getExplanation(view: ViewState, groups: Group[]): unknown {
   if (!showsApplicationList(view)) return describeLeadership(view);
   if (!groups.length) return nothing;
   return formatApplicationSummary(view, groups);
 }
 
-/** Renders Zooscope's own load on the ensemble, and the result of comparing its copy of the tree with ZooKeeper. */
-function renderOverhead(overhead: Overhead): TemplateResult {
-  return html`<p class="pane-note">
-      Overhead: ${pluralize(overhead.watches ?? 0, "watch", "watches")},
-      ${pluralize(Math.round(overhead.requests ?? 0), "request")}/s
-    </p>
-    <p class="pane-note">Self-check: ${formatSelfCheck(overhead)}</p>`;
-}
-
-function formatSelfCheck({ checked = 0, mismatches = 0, last_mismatch_at: lastMismatchAt }: Overhead): string {
-  if (checked === 0) return "no samples yet";
-  const samples = `${pluralize(checked, "sample")} compared with ZooKeeper`;
-  if (mismatches === 0 || lastMismatchAt === undefined) return `${samples}, no mismatches`;
-  const mismatchText =
-    mismatches === 1
-      ? `1 mismatch, at ${formatTimeOfDay(lastMismatchAt)}`
-      : `${formatCount(mismatches)} mismatches, the last at ${formatTimeOfDay(lastMismatchAt)}`;
-  return (
-    `${samples}; ${mismatchText}. Zooscope has corrected the tree. This is a bug in Zooscope. ` +
-    `Please report it with the bridge’s log, which names the znode.`
-  );
-}
-
-function describeLeadership(view: ViewState): TemplateResult {
-  const { diagram } = view;
-  if (view.ensemble?.answered === false) return html`No ZooKeeper server has responded yet.`;
-  if (!diagram || !view.status?.znodes) return html`The tree has not been loaded yet.`;
-  // An "orphaned" node is a candidate znode that no session owns.
-  const nodes = Object.values(diagram.nodes ?? {}).filter(({ state }) => state !== "dead" && state !== "orphaned");
-  if (!nodes.length) return html`No nodes are running.`;
-  const group = view.groups?.groups[diagram.group ?? ""];
-  // A group without a kind matches no known recipe. `reason` describes how the group was detected.
-  if (group?.kind === "") return html`${escapeInvisible(group.reason ?? "")}`;
-  const leader = diagram.leader ? diagram.nodes[diagram.leader] : undefined;
-  const isLeaderlessKind = group?.kind === "registry" || group?.kind === "membership";
-  if (!leader && isLeaderlessKind)
-    return html`${pluralize(nodes.length, "member")}. A ${group.kind === "registry" ? "registry" : "group"} has no
-    leader${describeMainGroupLeader(view)}.`;
-  if (!leader) return html`${pluralize(nodes.length, "node")}. There is no leader.`;
-  const successor = diagram.next ? diagram.nodes[diagram.next] : undefined;
-  return describeLeader(view, leader, successor, nodes.length - 1);
-}
-
-/** Returns a sentence such as "node-1 leads 4 other nodes; node-2 is next in line." */
-function describeLeader(
-  view: ViewState,
-  leader: Node,
-  successor: Node | undefined,
-  otherCount: number,
-): TemplateResult {
-  const nodeLink = ({ id, name }: Node) =>
-    html`<button class="name" @click=${() => view.dispatch({ type: "select", selection: { kind: "node", id } })}>
-      ${escapeInvisible(name)}
-    </button>`;
-  const others = otherCount === 0 ? "no other node" : pluralize(otherCount, "other node");
-  const leaderLink = nodeLink(leader);
-  const successorLink = successor && nodeLink(successor);
-  const isOutdated = view.connection.state !== "LIVE" && view.connection.state !== "READ-ONLY";
-  if (isOutdated) {
-    const succession = successorLink ? html`, and ${successorLink} was next in line` : nothing;
-    return html`At the last update, ${leaderLink} led ${others}${succession}.`;
-  }
-  const succession = successorLink ? html`; ${successorLink} is next in line` : nothing;
-  return html`${leaderLink} leads ${others}${succession}.`;
-}
-
-/**
- * Returns a clause such as "; node-1 is the leader of /election", or "". The main group (`followed`) is the one whose
- * events the timeline shows, even while the diagram shows another group.
- */
-function describeMainGroupLeader(view: ViewState): string {
-  const { followed = "", followed_leader: leader = "" } = view.diagram ?? {};
-  return followed && leader ? `; ${escapeInvisible(leader)} is the leader of ${escapeInvisible(followed)}` : "";
-}
-
 /** Renders a button that opens a group. `paths` are those of all groups, from which a truncated path must differ. */
 function renderGroupRow(view: ViewState, group: Group, paths: readonly string[]): TemplateResult {
-  const isZnodesPage = view.page === "znodes";
-  const usesApplicationList = showsApplicationList(view);
-  const selectsDiagramGroup = !isZnodesPage && !usesApplicationList;
-  const open = (): void => {
-    if (isZnodesPage) return view.dispatch({ type: "select", selection: { kind: "znode", path: group.path } });
-    view.dispatch({ type: "open-group", path: group.path });
-    if (usesApplicationList) view.dispatch({ type: "navigate", page: "overview" });
-  };
+  const switchesDiagram = view.page !== "znodes" && !showsApplicationList(view);
   return html`<li>
     <button
-      aria-pressed=${selectsDiagramGroup ? view.diagram?.group === group.path : nothing}
+      aria-pressed=${switchesDiagram ? view.diagram?.group === group.path : nothing}
       data-tooltip=${group.reason ?? ""}
-      @click=${open}
+      @click=${() => openGroup(view, group.path)}
     >
       <span class="path">${renderTruncatedName(group.path, paths)}</span
       ><small>${group.certain === false ? "possibly " : ""}${formatGroupKind(group)}, ${group.members.length}</small>
     </button>
   </li>`;
+}
+
+/** On the znodes page, selects the group's znode. Elsewhere, opens the group as an application or in the diagram. */
+function openGroup(view: ViewState, path: string): void {
+  if (view.page === "znodes") return view.dispatch({ type: "select", selection: { kind: "znode", path } });
+  const opensAsApplication = showsApplicationList(view);
+  view.dispatch({ type: "open-group", path });
+  if (opensAsApplication) view.dispatch({ type: "navigate", page: "overview" });
 }

@@ -2,7 +2,8 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { escapeInvisible } from "../format/names";
 import { Dialog } from "../ui/dialog";
-import { form, formButtons, messageDialog } from "../ui/form";
+import { form, messageDialog } from "../ui/form";
+import { formButtons } from "../ui/form_buttons";
 import { icon } from "../ui/icons";
 import { type ActionRequest, getConfirmation } from "./confirmation";
 

@@ -8,7 +8,7 @@ import {
   describeNodeStop,
 } from "../features/overview";
 import type { PartitionRequest } from "../features/lab";
-import { truncateName } from "../format/names";
+import { truncateName } from "../format/truncated_names";
 import type { ViewState } from "../live/view";
 import { lab } from "./lab_loader";
 

@@ -3,23 +3,22 @@ import type { PageName, Selection, ViewState } from "../live/view";
 import { BREAKPOINTS } from "../ui/breakpoints";
 import type { GroupSubscription } from "./group_subscription";
 import { NO_TABS, type InspectorTabs, updateTabs } from "./inspector_tabs";
-import type { Route } from "./router";
+import type { Route } from "./route";
 
 /** Presentation mode is kept in session storage, so that it survives a reload but does not affect other tabs. */
 const PRESENTATION_STORAGE_KEY = "zooscope.presentation";
-const NO_GROUP = "";
+
+/** The empty path stands for the group that the backend shows by default. No application is open then. */
+const DEFAULT_GROUP = "";
 
 /**
- * What the user is looking at: the page, the open group and the selection.
+ * What the user is looking at: the page, the selection and the open group, such as the candidates of an election.
  *
- * A group is a set of nodes (client processes) that coordinate through one znode, such as the candidates of an
- * election. Outside the demo lab, the overview lists the groups and calls them applications, so opening an application
- * opens its group. A group is identified by the path of its znode.
- *
- * The inspector is the side panel that shows the details of the selection.
+ * Outside the demo lab, the overview lists the groups as "applications". Opening an application opens its group.
  */
 export class Navigation {
   page: PageName = "overview";
+  /** The znode, server or node (client process) whose details the inspector, a side panel, shows. */
   selection: Selection = null;
   /** The inspector has one tab for the last selected node or server, and one for the last selected znode. */
   tabs: InspectorTabs = NO_TABS;
@@ -41,10 +40,10 @@ export class Navigation {
 
   /** Whether one application is open in place of the application list. */
   get isApplicationOpen(): boolean {
-    return this.page === "overview" && this.group.path !== NO_GROUP && showsApplicationList(this.getView());
+    return this.page === "overview" && this.group.path !== DEFAULT_GROUP && showsApplicationList(this.getView());
   }
 
-  applyRoute({ page, selection, group = NO_GROUP }: Route): void {
+  applyRoute({ page, selection, group = DEFAULT_GROUP }: Route): void {
     this.setPage(page);
     // Only the overview's URL names the group.
     if (page === "overview" && group !== this.group.path) this.switchGroup(group);
@@ -53,7 +52,7 @@ export class Navigation {
 
   goToPage(page: PageName): void {
     // Going to the overview while it shows an application returns to the list.
-    if (page === "overview" && this.isApplicationOpen) this.switchGroup(NO_GROUP);
+    if (page === "overview" && this.isApplicationOpen) this.switchGroup(DEFAULT_GROUP);
     this.setPage(page);
     if (page !== "overview") this.setPresentationMode(false);
     this.forgetRemovedNodes();
@@ -67,10 +66,9 @@ export class Navigation {
     this.onChange();
   }
 
-  /** Selects an item. In the application list, first opens the application that a selected node belongs to. */
+  /** Selects an item. If it is a node in an application that is not open, first opens that application. */
   reveal(selection: Selection): void {
-    const applicationPath = selection?.kind === "node" ? this.findApplicationPath(selection.id) : undefined;
-    if (applicationPath) this.switchGroup(applicationPath);
+    if (selection?.kind === "node") this.openApplicationOf(selection.id);
     this.select(selection);
   }
 
@@ -80,13 +78,14 @@ export class Navigation {
 
   /** Clears the selection or, if nothing is selected, closes the open application. */
   closeInspector(): void {
-    if (!this.selection && this.isApplicationOpen) this.switchGroup(NO_GROUP);
+    if (!this.selection && this.isApplicationOpen) this.switchGroup(DEFAULT_GROUP);
     else this.select(null);
   }
 
-  /** Like `switchGroup`, but in the application list it also clears the inspector to make room for the application. */
+  /** Opens a group that the user has chosen. `path` is the parent znode of its members. */
   openGroup(path: string): void {
     if (showsApplicationList(this.getView())) {
+      // Empty the inspector to make room for the application.
       this.selection = null;
       this.tabs = NO_TABS;
     }
@@ -130,8 +129,8 @@ export class Navigation {
     if (page === "health") return null;
     // On a phone, the inspector is a sheet that would cover the new page.
     if (matchMedia(BREAKPOINTS["up-to-phone"]).matches) return null;
-    // Prefer the last selected node or server.
-    return this.tabs.diagram ?? this.selection;
+    const lastNodeOrServer = this.tabs.diagram;
+    return lastNodeOrServer ?? this.selection;
   }
 
   private forgetRemovedNodes(): void {
@@ -142,20 +141,23 @@ export class Navigation {
     if (isRemoved(this.selection)) this.selection = null;
   }
 
-  /**
-   * Returns the path of the application to open in order to show a node, or undefined if none needs to be opened. That
-   * is the application of which the node is a member or was the leader. Outside the lab, a node's ID is its session ID.
-   */
-  private findApplicationPath(nodeId: string): string | undefined {
+  private openApplicationOf(nodeId: string): void {
     const view = this.getView();
-    if (this.page !== "overview" || !showsApplicationList(view)) return undefined;
+    if (this.page !== "overview" || !showsApplicationList(view)) return;
     const isAlreadyInDiagram = view.diagram?.nodes[nodeId];
-    if (isAlreadyInDiagram) return undefined;
-    const { groups = {}, leader_history = {} } = view.groups ?? {};
-    const isNodeSession = ({ session }: { session?: string }): boolean => session === nodeId;
-    return (
-      Object.values(groups).find(({ members }) => members.some(isNodeSession))?.path ??
-      Object.keys(leader_history).find((path) => leader_history[path]!.some(isNodeSession))
-    );
+    if (isAlreadyInDiagram) return;
+    // Outside the lab, a node's ID is its session ID.
+    const path = findGroupOfSession(view, nodeId);
+    if (path) this.switchGroup(path);
   }
+}
+
+/** Returns the path of the group in which a session is a member or, failing that, was once the leader. */
+function findGroupOfSession(view: ViewState, sessionId: string): string | undefined {
+  const { groups = {}, leader_history = {} } = view.groups ?? {};
+  const hasSession = ({ session }: { session?: string }): boolean => session === sessionId;
+  return (
+    Object.values(groups).find(({ members }) => members.some(hasSession))?.path ??
+    Object.keys(leader_history).find((path) => leader_history[path]!.some(hasSession))
+  );
 }

@@ -6,7 +6,7 @@ import type { PageName, ViewState } from "../live/view";
 import { icon } from "../ui/icons";
 import { onPlainClick } from "../ui/on_plain_click";
 import { getAvailablePages, type Page } from "./pages";
-import { formatRoute } from "./router";
+import { formatRoute } from "./route";
 import "./tab_bar.css";
 
 /** The number of labels that fit a phone's width, apart from "More". */

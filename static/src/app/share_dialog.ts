@@ -1,7 +1,7 @@
 import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import { fetchInviteUrl, participantUrl } from "../api/client";
+import { fetchInviteUrl, participantUrl } from "../api/invite_url";
 import { clusterUrl } from "../api/urls";
 import { escapeInvisible } from "../format/names";
 import { copyToClipboard } from "../ui/clipboard";

@@ -9,7 +9,7 @@ export interface Shortcut {
   keys: readonly string[];
   description: string;
   /** Whether the shortcut is currently available. If it is not, the dialog omits it and its keys do nothing. */
-  isListed?: (view: ViewState) => boolean;
+  isAvailable?: (view: ViewState) => boolean;
   /** Maps a `KeyboardEvent.key` to a command. It is absent if the focused widget handles the keys itself. */
   getCommand?: (key: string, view: ViewState) => Command | null;
 }
@@ -27,14 +27,14 @@ const GLOBAL_SHORTCUTS: readonly Shortcut[] = [
   {
     keys: ["[", "]"],
     description: "Show the previous or next event",
-    getCommand: stepEventChain,
-    isListed: (view) => !showsApplicationList(view),
+    getCommand: stepThroughSummary,
+    isAvailable: (view) => !showsApplicationList(view),
   },
   {
     ...bind("a", "Add a node", () => ({ type: "run-action", method: "node.add", id: "" })),
-    isListed: (view) => view.permissions.has("node.add"),
+    isAvailable: (view) => view.permissions.has("node.add"),
   },
-  { ...bind("b", "Reset the scenario", resetScenario), isListed: (view) => view.permissions.has("scenario.run") },
+  { ...bind("b", "Reset the scenario", resetScenario), isAvailable: (view) => view.permissions.has("scenario.run") },
   bind("p", "Toggle the projector view", () => ({ type: "toggle-presentation" })),
   bind("t", "Toggle light or dark mode", () => ({ type: "toggle-theme" })),
   bind("Escape", "Close, clear the selection, or return to the live view", () => ({ type: "escape" })),
@@ -51,7 +51,7 @@ const TIME_BAR_SHORTCUTS: readonly Shortcut[] = [
 
 const ZNODE_SHORTCUTS: readonly Shortcut[] = [
   bind("n", "Create a child", znodeAction("create")),
-  { ...bind("e", "Edit data", znodeAction("edit")), isListed: (view) => view.hasEditor },
+  { ...bind("e", "Edit data", znodeAction("edit")), isAvailable: (view) => view.hasEditor },
   bind("m", "Move", znodeAction("move")),
   bind("F2", "Rename", znodeAction("rename")),
   bind("Delete", "Delete it, or all selected znodes", znodeAction("delete")),
@@ -82,7 +82,7 @@ export function getShortcutSections(view: ViewState): ShortcutSection[] {
   }
   return sections.map(({ title, shortcuts }) => ({
     title,
-    shortcuts: shortcuts.filter(({ isListed }) => isListed?.(view) ?? true),
+    shortcuts: shortcuts.filter(({ isAvailable }) => isAvailable?.(view) ?? true),
   }));
 }
 
@@ -103,17 +103,24 @@ function bind(key: string, description: string, getCommand: (view: ViewState) =>
   };
 }
 
-/** Steps to the previous or next entry in the overview's summary. Each entry describes a chain of related events. */
-function stepEventChain(key: string, view: ViewState): Command | null {
-  if (key !== "[" && key !== "]") return null;
-  const position = getSummaryPosition(view);
-  if (key === "[") return position?.previousId ? { type: "show-event-chain", id: position.previousId } : null;
-  if (!position?.nextId) return null;
-  // Unlike `nextId`, this ID is null for the latest entry, which makes the summary follow new entries again.
-  return { type: "show-event-chain", id: getNextEntryId(view) };
+/** Steps through the overview's summary, in which each entry describes a chain of related events. */
+function stepThroughSummary(key: string, view: ViewState): Command | null {
+  if (key === "[") return showPreviousEntry(view);
+  if (key === "]") return showNextEntry(view);
+  return null;
 }
 
-/** Resets a lab scenario that has finished and is "holding" its end state. Returns null if there is none. */
+function showPreviousEntry(view: ViewState): Command | null {
+  const previousId = getSummaryPosition(view)?.previousId;
+  return previousId ? { type: "show-event-chain", id: previousId } : null;
+}
+
+function showNextEntry(view: ViewState): Command | null {
+  const hasNextEntry = Boolean(getSummaryPosition(view)?.nextId);
+  return hasNextEntry ? { type: "show-event-chain", id: getNextEntryId(view) } : null;
+}
+
+/** Resets the demo lab's scenario if it has finished and still holds its end state. */
 function resetScenario(view: ViewState): Command | null {
   const run = lab?.getHeldRun(view);
   return run ? { type: "run-action", method: "scenario.reset", id: run.name } : null;

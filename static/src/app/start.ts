@@ -13,7 +13,7 @@ import { oncePerFrame } from "../ui/once_per_frame";
 import { ThemeSwitcher } from "../ui/theme";
 import { createServices, provideServices } from "./services";
 import type { ViewState } from "../live/view";
-import "../ui/styles/tokens.css";
+import "../ui/styles/base.css";
 
 /** The parts of the application that differ between the live page and a recording that was saved as an HTML file. */
 export interface DataSource {

@@ -1,11 +1,14 @@
 import "./account.css";
 import "./clusters.css";
 import "./topbar.css";
-import { html, nothing, svg, type TemplateResult } from "lit";
+import "./connection_indicator.css";
+import "./topbar_controls.css";
+import "./topbar_responsive.css";
+import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { renderAlertBadge } from "../features/alerts";
 import { clusterUrl } from "../api/urls";
-import { formatDecimal, formatZxid, pluralize } from "../format/numbers";
+import { formatZxid, pluralize } from "../format/numbers";
 import { AppComponent } from "../ui/app_component";
 import { ClockController } from "../ui/clock_controller";
 import { icon } from "../ui/icons";
@@ -16,6 +19,7 @@ import "../features/jobs";
 import { renderTopBarLinks } from "./page_links";
 import { renderAccountMenu } from "./account_menu";
 import { getConnectionClockIntervalMs, renderConnectionIndicator } from "./connection_indicator";
+import { renderChangeRate } from "./change_rate";
 import { renderClusterSwitcher } from "./cluster_switcher";
 
 const LOGO = html`<svg viewBox="0 0 26 26" aria-hidden="true">
@@ -39,6 +43,7 @@ const UTC_NOTE = html`<span class="header-stat" data-tooltip="Times are shown in
 export class TopBar extends AppComponent {
   constructor() {
     super();
+    // Keeps the times in the connection indicator up to date.
     new ClockController(this, () => getConnectionClockIntervalMs(this.view));
   }
 
@@ -47,6 +52,8 @@ export class TopBar extends AppComponent {
     // The projector view enlarges the live diagram and timeline. Neither exists when Zooscope shows the files of a
     // ZooKeeper data directory instead of a live cluster.
     const offersProjectorView = view.page === "overview" && !view.status?.data_directory;
+    const canShare = view.role === "operator" || view.role === "admin";
+    const isTimeTraveling = Boolean(view.playback);
     return html`
       <a
         class="logo"
@@ -68,7 +75,7 @@ export class TopBar extends AppComponent {
               </span>`
             : nothing
         }
-        ${renderZxid(view)} ${view.playback ? nothing : renderChangeRate(view)}
+        ${renderZxid(view)} ${isTimeTraveling ? nothing : renderChangeRate(view)}
       </div>
       <div class="top-status">
         ${renderAlertBadge(view)} ${renderConnectionIndicator(view)} <zs-job-tray-button></zs-job-tray-button>
@@ -104,7 +111,7 @@ export class TopBar extends AppComponent {
           ${icon("i-theme")}
         </button>
         ${
-          view.role === "operator" || view.role === "admin"
+          canShare
             ? html`<button
                 class="btn-quiet share"
                 data-tooltip="Share a link or invite viewers"
@@ -125,36 +132,4 @@ function renderZxid(view: ViewState): TemplateResult | typeof nothing {
   return html`<span class="header-stat zxid" data-tooltip="Latest transaction ID. The upper 32 bits are the epoch">
     <small>zxid</small><b class="mono">${formatZxid(view.status.zxid)}</b>
   </span>`;
-}
-
-function renderChangeRate(view: ViewState): TemplateResult | typeof nothing {
-  if (!view.status) return nothing;
-  return html`<span
-    class="header-stat rate"
-    data-tooltip="Znode changes per second, with a sparkline of the last minute"
-  >
-    <svg class="rate-sparkline" viewBox="0 0 64 20" aria-hidden="true">${drawSparkline(view.status.rates ?? [])}</svg>
-    <b>${formatDecimal(view.status.rate ?? 0)}</b> <small>changes/s</small>
-  </span>`;
-}
-
-/** Draws the change rate of the last minute. */
-function drawSparkline(rates: readonly number[]) {
-  // The scale reaches at least 4 changes/s, so that an idle cluster does not look busy.
-  const maxRate = Math.max(4, ...rates);
-  // A line needs two points. Until there are two, draw a flat line at zero.
-  const points = rates.length > 1 ? rates : [0, 0];
-  // The plot is inset in the 64 × 20 view box, to leave room for the dot at its end.
-  const plot = { left: 1, bottom: 17, width: 60, height: 14 };
-  const toPoint = (rate: number, index: number): [number, number] => [
-    plot.left + (plot.width * index) / (points.length - 1),
-    plot.bottom - (plot.height * rate) / maxRate,
-  ];
-  const path = points
-    .map(toPoint)
-    .map(([x, y]) => `${x.toFixed(1)} ${y.toFixed(1)}`)
-    .join("L");
-  const [x, y] = toPoint(points.at(-1) ?? 0, points.length - 1);
-  return svg`<path d=${`M${path}`} fill="none" stroke="currentColor" stroke-width="1.75" stroke-linejoin="round"></path>
-    <circle cx=${x} cy=${y} r="2.6" fill="currentColor"></circle>`;
 }

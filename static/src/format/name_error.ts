@@ -1,4 +1,5 @@
-import { joinPath, getPathError } from "./paths";
+import { getPathError } from "./path_error";
+import { joinPath } from "./paths";
 
 export interface NameOptions {
   /**

@@ -1,6 +1,6 @@
 // The user's path-scoped permissions. They only decide what the UI offers, because the server checks every request.
 import type { ApiClient } from "../api/client";
-import { truncateName } from "../format/names";
+import { truncateName } from "../format/truncated_names";
 import { pluralize } from "../format/numbers";
 import { isInSubtree, ROOT, subtreeRoots, SYSTEM_PATH } from "../format/paths";
 import type { Granted } from "../api/endpoints";

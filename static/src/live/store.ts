@@ -1,8 +1,8 @@
 // The browser's copy of the topics to which it subscribes.
 //
 // A topic is a JSON value that the server keeps up to date over a WebSocket. The server first sends a "snapshot" frame
-// with the whole value, and then "delta" frames with merge patches. The bridge is the backend process that produces the
-// values. During time travel, the page displays recorded values instead of the latest ones.
+// with the whole value, and then "delta" frames with merge patches.
+import { changesOnlyGauges } from "./gauge_fields";
 import type { Delta, Problem, Snapshot, ErrorFrame } from "./protocol";
 import type { TopicKey, TopicValue } from "./topics";
 import { type JsonObject, isObject, applyPatch } from "./merge_patch";
@@ -23,18 +23,6 @@ export interface LiveTopics extends TopicSource {
 }
 
 export type SendRequest = (op: "subscribe" | "unsubscribe", topic: string) => void;
-
-/**
- * Measurements that change constantly. A patch that changes only these fields is stored without notifying listeners,
- * so the new values appear with the next render.
- */
-const GAUGE_FIELDS = new Set(["last_seen_at", "latency", "cpu", "memory", "free"]);
-
-function changesOnlyGauges(patch: JsonObject): boolean {
-  return Object.entries(patch).every(([key, change]) =>
-    isObject(change) ? changesOnlyGauges(change) : typeof change === "number" && GAUGE_FIELDS.has(key),
-  );
-}
 
 /** The delay before subscribing again after the server has ended a subscription because there were too many. */
 const RESUBSCRIBE_DELAY_MS = 30_000;
@@ -66,8 +54,8 @@ export class TopicStore {
   /** True while paused or time traveling, when `value` can differ from `latest`. */
   frozen = false;
   private isConnected = false;
-  /** Pins a value for a topic that is first displayed while the store is frozen. It is null at all other times. */
-  private pinNewTopic: ((topic: string) => void) | null = null;
+  /** The callback that was passed to `freeze`, if any. */
+  private pinRecordedValue: ((topic: string) => void) | null = null;
 
   constructor(private readonly sendRequest: SendRequest) {}
 
@@ -79,7 +67,7 @@ export class TopicStore {
 
   /**
    * Subscribes to a topic, and returns a function that unsubscribes. The listener is called at once if there is a
-   * value, and after each change except those that affect only `GAUGE_FIELDS`.
+   * value, and after each change except those that affect only gauges, such as latency.
    */
   subscribe<Key extends TopicKey>(topic: Key, listener: TopicListener<Key>): () => void {
     return this.addListener(topic, listener, "listeners");
@@ -92,7 +80,8 @@ export class TopicStore {
   ): () => void {
     const entry = this.entries.get(topic) ?? this.addEntry(topic);
     const isLive = listenerSet === "liveListeners";
-    if (this.frozen && !isLive && !entry.pinned) this.pinNewTopic?.(topic);
+    const needsPinnedValue = this.frozen && !isLive && !entry.pinned;
+    if (needsPinnedValue) this.pinRecordedValue?.(topic);
     // A new wrapper for each subscription lets the same function be in the set twice.
     const wrapper: Listener = (value) => listener(value as TopicValue<Key> | null);
     entry[listenerSet].add(wrapper);
@@ -152,14 +141,14 @@ export class TopicStore {
     return this.isConnected && !!entry && !entry.awaitingSnapshot;
   }
 
-  /** Whether any value predates the current connection or the last restart of the bridge. */
+  /** Whether any value predates the current connection or the last restart of the backend. */
   get outdated(): boolean {
     return [...this.entries.values()].some(
       (entry) => entry.value !== null && entry.awaitingSnapshot && entry.problem === null,
     );
   }
 
-  /** Marks all values as outdated after a bridge restart or outage. The server then sends new snapshots on its own. */
+  /** Marks all values as outdated after a backend restart or outage. The server then sends new snapshots on its own. */
   markOutdated(): void {
     for (const entry of this.entries.values()) entry.awaitingSnapshot = true;
   }
@@ -208,6 +197,7 @@ export class TopicStore {
     }
     entry.value = applyPatch(entry.value, patch);
     entry.seq = seq;
+    // Gauges change constantly, so their new values wait for the next render instead of causing one.
     if (!changesOnlyGauges(patch)) this.notifyListeners(entry);
   }
 
@@ -231,13 +221,16 @@ export class TopicStore {
   /**
    * Keeps displaying the current values until `pin` replaces them. Frames still update the latest values.
    *
-   * If a topic gets its first subscriber while the store is frozen, `pinNewTopic` must pin a value for it. Without
-   * that callback, a topic that has no value yet is pinned to the first one that arrives.
+   * Time travel passes `pinRecordedValue`, which must call `pin` for each topic that is subscribed to later. A plain
+   * pause has no recorded values, so a topic without a value is pinned to the first one that arrives.
    */
-  freeze(pinNewTopic: ((topic: string) => void) | null = null): void {
+  freeze(pinRecordedValue: ((topic: string) => void) | null = null): void {
     this.frozen = true;
-    this.pinNewTopic = pinNewTopic;
-    for (const entry of this.entries.values()) if (entry.value || pinNewTopic) pinLatestValue(entry);
+    this.pinRecordedValue = pinRecordedValue;
+    for (const entry of this.entries.values()) {
+      const waitsForFirstValue = !entry.value && !pinRecordedValue;
+      if (!waitsForFirstValue) pinLatestValue(entry);
+    }
   }
 
   /**
@@ -254,9 +247,9 @@ export class TopicStore {
   }
 
   /** Displays the latest values again and notifies all listeners. With `isJump`, they first receive null. */
-  unfreeze(isJump = false): void {
+  unfreeze({ isJump = false } = {}): void {
     this.frozen = false;
-    this.pinNewTopic = null;
+    this.pinRecordedValue = null;
     for (const entry of this.entries.values()) {
       entry.pinned = undefined;
       if (isJump || entry.value || entry.problem) callListeners(entry.listeners, entry.value, isJump);

@@ -1,11 +1,5 @@
-// The view state that components render, and the commands with which they change it. This file uses these terms:
-// - The bridge is the backend process that talks to ZooKeeper.
-// - A topic is a value that the browser subscribes to.
-// - A group is a znode whose children form an election, a lock or a list of members.
-// - A node is a client process in the overview's diagram.
-// - The lab is a demo cluster in which users inject faults. In its classroom, students join an election by phone.
-// - Time travel shows a recorded past state instead of the live one.
-// - A data directory holds a server's snapshots and transaction logs, which can be viewed in place of a cluster.
+// The view state that components render, and the commands with which they change it.
+// Times are in ms on the clock of the bridge, which is the backend process that talks to ZooKeeper.
 import type { ActionBody, ActionMethod, ClassroomAction, ClassroomBody } from "../api/actions";
 import type { PathPermissions } from "./permissions";
 import type { Recording } from "../playback/recording";
@@ -25,11 +19,12 @@ export type ConnectionStatus =
   /** Here `since` is the time of the displayed state. */
   | { state: "CATCHING UP"; since: number; reason: string; stale: boolean }
   | { state: "READ-ONLY"; since: number; reason: string; stale: boolean }
-  /** The data comes from files, and `since` is the time of their last transaction. */
+  /** The data comes from a server's snapshot and log files, and `since` is the time of their last transaction. */
   | { state: "DATA DIRECTORY"; since: number; reason: string; stale: boolean }
   /** With `hasWarning`, the data is live, but `reason` describes a problem. */
   | { state: "LIVE"; since: number; reason: string; stale: boolean; hasWarning?: true };
 
+/** What the inspector shows. A node is a client process in the overview's diagram. */
 export type Selection =
   { kind: "node"; id: string } | { kind: "server"; id: string } | { kind: "znode"; path: string } | null;
 
@@ -53,11 +48,15 @@ export type ZnodeActionId =
   | "delete-filtered"
   | "delete-recursively";
 
-/** Runs an action, after asking for confirmation if it is destructive. The method determines the type of the body. */
+/**
+ * Runs an action, such as "node.kill", on the target with the given `id`. A destructive action asks for confirmation.
+ * The mapped type yields a union with one member per method, which ties the type of `body` to the method.
+ */
 export type RunActionCommand = {
   [Method in ActionMethod]: { type: "run-action"; method: Method; id: string; body?: ActionBody<Method> };
 }[ActionMethod];
 
+/** Likewise a union with one member per action. In the classroom, students join a demo election by phone. */
 type ClassroomCommand = {
   [Action in ClassroomAction]: { type: "classroom-action"; act: Action; body?: ClassroomBody<Action> };
 }[ClassroomAction];
@@ -66,7 +65,7 @@ type ClassroomCommand = {
 export type Command =
   | { type: "select"; selection: Selection }
   | RunActionCommand
-  // For callers whose method is a variable. `RunActionCommand` has too many members for TypeScript to match them.
+  // TypeScript cannot match a command whose `method` is a variable against that large union, so this member accepts it.
   | { type: "run-action"; method: ActionMethod; id: string; body?: never }
   /** Removes nodes whose sessions have ended from the diagram. */
   | { type: "dismiss-nodes"; ids: readonly string[] }
@@ -123,14 +122,14 @@ export interface Participation {
 
 /** An immutable description of what the page shows. `App.view` creates it. */
 export interface ViewState {
-  // Each of the next six fields is the value of the topic with the same name, or null if it is not available.
+  // The next six fields are live values that the browser subscribes to. Each is null while it is not available.
   status: Status | null;
   ensemble: Ensemble | null;
   diagram: Diagram | null;
   groups: Groups | null;
   summary: Summary | null;
   timeline: Timeline | null;
-  /** The lab's faults and resource usage, or null outside the lab. */
+  /** The faults and resource usage of the lab, a demo cluster in which users inject faults. Null elsewhere. */
   lab: Lab | null;
   /** The class and its participants, or null outside the lab. */
   classroom: Classroom | null;
@@ -141,7 +140,7 @@ export interface ViewState {
   now: number;
   /** The current time on the bridge's clock. For a data directory, the time of its last transaction. */
   serverNow: number;
-  /** The connection status. During time travel, this is the status at the displayed time. */
+  /** The connection status. While a recorded past state is shown (time travel), this is the status at that time. */
   connection: ConnectionStatus;
   /**
    * The state of time travel, or null in the live view. `liveStatus` is the status of the real connection, or null in a
@@ -152,7 +151,7 @@ export interface ViewState {
   frozen: boolean;
   /** Null if recording is disabled, in which case time travel is unavailable. */
   recording: Recording | null;
-  /** The path of the open group or application, or "". */
+  /** The path of the open application or group (an election, a lock or a list of members), or "". */
   group: string;
   /** The ID of the chain of related events that the overview's summary shows, or null for the latest chain. */
   eventChainId: string | null;

@@ -1,26 +1,18 @@
-// Time travel: shows the dashboard as it was at an earlier time.
-//
-// Components read topics (named live values) from the store. Pinning a topic makes the store return a given value
-// instead of the live one. Past values have two sources. The recording has most topics, and is loaded in segments that
-// each cover a time range. Topics about individual znodes are rebuilt on request from the history of changes.
-//
-// Points in time are in ms on the clock of the bridge, which is the process that talks to ZooKeeper.
-import type { Recording, Segment } from "./recording";
+import type { Recording } from "./recording";
+import type { Segment } from "./segment";
 import type { TopicStore } from "../live/store";
 import type { Problem } from "../live/protocol";
+import { HistoryLoader } from "./history_loader";
+import { SegmentCache } from "./segment_cache";
+import { sleep } from "./sleep";
 
 export const SPEEDS = [0.1, 1, 10, 60] as const;
 
 /** Matches the rate at which a live page receives updates. */
 const FRAME_INTERVAL_MS = 50;
 
-const HISTORY_POLL_INTERVAL_MS = 400;
-
-/** After a jump, the previous tree stays on screen for this long while the history loads. */
-const STALE_VALUE_GRACE_MS = 300;
-
-const TRANSIENT_ERROR_CODES = new Set(["unknown", "failed", "not-live", "not-recorded"]);
-const RETRY_DELAY_MS = 3_000;
+/** How often to check whether the recording has caught up with a requested time. */
+const RECORDING_POLL_INTERVAL_MS = 400;
 
 /** Playback switches to the live view once it is this close to the present, because the recording lags slightly. */
 const LIVE_EDGE_MS = 2_500;
@@ -28,25 +20,8 @@ const LIVE_EDGE_MS = 2_500;
 /** How long to wait for a point in time that has not been recorded yet. */
 const RECORDING_LAG_TIMEOUT_MS = 10_000;
 
-const MAX_CACHED_SEGMENTS = 8;
-
 /** The next segment is loaded this long, in real time, before playback reaches it. */
 const PREFETCH_WINDOW_MS = 5_000;
-
-/**
- * The server can rebuild these topics from the change history. Any other topic that is missing from the recording is
- * available only in the live view.
- */
-const HISTORY_TOPICS = /^(children|znode|changes)\?/;
-/** The result for a topic that is available only in the live view. */
-const LIVE_ONLY_RESULT = {
-  value: null,
-  problem: {
-    code: "unrecorded",
-    message: "Not available during time travel.",
-    hint: "End time travel to see it.",
-  },
-};
 
 interface SeekTarget {
   at: number;
@@ -57,7 +32,7 @@ interface SeekTarget {
 export interface PlayerOptions {
   store: TopicStore;
   recording: Recording;
-  /** The present, in ms on the bridge's clock. */
+  /** The present, in ms on the backend's clock. */
   getServerNow: () => number;
   onChange: () => void;
   /** Whether the page is a recording file, which has no live view to return to. */
@@ -68,7 +43,10 @@ export interface PlayerOptions {
 }
 
 /**
- * Plays the recording by pinning recorded values in the store, so that components need not know about time travel.
+ * Shows the dashboard as it was at an earlier time ("time travel").
+ *
+ * Components read named values (topics) from the store. The player pins recorded values there in place of the live
+ * ones, so components need not know about time travel. The recording is loaded in segments, one per time range.
  *
  * The player is in one of three states:
  * - Live: `at` is null.
@@ -76,7 +54,7 @@ export interface PlayerOptions {
  * - Showing the recording, whether `playing` or not: `at` and `currentSegment` are both set.
  */
 export class Player {
-  /** The displayed time in ms on the bridge's clock, or null in the live view. */
+  /** The displayed time in ms on the backend's clock, or null in the live view. */
   at: number | null = null;
   /** The time that was requested but is not displayed yet. */
   seekTarget: SeekTarget | null = null;
@@ -84,27 +62,20 @@ export class Player {
   eventAt: number | null = null;
   playing = false;
   speed = 1;
-  /** Most recently loaded first. */
-  private cachedSegments: readonly Segment[] = [];
+  private readonly segments: SegmentCache;
+  /** Provides the topics that the segments do not contain. */
+  private readonly history: HistoryLoader;
   private currentSegment: Segment | null = null;
   /** Set while `processSeeks` runs. Concurrent seeks share it. */
   private seekPromise: Promise<void> | null = null;
-  /** The start of the segment that was last prefetched. */
-  private prefetchedSegmentStart = 0;
   /** Identifies the latest `playLoop`, so that an older one stops. */
   private playLoopId: symbol | null = null;
-  private isLoadingHistory = false;
-  /**
-   * Identifies the state of the znode tree at the displayed time. `show` replaces the object only if a field changes,
-   * so versions are compared with `===`. The recorded zxid lags behind events, so a new value of the "timeline" topic
-   * (the recent events) also counts as a change.
-   */
-  private treeVersion: { zxid?: unknown; timeline?: unknown } = {};
-  /** The `historyVersion` at which each topic was last loaded, least recently loaded first. */
-  private readonly loadedVersions = new Map<string, unknown>();
-  private staleValueTimer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(private readonly options: PlayerOptions) {}
+  constructor(private readonly options: PlayerOptions) {
+    this.segments = new SegmentCache(options.recording, options.onError);
+    const isInSegment = (topic: string): boolean => this.currentSegment?.has(topic) ?? false;
+    this.history = new HistoryLoader(options.store, options.recording, this, isInSegment);
+  }
 
   /** Pauses or resumes. */
   toggle(now: number, { hasRecording }: { hasRecording: boolean }): void {
@@ -131,15 +102,15 @@ export class Player {
       if (this.currentSegment) void this.seekTo(this.options.getServerNow());
       return;
     }
+    // Leaving the recording is a jump in time, whereas resuming after a mere pause is not.
     const isJump = this.currentSegment !== null;
-    this.options.store.unfreeze(isJump);
+    this.options.store.unfreeze({ isJump });
     this.at = null;
     this.seekTarget = null;
     this.eventAt = null;
     this.currentSegment = null;
     this.playing = false;
-    this.loadedVersions.clear();
-    clearTimeout(this.staleValueTimer);
+    this.history.reset();
     this.options.onChange();
   }
 
@@ -184,7 +155,7 @@ export class Player {
   private async loadWhenRecorded(seekTarget: SeekTarget): Promise<Segment | null> {
     const deadline = performance.now() + RECORDING_LAG_TIMEOUT_MS;
     for (;;) {
-      const segment = this.findCached(seekTarget.at) ?? (await this.load(seekTarget.at));
+      const segment = this.segments.find(seekTarget.at) ?? (await this.segments.load(seekTarget.at));
       if (!segment) return null;
       // A segment is not `complete` while it is still being recorded.
       const { complete, end } = segment.data;
@@ -192,7 +163,7 @@ export class Player {
       const isRecorded = complete || end >= requiredEnd;
       const isSuperseded = this.seekTarget !== seekTarget;
       if (isRecorded || isSuperseded || performance.now() > deadline) return segment;
-      await sleep(HISTORY_POLL_INTERVAL_MS);
+      await sleep(RECORDING_POLL_INTERVAL_MS);
     }
   }
 
@@ -215,48 +186,26 @@ export class Player {
     while (this.playing && this.at !== null && this.playLoopId === loopId) {
       const { at } = this;
       const now = performance.now();
-      const next = at + (now - lastFrameTime) * this.speed;
+      const nextAt = at + (now - lastFrameTime) * this.speed;
       lastFrameTime = now;
-      if (next > this.options.getServerNow() - LIVE_EDGE_MS) {
+      if (nextAt > this.options.getServerNow() - LIVE_EDGE_MS) {
         this.goLive();
         return this.options.onReachedLive();
       }
-      let segment = this.findCached(next);
+      let segment = this.segments.find(nextAt);
       if (!segment) {
-        segment = await this.load(next);
+        segment = await this.segments.load(nextAt);
         if (!segment) return this.stop();
         // Playback does not advance while loading.
         lastFrameTime = performance.now();
       }
       // The user may have jumped to another time while the segment was loading.
-      if (this.at === at && !this.seekTarget) this.show(segment, next, { isJump: false });
-      this.prefetch(segment, next);
-      const isAheadOfRecording = segment.data.end < next;
-      await sleep(isAheadOfRecording ? HISTORY_POLL_INTERVAL_MS : FRAME_INTERVAL_MS);
+      if (this.at === at && !this.seekTarget) this.show(segment, nextAt, { isJump: false });
+      const isNearSegmentEnd = nextAt + PREFETCH_WINDOW_MS * this.speed >= segment.data.end;
+      if (isNearSegmentEnd) this.segments.prefetchAfter(segment);
+      const isAheadOfRecording = segment.data.end < nextAt;
+      await sleep(isAheadOfRecording ? RECORDING_POLL_INTERVAL_MS : FRAME_INTERVAL_MS);
     }
-  }
-
-  /** Starts loading the following segment when playback nears the end of this one. */
-  private prefetch({ data: { end, complete } }: Segment, at: number): void {
-    const isNearEnd = at + PREFETCH_WINDOW_MS * this.speed >= end;
-    if (!complete || !isNearEnd || end === this.prefetchedSegmentStart || this.findCached(end)) return;
-    this.prefetchedSegmentStart = end;
-    void this.load(end);
-  }
-
-  private findCached(at: number): Segment | null {
-    return this.cachedSegments.find((candidate) => candidate.covers(at)) ?? null;
-  }
-
-  private async load(at: number): Promise<Segment | null> {
-    const { value: segment, problem } = await this.options.recording.segment(at);
-    if (!segment) {
-      this.options.onError(problem);
-      return null;
-    }
-    const otherSegments = this.cachedSegments.filter(({ data }) => data.begin !== segment.data.begin);
-    this.cachedSegments = [segment, ...otherSegments].slice(0, MAX_CACHED_SEGMENTS);
-    return segment;
   }
 
   /** Pins the segment's values at a time. `isJump` is true for a seek, and false for a step of playback. */
@@ -266,88 +215,29 @@ export class Player {
     this.at = displayedAt;
     this.eventAt = null;
     this.currentSegment = segment;
-    const zxid = segment.value("status", displayedAt)?.["zxid"];
-    const timeline = segment.value("timeline", displayedAt);
-    if (zxid !== this.treeVersion.zxid || timeline !== this.treeVersion.timeline) this.treeVersion = { zxid, timeline };
+    this.history.updateTreeVersion(segment, displayedAt);
     for (const topic of this.options.store.topics)
       if (segment.has(topic)) this.options.store.pin(topic, segment.value(topic, displayedAt), null, { isJump });
-    if (isJump) {
-      clearTimeout(this.staleValueTimer);
-      this.staleValueTimer = setTimeout(this.clearPendingTopics, STALE_VALUE_GRACE_MS);
-    }
-    void this.loadHistoryTopics();
+    if (isJump) this.history.clearStaleValuesSoon();
+    void this.history.loadPendingTopics();
     this.options.onChange();
   }
 
   /** Provides the value of a topic that got its first subscriber during time travel. */
   private readonly handleNewTopic = async (topic: string): Promise<void> => {
     const { store } = this.options;
+    // Show no value and no problem until the past value is known.
     store.pin(topic, null, null, { isJump: true });
-    // A seek that is in progress will also provide this topic.
+    // A page that is only paused has no segment yet. Load one, unless a seek is already doing so.
     if (!this.currentSegment && !this.seekTarget) {
       const { at } = this;
-      const segment = await this.load(at!);
+      const segment = await this.segments.load(at!);
       // The user may have gone live or jumped to another time while the segment was loading.
       if (this.at === at) this.currentSegment ??= segment;
     }
     if (this.at === null || !this.currentSegment) return;
     if (this.currentSegment.has(topic))
       store.pin(topic, this.currentSegment.value(topic, this.at), null, { isJump: true });
-    else void this.loadHistoryTopics();
-  };
-
-  /**
-   * Topics from the history are reloaded whenever this value changes. While paused, that is on every seek. While
-   * playing, it is only when the tree has changed.
-   */
-  private get historyVersion(): unknown {
-    return this.playing ? this.treeVersion : this.at;
-  }
-
-  /** The topics that must be loaded from the history, least recently loaded first. */
-  private get pendingTopics(): string[] {
-    const isCurrent = (topic: string): boolean =>
-      this.loadedVersions.has(topic) && this.loadedVersions.get(topic) === this.historyVersion;
-    const topics = this.options.store.topics.filter((topic) => !this.currentSegment?.has(topic) && !isCurrent(topic));
-    // A topic that was never loaded has the index -1, so it comes first.
-    const loadOrder = [...this.loadedVersions.keys()];
-    return topics.sort((a, b) => loadOrder.indexOf(a) - loadOrder.indexOf(b));
-  }
-
-  /** Loads the pending topics one at a time, because history queries can be slow. */
-  private async loadHistoryTopics(): Promise<void> {
-    if (this.isLoadingHistory) return;
-    this.isLoadingHistory = true;
-    while (this.at !== null) {
-      const [topic] = this.pendingTopics;
-      if (topic === undefined) break;
-      const { at, historyVersion } = this;
-      const { value, problem } = HISTORY_TOPICS.test(topic)
-        ? await this.options.recording.topic(topic, at)
-        : LIVE_ONLY_RESULT;
-      // During playback, the time always advances while a topic loads, so a slightly late value must be accepted.
-      const isStillRelevant = this.at === at || this.playing;
-      if (isStillRelevant) {
-        // Deleting first moves the topic to the end of the map's order.
-        this.loadedVersions.delete(topic);
-        this.loadedVersions.set(topic, historyVersion);
-        this.options.store.pin(topic, value, problem, { isJump: !this.playing });
-        if (problem && TRANSIENT_ERROR_CODES.has(problem.code)) setTimeout(this.retryTopic, RETRY_DELAY_MS, topic);
-      }
-      if (this.playing) await sleep(HISTORY_POLL_INTERVAL_MS);
-    }
-    this.isLoadingHistory = false;
-  }
-
-  private readonly retryTopic = (topic: string): void => {
-    this.loadedVersions.delete(topic);
-    if (this.at !== null) void this.loadHistoryTopics();
-  };
-
-  /** Clears the topics that are still loading, so that they do not show values from another time. */
-  private readonly clearPendingTopics = (): void => {
-    for (const topic of this.pendingTopics) this.options.store.pin(topic, null, null, { isJump: true });
+    else void this.history.loadPendingTopics();
   };
 }
-
-const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

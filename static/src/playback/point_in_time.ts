@@ -1,10 +1,7 @@
-// Formats, parses and links to points in time for "time travel", which shows the recorded state of the cluster at an
-// earlier time. Zooscope can also show the files of a ZooKeeper data directory (`status.data_directory`) instead of a
-// running cluster. There is then no live state to return to, only a latest one.
+// Displays points in time for "time travel", which shows the recorded state of the cluster at an earlier time.
 import { html, type TemplateResult } from "lit";
-import { MONTHS, formatPointInTime, formatTimeOfDay, isSameDay } from "../format/times";
+import { formatPointInTime, formatTimeOfDay, isSameDay } from "../format/times";
 import type { PastChange } from "./recording";
-import { fromWallClock, toWallClock } from "../format/time_zone";
 import type { ViewState } from "../live/view";
 import "./point_in_time.css";
 
@@ -21,6 +18,13 @@ export function formatExactTime(at: number, now: number): string {
   return `${day} ${formatTimeOfDay(at)}`;
 }
 
+/** Like `formatExactTime`, but omits the day when playing a recording file, where "yesterday" has no meaning. */
+export function formatDisplayedTime(at: number, { playback, serverNow }: ViewState): string {
+  // A recording file has no live connection.
+  const isRecordingFile = playback !== null && playback.liveStatus === null;
+  return isRecordingFile ? formatTimeOfDay(at) : formatExactTime(at, serverNow);
+}
+
 /**
  * Formats the time of a recorded change, such as "03:12:09". A change that was made during a gap in the recording has
  * no exact time, so it is formatted as "between 03:12:09 and 03:14:02". `from` is the start of that gap.
@@ -33,50 +37,9 @@ export function formatChangeTime({ kind, at, from }: Pick<PastChange, "kind" | "
 }
 
 /**
- * Parses "03:12", "yesterday 3:12:09.5", "3 Mar 03:12", "3 Mar 2025 03:12" or "2026-03-03 03:12". A time without a day
- * means its most recent occurrence. Returns null for invalid input.
+ * Returns the label of a button that ends time travel. If Zooscope shows the files of a data directory instead of a
+ * running cluster, there is no live state to return to, only a latest one.
  */
-export function parsePointInTime(text: string, now: number): number | null {
-  // An optional day that ends in a comma, whitespace or the "T" of ISO 8601, then H:MM with optional seconds.
-  const match = /^(?:(.+?)(?:,\s*|\s+|(?<=\d)T))?(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?$/i.exec(text.trim());
-  if (!match) return null;
-  const [, day = "", hours = "", minutes = "", seconds = "0"] = match;
-  const date = parseDay(day.toLowerCase(), now);
-  if (!date || Number(hours) > 23 || Number(minutes) > 59 || Number(seconds) >= 60) return null;
-  date.setUTCHours(Number(hours), Number(minutes), 0, Number(seconds) * 1000);
-  const meansMostRecent = day === "" || day.toLowerCase() === "last night";
-  if (meansMostRecent && fromWallClock(date) > now) date.setUTCDate(date.getUTCDate() - 1);
-  return fromWallClock(date);
-}
-
-/**
- * Parses the day part of a time. The UTC fields of the result hold the date in the selected zone (see `toWallClock`).
- */
-function parseDay(text: string, now: number): Date | null {
-  const today = toWallClock(now);
-  if (["", "today", "last night"].includes(text)) return today;
-  if (text === "yesterday") return new Date(today.getTime() - DAY_MS);
-  const [, isoYear, isoMonth, isoDay] = /^(\d{4})-(\d\d)-(\d\d)$/.exec(text) ?? [];
-  if (isoYear) return createDate(Number(isoYear), Number(isoMonth) - 1, Number(isoDay));
-  // For example "3 mar", "3. march" or "3 mar 2025".
-  const [, day, monthName, year] = /^(\d{1,2})\.? ([a-z]{3})[a-z]*(?: (\d{4}))?$/.exec(text) ?? [];
-  const month = MONTHS.findIndex((name) => name.toLowerCase() === monthName);
-  if (month < 0) return null;
-  if (year) return createDate(Number(year), month, Number(day));
-  // A day without a year means its most recent occurrence.
-  const thisYear = today.getUTCFullYear();
-  const isInFuture = Date.UTC(thisYear, month, Number(day)) > today.getTime();
-  return createDate(isInFuture ? thisYear - 1 : thisYear, month, Number(day));
-}
-
-/** Returns midnight UTC on a date, or null if the date does not exist. `month` is zero-based. */
-function createDate(year: number, month: number, day: number): Date | null {
-  const date = new Date(Date.UTC(year, month, day));
-  // `Date.UTC` rolls an out-of-range day or month over into another month.
-  return date.getUTCMonth() === month ? date : null;
-}
-
-/** Returns the label of a button that ends time travel. */
 export function formatReturnLabel({ status }: ViewState): string {
   return status?.data_directory ? "Back to latest" : "Back to live";
 }
@@ -106,32 +69,12 @@ export function timeTravelLink(
   if (!view.recording) return label;
   const seek = (event: Event): void => {
     event.stopPropagation();
-    view.dispatch({ type: "seek", at: exact ? Math.ceil(at) : at, after: !exact });
+    // Rounding a fractional millisecond down would go to just before the change.
+    if (exact) view.dispatch({ type: "seek", at: Math.ceil(at), after: false });
+    else view.dispatch({ type: "seek", at, after: true });
   };
   // Whitespace inside the button would separate it from the punctuation that follows.
   // prettier-ignore
   return html`<button type="button" class="time-travel-link" data-tooltip=${tooltip} @click=${seek}
     >${label}</button>`;
-}
-
-const TIME_RANGES = [
-  [1, "Last hour"],
-  [24, "Last day"],
-  [0, "All time"],
-] as const;
-
-/** Renders buttons that select a time range in hours, where 0 means all time. */
-export function timeRangeButtons(selectedHours: number, onSelect: (hours: number) => void): TemplateResult[] {
-  return TIME_RANGES.map(
-    ([hours, label]) =>
-      html`<button type="button" aria-pressed=${selectedHours === hours} @click=${() => onSelect(hours)}>
-        ${label}
-      </button>`,
-  );
-}
-
-/** Like `formatExactTime`, but omits the day when playing a recording file, where "yesterday" has no meaning. */
-export function formatDisplayedTime(at: number, { playback, serverNow }: ViewState): string {
-  const isRecordingFile = playback !== null && playback.liveStatus === null;
-  return isRecordingFile ? formatTimeOfDay(at) : formatExactTime(at, serverNow);
 }

@@ -2,11 +2,11 @@
 //
 // A topic is a value that the page subscribes to. A segment holds the recorded values of topics for one time range.
 import type { Overview, RecordingSegment } from "../api/endpoints";
-import type { Children, Row } from "../live/protocol";
-import { sequenceNumber } from "../format/names";
-import { isUnder } from "../format/paths";
-import { type PastChange, Segment } from "./recording";
-import { CHILD_ROWS, type ChildOrder, encode, znodeTopic } from "../live/topics";
+import { encode, znodeTopic } from "../live/topics";
+import { filterChanges } from "./filter_changes";
+import { type AllChildren, paginateChildren } from "./paginate_children";
+import type { PastChange } from "./recording";
+import { Segment } from "./segment";
 
 interface Header {
   version: string;
@@ -70,23 +70,23 @@ export class RecordingFile {
     // In a recording file, the page prefixes its URLs with "#". The base URL is a dummy that `URL` requires.
     const { pathname, searchParams } = new URL(String(url).replace(/^#/, ""), "http://file");
     const query = Object.fromEntries(searchParams);
-    if (pathname === "/api/recording") return this.segment(Number(query["at"]));
+    if (pathname === "/api/recording") return this.getSegment(Number(query["at"]));
     if (pathname === "/api/recording/overview")
-      return Response.json(this.overview(Number(query["from"]), Number(query["to"]), Number(query["parts"])));
-    if (pathname === "/api/recording/topic") return this.topic(query["topic"] ?? "", Number(query["at"]));
-    if (pathname === "/api/history") return Response.json(this.history(query));
+      return Response.json(this.getOverview(Number(query["from"]), Number(query["to"]), Number(query["parts"])));
+    if (pathname === "/api/recording/topic") return this.getTopic(query["topic"] ?? "", Number(query["at"]));
+    if (pathname === "/api/history") return Response.json(filterChanges(this.header.changes, query));
     return notFound("Not available in a recording file.", "Use the live dashboard instead.");
   };
 
   /** Returns the segment that contains a time, or else the next one. After the recording's end, returns the last. */
-  private segment(at: number): Response {
+  private getSegment(at: number): Response {
     const { segments } = this;
     const match = segments.find(({ end }) => at < end) ?? segments.at(-1);
     return match ? decompress(match.compressedData) : notFound("Nothing was recorded in this time range.");
   }
 
-  /** Returns the events from `from` to `to`, and a histogram of the changes (`parts`). */
-  private overview(from: number, to: number, bucketCount: number): Overview {
+  /** Returns the time bar's data for a time range: its events (`marks`) and a histogram of its writes (`parts`). */
+  private getOverview(from: number, to: number, bucketCount: number): Overview {
     const { overview, changes, from: recordingStart } = this.header;
     const counts = Array.from({ length: bucketCount }, () => 0);
     for (const { at, kind, writes } of changes) {
@@ -105,7 +105,7 @@ export class RecordingFile {
   }
 
   /** Returns a topic's value at a time. `topic` is a name and its parameters, such as "children?path=/a". */
-  private topic(topic: string, at: number): Response {
+  private getTopic(topic: string, at: number): Response {
     const { tree } = this;
     const [name, queryString] = topic.split("?");
     const query = new URLSearchParams(queryString);
@@ -114,80 +114,8 @@ export class RecordingFile {
     if (name === "znode") return Response.json({ value: tree.value(znodeTopic(path), at) ?? { path, exists: false } });
     if (name !== "children") return notFound("This is not in the recording.");
     const allChildren = tree.value(`children?path=${encode(path)}`, at) as AllChildren | null;
-    return Response.json({ value: paginate(allChildren ?? { path, exists: false, total: 0, rows: {} }, query) });
-  }
-
-  /**
-   * Answers `/api/history`. The argument holds the query parameters:
-   * - `q` is a text that the path must contain.
-   * - `before` is a zxid. Only earlier changes match.
-   * - `latest` returns the last `limit` matches instead of the first.
-   * - `gaps` includes the entries that mark unrecorded periods.
-   */
-  private history({
-    path = "",
-    recursive,
-    kind = "",
-    q = "",
-    before,
-    from = "0",
-    to = "Infinity",
-    limit = "1000",
-    latest,
-    gaps,
-  }: Record<string, string>): PastChange[] {
-    const text = q.toLowerCase();
-    const matches = this.header.changes.filter((change) => {
-      // If the exact time of a change is unknown, it happened between `change.from` and `change.at`.
-      const earliestAt = change.from ?? change.at;
-      if (change.at < Number(from) || earliestAt > Number(to)) return false;
-      if (before && BigInt(change.zxid) >= BigInt(before)) return false;
-      if (change.kind === "gap") return gaps === "true";
-      return (
-        (change.path === path || (recursive === "true" && isUnder(change.path, path))) &&
-        (!kind || change.kind === kind) &&
-        change.path.toLowerCase().includes(text)
-      );
+    return Response.json({
+      value: paginateChildren(allChildren ?? { path, exists: false, total: 0, rows: {} }, query),
     });
-    return latest === "true" ? matches.slice(-Number(limit)) : matches.slice(0, Number(limit));
   }
-}
-
-/** A znode's children before they are sorted and divided into pages. */
-type AllChildren = Omit<Children, "order" | "offset">;
-
-/** The ascending sort key for each order. Ties are broken by name. */
-const SORT_KEYS: Record<ChildOrder, (row: Row) => number | bigint> = {
-  name: () => 0,
-  number: ({ name }) => sequenceNumber(name) ?? Infinity,
-  newest: ({ czxid }) => -BigInt(czxid || 0),
-  size: ({ size = 0 }) => -size,
-};
-
-/** Filters, sorts and paginates children in the same way as the `children` topic. */
-function paginate(allChildren: AllChildren, query: URLSearchParams): Children {
-  const getSortKey = SORT_KEYS[(query.get("order") ?? "name") as ChildOrder];
-  const filter = query.get("filter") ?? "";
-  const offset = Number(query.get("offset") ?? 0);
-  const limit = Number(query.get("limit") ?? CHILD_ROWS);
-  const rows = Object.values(allChildren.rows).filter(({ name }) => name.includes(filter));
-  const sorted = rows
-    .map((row) => ({ row, key: getSortKey(row) }))
-    .sort((a, b) => {
-      if (a.key < b.key) return -1;
-      if (a.key > b.key) return 1;
-      return a.row.name < b.row.name ? -1 : 1;
-    });
-  const pageRows = sorted.slice(offset, offset + limit).map(({ row }) => row);
-  const deletedChildren = Object.fromEntries(
-    Object.entries(allChildren.deleted ?? {}).filter(([name]) => name.includes(filter)),
-  );
-  return {
-    ...allChildren,
-    total: rows.length,
-    offset,
-    order: pageRows.map(({ name }) => name),
-    rows: Object.fromEntries(pageRows.map((row) => [row.name, row])),
-    deleted: deletedChildren,
-  };
 }

@@ -1,14 +1,9 @@
 import type { Overview, RecordedMarker } from "../api/endpoints";
 import type { ViewState } from "../live/view";
+import { OverviewLoader } from "./overview_loader";
 import type { Player } from "./player";
 import type { Recording } from "./recording";
-import { chooseStepMs, clampWindow, DAY_MS, HOUR_MS, MINUTE_MS, type TimeWindow, zoomWindow } from "./time_scale";
-
-const MAX_BUCKETS = 240;
-const MIN_REFRESH_INTERVAL_MS = 20_000;
-const HOVER_REFRESH_INTERVAL_MS = 2_000;
-/** The time that it can take for a new event to be recorded and to appear in the overview. */
-const EVENT_DELAY_MS = 8_000;
+import { clampWindow, DAY_MS, HOUR_MS, MINUTE_MS, type TimeWindow, zoomWindow } from "./time_scale";
 
 /** In these connection states, nothing would answer a request. */
 const UNREACHABLE_STATES: ReadonlySet<string> = new Set(["OFFLINE", "BRIDGE DOWN"]);
@@ -16,53 +11,37 @@ const UNREACHABLE_STATES: ReadonlySet<string> = new Set(["OFFLINE", "BRIDGE DOWN
 /**
  * The state of the time bar, the slider with which users go back to a recorded point in time ("time travel").
  *
- * The window is the time range that the bar covers. The handle marks the time that the page displays. The overview is
- * what the bar draws for its window: a histogram of znode changes, and a mark for each event.
+ * The window is the time range that the bar covers. The handle marks the time that the page displays.
  */
 export class TimeBarModel {
-  /** Null until it is loaded, or if recording is disabled. */
-  overview: Overview | null = null;
-  /** The request that returned `overview`. `key` identifies its bucket size and position. */
-  lastRequest: (TimeWindow & { key: string; sentAt: number }) | null = null;
-  isRecordingDisabled = false;
+  readonly overviewLoader: OverviewLoader;
   /** The time at which the slider's handle stands, or null in the live view. */
   handleAt: number | null = null;
-  isHovered = false;
   /** The start of the window, or null if it ends at the current time. */
   private windowStart: number | null = null;
-  private isLoading = false;
-  /** The IDs of the recent chains of events, joined into one string. When it changes, a new event has occurred. */
-  private eventChainIds = "";
-  /** When `eventChainIds` last changed. */
-  private lastEventAt = 0;
-  /**
-   * Whether Zooscope is still reading the history from a ZooKeeper data directory. When it finishes, the overview is
-   * requested again.
-   */
-  private isHistoryLoading = false;
 
   constructor(
     private readonly recording: Recording,
     readonly player: Player,
     private readonly onChange: () => void,
     public durationMs = DAY_MS,
-  ) {}
+  ) {
+    this.overviewLoader = new OverviewLoader(recording, onChange);
+  }
+
+  /** What the bar draws: a histogram of znode changes and a mark for each event. Null if none has been loaded. */
+  get overview(): Overview | null {
+    return this.overviewLoader.overview;
+  }
 
   /** Moves the handle to the displayed time and reloads an outdated overview. A hidden bar loads it only once. */
   update(view: ViewState, isVisible: boolean): void {
     this.followHandle(view);
-    // The `summary` topic groups related events into chains, and lists their IDs in `order`.
-    const eventChainIds = view.summary?.order.join() ?? "";
-    if (eventChainIds !== this.eventChainIds) {
-      this.eventChainIds = eventChainIds;
-      this.lastEventAt = view.serverNow;
+    this.overviewLoader.trackChanges(view);
+    const needsOverview = isVisible || !this.overview;
+    if (needsOverview && isBackendReachable(view)) {
+      void this.overviewLoader.load(this.getWindow(view.serverNow), view.serverNow);
     }
-    this.isHistoryLoading = Boolean(view.status?.data_directory?.loading);
-    // During time travel, `view.connection` is the recorded status, so use the live one.
-    const connection = view.playback ? view.playback.liveStatus : view.connection;
-    // There is no live status if the page replays an exported recording file. The overview can still be loaded then.
-    const isReachable = !connection || !UNREACHABLE_STATES.has(connection.state);
-    if (isReachable && (isVisible || !this.overview)) void this.loadOverview(view.serverNow);
   }
 
   getWindow(now: number): TimeWindow {
@@ -133,45 +112,11 @@ export class TimeBarModel {
       this.windowStart = from;
     }
   }
+}
 
-  private async loadOverview(now: number): Promise<void> {
-    if (this.isRecordingDisabled || this.isLoading) return;
-    const window = this.getWindow(now);
-    const bucketMs = chooseStepMs(window, MAX_BUCKETS);
-    // Widen the range to whole buckets.
-    const from = Math.floor(window.from / bucketMs) * bucketMs;
-    const to = Math.ceil(window.to / bucketMs) * bucketMs;
-    const includesNow = to >= now;
-    // A window that includes the present moves constantly, so its start does not count as a change of position.
-    const position = includesNow ? "" : from;
-    // A different key forces a reload, for example when the history has finished loading.
-    const key = `${bucketMs} ${position} ${this.isHistoryLoading}`;
-    if (this.lastRequest?.key === key) {
-      // The past does not change, so only a window that includes the present needs refreshing.
-      const { sentAt } = this.lastRequest;
-      const isRefreshDue = includesNow && now - sentAt >= this.getRefreshIntervalMs(sentAt, bucketMs);
-      if (!isRefreshDue) return;
-    }
-    this.isLoading = true;
-    const bucketCount = Math.round((to - from) / bucketMs);
-    const { value: overview } = await this.recording.overview(from, to, bucketCount);
-    this.isLoading = false;
-    this.isRecordingDisabled = overview?.enabled === false;
-    this.lastRequest = { from, to, key, sentAt: now };
-    if (this.isRecordingDisabled) this.overview = null;
-    else if (overview) this.overview = overview;
-    this.onChange();
-  }
-
-  /**
-   * Returns how often to reload the overview. Every open page polls, so the default is slow: ten times per bucket,
-   * which is about as often as the last bar changes visibly. Polling is faster while the pointer is over the bar, and
-   * while a recent event may still be missing.
-   */
-  private getRefreshIntervalMs(lastSentAt: number, bucketMs: number): number {
-    if (this.isHovered) return HOVER_REFRESH_INTERVAL_MS;
-    const mayLackLastEvent = lastSentAt < this.lastEventAt + EVENT_DELAY_MS;
-    if (mayLackLastEvent) return EVENT_DELAY_MS / 2;
-    return Math.max(MIN_REFRESH_INTERVAL_MS, bucketMs / 10);
-  }
+function isBackendReachable(view: ViewState): boolean {
+  // During time travel, `view.connection` is the recorded status, so use the live one.
+  const connection = view.playback ? view.playback.liveStatus : view.connection;
+  // There is no live status if the page replays an exported recording file. The overview can still be loaded then.
+  return !connection || !UNREACHABLE_STATES.has(connection.state);
 }

@@ -1,6 +1,4 @@
 // Time travel shows the page as it was at an earlier time, by replaying the recorded updates, which are called frames.
-// `player.at` is the displayed time, or null in the live view. An event chain is a series of related events, such as
-// the steps of a failover.
 import type { TopicStore } from "../live/store";
 import type { ToastQueue } from "../ui/toasts";
 import { Player } from "./player";
@@ -10,7 +8,7 @@ import { TimeBarModel } from "./time_bar_model";
 
 /** If the displayed time differs from the requested time by more than this, a toast explains why. */
 const SEEK_TOLERANCE_MS = 2_000;
-/** An event this soon after the end of an event chain still belongs to it. */
+/** An event this soon after the end of a chain of related events still belongs to that chain. */
 const EVENT_CHAIN_GRACE_MS = 2_000;
 
 export interface TimeTravelOptions {
@@ -51,6 +49,7 @@ export class TimeTravel {
     this.timeBar = new TimeBarModel(recording, this.player, onChange, visibleDurationMs);
   }
 
+  /** `player.at` is the displayed time, which is null in the live view. */
   get isLive(): boolean {
     return this.player.at === null;
   }
@@ -58,16 +57,17 @@ export class TimeTravel {
   /** The time to put in the URL, or null if a link could not restore it. */
   get linkableTime(): number | null {
     const at = this.player.seekTarget?.at ?? this.player.at;
-    return at === null || this.timeBar.isRecordingDisabled ? null : Math.ceil(at);
+    return at === null || this.timeBar.overviewLoader.isRecordingDisabled ? null : Math.ceil(at);
   }
 
   /** Shows a point in time. With `afterEvent`, shows the first frame that includes the event at that time. */
-  async seek(at: number, afterEvent = false): Promise<void> {
-    await this.player.seekTo(at, { afterEvent });
+  async seek(requestedAt: number, { afterEvent = false } = {}): Promise<void> {
+    await this.player.seekTo(requestedAt, { afterEvent });
+    // The player shows the nearest recorded time, which can be far from the requested one.
     const displayedAt = this.player.at;
-    const hasArrived = displayedAt !== null && !this.player.seekTarget;
-    const hasMissedTime = hasArrived && Math.abs(displayedAt - at) > SEEK_TOLERANCE_MS;
-    if (hasMissedTime && !afterEvent) this.handleUnrecordedTime(at, displayedAt);
+    const hasFinishedSeeking = displayedAt !== null && !this.player.seekTarget;
+    const isFarFromRequest = hasFinishedSeeking && Math.abs(displayedAt - requestedAt) > SEEK_TOLERANCE_MS;
+    if (isFarFromRequest && !afterEvent) this.handleUnrecordedTime(requestedAt, displayedAt);
     this.options.onSettled();
   }
 
@@ -99,24 +99,29 @@ export class TimeTravel {
     this.options.toasts.dismiss(this.noticeId);
   }
 
-  /** Explains why the requested time is not displayed. If it is after the end of a live recording, also goes live. */
+  /** Explains why the requested time is not displayed. May also return to the live view. */
   private handleUnrecordedTime(requestedAt: number, displayedAt: number): void {
     const serverNow = this.options.getServerNow();
     const time = formatExactTime(requestedAt, serverNow);
-    // Zooscope can show the files of a ZooKeeper data directory instead of a cluster. "Live" is then their last state.
-    const showsDataDirectory = Boolean(this.options.store.latest("status")?.data_directory);
     if (this.options.isRecordingFile) {
       this.showNotice(`${time} is not in this recording.`, "Showing the nearest recorded time.");
-    } else if (displayedAt > requestedAt) {
+      return;
+    }
+    if (displayedAt > requestedAt) {
       this.showNotice(`Nothing was recorded at ${time}.`, "Showing the next recorded time.");
-    } else if (showsDataDirectory) {
+      return;
+    }
+
+    // The requested time is after the end of the recording, so return to the live view. If the page shows the files of
+    // a ZooKeeper data directory instead of a cluster, that view is their last state.
+    const showsDataDirectory = Boolean(this.options.store.latest("status")?.data_directory);
+    if (showsDataDirectory) {
       this.showNotice(`${time} is after the last transaction.`, "Showing the latest state.");
-      this.player.goLive();
     } else {
       const reason = requestedAt > serverNow ? "is in the future" : "has not been recorded yet";
       this.showNotice(`${time} ${reason}.`, "Showing the live view.");
-      this.player.goLive();
     }
+    this.player.goLive();
   }
 
   /** Moves by one event. Returns false if there is no event in that direction. */
@@ -126,17 +131,23 @@ export class TimeTravel {
     // Several events can share one frame, so continue until the displayed time changes.
     while (this.player.at === startAt) {
       const event = await this.timeBar.findEvent(direction, this.options.getServerNow());
-      if (!event && direction > 0) this.player.goLive();
-      if (!event) return false;
-      // The first step back from the live view goes to the start of the event's chain, so that all of it can be played.
-      await this.player.seekTo(wasLive ? this.findEventChainStart(event.at) : event.at, { afterEvent: true });
+      if (!event) {
+        if (direction > 0) this.player.goLive();
+        return false;
+      }
+      // The event may be the last in a chain, such as the steps of a failover. The first step back from the live view
+      // goes to the start of that chain, so that all of it can be played.
+      const targetAt = wasLive ? this.findEventChainStart(event.at) : event.at;
+      await this.player.seekTo(targetAt, { afterEvent: true });
     }
     return true;
   }
 
   /** Returns the start of the latest chain that includes the event, or the event's own time if no chain does. */
   private findEventChainStart(eventAt: number): number {
-    const starts = Object.values(this.options.store.latest("summary")?.entries ?? {})
+    // Each entry of the summary describes one chain. A chain that is still in progress has no end.
+    const chains = Object.values(this.options.store.latest("summary")?.entries ?? {});
+    const starts = chains
       .filter(({ at, end }) => at <= eventAt && eventAt <= (end ?? Infinity) + EVENT_CHAIN_GRACE_MS)
       .map(({ at }) => at);
     return starts.length ? Math.max(...starts) : eventAt;

@@ -3,7 +3,8 @@ import type { Outcome } from "../api/client";
 import { reportOutcome } from "../api/outcomes";
 import type { Problem } from "../live/protocol";
 import type { AppComponent } from "./app_component";
-import { form, formButtons, problemNote, type SubmitButton } from "./form";
+import { form, problemNote } from "./form";
+import { formButtons, type SubmitButton } from "./form_buttons";
 
 export interface FormOptions<Result> {
   /** Names the action in notifications, such as "Delete /config". */
@@ -49,13 +50,14 @@ export class FormController<Result = unknown> {
     return form(html`${fields} ${problemNote(this.problem, scrollIntoView)} ${buttons}`, () => void this.submit());
   }
 
-  async submit(): Promise<void> {
+  /** Submits the form. Pass `send` to make a different request than the form's usual one. */
+  async submit(send: FormOptions<Result>["send"] = () => this.options.send()): Promise<void> {
     if (this.isSubmitting || !this.options.isValid()) return;
     const { api, toasts } = this.host.services;
     const description = this.options.describe();
     this.isSubmitting = true;
     this.setProblem(null);
-    const outcome = await this.options.send();
+    const outcome = await send();
     this.isSubmitting = false;
     this.setProblem(outcome.problem);
     // `auditId` is set only if the outcome is unknown. It identifies the audit log entry to poll for the outcome.

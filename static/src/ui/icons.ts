@@ -1,9 +1,8 @@
-import { html, noChange, type TemplateResult } from "lit";
-import { type AttributePart, directive, Directive, type PartInfo, PartType } from "lit/directive.js";
+import { html, type TemplateResult } from "lit";
 
 /**
  * Defines all icons once per page, for use by ID: "g-…" for the glyphs of znode types, "i-…" for the icons of controls,
- * and "s-…" for status icons.
+ * and "s-…" for status icons. The pattern "hatch" is a fill of diagonal stripes.
  */
 export const sprite = html`<svg class="sprite" aria-hidden="true">
   <defs>
@@ -179,13 +178,14 @@ const GLYPHS = {
   unknown: "g-any",
 } as const;
 
-/** The id of the glyph for a kind of znode. */
+/** Returns the ID of the symbol in `sprite` for a kind of znode. */
 export function glyphId(kind: keyof typeof GLYPHS, sequential = false): string {
   if (sequential && kind === "ephemeral") return "g-ephseq";
   if (sequential && (kind === "persistent" || kind === "unknown")) return "g-seq";
   return GLYPHS[kind];
 }
 
+/** Renders the symbol for a kind of znode. */
 export const glyph = (kind: keyof typeof GLYPHS, { sequential = false } = {}) =>
   html`<svg class="glyph" aria-hidden="true"><use href="#${glyphId(kind, sequential)}"></use></svg>`;
 
@@ -195,32 +195,3 @@ export function severityMeter(severity: number): TemplateResult {
     >${[1, 2, 3].map((n) => html`<s class=${n <= severity ? "on" : ""}></s>`)}</span
   >`;
 }
-
-/**
- * Sets inline styles through `element.style`. Lit's `styleMap` cannot be used, because on the first render it writes
- * the `style` attribute, which the Content Security Policy forbids.
- */
-class StylesDirective extends Directive {
-  private previousNames: readonly string[] = [];
-
-  constructor(part: PartInfo) {
-    super(part);
-    if (part.type !== PartType.ATTRIBUTE || part.name !== "style")
-      throw new Error("styles() can only be used in a style attribute.");
-  }
-
-  render(_styles: Readonly<Record<string, string>>): unknown {
-    return noChange;
-  }
-
-  override update(part: AttributePart, [styles]: [Readonly<Record<string, string>>]): unknown {
-    const { style } = part.element as HTMLElement;
-    for (const name of this.previousNames) if (!(name in styles)) style.removeProperty(name);
-    for (const [name, value] of Object.entries(styles)) style.setProperty(name, value);
-    this.previousNames = Object.keys(styles);
-    return noChange;
-  }
-}
-
-/** Usage: `style=${styles({ "margin-top": "4px" })}`. */
-export const styles = directive(StylesDirective);

@@ -1,5 +1,5 @@
 // Estimates text widths without a browser, so that SVG layouts are pure functions and can be tested.
-import { truncateName } from "../format/names";
+import { truncateName } from "../format/truncated_names";
 
 /** The code point of the space, at which the width tables begin. */
 const FIRST_CODE_POINT = 32;

@@ -3,8 +3,8 @@
 import { html, render } from "lit";
 import { expect, it } from "vitest";
 import { sample } from "../../gallery/samples";
-import { renderNodePane } from "../../src/features/overview/node_pane";
 import { renderClusterSummary } from "../../src/app/cluster_summary";
+import type { Group } from "../../src/live/protocol";
 import type { Command, ViewState } from "../../src/live/view";
 
 const root = document.body.appendChild(document.createElement("div"));
@@ -36,27 +36,34 @@ it("excludes the leader and dead nodes from the count of other nodes", () => {
 });
 
 it("summarizes the applications of a production cluster, and opens one on a click", () => {
-  // The sample has 8 recognized applications. Two have problems, including the first one, /service/orders-db.
+  // The protocol calls an application a group.
+  const application = (path: string, state: NonNullable<Group["state"]>): Group => ({
+    path,
+    state,
+    kind: "election",
+    layout: "Patroni",
+    members: [],
+  });
+  const applications = [
+    application("/service/orders-db", "broken"),
+    application("/service/billing-db", "attention"),
+    ...Array.from({ length: 6 }, (_, index) => application(`/service/healthy-${index}`, "ok")),
+  ];
+  const productionView = sample("systems-9");
   const commands: Command[] = [];
   const view = {
-    ...sample("systems-9"),
+    ...productionView,
+    groups: { ...productionView.groups!, groups: Object.fromEntries(applications.map((group) => [group.path, group])) },
     page: "sessions" as const,
     dispatch: (command: Command) => commands.push(command),
   };
   expect(renderText(renderClusterSummary(view))).toContain("8 applications, 2 need attention.");
-  root.querySelector<HTMLElement>(".groups button")!.click();
+  const firstApplicationButton = root.querySelector<HTMLElement>(".groups button")!;
+  firstApplicationButton.click();
   expect(commands).toEqual([
     { type: "open-group", path: "/service/orders-db" },
     { type: "navigate", page: "overview" },
   ]);
-});
-
-it("lets the user close the pane of a node that has been removed", () => {
-  const commands: Command[] = [];
-  const view = { ...sample("failover"), dispatch: (command: Command) => commands.push(command) };
-  expect(renderText(renderNodePane(view, "node-99"))).toContain("no longer in the diagram");
-  root.querySelector("button")!.click();
-  expect(commands).toEqual([{ type: "close-inspector" }]);
 });
 
 it("reports the self-check and explains a mismatch", () => {

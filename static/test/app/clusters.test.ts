@@ -8,7 +8,7 @@ import { QuestionDialog } from "../../src/features/classroom/question_dialog";
 import { mountDialog } from "../support/mount";
 import { listClusters } from "../../src/live/connection_monitor";
 import { renderClusterSwitcher } from "../../src/app/cluster_switcher";
-import { parseRoute, formatRoute } from "../../src/app/router";
+import { parseRoute, formatRoute } from "../../src/app/route";
 import type { Heartbeat, Hello } from "../../src/live/protocol";
 
 /** The first frame of a WebSocket connection. It lists all clusters, and `name` is the current one. */

@@ -1,6 +1,7 @@
 import { afterAll, beforeEach, expect, test, vi } from "vitest";
 import { formatPointInTime, formatTimeOfDay, formatTimestamp } from "../../src/format/times";
-import { parsePointInTime, formatExactTime } from "../../src/playback/point_in_time";
+import { formatExactTime } from "../../src/playback/point_in_time";
+import { parsePointInTime } from "../../src/playback/parse_point_in_time";
 import { fromInputValue, saveTimeZone, toInputValue } from "../../src/format/time_zone";
 
 // In Kolkata (UTC+05:30), this is already 4 March.

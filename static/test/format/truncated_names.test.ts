@@ -1,6 +1,6 @@
 import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
-import { renderTruncatedName, renderTruncatedSentence, truncateName } from "../../src/format/names";
+import { renderTruncatedName, renderTruncatedSentence, truncateName } from "../../src/format/truncated_names";
 
 const LONE_SURROGATE = /\p{Cs}/u;
 const root = document.createElement("div");

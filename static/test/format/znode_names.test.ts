@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { decodeName, isInSubtree, subtreeRoots } from "../../src/format/paths";
+import { decodeName } from "../../src/format/decode_name";
+import { isInSubtree, subtreeRoots } from "../../src/format/paths";
 import { getNameError } from "../../src/format/name_error";
 
 test("subtreeRoots and isInSubtree compare whole segments", () => {

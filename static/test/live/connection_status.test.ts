@@ -1,9 +1,7 @@
 // The bridge is the backend process that talks to ZooKeeper. `status` is its report on the cluster. A heartbeat is a
 // WebSocket frame that the web server sends regularly, and it says whether the bridge is up.
 import { describe, expect, it } from "vitest";
-import { ServerClock } from "../../src/live/server_clock";
 import { getConnectionStatus, type ConnectionInputs, describeConnectionLoss } from "../../src/live/connection_status";
-import { formatConnectionState } from "../../src/app/connection_indicator";
 import type { Heartbeat, Status } from "../../src/live/protocol";
 
 const NOW = 1_000_000;
@@ -30,7 +28,7 @@ const inputs = (overrides: Partial<ConnectionInputs> = {}): ConnectionInputs => 
 const getStatusForBridge = (report: Partial<Heartbeat>) =>
   getConnectionStatus(inputs({ heartbeat: { frame: { type: "heartbeat", at: NOW, ...report }, received: NOW } }));
 
-/** Describes the loss of a connection whose socket is open. */
+/** Returns what is wrong with an open socket whose last frame arrived `silenceMs` ago, or "" if nothing is. */
 const describeOpenSocket = ({ silenceMs = 0, bridge }: { silenceMs?: number; bridge?: Heartbeat["bridge"] }) =>
   describeConnectionLoss({ kind: "open", since: 0 }, NOW - silenceMs, NOW, bridge);
 
@@ -57,14 +55,16 @@ describe("getConnectionStatus", () => {
     ["read-only", "READ-ONLY"],
     ["connecting", "CONNECTING"],
   ] as const)("maps the status %s to %s", (state, label) => {
-    const result = getConnectionStatus(inputs({ status: status(state) }));
-    // The `stale` flag means that the browser receives no updates. It does here, even if the bridge reports "stale".
-    expect(result).toMatchObject({ state: label, since: NOW - 5_000, stale: false });
+    const since = NOW - 5_000;
+    const result = getConnectionStatus(inputs({ status: status(state, { since }) }));
+    // The `stale` flag is about the link from the bridge to the browser, which works in all of these cases.
+    expect(result).toMatchObject({ state: label, since, stale: false });
   });
 
   it.each(["live", "catching-up", "read-only"] as const)(
     "reports the status %s as CONNECTING while any value is outdated",
     (state) => {
+      // The bridge restarted at this time, and has not yet resent every value on the page.
       const since = NOW - 300;
       const heartbeat = { frame: { type: "heartbeat" as const, at: NOW, since }, received: NOW - 100 };
       expect(getConnectionStatus(inputs({ status: status(state), hasOutdatedValues: true, heartbeat }))).toMatchObject({
@@ -148,9 +148,6 @@ describe("getConnectionStatus", () => {
       reason: "Gone.",
       stale: true,
     });
-    const bridgeNow = NOW + 100;
-    // The remaining 2.5 s are rounded up.
-    expect(formatConnectionState(result, bridgeNow)).toBe("OFFLINE, retry in 3 s");
   });
 
   it("is connecting only on the first attempt, and offline on later ones", () => {
@@ -172,46 +169,5 @@ describe("getConnectionStatus", () => {
       }),
     );
     expect(result.reason).toBe("Nothing is listening on zk1:2181. Start it.");
-  });
-});
-
-describe("formatConnectionState", () => {
-  it("includes the age of stale data", () => {
-    expect(formatConnectionState({ state: "STALE", since: NOW - 3_240, reason: "", stale: true }, NOW)).toBe(
-      "STALE 3 s",
-    );
-    expect(formatConnectionState({ state: "CATCHING UP", since: NOW - 2_000, reason: "", stale: false }, NOW)).toBe(
-      "CATCHING UP 2 s",
-    );
-    expect(formatConnectionState({ state: "BRIDGE DOWN", since: NOW - 75_000, reason: "", stale: true }, NOW)).toBe(
-      "BRIDGE DOWN 1 min",
-    );
-    expect(formatConnectionState({ state: "LIVE", since: 0, reason: "", stale: false }, NOW)).toBe("LIVE");
-  });
-});
-
-// `addSample` takes a frame's send time on the server's clock and its arrival time on the browser's.
-describe("ServerClock", () => {
-  it("uses the frame with the least delay", () => {
-    const clock = new ServerClock();
-    // The server's clock is 1,000 ms ahead. The fastest frame took 3 ms, so the estimate is 3 ms too low.
-    for (const delay of [80, 3, 40, 500]) clock.addSample(10_000, 9_000 + delay);
-    expect(clock.offset).toBe(997);
-  });
-
-  it("discards its samples after a clock adjustment", () => {
-    const clock = new ServerClock();
-    const sentAt = 10_000;
-    clock.addSample(sentAt, sentAt);
-    // The browser's clock jumps 30 s ahead. If the first sample were kept, its offset of 0 would still win.
-    clock.addSample(sentAt, sentAt + 30_000);
-    expect(clock.offset).toBe(-30_000);
-  });
-
-  it("follows a slow drift by forgetting old samples", () => {
-    // Sample i has an offset of -i ms. Only the last 30 samples count, so the estimate is about -70.
-    const clock = new ServerClock();
-    for (let i = 0; i < 100; i++) clock.addSample(i * 1000 - i, i * 1000);
-    expect(clock.offset).toBeLessThan(-65);
   });
 });

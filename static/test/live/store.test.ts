@@ -186,7 +186,7 @@ describe("TopicStore", () => {
     store.pin("diagram", { a: 2 }, /* problem */ null, { isJump: false });
     store.handleFrame(delta({ a: 4 }, { seq: 2 }));
     expect(store.value("diagram")).toEqual({ a: 2 });
-    store.unfreeze(/* isJump */ true);
+    store.unfreeze({ isJump: true });
     expect(receivedValues).toEqual([
       { a: 3 }, // The snapshot.
       null, // Null announces a jump in time.
@@ -210,7 +210,7 @@ describe("TopicStore", () => {
     store.live.subscribe("groups", () => {});
     expect(newTopics).toEqual(["summary"]);
     expect(store.topics).toEqual(["diagram", "summary"]);
-    store.unfreeze(/* isJump */ true);
+    store.unfreeze({ isJump: true });
     expect(receivedValues).toEqual([
       { of: "summary" }, // The value that the callback pinned before the listener was added.
       null, // After unfreezing, "summary" has no value, because no snapshot has arrived.

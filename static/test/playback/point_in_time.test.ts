@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { parsePointInTime, formatExactTime } from "../../src/playback/point_in_time";
+import { formatExactTime } from "../../src/playback/point_in_time";
+import { parsePointInTime } from "../../src/playback/parse_point_in_time";
 
 /** Returns a local time on a day in March 2026. */
 const at = (day: number, hours: number, minutes: number, seconds = 0): number =>

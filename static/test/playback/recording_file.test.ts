@@ -3,8 +3,14 @@ import { expect, test } from "vitest";
 import { RecordingFile } from "../../src/playback/recording_file";
 import childrenFixture from "./windows.json";
 
-// All children of /app, and the page of them that the server returns for each of several topics (subscription keys).
-const { whole: allChildren, windows: serverPages } = childrenFixture;
+interface FileContent {
+  /** The history of changes to znodes. */
+  changes?: object[];
+  /** The recorded updates to the znode tree. */
+  treeFrames?: object[];
+  /** The time ranges in which everything else was recorded. */
+  segments?: { begin: number; end: number }[];
+}
 
 async function gzipToBase64(value: unknown): Promise<string> {
   const body = new Response(JSON.stringify(value)).body!.pipeThrough(new CompressionStream("gzip"));
@@ -12,99 +18,100 @@ async function gzipToBase64(value: unknown): Promise<string> {
   return btoa(String.fromCharCode(...bytes));
 }
 
-/** Returns a change that stands for two writes. A "gap" is not a change, but a period without observations. */
-const change = (at: number, path: string, kind = "data") => ({ at, path, kind, writes: 2 });
-/** The recording covers the times from 10 to 30. */
-const HEADER = {
-  version: "1",
-  cluster: "demo",
-  label: "",
-  from: 10,
-  to: 30,
-  // The data for the time slider. `first`, `last` and `parts` are dummies, which `RecordingFile` recalculates.
-  overview: {
-    first: 0,
-    last: 99,
-    parts: [9],
-    gaps: [],
-    marks: [{ at: 12, kind: "leader", message: "a leads", group: "" }],
-  },
-  changes: [
-    // A file also includes each znode's last change before the recording.
-    change(5, "/app"),
-    change(12, "/app"),
-    change(13, "/app/b", "created"),
-    change(14, "", "gap"),
-    change(29, "/app"),
-  ],
-};
-
-/**
- * Builds and reads a recording file. Its lines are the header, the tree, one line for each recorded time range
- * (segment), and "end". A truncated file lacks the last line.
- */
-async function readFile({ isTruncated = false } = {}): Promise<RecordingFile | null> {
-  const tree = [
-    { at: 10, topic: "children?path=%2Fapp", data: allChildren },
-    // At time 20, the child "a" is deleted.
-    { at: 20, topic: "children?path=%2Fapp", patch: { rows: { a: null } } },
-  ];
-  const segment = async (begin: number, to: number) =>
-    `${begin},${to},${await gzipToBase64({ begin, end: to, complete: true, frames: [] })}`;
-  return RecordingFile.read(
-    [
-      await gzipToBase64(HEADER),
-      await gzipToBase64({ frames: tree }),
-      await segment(10, 20),
-      await segment(25, 30),
-      ...(isTruncated ? [] : ["end"]),
-    ].join("\n"),
+/** Returns the lines of a file that covers the times from 10 to 30. */
+async function buildLines({ changes = [], treeFrames = [], segments = [{ begin: 10, end: 30 }] }: FileContent = {}) {
+  const header = { from: 10, to: 30, changes, overview: { gaps: [], marks: [] } };
+  const segmentLines = await Promise.all(
+    segments.map(
+      async ({ begin, end }) => `${begin},${end},${await gzipToBase64({ begin, end, complete: true, frames: [] })}`,
+    ),
   );
+  return [await gzipToBase64(header), await gzipToBase64({ frames: treeFrames }), ...segmentLines, "end"];
 }
 
-async function request(url: string): Promise<any> {
+async function createFile(content?: FileContent): Promise<RecordingFile> {
+  const lines = await buildLines(content);
+  return (await RecordingFile.read(lines.join("\n")))!;
+}
+
+async function request(file: RecordingFile, url: string): Promise<any> {
   // In a recording file, the page puts API paths into the URL's fragment.
-  return (await (await readFile())!.fetch(`#${url}`)).json();
+  return (await file.fetch(`#${url}`)).json();
 }
 
-async function getTopicAt(at: number, topic: string) {
-  return (await request(`/api/recording/topic?at=${at}&topic=${encodeURIComponent(topic)}`)).value;
+/** Returns the value that a subscription to `topic` had at a time. */
+async function getTopic(file: RecordingFile, topic: string, { at }: { at: number }) {
+  return (await request(file, `/api/recording/topic?at=${at}&topic=${encodeURIComponent(topic)}`)).value;
 }
 
 test("paginates children in the same way as the server", async () => {
-  const beforeDeletion = 15;
-  // A recording file always includes the field that lists deleted children, even if it is empty.
-  for (const [topic, serverPage] of Object.entries(serverPages))
-    expect(await getTopicAt(beforeDeletion, topic), topic).toEqual({ deleted: {}, ...serverPage });
+  // The backend generates this fixture: all children of /app, and the page that it returns for each of several topics.
+  const { whole: allChildren, windows: serverPagesByTopic } = childrenFixture;
+  const file = await createFile({ treeFrames: [{ at: 10, topic: "children?path=%2Fapp", data: allChildren }] });
+  for (const [topic, serverPage] of Object.entries(serverPagesByTopic)) {
+    // A recording file always includes the field that lists deleted children, even if it is empty.
+    expect(await getTopic(file, topic, { at: 15 }), topic).toEqual({ deleted: {}, ...serverPage });
+  }
 });
 
 test("omits a child after its deletion", async () => {
-  const { order: names, total } = await getTopicAt(20, "children?path=%2Fapp&order=name");
-  expect(names).not.toContain("a");
-  expect(total).toBe(allChildren.total - 1);
+  const topic = "children?path=%2Fapp";
+  const file = await createFile({
+    treeFrames: [
+      { at: 10, topic, data: { total: 2, rows: { a: { name: "a" }, b: { name: "b" } } } },
+      { at: 20, topic, patch: { rows: { a: null } } }, // Deletes the child "a".
+    ],
+  });
+  expect(await getTopic(file, `${topic}&order=name`, { at: 15 })).toMatchObject({ order: ["a", "b"], total: 2 });
+  expect(await getTopic(file, `${topic}&order=name`, { at: 20 })).toMatchObject({ order: ["b"], total: 1 });
 });
 
 test("serves the next segment for a time between segments, and the last one for a time after the end", async () => {
-  // The segments cover 10 to 20 and 25 to 30.
-  expect((await request("/api/recording?at=22")).begin).toBe(25);
-  expect((await request("/api/recording?at=99")).begin).toBe(25);
+  const file = await createFile({
+    segments: [
+      { begin: 10, end: 20 },
+      { begin: 25, end: 30 },
+    ],
+  });
+  expect((await request(file, "/api/recording?at=22")).begin).toBe(25);
+  expect((await request(file, "/api/recording?at=99")).begin).toBe(25);
 });
 
 test("counts the writes in each part of a time range", async () => {
-  // The first half has the changes at 12 and 13, and the second half has the change at 29. Each is two writes.
-  expect((await request("/api/recording/overview?from=10&to=30&parts=2")).parts).toEqual([4, 2]);
+  const file = await createFile({
+    changes: [
+      { at: 5, kind: "data", writes: 2 }, // Before the range.
+      // The first half:
+      { at: 12, kind: "data", writes: 2 },
+      { at: 13, kind: "created", writes: 2 },
+      { at: 14, kind: "gap", writes: 2 }, // A gap is a period without observations, so it does not count.
+      // The second half:
+      { at: 29, kind: "data", writes: 2 },
+    ],
+  });
+  expect((await request(file, "/api/recording/overview?from=10&to=30&parts=2")).parts).toEqual([4, 2]);
 });
 
 test("serves the latest changes of a znode, including gaps", async () => {
-  // /app changed at 5, 12 and 29, and the gap is at 14. The limit drops the oldest of these.
-  const history = await request("/api/history?path=%2Fapp&latest=true&limit=3&gaps=true");
+  const file = await createFile({
+    changes: [
+      { at: 5, kind: "data", path: "/app" }, // Dropped by the limit of 3.
+      { at: 12, kind: "data", path: "/app" },
+      { at: 13, kind: "created", path: "/app/b" }, // Another znode.
+      { at: 14, kind: "gap", path: "" },
+      { at: 29, kind: "data", path: "/app" },
+    ],
+  });
+  const history = await request(file, "/api/history?path=%2Fapp&latest=true&limit=3&gaps=true");
   expect(history.map(({ at }: { at: number }) => at)).toEqual([12, 14, 29]);
 });
 
 test("reports that other endpoints are unavailable", async () => {
-  expect((await request("/api/acl?path=%2Fapp")).problem.message).toBe("Not available in a recording file.");
+  const { problem } = await request(await createFile(), "/api/acl?path=%2Fapp");
+  expect(problem.message).toBe("Not available in a recording file.");
 });
 
-test("rejects a truncated file", async () => {
-  expect(await readFile({ isTruncated: true })).toBeNull();
+test("rejects a file that lacks its last line", async () => {
+  const lines = await buildLines();
+  expect(await RecordingFile.read(lines.slice(0, -1).join("\n"))).toBeNull();
 });

@@ -1,17 +1,14 @@
-// Tests the time bar, the slider with which the user goes to a past time.
-//
-// The bar shows an "overview" of the recording: a histogram of changes (`parts`) and notable events (`marks`). By
-// default, its window covers up to a day. `NOW` is 10:42 on March 3, 2026. `sampleRecording` has four events:
-// "node-3 leads" 19 h ago, "node-5 was killed" 12.5 h ago, "The quorum was lost" 8.1 h ago and "node-2 leads" 2 h ago.
-import { html, render } from "lit";
+// Tests the time bar, the slider with which the user goes to a past time. The bar draws an "overview" of
+// the recording: a histogram of changes (`parts`) and notable events (`marks`).
+import { html } from "lit";
 import { expect, it, vi } from "vitest";
 import { sampleRecording } from "../../gallery/recording";
 import { NOW, sample } from "../../gallery/samples";
+import type { Overview } from "../../src/api/endpoints";
 import { Player } from "../../src/playback/player";
 import "../../src/playback/time_bar";
 import { TimeBarModel } from "../../src/playback/time_bar_model";
 import { HOUR_MS } from "../../src/playback/time_scale";
-import { drawHistogram } from "../../src/playback/time_track_drawing";
 import { mount } from "../support/mount";
 import { advanceClock, waitFor } from "../support/clock";
 
@@ -31,9 +28,11 @@ function createModel(recording = sampleRecording(NOW), onChange = () => {}): Tim
 
 async function mountTimeBar(recording = sampleRecording(NOW)) {
   const page = await mount(null);
-  const model = createModel(recording, () => void page.setView({}));
+  const rerender = () => void page.setView({});
+  const model = createModel(recording, rerender);
   await page.render(html`<zs-time-bar .model=${model}></zs-time-bar>`);
-  await waitFor(() => expect(model.lastRequest).not.toBeNull());
+  // Wait for the first overview.
+  await waitFor(() => expect(model.overviewLoader.lastRequest).not.toBeNull());
   await page.settle();
   return { page, model };
 }
@@ -44,35 +43,26 @@ function recordingWithOverview(overview: object) {
   return recording;
 }
 
-it("clips histogram buckets that extend beyond the track", () => {
-  const root = document.createElementNS("http://www.w3.org/2000/svg", "svg");
-  const layout = { height: 44, baseline: 30, maxBarHeight: 20, tickLabelY: 42 };
-  const trackWidth = 1_800;
-  const handleX = trackWidth;
-  // The buckets start at x = -700, 300, 1,300 and 2,300. The second one is empty, and the last one is off the track.
-  const getBucketX = (index: number) => index * 1_000 - 700;
-  render(drawHistogram([3, 0, 5, 9], getBucketX, trackWidth, handleX, layout), root);
-  const paths = [...root.querySelectorAll("path")].map((path) => path.getAttribute("d"));
-  // A bar's height is 20 × √(count / 9), and the bar ends 1 px before the next bucket.
-  const barClippedOnTheLeft = "M0 30v-11.5H299V30z";
-  const barClippedOnTheRight = "M1300 30v-14.9H1800V30z";
-  expect(paths.join("")).toBe(barClippedOnTheLeft + barClippedOnTheRight);
-});
-
-it("finds the previous (-1) and next (1) event, even outside the window", async () => {
-  const { page, model } = await mountTimeBar();
+it("finds the previous and next event, even outside the visible time range", async () => {
+  const marks: Overview["marks"] = [
+    { at: NOW - 19 * HOUR_MS, kind: "leader", message: "node-3 leads", group: "/election" },
+    { at: NOW - 12.5 * HOUR_MS, kind: "session", message: "node-5 was killed", group: "" },
+    { at: NOW - 8.1 * HOUR_MS, kind: "quorum", message: "The quorum was lost", group: "" },
+    { at: NOW - 2 * HOUR_MS, kind: "leader", message: "node-2 leads", group: "/election" },
+  ];
+  const { page, model } = await mountTimeBar(sampleRecording(NOW, /* frames */ [], marks));
   expect(page.root.querySelectorAll(".time-mark")).toHaveLength(4);
-  const findMessage = async (direction: -1 | 1, from: number) => {
-    model.player.at = from;
-    return (await model.findEvent(direction, NOW))?.message ?? null;
+  const findMessage = async (direction: "before" | "after", displayedTime: number) => {
+    model.player.at = displayedTime;
+    return (await model.findEvent(direction === "before" ? -1 : 1, NOW))?.message ?? null;
   };
-  expect(await findMessage(-1, NOW)).toBe("node-2 leads");
-  expect(await findMessage(1, NOW)).toBeNull();
-  // Zoom in to one minute, so that the window contains no event.
+  expect(await findMessage("before", NOW)).toBe("node-2 leads");
+  expect(await findMessage("after", NOW)).toBeNull();
+  // Zoom in to the last minute, which contains no event.
   await page.click("Min");
   await waitFor(() => expect(model.overview!.marks).toHaveLength(0));
-  expect(await findMessage(-1, NOW - 3 * HOUR_MS)).toBe("The quorum was lost");
-  expect(await findMessage(1, NOW - 13 * HOUR_MS)).toBe("node-5 was killed");
+  expect(await findMessage("before", NOW - 3 * HOUR_MS)).toBe("The quorum was lost");
+  expect(await findMessage("after", NOW - 13 * HOUR_MS)).toBe("node-5 was killed");
 });
 
 it("seeks while dragging, and snaps a click to an event", async () => {
@@ -104,6 +94,7 @@ it("seeks while dragging, and snaps a click to an event", async () => {
 it("reloads the overview three times after an event, and otherwise once a minute", async () => {
   const recording = sampleRecording(NOW);
   const overview = vi.spyOn(recording, "overview");
+  // This view contains events, which are new to the model at second 0.
   const view = sample("failover");
   const model = createModel(recording);
   const requestSeconds: number[] = [];
@@ -113,7 +104,7 @@ it("reloads the overview three times after an event, and otherwise once a minute
     if (overview.mock.calls.length) requestSeconds.push(second);
     await advanceClock(0);
   }
-  // The first update sees the sample's events as new. Recording them can take 8 s, so the model polls every 4 s.
+  // An event can take 8 s to appear in the recording. During that time, the model polls every 4 s.
   const secondsAfterEvent = [0, 4, 8];
   const secondsWhileIdle = [8 + 60, 8 + 2 * 60];
   expect(requestSeconds).toEqual([...secondsAfterEvent, ...secondsWhileIdle]);
@@ -138,6 +129,7 @@ it("seeks to a typed time, and explains the format after invalid input", async (
   submit("when it fell");
   expect(page.commands).toEqual([]);
   expect(input.validationMessage).toContain("yesterday 03:12");
+  // `NOW` is 10:42 on March 3, 2026.
   submit("10:12");
   expect(page.commands).toEqual([{ type: "seek", at: new Date(2026, 2, 3, 10, 12).getTime() }]);
 });

@@ -1,6 +1,6 @@
 import { html, render } from "lit";
 import { expect, it } from "vitest";
-import { styles } from "../../src/ui/icons";
+import { styles } from "../../src/ui/styles_directive";
 
 it("the styles directive sets each CSS property, and removes those that a later render omits", () => {
   const root = document.createElement("div");

@@ -1,8 +1,3 @@
-// Connects the demo lab and the classroom to the page.
-//
-// A scenario is a scripted experiment in the lab, and a run is one execution of it. In the classroom, the lecturer can
-// share the page's route (its URL state), and the pages of the students who follow then show the same thing. During
-// playback of a recording, a route has the displayed time (`at`), and the speed and the time of sharing (`play`).
 import type { ActionBody, ClassroomAction, ClassroomBody } from "../../api/actions";
 import { reportOutcome } from "../../api/outcomes";
 import { ClassParticipation, LecturerSync, QuestionDialog, RECENT_RUN_MS } from "../../features/classroom";
@@ -12,15 +7,13 @@ import type { TimeTravel } from "../../playback/time_travel";
 import type { Services } from "../../ui/services";
 import { ConfirmDialog } from "../confirm_dialog";
 import type { Navigation } from "../navigation";
-import { formatRoute, parseRoute, type Route } from "../router";
-
-/**
- * Followers are sent a new position once their playback would be this far ahead of or behind the lecturer's.
- */
-const MAX_PLAYBACK_DRIFT_MS = 700;
+import { formatRoute, parseRoute, type Route } from "../route";
+import { SharedPlayback } from "./shared_playback";
 
 /** Allows for error in the estimate of the backend's clock. */
 const CLOCK_TOLERANCE_MS = 500;
+
+const DEFAULT_GROUP_PATH = "";
 
 const WORKLOAD_LABELS = { start: "Start the workload", stop: "Stop the workload", clear: "Delete the workload" };
 
@@ -34,14 +27,14 @@ export interface LabControllerOptions {
   onChange: () => void;
 }
 
-/** Subscribes to the live state (topics) of the lab and the classroom, and handles their commands. */
+/** Connects the demo lab and the classroom to the page: subscribes to their state and handles their commands. */
 export class LabController {
   readonly participation: ClassParticipation;
+  /** Publishes the lecturer's URL, or navigates to it if the user is a student who follows the lecturer. */
   readonly following: LecturerSync;
-  /** The playback position that was last sent to the followers. */
-  private sharedPlayback: Pick<Route, "at" | "play"> = {};
+  private readonly sharedPlayback = new SharedPlayback();
   private hideRunTimer: ReturnType<typeof setTimeout> | undefined;
-  /** When the latest scenario run started, or 0 if none has run. It is undefined until the topic has a value. */
+  /** When a scenario (a scripted experiment) last started to run, or 0 if none has. Undefined until that is known. */
   private lastRunStartedAt: number | undefined;
   private hasClass = false;
 
@@ -88,27 +81,17 @@ export class LabController {
     }
   }
 
-  /** Shares the route with the class. Followers run playback themselves, so they need updates only after drifting. */
+  /** Shares the page's route, which is its URL state, with the students who follow the lecturer. */
   shareRoute(route: Route): void {
     const { playing, speed } = this.options.timeTravel.player;
+    // `route.at` is the displayed point in time. It is undefined while the page shows the present.
     if (!playing || route.at === undefined) return this.following.setLocalUrl(formatRoute(route));
     const now = Math.round(this.options.getServerNow());
-    if (this.haveFollowersDrifted(route.at, speed, now))
-      this.sharedPlayback = { at: route.at, play: { since: now, speed } };
-    this.following.setLocalUrl(formatRoute({ ...route, ...this.sharedPlayback }));
+    this.sharedPlayback.update(route.at, speed, now);
+    this.following.setLocalUrl(formatRoute({ ...route, ...this.sharedPlayback.routeFields }));
   }
 
-  /** Compares the lecturer's playback position with the one that followers extrapolate from `sharedPlayback`. */
-  private haveFollowersDrifted(position: number, speed: number, now: number): boolean {
-    const { at: sharedPosition = 0, play } = this.sharedPlayback;
-    if (!play || play.speed !== speed) return true;
-    // How long each side has played since the position was shared, in real time.
-    const lecturerPlayedMs = (position - sharedPosition) / speed;
-    const followerPlayedMs = now - play.since;
-    return Math.abs(lecturerPlayedMs - followerPlayedMs) > MAX_PLAYBACK_DRIFT_MS;
-  }
-
-  /** Renders the page now, and again when a finished run must be hidden. The topic does not change at that time. */
+  /** Renders the page. A finished run stays visible for `RECENT_RUN_MS`, so another render is scheduled to hide it. */
   private renderAndScheduleHidingRun(scenarios: Scenarios | null): void {
     const { onChange } = this.options;
     clearTimeout(this.hideRunTimer);
@@ -116,13 +99,14 @@ export class LabController {
     onChange();
   }
 
-  /** When a run starts, switches the diagram to the default group of znodes (""), which is then the scenario's. */
+  /** When a scenario starts, switches the diagram to the default group of znodes, which is then the scenario's own. */
   private showGroupOfNewRun(scenarios: Scenarios | null): void {
     if (!scenarios) return;
     const { navigation, timeTravel } = this.options;
     const startedAt = scenarios.current?.started_at ?? 0;
     const isNewRun = this.lastRunStartedAt !== undefined && startedAt > this.lastRunStartedAt;
-    if (isNewRun && navigation.group.path && timeTravel.isLive) navigation.switchGroup("");
+    const showsOtherGroup = navigation.group.path !== DEFAULT_GROUP_PATH;
+    if (isNewRun && showsOtherGroup && timeTravel.isLive) navigation.switchGroup(DEFAULT_GROUP_PATH);
     this.lastRunStartedAt = startedAt;
   }
 

@@ -2,12 +2,12 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { AlertRules, RuleTestResult } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
-import { pluralize } from "../../format/numbers";
 import type { AlertRule } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
-import { checkbox, type Choice, note, radioGroup, textField } from "../../ui/form";
+import { checkbox, type Choice, radioGroup, textField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
 import { getRuleConfigs, RULE_KINDS, type RuleConfig, type RuleField, type RuleKind } from "./rule_kinds";
+import { renderTestResult } from "./rule_test_result";
 import "./rules.css";
 
 /** The timeout is long, because a test waits until the notification has been delivered to each receiver. */
@@ -57,7 +57,7 @@ export class RuleDialog extends Dialog {
   private readonly form = new FormController(this, {
     describe: () => this.heading,
     isValid: () => this.isValid,
-    send: () => this.saveRules(this.buildRules()),
+    send: () => this.saveRules(this.buildAllRules()),
     onSuccess: () => this.onSaved(),
   });
 
@@ -80,6 +80,7 @@ export class RuleDialog extends Dialog {
     return this.originalName === null ? "Add rule" : `Edit rule ${this.originalName}`;
   }
 
+  /** The fields that are specific to this kind of rule, such as a threshold. */
   private get requiredFields(): RuleField[] {
     return RULE_KINDS[this.draft.kind].requiredFields ?? [];
   }
@@ -122,17 +123,18 @@ export class RuleDialog extends Dialog {
     if (text) rule.text = text;
     for (const field of [...this.requiredFields, ...PERIOD_FIELDS]) {
       const value = this.getFieldText(field);
-      if (value !== "") rule[field.setting] = field.setting === "path" ? value : Number(value);
+      if (value !== "") rule[field.setting] = isNumeric(field) ? Number(value) : value;
     }
     return rule;
   }
 
   /** Returns all rules, including this one. An edited rule keeps its position, even if it is renamed. */
-  private buildRules(): AlertRules["rules"] {
+  private buildAllRules(): AlertRules["rules"] {
     const entries = Object.entries(this.ruleSet.rules);
     const index = entries.findIndex(([name]) => name === this.originalName);
-    const isNewRule = index < 0;
-    entries[isNewRule ? entries.length : index] = [this.name.trim(), this.buildRule()];
+    const entry: [string, RuleConfig] = [this.name.trim(), this.buildRule()];
+    if (index < 0) entries.push(entry);
+    else entries[index] = entry;
     return Object.fromEntries(entries);
   }
 
@@ -147,7 +149,7 @@ export class RuleDialog extends Dialog {
     else this.form.setProblem(problem);
   }
 
-  private async testRule(sendsNotification: boolean): Promise<void> {
+  private async testRule({ sendsNotification }: { sendsNotification: boolean }): Promise<void> {
     if (this.isTesting) return;
     this.isTesting = true;
     const { ok, value, problem } = await this.services.api.request("POST", "/api/alerts/test", {
@@ -200,11 +202,12 @@ export class RuleDialog extends Dialog {
     return textField({
       ...labels,
       value: this.getFieldText(field),
-      type: setting === "path" ? "text" : "number",
+      type: isNumeric(field) ? "number" : "text",
       onInput: (value) => this.edit({ [setting]: value }),
     });
   }
 
+  /** Renders the choice of receivers to notify, if there is more than one. */
   private renderReceivers(): unknown {
     const { receivers } = this.ruleSet;
     if (receivers.length < 2) return nothing;
@@ -229,7 +232,7 @@ export class RuleDialog extends Dialog {
         class="btn-small"
         ?disabled=${!this.isValid}
         aria-busy=${this.isTesting}
-        @click=${() => void this.testRule(sendsNotification)}
+        @click=${() => void this.testRule({ sendsNotification })}
       >
         ${label}
       </button>`;
@@ -244,23 +247,6 @@ export class RuleDialog extends Dialog {
   }
 }
 
-/** Renders the result of a test. `result.deliveries` maps each receiver to an error message, or to "" on success. */
-function renderTestResult(result: RuleTestResult): TemplateResult {
-  const deliveries = Object.entries(result.deliveries ?? {});
-  const failures = deliveries.filter(([, error]) => error);
-  const successCount = deliveries.length - failures.length;
-  const successMessage = `Test notification delivered to ${pluralize(successCount, "receiver")}.`;
-  return html`<div role="status">
-    ${note("plain", html`Fires if ${escapeInvisible(result.description)}. ${renderEvaluation(result)}`)}
-    ${successCount > 0 ? note("plain", successMessage) : nothing}
-    ${failures.map(([receiver, error]) =>
-      note("problem", html`Delivery to <b>${escapeInvisible(receiver)}</b> failed: ${escapeInvisible(error)}.`),
-    )}
-  </div>`;
-}
-
-function renderEvaluation({ has_data: hasData, messages = [] }: RuleTestResult): unknown {
-  if (!hasData) return "There is no data to evaluate it.";
-  if (!messages.length) return "The condition is not met.";
-  return html`The condition is met: <b>${escapeInvisible(messages.join(" "))}</b>`;
+function isNumeric({ setting }: RuleField): boolean {
+  return setting !== "path";
 }

@@ -1,13 +1,11 @@
 // The list of applications that Zooscope has detected from their znodes. The protocol calls an application a `Group`.
-//
-// A "layout" is a type of application, such as Kafka, identified by how it arranges its znodes. If many applications
-// share a layout, they collapse into one row that the user can expand.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
 import { clusterUrl } from "../../api/urls";
-import { escapeInvisible, renderTruncatedName } from "../../format/names";
+import { escapeInvisible } from "../../format/names";
+import { renderTruncatedName } from "../../format/truncated_names";
 import { formatCount } from "../../format/numbers";
 import type { Group } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
@@ -22,9 +20,10 @@ import {
   getApplicationState,
   getMemberName,
 } from "./application";
-import { type ApplicationRow, buildRows, keepRowOrder } from "./application_rows";
+import { type ApplicationRow, buildRows } from "./application_rows";
 import { renderProblemsOrStatus, renderState } from "./application_status";
 import { getLeaderBarHours, renderLeaderBar } from "./leader_bar";
+import { RowOrder } from "./row_order";
 import { onPlainClick } from "../../ui/on_plain_click";
 import "../../ui/styles/status_page.css";
 import "./application_list.css";
@@ -36,18 +35,15 @@ const MAX_TALL_ROWS = 7;
 const MAX_RENDERED_ROWS = 300;
 /** How often to redraw the leader bars. Each shows who led an application during the last hours. */
 const LEADER_BAR_INTERVAL_MS = 10_000;
-/** Rows keep their positions for this long after an interaction, so that the user does not click the wrong one. */
-const ORDER_FREEZE_MS = 10_000;
 
 /** The detected applications. Those that need attention come first. */
 @customElement("zs-application-list")
 export class ApplicationList extends AppComponent {
+  /** A layout is a type of application, such as Kafka. Many applications of one layout collapse into a single row. */
   @state() private expandedLayouts: readonly string[] = [];
   private readonly filter = new QueryParam<string>(this, "application", "");
   private rows: readonly ApplicationRow[] = [];
-  /** The filter and the expanded layouts that `rows` was built for, as JSON. */
-  private rowOptionsKey = "";
-  private lastInteractionAt = -Infinity;
+  private readonly rowOrder = new RowOrder();
   /** The values that the last render depended on. See `shouldUpdate`. */
   private renderedInputs: unknown[] = [];
 
@@ -65,13 +61,10 @@ export class ApplicationList extends AppComponent {
     return !this.view.status?.data_directory;
   }
 
-  private get isOrderFrozen(): boolean {
-    return performance.now() - this.lastInteractionAt < ORDER_FREEZE_MS;
-  }
-
   /** Skips the render unless an input of the list has changed, because a long list is expensive to render. */
   protected override shouldUpdate(): boolean {
     const { groups, group: openGroupPath, connection, now, status } = this.view;
+    const isTreeLoaded = Boolean(status?.znodes);
     const leaderBarTick = Math.floor(now / LEADER_BAR_INTERVAL_MS);
     const inputs = [
       groups,
@@ -80,8 +73,8 @@ export class ApplicationList extends AppComponent {
       leaderBarTick,
       this.filter.value,
       this.expandedLayouts,
-      this.isOrderFrozen,
-      Boolean(status?.znodes),
+      this.rowOrder.isFrozen,
+      isTreeLoaded,
       this.hasLeaderHistory,
       this.view.store.problem("groups"),
     ];
@@ -92,16 +85,14 @@ export class ApplicationList extends AppComponent {
 
   protected override willUpdate(): void {
     const rows = buildRows(this.groups, this.filter.value, this.expandedLayouts);
-    const rowOptionsKey = JSON.stringify([this.filter.value, this.expandedLayouts]);
-    // Keep the order while the user interacts with the list, unless they have changed the filter or toggled a layout.
-    this.rows = this.isOrderFrozen && rowOptionsKey === this.rowOptionsKey ? keepRowOrder(rows, this.rows) : rows;
-    this.rowOptionsKey = rowOptionsKey;
+    this.rows = this.rowOrder.apply(rows, JSON.stringify([this.filter.value, this.expandedLayouts]));
   }
 
   protected override render(): TemplateResult {
     const { view, groups } = this;
-    const hours = getLeaderBarHours(view.groups?.leader_history ?? {}, view.now);
+    const leaderBarHours = getLeaderBarHours(view.groups?.leader_history ?? {}, view.now);
     if (!groups.length) return this.renderEmptyState();
+    const leaderBarTitle = html`<span class="leader-bar-title">Leadership, last ${leaderBarHours} h</span>`;
     return html`<section
       class="applications ${this.rows.length > MAX_TALL_ROWS ? "is-compact" : ""}"
       aria-label="Applications"
@@ -114,15 +105,15 @@ export class ApplicationList extends AppComponent {
       </header>
       <div class="application-columns" aria-hidden="true">
         <span>Status</span><span>Name</span><span>Leader</span><span>Members</span><span>Details</span>
-        ${this.hasLeaderHistory ? html`<span class="leader-bar-title">Leadership, last ${hours} h</span>` : nothing}
+        ${this.hasLeaderHistory ? leaderBarTitle : nothing}
       </div>
       <ul
         @keydown=${moveFocus}
-        @focusin=${this.freezeOrder}
-        @pointermove=${this.freezeOrder}
-        @pointerdown=${this.freezeOrder}
+        @focusin=${this.rowOrder.freeze}
+        @pointermove=${this.rowOrder.freeze}
+        @pointerdown=${this.rowOrder.freeze}
       >
-        ${this.renderRows(hours)}
+        ${this.renderRows(leaderBarHours)}
       </ul>
       ${this.getNotes().map((text) => html`<p class="applications-note">${text}</p>`)}
     </section>`;
@@ -156,29 +147,37 @@ export class ApplicationList extends AppComponent {
     </label>`;
   }
 
-  /** `hours` is the time span that the leader bars show. */
-  private renderRows(hours: number): unknown {
+  private renderRows(leaderBarHours: number): unknown {
     const rows = this.rows.slice(0, MAX_RENDERED_ROWS);
+    // A long name is truncated so that the part that differs from the other names stays visible.
     const allNames = this.groups.map((group) => escapeInvisible(getApplicationName(group)));
     // The list is a single tab stop. The arrow keys move between rows.
     const focusableRows = rows.filter(({ type }) => type !== "removed");
-    const tabStop = focusableRows.find(({ key }) => key === this.view.group) ?? focusableRows[0];
+    const openGroupPath = this.view.group;
+    const tabStop = focusableRows.find(({ key }) => key === openGroupPath) ?? focusableRows[0];
     const renderRow = (row: ApplicationRow) => {
       const tabIndex = row === tabStop ? 0 : -1;
-      if (row.type === "application") return html`<li>${this.renderLink(row.group, allNames, hours, tabIndex)}</li>`;
+      if (row.type === "application")
+        return html`<li>${this.renderApplication(row.group, allNames, leaderBarHours, tabIndex)}</li>`;
       if (row.type === "layout") return html`<li>${this.renderLayoutToggle(row, tabIndex)}</li>`;
       return html`<li class="application-removed">${renderTruncatedName(row.name)} was removed.</li>`;
     };
     return repeat(rows, ({ key }) => key, renderRow);
   }
 
-  private renderLink(group: Group, allNames: readonly string[], hours: number, tabIndex: number): TemplateResult {
+  private renderApplication(
+    group: Group,
+    allNames: readonly string[],
+    leaderBarHours: number,
+    tabIndex: number,
+  ): TemplateResult {
     const { view } = this;
     const { path, members, missing = [] } = group;
     const leader = members.find((member) => member.path === group.leader);
     // If members keep their names when they rejoin, Zooscope can tell which are missing, and shows "2 of 3".
     const expectedCount = group.stable_names ? ` of ${formatCount(members.length + missing.length)}` : "";
     const history = view.groups?.leader_history?.[path] ?? [];
+    const hasLeaderBar = this.hasLeaderHistory && (history.length > 0 || Boolean(group.leader));
     // A group without a `kind` has an unrecognized layout, so its row invites the user to declare the application.
     return html`<a
       class="application-row"
@@ -201,7 +200,7 @@ export class ApplicationList extends AppComponent {
       <span class="application-message">
         ${renderProblemsOrStatus(group)} ${group.kind ? nothing : html`<u>Declare application</u>`}
       </span>
-      ${this.hasLeaderHistory && (history.length || group.leader) ? renderLeaderBar(history, view.now, hours) : nothing}
+      ${hasLeaderBar ? renderLeaderBar(history, view.now, leaderBarHours) : nothing}
     </a>`;
   }
 
@@ -243,10 +242,6 @@ export class ApplicationList extends AppComponent {
     }
     return notes;
   }
-
-  private readonly freezeOrder = (): void => {
-    this.lastInteractionAt = performance.now();
-  };
 }
 
 function moveFocus(event: KeyboardEvent): void {

@@ -4,7 +4,8 @@
 // register. The group's `layout` names the way in which these znodes are arranged, such as "Curator LeaderLatch".
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
-import { escapeInvisible, renderTruncatedName, renderZnodePath } from "../../format/names";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { renderTruncatedName } from "../../format/truncated_names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { formatAge, formatPointInTime, formatTimeOfDay } from "../../format/times";
 import type { Group, Groups, Leadership, Member } from "../../live/protocol";

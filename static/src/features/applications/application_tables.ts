@@ -19,9 +19,7 @@ const PAGE_ROWS = 50;
 const MAX_PAGE_NUMBER = 1_000_000;
 /** An empty table ID requests the application's default table. */
 const DEFAULT_TABLE_ID = "";
-/**
- * How long a request waits for the backend to update the table. If that takes longer, the response has a `progress`.
- */
+/** How long a request waits for the backend to build the table, before it returns with the progress so far. */
 const WAIT_SECONDS = 1;
 const REFRESH_CHECK_INTERVAL_MS = 250;
 const REFRESH_INTERVAL_MS = 3_000;
@@ -42,7 +40,8 @@ interface TableQuery {
 
 /** A response, with the query that it answers. */
 interface TableResult {
-  page: ApplicationTable;
+  /** One page of rows. It has a `progress` while the backend is still building the table. */
+  response: ApplicationTable;
   query: TableQuery;
   loadedAt: number;
 }
@@ -56,20 +55,21 @@ export class ApplicationTables extends AppComponent {
   /** The application, which the protocol calls a group. */
   @property({ attribute: false }) group!: Group;
   // These fields are stored in the page's URL. Each takes a parameter name and a default value.
-  private readonly table = new QueryParam<string>(this, "table", DEFAULT_TABLE_ID);
-  private readonly filter = new QueryParam<string>(this, "filter", "");
-  private readonly problems = new QueryParam(this, "problems", "no", ["no", "yes"]);
-  private readonly sort = new QueryParam<string>(this, "sort", STATUS_COLUMN.id);
-  private readonly pageNumber = new QueryParam<string>(this, "page", "1");
+  private readonly tableParam = new QueryParam<string>(this, "table", DEFAULT_TABLE_ID);
+  private readonly filterParam = new QueryParam<string>(this, "filter", "");
+  private readonly problemsParam = new QueryParam(this, "problems", "no", ["no", "yes"]);
+  private readonly sortParam = new QueryParam<string>(this, "sort", STATUS_COLUMN.id);
+  private readonly pageNumberParam = new QueryParam<string>(this, "page", "1");
 
   /** The last result, which stays on screen while another one loads, and after an error. */
   private result: TableResult | null = null;
   /** Why the last request failed. */
   private requestError: Problem | null = null;
   /** When the last request was sent, and the application's status message at that time. */
-  private lastRequest = { at: 0, groupMessage: "" };
+  private lastRequest = { at: 0, statusMessage: "" };
   private lastInteractionAt = -Infinity;
   private readonly task = new Task(this, {
+    // Task compares its arguments by identity, and `query` is a new object every time.
     args: () => [JSON.stringify(this.query)],
     task: (_, { signal }) => this.load(signal),
   });
@@ -82,12 +82,12 @@ export class ApplicationTables extends AppComponent {
   }
 
   private get query(): TableQuery {
-    const pageNumber = Math.min(Math.max(1, Number.parseInt(this.pageNumber.value) || 1), MAX_PAGE_NUMBER);
+    const pageNumber = Math.min(Math.max(1, Number.parseInt(this.pageNumberParam.value) || 1), MAX_PAGE_NUMBER);
     return {
-      table: this.table.value,
-      filter: this.filter.value.trim(),
-      problems: this.problems.value === "yes",
-      sort: this.sort.value,
+      table: this.tableParam.value,
+      filter: this.filterParam.value.trim(),
+      problems: this.problemsParam.value === "yes",
+      sort: this.sortParam.value,
       offset: (pageNumber - 1) * PAGE_ROWS,
     };
   }
@@ -96,16 +96,18 @@ export class ApplicationTables extends AppComponent {
     if (this.task.status === TaskStatus.PENDING || document.hidden) return false;
     const ageMs = performance.now() - this.lastRequest.at;
     if (this.requestError) return ageMs >= REFRESH_INTERVAL_MS;
-    // The backend is still building the table, so keep polling.
-    if (this.result?.page.progress !== undefined) return true;
-    if (performance.now() - this.lastInteractionAt < INTERACTION_PAUSE_MS) return ageMs >= MAX_REFRESH_DELAY_MS;
+    const isTableBeingBuilt = this.result?.response.progress !== undefined;
+    if (isTableBeingBuilt) return true;
+    const isUserInteracting = performance.now() - this.lastInteractionAt < INTERACTION_PAUSE_MS;
+    if (isUserInteracting) return ageMs >= MAX_REFRESH_DELAY_MS;
     // Refresh at once if the application's status has changed, so that the rows agree with it.
-    return ageMs >= REFRESH_INTERVAL_MS || (this.group.message ?? "") !== this.lastRequest.groupMessage;
+    const hasStatusChanged = (this.group.message ?? "") !== this.lastRequest.statusMessage;
+    return hasStatusChanged || ageMs >= REFRESH_INTERVAL_MS;
   }
 
   private async load(signal: AbortSignal): Promise<void> {
     const { query, group } = this;
-    this.lastRequest = { at: performance.now(), groupMessage: group.message ?? "" };
+    this.lastRequest = { at: performance.now(), statusMessage: group.message ?? "" };
     const outcome = await this.services.api.request("GET", "/api/applications/table", {
       query: { path: group.path, ...query, limit: PAGE_ROWS, wait: WAIT_SECONDS },
       signal,
@@ -113,16 +115,16 @@ export class ApplicationTables extends AppComponent {
     if (signal.aborted) return;
     this.requestError = outcome.problem;
     if (!outcome.ok) return;
-    const page = outcome.value;
-    const isPastLastPage = query.offset > 0 && !page.rows.length && page.progress === undefined;
+    const response = outcome.value;
+    const isPastLastPage = query.offset > 0 && !response.rows.length && response.progress === undefined;
     // `matching` counts the rows that match the query, on all pages.
-    const lastPageNumber = Math.ceil(page.matching / PAGE_ROWS);
+    const lastPageNumber = Math.ceil(response.matching / PAGE_ROWS);
     if (isPastLastPage) this.goToPage(lastPageNumber);
-    else this.result = { page, query, loadedAt: this.view.serverNow };
+    else this.result = { response, query, loadedAt: this.view.serverNow };
   }
 
   private goToPage(pageNumber: number): void {
-    this.pageNumber.value = String(Math.max(1, pageNumber));
+    this.pageNumberParam.value = String(Math.max(1, pageNumber));
   }
 
   private changeQuery<Value extends string>(param: QueryParam<Value>, value: Value): void {
@@ -132,14 +134,14 @@ export class ApplicationTables extends AppComponent {
 
   /** Switches to a table. The sort order and the filter are reset, because each table has different columns. */
   private openTable(id: string, filter = ""): void {
-    this.sort.value = STATUS_COLUMN.id;
-    this.filter.value = filter;
-    this.changeQuery(this.table, id);
+    this.sortParam.value = STATUS_COLUMN.id;
+    this.filterParam.value = filter;
+    this.changeQuery(this.tableParam, id);
   }
 
   /** Follows a link from a row to the related rows of another table. */
   private showDetails(id: string, filter: string): void {
-    this.problems.value = "no";
+    this.problemsParam.value = "no";
     this.openTable(id, filter);
     // Move the focus to the table's tab, because the clicked link is about to disappear.
     this.querySelector<HTMLElement>(`[data-table="${CSS.escape(id)}"]`)?.focus();
@@ -148,16 +150,17 @@ export class ApplicationTables extends AppComponent {
   protected override render(): TemplateResult {
     const { result, requestError } = this;
     const openDefault = () => this.openTable(DEFAULT_TABLE_ID);
+    // The URL may name a table or a column that does not exist, which causes a "bad-request" error.
     const resetButton = html`<button class="btn-quiet" @click=${openDefault}>Show the default table</button>`;
     const error = html`${problemNote(requestError)} ${requestError?.code === "bad-request" ? resetButton : nothing}`;
     if (!result) return requestError ? error : html`<p class="table-note">Loading…</p>`;
-    const { page, loadedAt } = result;
+    const { response, loadedAt } = result;
     // The rows are out of date if the backend says so, or if the last refresh failed.
-    const staleSince = page.stale_since ?? (requestError ? loadedAt : null);
-    return html`${this.renderToolbar(page)} ${error}
+    const staleSince = response.stale_since ?? (requestError ? loadedAt : null);
+    return html`${this.renderToolbar(response)} ${error}
       ${staleSince === null ? nothing : html`<p class="table-note">These rows are from ${formatTimeOfDay(staleSince)}.</p>`}
-      ${page.warning ? html`<p class="table-note">${icon("i-warn")}${page.warning}</p>` : nothing}
-      ${page.progress === undefined ? nothing : renderProgress(page.progress)}
+      ${response.warning ? html`<p class="table-note">${icon("i-warn")}${response.warning}</p>` : nothing}
+      ${response.progress === undefined ? nothing : renderProgress(response.progress)}
       <div
         class="table-frame"
         data-stale=${staleSince !== null}
@@ -169,23 +172,24 @@ export class ApplicationTables extends AppComponent {
       ${this.renderPagination(result)}`;
   }
 
-  private renderToolbar(page: ApplicationTable): TemplateResult {
+  private renderToolbar(response: ApplicationTable): TemplateResult {
     const toggleProblems = (event: Event): void =>
-      this.changeQuery(this.problems, (event.target as HTMLInputElement).checked ? "yes" : "no");
+      this.changeQuery(this.problemsParam, (event.target as HTMLInputElement).checked ? "yes" : "no");
     return html`<div class="table-toolbar">
       <div class="segments" role="group" aria-label="Table">
-        ${page.tables.map((summary) => this.renderTab(summary, summary.id === page.table))}
+        ${response.tables.map((summary) => this.renderTab(summary, summary.id === response.table))}
       </div>
       <zs-filter-field
         .label=${"Filter rows"}
-        .placeholder=${`Filter by text or ${page.columns[0]?.id}:NAME`}
-        .value=${this.filter.value}
-        .onChange=${(text: string) => this.changeQuery(this.filter, text)}
+        .placeholder=${`Filter by text or ${response.columns[0]?.id}:NAME`}
+        .value=${this.filterParam.value}
+        .onChange=${(text: string) => this.changeQuery(this.filterParam, text)}
       ></zs-filter-field>
       <label class="table-option">
-        <input type="checkbox" .checked=${live(this.problems.value === "yes")} @change=${toggleProblems} />Problems only
+        <input type="checkbox" .checked=${live(this.problemsParam.value === "yes")} @change=${toggleProblems} />Problems
+        only
       </label>
-      ${this.renderSortMenu(page)}
+      ${this.renderSortMenu(response)}
     </div>`;
   }
 
@@ -200,7 +204,7 @@ export class ApplicationTables extends AppComponent {
 
   /** Renders the sort menu, which replaces the column headers when the rows are shown as cards. */
   private renderSortMenu({ columns }: ApplicationTable): TemplateResult {
-    const current = this.sort.value;
+    const current = this.sortParam.value;
     const options = [STATUS_COLUMN, ...columns].map(
       ({ id, title }) =>
         html`<option value=${id} .selected=${live(current === id)}>${title}</option>
@@ -208,28 +212,28 @@ export class ApplicationTables extends AppComponent {
     );
     return html`<label class="table-option table-sort">
       Sort by
-      <select @change=${(event: Event) => this.changeQuery(this.sort, (event.target as HTMLSelectElement).value)}>
+      <select @change=${(event: Event) => this.changeQuery(this.sortParam, (event.target as HTMLSelectElement).value)}>
         ${options}
       </select>
     </label>`;
   }
 
-  private renderRows({ page, query }: TableResult): unknown {
-    if (!page.rows.length) {
-      if (page.progress !== undefined) return nothing;
+  private renderRows({ response, query }: TableResult): unknown {
+    if (!response.rows.length) {
+      if (response.progress !== undefined) return nothing;
       const subject = query.problems ? "rows with problems" : "rows";
       return html`<p class="table-empty">${query.filter ? `No ${subject} match the filter.` : `No ${subject}.`}</p>`;
     }
     return renderRowTable({
       view: this.view,
-      page,
+      page: response,
       sort: query.sort,
-      onSort: (sort) => this.changeQuery(this.sort, sort),
+      onSort: (sort) => this.changeQuery(this.sortParam, sort),
       onShowDetails: (id, filter) => this.showDetails(id, filter),
     });
   }
 
-  private renderPagination({ page: { matching, rows }, query: { offset } }: TableResult): unknown {
+  private renderPagination({ response: { matching, rows }, query: { offset } }: TableResult): unknown {
     if (!rows.length) return nothing;
     if (matching <= PAGE_ROWS) return html`<p class="table-note" role="status">${pluralize(matching, "row")}</p>`;
     const end = offset + rows.length;

@@ -1,10 +1,11 @@
 // Draws a leader bar, a horizontal timeline of an application's leaders. A term is a period with one leader, or without
 // any if `leader` is "". The current term has no `until`.
 import { html, nothing, type TemplateResult } from "lit";
-import { escapeInvisible, renderTruncatedName } from "../../format/names";
+import { escapeInvisible } from "../../format/names";
+import { renderTruncatedName } from "../../format/truncated_names";
 import { formatTimeOfDay } from "../../format/times";
 import type { Leadership } from "../../live/protocol";
-import { styles } from "../../ui/icons";
+import { styles } from "../../ui/styles_directive";
 import "./leader_bar.css";
 
 const HOUR_MS = 3_600_000;

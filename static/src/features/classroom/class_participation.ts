@@ -1,4 +1,5 @@
-import { type ApiClient, fetchInviteUrl, type Outcome } from "../../api/client";
+import type { ApiClient, Outcome } from "../../api/client";
+import { fetchInviteUrl } from "../../api/invite_url";
 import type { Participation } from "../../live/view";
 
 /**

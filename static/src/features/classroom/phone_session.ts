@@ -1,7 +1,7 @@
 import type { Outcome } from "../../api/client";
 import type { PhoneResponse, VoteRequest } from "../../api/endpoints";
 import type { ApiPath } from "../../api/types";
-import type { Classroom, Problem } from "../../live/protocol";
+import type { Classroom, Phone, Problem } from "../../live/protocol";
 
 /** After the classroom restarts, phones rejoin at random times within this window to avoid a thundering herd. */
 const REJOIN_WINDOW_MS = 2_000;
@@ -46,8 +46,8 @@ export class PhoneSession {
       this.vote = { question: value.question ?? "", option: value.answer ?? "" };
     }
     this.problem = ok ? null : problem;
-    if (action !== "join") this.wantsSession = false;
-    else if (ok) this.wantsSession = true;
+    if (action === "join" && ok) this.wantsSession = true;
+    if (action === "leave" || action === "crash") this.wantsSession = false;
     this.isBusy = false;
     this.options.onChange();
   }
@@ -71,24 +71,31 @@ export class PhoneSession {
 
   /** Handles an update of the classroom's state: joins the election if necessary, and reports a fired watch. */
   update(classroom: Classroom): void {
+    // `admission` is "open" or "closed" to new phones while the classroom is running, and empty otherwise.
     const isClassroomRunning = Boolean(classroom.admission);
-    const failedWhileUnavailable = this.problem?.code === "no-lab";
-    if (isClassroomRunning && failedWhileUnavailable) this.problem = null;
+    // A request fails with "no-lab" while the classroom is unavailable. That error is now obsolete.
+    if (isClassroomRunning && this.problem?.code === "no-lab") this.problem = null;
     const phone = classroom.phones?.[this.name];
-    if (!phone) {
-      const hasNeverJoined = !this.name;
-      const wantsToJoin = this.wantsSession || hasNeverJoined;
-      const canJoin = classroom.admission === "open" && !this.isBusy && !this.isJoinThrottled && !this.problem;
-      if (wantsToJoin && canJoin) this.joinAutomatically();
-      return;
+    if (phone) {
+      this.reportFiredWatch(phone);
+      const hasZnode = phone.state !== "gone";
+      this.wantsSession = hasZnode || hasLeftUnintentionally(phone);
+    } else if (classroom.admission === "open" && this.shouldJoin) {
+      this.joinAutomatically();
     }
-    if (phone.fired_at !== undefined && phone.fired_at !== this.lastFiredAt) {
-      this.lastFiredAt = phone.fired_at;
-      this.options.onWatchFired();
-    }
-    // A phone is "gone" once its znode has been deleted. It should get a new session if that was unintentional: its
-    // page stopped responding ("asleep"), or its session ended unexpectedly ("lost").
-    this.wantsSession = phone.state !== "gone" || phone.reason === "asleep" || phone.reason === "lost";
+  }
+
+  private reportFiredWatch({ fired_at: firedAt }: Phone): void {
+    if (firedAt === undefined || firedAt === this.lastFiredAt) return;
+    this.lastFiredAt = firedAt;
+    this.options.onWatchFired();
+  }
+
+  /** Whether to join now, given that the classroom does not list this phone. */
+  private get shouldJoin(): boolean {
+    if (this.isBusy || this.isJoinThrottled || this.problem) return false;
+    const hasNeverJoined = !this.name;
+    return hasNeverJoined || this.wantsSession;
   }
 
   private joinAutomatically(): void {
@@ -99,4 +106,9 @@ export class PhoneSession {
     if (this.name) this.options.schedule(join, Math.random() * REJOIN_WINDOW_MS);
     else join();
   }
+}
+
+/** Whether the phone's page stopped responding ("asleep"), or its session ended unexpectedly ("lost"). */
+function hasLeftUnintentionally({ reason }: Phone): boolean {
+  return reason === "asleep" || reason === "lost";
 }

@@ -1,22 +1,20 @@
 import "./projector_view.css";
+import "./queue_diagram.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { participantUrl } from "../../api/client";
-import { clusterUrl } from "../../api/urls";
+import { participantUrl } from "../../api/invite_url";
 import { escapeInvisible } from "../../format/names";
-import { pluralize } from "../../format/numbers";
 import type { Classroom, Part } from "../../live/protocol";
-import type { Command, ViewState } from "../../live/view";
+import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { BREAKPOINTS } from "../../ui/breakpoints";
 import { ClockController } from "../../ui/clock_controller";
-import { icon } from "../../ui/icons";
 import { localUrlWarning, qr } from "../../ui/qr";
 import { isStepNumber } from "../overview";
-import { describeLatestEvent } from "./class_summary";
-import { renderFollowBar } from "./follow_bar";
+import { describeLatestEvent } from "./latest_event";
+import { renderSidebar } from "./projector_sidebar";
 import { renderQuestionPanel } from "./question_panel";
-import { getQueue, hasClassEnded, hasRecentlyDeparted } from "./queue";
+import { hasClassEnded, hasRecentlyDeparted } from "./queue";
 import { renderQueueDiagram } from "./queue_diagram";
 import { describeRun, getRecentRun } from "./scenario_run";
 import { renderFeaturedTables } from "./scenario_table";
@@ -48,28 +46,30 @@ export function renderClassroom(view: ViewState): TemplateResult {
   }
 
   const isVoting = classroom.question?.open === true;
-  // `parts` make up a sentence about the event, and `steps` numbers the phones that the sentence mentions.
-  const { parts, steps } = describeLatestEvent(classroom, now);
-  // A scripted scenario can show tables of results. They replace the diagram, and the scenario supplies the summary.
-  const scenarioRun = getRecentRun(view);
+  // The event has a sentence with numbered steps, and the diagram repeats those numbers next to the phones.
+  const latestEvent = describeLatestEvent(classroom, now);
+  // During a vote, the sentence and its numbers are hidden, because they could reveal the answer.
+  const visibleSteps = isVoting ? new Map<string, number>() : latestEvent.steps;
+
+  // While a scripted scenario shows tables of results, the page is about that scenario instead of the election.
   const scenarioTables = renderFeaturedTables(view);
-  const summary = scenarioRun && scenarioTables ? escapeInvisible(describeRun(scenarioRun)) : parts.map(renderPart);
-  // During a vote, the summary and its step numbers are hidden, because they could reveal the answer.
-  const visibleSummary = isVoting ? nothing : summary;
-  const visibleSteps = isVoting ? new Map<string, number>() : steps;
+  const scenarioRun = scenarioTables ? getRecentRun(view) : null;
+  const summary = scenarioRun ? escapeInvisible(describeRun(scenarioRun)) : latestEvent.parts.map(renderSentencePart);
   const mainContent = scenarioTables ?? renderDiagram(view, classroom, visibleSteps);
-  // The QR code fills the main area until there is something else to show.
+
+  // The QR code fills the main area until there is something else to show. It then moves to the sidebar.
   const qrCode = renderQrCode(view, classroom);
+  const sidebarQrCode = mainContent ? qrCode : nothing;
 
   return html`<div class="projector" data-voting=${isVoting} data-unreachable=${classroom.unreachable === true}>
     <h1 class="visually-hidden">Classroom</h1>
-    <p class="projector-summary" role="status">${visibleSummary}</p>
+    <p class="projector-summary" role="status">${isVoting ? nothing : summary}</p>
     <div class="projector-main">${mainContent ?? qrCode}</div>
-    ${renderSidebar(view, classroom, mainContent ? qrCode : nothing)} ${renderQuestionPanel(view)}
+    ${renderSidebar(view, classroom, sidebarQrCode)} ${renderQuestionPanel(view)}
   </div>`;
 }
 
-function renderPart(part: Part): unknown {
+function renderSentencePart(part: Part): unknown {
   const { kind, text } = part;
   if (isStepNumber(part)) return html`<span class="step-number">${text}</span>`;
   return kind === "node" ? html`<b>${text}</b>` : text;
@@ -96,72 +96,4 @@ function renderQrCode(view: ViewState, classroom: Classroom): TemplateResult | t
   const inviteUrl = view.participation.address;
   if (classroom.admission !== "open" || !inviteUrl) return nothing;
   return html`${qr(participantUrl(inviteUrl))} ${classroom.question ? nothing : localUrlWarning(inviteUrl)}`;
-}
-
-function renderSidebar(view: ViewState, classroom: Classroom, qrCode: unknown): TemplateResult {
-  const isLecturer = view.permissions.has("scenario.run");
-  if (hasClassEnded(classroom))
-    return html`<aside class="projector-sidebar">
-      ${isLecturer ? html`<div class="projector-actions">${renderAdmissionButton(view, classroom)}</div>` : nothing}
-    </aside>`;
-
-  const isOpen = classroom.admission === "open";
-  // `participation.phone` is the name under which this device has joined, or "" if it has not.
-  const canJoin = isOpen && !isLecturer && !view.playback && !view.participation.phone;
-  const phoneCount = pluralize(getQueue(classroom).length, "phone");
-  return html`<aside class="projector-sidebar" aria-label="Join the class">
-    ${qrCode}
-    <div>
-      <h2>${isOpen ? "Join the class" : "The class is closed"}</h2>
-      <p>${isOpen ? "Your phone becomes a node." : "No more phones can join."} ${phoneCount} in line.</p>
-      ${canJoin ? html`<a class="btn-quiet" href=${clusterUrl("/phone")}>Join on this device</a>` : nothing}
-    </div>
-    ${view.following.isLeading ? nothing : renderFollowBar(view)}
-    ${isLecturer ? renderLecturerButtons(view, classroom) : nothing}
-  </aside>`;
-}
-
-/** The buttons change their labels rather than appear and disappear, so that none of them moves under the pointer. */
-function renderLecturerButtons(view: ViewState, classroom: Classroom): TemplateResult {
-  const { isLeading } = view.following;
-  return html`<div class="projector-actions">
-    ${renderButton(view, {
-      label: "Ask a question",
-      command: { type: "open-dialog", name: "question" },
-      disabled: classroom.question?.open === true,
-    })}
-    ${renderButton(view, {
-      label: isLeading ? "Stop presenting" : "Start presenting",
-      command: { type: "lead-class", on: !isLeading },
-      tooltip: "Let students follow this view on their own devices",
-    })}
-    ${renderAdmissionButton(view, classroom)}
-    ${renderButton(view, {
-      label: html`${icon("i-out")}End the class`,
-      command: { type: "classroom-action", act: "end" },
-    })}
-  </div>`;
-}
-
-function renderAdmissionButton(view: ViewState, { admission }: Classroom): TemplateResult {
-  const isOpen = admission === "open";
-  return renderButton(view, {
-    label: isOpen ? "Close the class" : "Open the class",
-    command: { type: "classroom-action", act: isOpen ? "close" : "open" },
-  });
-}
-
-function renderButton(
-  view: ViewState,
-  options: { label: unknown; command: Command; disabled?: boolean; tooltip?: string },
-): TemplateResult {
-  return html`<button
-    type="button"
-    class="btn-quiet"
-    data-tooltip=${options.tooltip ?? nothing}
-    ?disabled=${options.disabled || view.connection.stale}
-    @click=${() => view.dispatch(options.command)}
-  >
-    ${options.label}
-  </button>`;
 }

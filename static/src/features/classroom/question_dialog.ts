@@ -1,7 +1,7 @@
 import { html, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { Dialog } from "../../ui/dialog";
-import { textField } from "../../ui/form";
+import { textField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
 
 const OPTION_LETTERS = ["a", "b", "c", "d"];

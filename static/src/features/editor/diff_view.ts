@@ -4,7 +4,7 @@ import { EditorView, highlightSpecialChars, lineNumbers } from "@codemirror/view
 import { editorTheme } from "./editor_theme";
 import { hexColumns } from "./hex_columns";
 import { languageSupport, newlineSeparator } from "./language_support";
-import type { DiffTexts } from "./review";
+import type { DiffTexts } from "./diff_texts";
 import type { Syntax } from "./syntax";
 
 const MIN_TWO_COLUMN_WIDTH_PX = 760;

@@ -6,15 +6,7 @@ import { type AclEntry, isMaskedDigest } from "../../format/acl";
 import { bytesEqual, fromBase64, toBase64 } from "../../format/bytes";
 import { REDACTED_MESSAGE } from "../../format/missing_value";
 import type { Problem, Znode } from "../../live/protocol";
-
-export interface VersionedData {
-  version: number;
-  /** The zxid of the last write, or "" if unknown. Unlike the version, it does not repeat after a re-creation. */
-  mzxid: string;
-  /** The zxid that created the znode. It is missing if this version came from a draft or a conflict response. */
-  czxid?: string;
-  data: Uint8Array;
-}
+import { isLaterZxid, parseConflict, toVersionedData, type VersionedData, wasRecreated } from "./versioned_data";
 
 /** A save whose response was lost, and what is known so far about whether it was applied. */
 export interface UnknownSave {
@@ -22,6 +14,9 @@ export interface UnknownSave {
   verdict: Verdict["verdict"] | "pending";
   message: string;
 }
+
+/** The result of reading the znode. If it is "unreadable", `EditSession.problem` has the reason. */
+type FetchResult = VersionedData | "deleted" | "unreadable";
 
 const NOT_FOUND: Problem = {
   code: "no-znode",
@@ -75,7 +70,7 @@ export class EditSession {
     this.phase = "opening";
     this.remoteChange = null;
     const current = await this.fetchCurrent();
-    if (current === null) return false;
+    if (current === "unreadable") return false;
     if (current === "deleted") {
       this.problem = NOT_FOUND;
       return false;
@@ -99,7 +94,7 @@ export class EditSession {
     const current = await this.fetchCurrent();
     if (current === "deleted") {
       this.isDeleted = true;
-    } else if (current && current.mzxid !== this.base?.mzxid) {
+    } else if (current !== "unreadable" && current.mzxid !== this.base?.mzxid) {
       const isRecreated = this.base !== null && wasRecreated(current, this.base);
       this.remoteChange = { version: current.version, noticedAtMs: Date.now(), isRecreated };
     }
@@ -136,7 +131,7 @@ export class EditSession {
     this.phase = "editing";
     if (current === "deleted") {
       this.markDeleted();
-    } else if (current) {
+    } else if (current !== "unreadable") {
       this.remoteChange = null;
       if (current.mzxid !== this.base.mzxid) this.conflict = current;
     }
@@ -173,6 +168,7 @@ export class EditSession {
     return this.loadConflict();
   }
 
+  /** Sets `remoteChange` if the znode was written after `target`, and clears it if `target` is current. */
   private trackChange({ kind = "persistent", stat }: Znode, target: VersionedData, nowMs: number): void {
     this.isDeleted = false;
     this.kind = kind;
@@ -211,11 +207,13 @@ export class EditSession {
     const conflict = problem?.code === "wrong-version" ? parseConflict(value) : null;
     if (conflict) {
       this.conflict = conflict;
+      // The response has supplied the data of that change, so it no longer needs to be loaded.
       if (this.remoteChange?.version === conflict.version) this.remoteChange = null;
     } else if (problem?.code === "no-znode") {
       this.isDeleted = true;
     } else if (problem?.code === "unknown") {
       const message = `${problem.message} ${problem.hint ?? ""}`.trim();
+      // Only the audit log can show whether the save was applied, which requires the ID of its entry.
       this.unknownSave = { message, verdict: auditId === null ? "undetermined" : "pending" };
       if (auditId !== null) void this.resolveUnknownSave(auditId, data);
     } else {
@@ -241,10 +239,10 @@ export class EditSession {
   }
 
   /** Checks an applied save against the current version, because another client may have changed the znode since. */
-  private handleAppliedSave(savedData: Uint8Array, current: VersionedData | "deleted" | null): void {
+  private handleAppliedSave(savedData: Uint8Array, current: FetchResult): void {
     if (current === "deleted") {
       this.isDeleted = true;
-    } else if (current === null) {
+    } else if (current === "unreadable") {
       // The znode cannot be read, but the save (which may have re-created it) is the latest evidence that it exists.
       this.isDeleted = false;
     } else if (bytesEqual(current.data, savedData)) {
@@ -254,51 +252,26 @@ export class EditSession {
     }
   }
 
-  /** Fetches the znode's current version. Returns null and sets `problem` if the data cannot be read. */
-  private async fetchCurrent(): Promise<VersionedData | "deleted" | null> {
+  /** Fetches the znode's current version. Also remembers its `kind` and `acl`, in case it must be re-created. */
+  private async fetchCurrent(): Promise<FetchResult> {
     const query = { path: this.path, allow_stale: false };
     const { ok, value, problem } = await this.api.request("GET", "/api/znodes", { query });
     if (!ok) {
       this.problem = problem;
-      return null;
+      return "unreadable";
     }
     const { exists, redacted, unreadable, data, kind, acl } = value;
     if (!exists) return "deleted";
     if (redacted) {
       this.problem = { code: "not-permitted", message: REDACTED_MESSAGE, hint: "" };
-      return null;
+      return "unreadable";
     }
     if (unreadable || typeof data !== "string") {
       this.problem = { code: "acl-denied", message: "The ACL does not allow Zooscope to read this znode.", hint: "" };
-      return null;
+      return "unreadable";
     }
     if (kind) this.kind = kind;
     this.acl = acl && !acl.some(isMaskedDigest) ? acl.map(({ scheme, id, perms }) => ({ scheme, id, perms })) : null;
     return toVersionedData(value, fromBase64(data));
-  }
-}
-
-/** Whether `current` belongs to a znode that was created after `earlier` was written. */
-export function wasRecreated(current: { czxid?: string }, earlier: { mzxid: string }): boolean {
-  return !!current.czxid && earlier.mzxid !== "" && isLaterZxid(current.czxid, earlier.mzxid);
-}
-
-function toVersionedData({ stat }: Pick<Changed, "stat">, data: Uint8Array): VersionedData {
-  return { version: stat?.version ?? 0, mzxid: stat?.mzxid ?? "", czxid: stat?.czxid ?? "", data };
-}
-
-/** Returns the znode's current version from the response to a rejected save, or null if the response lacks it. */
-function parseConflict(response: Failure["value"]): VersionedData | null {
-  const current = (response["current"] ?? {}) as { version?: number; mzxid?: string; data?: string };
-  const { version, mzxid = "", data } = current;
-  return typeof version === "number" && typeof data === "string" ? { version, mzxid, data: fromBase64(data) } : null;
-}
-
-/** Compares two zxids. If either cannot be parsed, any difference counts as later. */
-function isLaterZxid(zxid: string, other: string): boolean {
-  try {
-    return BigInt(zxid) > BigInt(other);
-  } catch {
-    return zxid !== other;
   }
 }

@@ -1,18 +1,20 @@
 import type { ReactiveController, ReactiveControllerHost } from "lit";
 import { fromBase64, toBase64 } from "../../format/bytes";
-import { truncateName } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { znodeTopic } from "../../live/topics";
 import type { Services } from "../../ui/services";
-import { CodeEditor, type LocatedIssue } from "./code_editor";
+import type { CodeEditor, LocatedIssue } from "./code_editor";
 import { deleteDraft, type EditorDraft, readDraft, writeDraft } from "./drafts";
-import { EditSession, type VersionedData } from "./edit_session";
-import { convertSyntax, type EditableValue, type OpenedValue, toContentBytes } from "./editable_value";
+import { EditBuffer } from "./edit_buffer";
+import { EditSession } from "./edit_session";
+import type { VersionedData } from "./versioned_data";
+import { type EditableValue, toContentBytes } from "./editable_value";
+import type { OpenedValue } from "./open_value";
 import { applyEncodings, EncodeError } from "./encodings";
 import { formatText } from "./format_text";
 import { loadValue } from "./load_value";
 import { createReview, type Review } from "./review";
 import type { Syntax } from "./syntax";
-import type { TextLayout } from "./text_layout";
 
 /** How long after a keystroke the draft and the byte count are updated. */
 const REFRESH_DELAY_MS = 300;
@@ -24,28 +26,18 @@ interface EditorHost extends ReactiveControllerHost {
 /**
  * The state and the commands of the editor dialog.
  *
- * It connects three things: the text (`CodeEditor`), the znode (`EditSession`), and the draft, which is a copy of the
- * unsaved edits in the browser's storage. Saving takes two steps. `startReview` shows a diff, called the review, and
- * `confirmSave` writes exactly what the diff showed.
- *
- * `session.base` is the version of the znode on which the edits are based. If another client writes the znode in the
- * meantime, that version becomes `session.conflict`. `session.target` is whichever of the two a save would replace.
- * In a review, `theirs` is the editable form of the target, and `mine` is the value that would be saved.
- *
- * A "value" is the editable form of a znode's bytes: text, together with what is needed to convert it back. There are
- * three. `baseValue` is what the user started from, `editedValue` is what the editor holds now, and `openedValue`
- * supplies the options for converting it back.
+ * Saving takes two steps. `startReview` shows a diff, called the review, and `confirmSave` writes exactly what the diff
+ * showed. Until then, the edits are kept as a draft in the browser's storage.
  */
 export class EditorController implements ReactiveController {
+  /**
+   * Reads and writes the znode. `session.base` is the version that the user is editing. `session.conflict` is a newer
+   * version by another client, if there is one. A save replaces `session.target`, the later of the two.
+   */
   readonly session: EditSession;
   /** CodeMirror owns the content of this element. */
   readonly container = Object.assign(document.createElement("div"), { className: "edit-host" });
-  codeEditor: CodeEditor | null = null;
-  /**
-   * The value as it was opened. Its `layout` (details such as line endings) and `encodings` are kept up to date. Its
-   * text and syntax are not: `codeEditor` has the current ones.
-   */
-  openedValue: OpenedValue | null = null;
+  /** The diff on display. It compares `theirs`, the value in ZooKeeper, with `mine`, the value to save. */
   review: Review | null = null;
   /** The syntax errors in the text. */
   issues: readonly LocatedIssue[] = [];
@@ -57,15 +49,13 @@ export class EditorController implements ReactiveController {
   message = "";
   /** The draft from which the text was restored on opening, if there was one. */
   restoredDraft: EditorDraft | null = null;
-  /** Whether saving reapplies the encodings, such as gzip, that were removed for editing. */
-  keepsEncodings = true;
   isDirty = false;
   isFormatting = false;
   isDraftStorageFull = false;
 
-  /** The editable form of `session.base`, in the current syntax. Edits are detected by comparing with it. */
-  private baseValue: EditableValue | null = null;
-  /** When reverting, the editable text of the old value (`earlierData`), which can be "". Otherwise null. */
+  /** Holds the text and converts it between syntaxes. */
+  private readonly buffer = new EditBuffer();
+  /** The text of the old value that `revertTo` has put in the editor, or null. */
   private earlierText: string | null = null;
   /** Set from a keystroke until `refreshEditState` has run. */
   private refreshTimer: ReturnType<typeof setTimeout> | undefined;
@@ -96,6 +86,20 @@ export class EditorController implements ReactiveController {
     this.cancelRefresh();
     this.unsubscribe?.();
     this.codeEditor?.destroy();
+  }
+
+  get codeEditor(): CodeEditor | null {
+    return this.buffer.codeEditor;
+  }
+
+  /** Describes how the znode's data is stored, such as its line endings and encodings. Null while loading. */
+  get openedValue(): OpenedValue | null {
+    return this.buffer.openedValue;
+  }
+
+  /** Whether saving reapplies the encodings, such as gzip, that were removed for editing. */
+  get keepsEncodings(): boolean {
+    return this.buffer.keepsEncodings;
   }
 
   get text(): string {
@@ -132,6 +136,7 @@ export class EditorController implements ReactiveController {
     this.prompt = isInvalid ? "syntax-error" : null;
     this.showMessage("");
     if (isInvalid) return;
+    // `remoteChange` announces a write by another client whose data has not been loaded yet.
     if (session.remoteChange) await session.loadConflict();
     // If there is a conflict, `handleSessionChange` opens the review instead.
     if (!session.conflict && session.base) await this.showReview(session.base);
@@ -149,27 +154,27 @@ export class EditorController implements ReactiveController {
     const { review } = this;
     const conflict = this.session.acknowledgeConflict();
     if (!review || !conflict) return;
-    this.replaceValue(review.theirs);
+    this.buffer.replaceValue(review.theirs);
     this.closeReview({
       baseValue: review.theirs,
       message: `Loaded version ${conflict.version}. Undo restores your edits.`,
     });
   }
 
-  /** Returns from the review. After a conflict, editing continues with the merged text. */
+  /** Returns from the review. After a conflict, editing continues with the value that would have been saved. */
   resumeEditing(): void {
     const { review } = this;
     const conflict = this.session.acknowledgeConflict();
     if (!review) return;
-    if (!conflict) return this.closeReview({ baseValue: this.baseValue, message: "" });
-    this.replaceValue(review.mine);
+    if (!conflict) return this.closeReview({ baseValue: this.buffer.baseValue, message: "" });
+    this.buffer.replaceValue(review.mine);
     const action = review.isMerged ? "Merged the changes from" : "Saving will overwrite";
     this.closeReview({ baseValue: review.theirs, message: `${action} version ${conflict.version}.` });
   }
 
   /** Creates the znode again with the edited value, after another client has deleted it. */
   async recreate(): Promise<void> {
-    const { editedValue } = this;
+    const { editedValue } = this.buffer;
     const content = editedValue && toContentBytes(editedValue);
     const data = content && (await this.catchEncodeError(applyEncodings(content, editedValue.encodings)));
     if (data) await this.session.recreate(data);
@@ -196,18 +201,10 @@ export class EditorController implements ReactiveController {
   }
 
   setSyntax(syntax: Syntax): void {
-    const { codeEditor, openedValue, editedValue } = this;
-    if (!codeEditor || !openedValue || !editedValue || syntax === codeEditor.syntax) return;
-    const converted = convertSyntax(editedValue, syntax);
-    if (converted) {
-      this.openedValue = { ...openedValue, layout: converted.layout };
-      if (converted.text === editedValue.text) codeEditor.setSyntax(syntax);
-      else codeEditor.reset(converted.text, syntax, converted.layout?.eol ?? "\n");
-      this.convertBaseValue();
-      this.issues = [];
-    } else {
-      this.message = editedValue.syntax === "hex" ? "These bytes are not valid UTF-8 text." : "";
-    }
+    const { codeEditor } = this;
+    if (!codeEditor || syntax === codeEditor.syntax) return;
+    if (this.buffer.trySetSyntax(syntax)) this.issues = [];
+    else this.message = codeEditor.syntax === "hex" ? "These bytes are not valid UTF-8 text." : "";
     this.refreshEditState();
     void this.renderAndFocus();
   }
@@ -218,13 +215,12 @@ export class EditorController implements ReactiveController {
   }
 
   setSavesOnOneLine(isEnabled: boolean): void {
-    const originalLine = this.baseValue?.layout?.originalLine ?? "";
-    this.updateLayout({ savesOnOneLine: isEnabled, originalLine: isEnabled ? originalLine : "" });
+    this.buffer.setSavesOnOneLine(isEnabled);
     this.refreshEditState();
   }
 
   setKeepsEncodings(isEnabled: boolean): void {
-    this.keepsEncodings = isEnabled;
+    this.buffer.keepsEncodings = isEnabled;
     this.refreshEditState();
   }
 
@@ -234,12 +230,19 @@ export class EditorController implements ReactiveController {
     if (session.phase === "saving") return;
     if (this.isUnmodifiedRevert) return this.close();
     const isClosePromptOpen = this.prompt === "close";
-    if (review && !isClosePromptOpen) return review.isIdentical ? this.close() : this.resumeEditing();
     const hasUnsavedEdits = this.isDirty && session.phase === "editing";
-    if (!hasUnsavedEdits) return this.close();
-    if (isClosePromptOpen) return this.dismissPrompt();
-    this.prompt = "close";
-    this.host.requestUpdate();
+    if (review && !isClosePromptOpen) {
+      // If both sides of the diff are identical, there are no edits to return to.
+      if (review.isIdentical) this.close();
+      else this.resumeEditing();
+    } else if (!hasUnsavedEdits) {
+      this.close();
+    } else if (isClosePromptOpen) {
+      this.dismissPrompt();
+    } else {
+      this.prompt = "close";
+      this.host.requestUpdate();
+    }
   }
 
   close({ keepDraft = false } = {}): void {
@@ -279,18 +282,9 @@ export class EditorController implements ReactiveController {
   async discardDraft(): Promise<void> {
     deleteDraft(this.path);
     this.cancelRefresh();
-    this.codeEditor?.destroy();
-    this.codeEditor = null;
+    this.buffer.reset();
     this.review = null;
-    this.keepsEncodings = true;
     await this.load();
-  }
-
-  private get editedValue(): EditableValue | null {
-    const { codeEditor, openedValue } = this;
-    if (!codeEditor || !openedValue) return null;
-    const encodings = this.keepsEncodings ? openedValue.encodings : [];
-    return { text: codeEditor.text, syntax: codeEditor.syntax, layout: openedValue.layout, encodings };
   }
 
   /** Creates the code editor from the draft if there is one, and otherwise from the znode's current data. */
@@ -309,9 +303,10 @@ export class EditorController implements ReactiveController {
     }
     const value = await this.decode(session.base!.data);
     if (this.isClosed) return;
-    this.openedValue = value;
-    this.baseValue = value;
-    this.codeEditor = this.createCodeEditor(value);
+    this.buffer.open(this.container, value, {
+      onChange: () => this.handleTextChange(),
+      onValidate: (issues) => this.handleValidation(issues),
+    });
     void this.renderAndFocus();
     if (draft) this.applyDraft(draft);
     if (this.earlierData) await this.revertTo(this.earlierData);
@@ -322,60 +317,25 @@ export class EditorController implements ReactiveController {
     return loadValue(this.services.api, this.path, data);
   }
 
-  private createCodeEditor({ text, syntax, layout }: EditableValue): CodeEditor {
-    return new CodeEditor(this.container, {
-      text,
-      syntax,
-      eol: layout?.eol ?? "\n",
-      onChange: () => this.handleTextChange(),
-      onValidate: (issues) => {
-        this.issues = issues;
-        if (!issues.length && this.prompt === "syntax-error") this.prompt = null;
-        this.host.requestUpdate();
-      },
-    });
+  private handleValidation(issues: readonly LocatedIssue[]): void {
+    this.issues = issues;
+    if (!issues.length && this.prompt === "syntax-error") this.prompt = null;
+    this.host.requestUpdate();
   }
 
   private applyDraft(draft: EditorDraft): void {
-    this.keepsEncodings = draft.keepsEncodings;
+    this.buffer.keepsEncodings = draft.keepsEncodings;
     this.setSyntax(draft.syntax);
-    this.updateLayout({ savesOnOneLine: draft.savesOnOneLine, originalLine: draft.originalLine });
+    this.buffer.updateLayout({ savesOnOneLine: draft.savesOnOneLine, originalLine: draft.originalLine });
     if (draft.editedText !== this.text) this.codeEditor?.replace(draft.editedText);
   }
 
   private async revertTo(data: Uint8Array): Promise<void> {
-    this.replaceValue(await this.decode(data));
-    // While the text equals `earlierText`, canceling closes the dialog without asking, and deletes the draft. If a
-    // draft was restored, leave `earlierText` unset, so that the user is asked first.
+    this.buffer.replaceValue(await this.decode(data));
+    // An unmodified revert closes without asking and deletes the draft, so do not count it as one if a draft exists.
     if (!this.restoredDraft) this.earlierText = this.text;
     this.refreshEditState();
     await this.startReview({ ignoreIssues: true });
-  }
-
-  private replaceValue({ text, syntax, layout, encodings }: EditableValue): void {
-    const { codeEditor, openedValue } = this;
-    if (!codeEditor || !openedValue) return;
-    // Remember encodings that the user has turned off, so that they can be turned on again.
-    const areEncodingsTurnedOff = !this.keepsEncodings && encodings.length === 0;
-    const newEncodings = areEncodingsTurnedOff ? openedValue.encodings : encodings;
-    this.openedValue = { ...openedValue, layout, encodings: newEncodings };
-    const eol = layout?.eol ?? "\n";
-    // Undo would not restore the syntax or the line ending, so a change to either clears the undo history.
-    if (syntax !== codeEditor.syntax || eol !== codeEditor.eol) codeEditor.reset(text, syntax, eol);
-    else if (text !== codeEditor.text) codeEditor.replace(text);
-  }
-
-  private updateLayout(changes: Partial<TextLayout>): void {
-    const { openedValue } = this;
-    if (openedValue?.layout) this.openedValue = { ...openedValue, layout: { ...openedValue.layout, ...changes } };
-  }
-
-  /** Converts `baseValue` to the current syntax if possible, so that switching the syntax is not an edit. */
-  private convertBaseValue(): void {
-    const { baseValue, codeEditor } = this;
-    if (!baseValue || !codeEditor) return;
-    const converted = convertSyntax(baseValue, codeEditor.syntax);
-    if (converted) this.baseValue = { ...baseValue, ...converted, syntax: codeEditor.syntax };
   }
 
   private handleTextChange(): void {
@@ -391,10 +351,9 @@ export class EditorController implements ReactiveController {
   /** Updates `isDirty`, `byteLength` and the draft. This is slow for large values, so it is delayed while typing. */
   private refreshEditState(): void {
     this.cancelRefresh();
-    const { editedValue, openedValue, baseValue } = this;
-    if (!editedValue || !openedValue) return;
-    const removesEncodings = openedValue.encodings.length > 0 && !this.keepsEncodings;
-    this.isDirty = !baseValue || !hasSameContent(editedValue, baseValue) || removesEncodings;
+    const { editedValue } = this.buffer;
+    if (!editedValue) return;
+    this.isDirty = this.buffer.hasChanges;
     this.byteLength = toContentBytes(editedValue)?.length ?? null;
     if (this.isDirty) this.saveDraft();
     else deleteDraft(this.path);
@@ -427,7 +386,8 @@ export class EditorController implements ReactiveController {
 
   /** Shows the diff for saving over `target`. If that is a conflict, the other client's changes are merged first. */
   private async showReview(target: VersionedData): Promise<void> {
-    const { editedValue, baseValue, session } = this;
+    const { session } = this;
+    const { editedValue, baseValue } = this.buffer;
     const isConflict = target !== session.base;
     const theirs = isConflict ? await this.decode(target.data) : baseValue;
     if (!editedValue || !theirs) return;
@@ -444,8 +404,7 @@ export class EditorController implements ReactiveController {
     this.review = null;
     this.prompt = null;
     this.message = message;
-    this.baseValue = baseValue;
-    this.convertBaseValue();
+    this.buffer.setBaseValue(baseValue);
     this.refreshEditState();
     void this.renderAndFocus();
   }
@@ -468,14 +427,4 @@ export class EditorController implements ReactiveController {
     await this.host.updateComplete;
     this.codeEditor?.focus();
   }
-}
-
-/** Whether two values have the same text, the same syntax and the same way of saving on one line. */
-function hasSameContent(a: EditableValue, b: EditableValue): boolean {
-  return (
-    a.text === b.text &&
-    a.syntax === b.syntax &&
-    a.layout?.savesOnOneLine === b.layout?.savesOnOneLine &&
-    a.layout?.originalLine === b.layout?.originalLine
-  );
 }

@@ -3,8 +3,8 @@ import { live } from "lit/directives/live.js";
 import { TEXT_DECODER_PREFIX } from "../../api/decoded_data";
 import { renderEscaped } from "../../format/names";
 import { pluralize } from "../../format/numbers";
-import { type VersionedData, wasRecreated } from "./edit_session";
-import type { OpenedValue } from "./editable_value";
+import { type VersionedData, wasRecreated } from "./versioned_data";
+import type { OpenedValue } from "./open_value";
 import type { EditorController } from "./editor_controller";
 import { describeEncodings } from "./encodings";
 import { FORMATTABLE_SYNTAXES } from "./format_text";
@@ -23,23 +23,29 @@ export function renderEditorHeader(editor: EditorController): TemplateResult {
 }
 
 /** Returns a line such as "Version 3 · UTF-8 · 12 bytes". */
-function summarize({ session, openedValue, keepsEncodings, byteLength }: EditorController): string {
+function summarize(editor: EditorController): string {
+  const { session, openedValue } = editor;
   const { base, conflict } = session;
   if (!base || !openedValue) return "";
   if (conflict) return summarizeConflict(conflict, base);
-  // `encodings` are layers such as gzip, which are removed for editing. `layout` describes the text, such as its line
-  // endings, and is null for binary data.
-  const { encodings, layout } = openedValue;
-  const isSavedEncoded = keepsEncodings && encodings.length > 0;
-  // A charset other than UTF-8 is one of the `encodings`, so `describeEncodings` already names it.
-  const isSavedInOtherCharset = isSavedEncoded && encodings.some(({ name }) => name.startsWith(TEXT_DECODER_PREFIX));
-  const parts = [`Version ${base.version}`];
-  if (encodings.length) parts.push(describeEncodings(encodings) + (keepsEncodings ? "" : " (removed on save)"));
-  parts.push(layout ? describeLayout(layout, isSavedInOtherCharset ? "text" : "UTF-8") : "bytes");
-  // `byteLength` assumes UTF-8, so it would be wrong for another charset.
-  if (byteLength !== null && !isSavedInOtherCharset)
-    parts.push(pluralize(byteLength, "byte") + (isSavedEncoded ? " decoded" : ""));
-  return parts.join(" · ");
+  return [`Version ${base.version}`, ...describeValue(editor, openedValue)].join(" · ");
+}
+
+/** Lists how the value will be saved. `encodings` are the layers, such as gzip, that were removed for editing. */
+function describeValue({ keepsEncodings, byteLength }: EditorController, { encodings, layout }: OpenedValue): string[] {
+  // `layout` holds the properties of text, such as its line endings. Binary data has none.
+  const describeContent = (charset: string) => (layout ? describeLayout(layout, charset) : "bytes");
+  const describeSize = (suffix = "") => (byteLength === null ? [] : [pluralize(byteLength, "byte") + suffix]);
+  if (encodings.length === 0) return [describeContent("UTF-8"), ...describeSize()];
+
+  const encodingNames = describeEncodings(encodings);
+  if (!keepsEncodings) return [`${encodingNames} (removed on save)`, describeContent("UTF-8"), ...describeSize()];
+
+  // A charset other than UTF-8 counts as an encoding, so it is already named. `byteLength` assumes UTF-8, so omit it.
+  const hasOtherCharset = encodings.some(({ name }) => name.startsWith(TEXT_DECODER_PREFIX));
+  if (hasOtherCharset) return [encodingNames, describeContent("text")];
+
+  return [encodingNames, describeContent("UTF-8"), ...describeSize(" decoded")];
 }
 
 /** `base` is the version that the user edited, and `conflict` is the one that another client has written since. */

@@ -78,17 +78,19 @@ function renderUnknownSave(session: EditSession): TemplateResult | typeof nothin
   );
 }
 
-/**
- * Warns if the value is too large. Encoded values are not checked, because their size is unknown until they are saved.
- */
+/** Warns if the value is too large to save. */
 function renderSizeLimit(editor: EditorController): TemplateResult | typeof nothing {
   const { byteLength, openedValue, keepsEncodings } = editor;
-  if (byteLength === null || byteLength <= MAX_DATA_BYTES || (keepsEncodings && openedValue?.encodings.length))
-    return nothing;
+  // Text that was decoded for editing, for example from gzip, has an unknown size until it is encoded again on save.
+  const willBeEncoded = keepsEncodings && Boolean(openedValue?.encodings.length);
+  if (willBeEncoded) return nothing;
+  const isTooLarge = byteLength !== null && byteLength > MAX_DATA_BYTES;
+  if (!isTooLarge) return nothing;
   const advice = `The editor’s limit is ${formatCount(MAX_DATA_BYTES)} bytes. Use an import for larger values.`;
   return renderNotice("problem", html`<b>The data is ${formatCount(byteLength)} bytes.</b> ${advice}`);
 }
 
+/** The tone selects the style: "plain" for information, "problem" for an error, and "unknown" for a warning. */
 function renderNotice(tone: "plain" | "problem" | "unknown", content: unknown, ...links: unknown[]): TemplateResult {
   return html`<div class="note" data-tone=${tone} role=${tone === "plain" ? "note" : "status"}>
     ${icon(tone === "plain" ? "i-info" : "i-warn")}<span>${content}</span>${links}

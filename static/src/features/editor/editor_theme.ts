@@ -24,11 +24,14 @@ const highlightStyle = HighlightStyle.define([
 ]);
 
 const baseTheme = EditorView.theme({
+  // The text area. "&" is the editor's root element.
   "&": { height: "100%", color: "var(--color-text)", backgroundColor: "var(--color-surface-muted)", fontSize: "14px" },
   "&.cm-focused": { outline: "none" },
   ".cm-scroller": { fontFamily: "var(--font-mono)", lineHeight: "21px", fontVariantNumeric: "tabular-nums" },
   ".cm-content": { padding: "12px 0", caretColor: "var(--color-text)" },
   ".cm-line": { padding: "0 16px 0 8px" },
+
+  // Line numbers, the cursor and the selection.
   ".cm-gutters": {
     backgroundColor: "var(--color-surface-muted)",
     color: "var(--color-text-muted)",
@@ -39,10 +42,13 @@ const baseTheme = EditorView.theme({
   ".cm-activeLine, .cm-activeLineGutter": { backgroundColor: "color-mix(in oklab, var(--color-text) 5%, transparent)" },
   ".cm-activeLineGutter": { color: "var(--color-text)" },
   ".cm-cursor": { borderLeftColor: "var(--color-text)", borderLeftWidth: "2px" },
+  // The long selector matches the specificity of CodeMirror's default rule for a focused editor.
   "&.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground, .cm-selectionBackground": {
     background: "var(--color-accent-tint)",
   },
   ".cm-selectionMatch": { backgroundColor: "color-mix(in oklab, var(--color-gold) 22%, transparent)" },
+
+  // Brackets, control characters and folded code.
   "&.cm-focused .cm-matchingBracket": { backgroundColor: "transparent", outline: "1.5px solid var(--color-border)" },
   "&.cm-focused .cm-nonmatchingBracket": { backgroundColor: "transparent", color: "var(--color-danger)" },
   ".cm-specialChar": { color: "var(--color-danger)", backgroundColor: "var(--color-danger-tint)", borderRadius: "3px" },
@@ -53,7 +59,11 @@ const baseTheme = EditorView.theme({
     color: "var(--color-text-secondary)",
     padding: "0 6px",
   },
+
+  // The ASCII column next to each line in the hex editor.
   ".cm-ascii": { marginLeft: "20px", color: "var(--color-text-secondary)", pointerEvents: "none", whiteSpace: "pre" },
+
+  // Syntax errors: the underline, the marker in the gutter, and the tooltip.
   ".cm-lintRange-error": {
     backgroundImage: "none",
     textDecoration: "underline wavy var(--color-danger) 1.5px",
@@ -63,7 +73,7 @@ const baseTheme = EditorView.theme({
   ".cm-gutter-lint": { width: "14px" },
   ".cm-gutter-lint .cm-gutterElement": { padding: "0" },
   ".cm-lint-marker-error": {
-    content: "none",
+    content: "none", // Replaces the default icon with a small square.
     width: "8px",
     height: "8px",
     margin: "6px 3px",
@@ -79,6 +89,8 @@ const baseTheme = EditorView.theme({
   },
   ".cm-diagnostic": { padding: "6px 12px", fontFamily: "var(--font-sans)", fontSize: "14px", lineHeight: "20px" },
   ".cm-diagnostic-error": { borderLeft: "4px solid var(--color-danger)" },
+
+  // The search panel and its matches.
   ".cm-panels": { backgroundColor: "var(--color-surface)", color: "var(--color-text)" },
   ".cm-panels.cm-panels-top": { borderBottom: "1px solid var(--color-divider)" },
   ".cm-panels.cm-panels-bottom": { borderTop: "1px solid var(--color-divider)" },
@@ -102,6 +114,7 @@ const baseTheme = EditorView.theme({
   },
   ".cm-searchMatch": { backgroundColor: "color-mix(in oklab, var(--color-gold) 35%, transparent)" },
   ".cm-searchMatch-selected": { backgroundColor: "color-mix(in oklab, var(--color-gold) 70%, transparent)" },
+
   // The diff view. `--side` is the color of the side that a change belongs to, and diff_view.ts sets it.
   ".cm-changedLine": { backgroundColor: "color-mix(in oklab, var(--side) 12%, transparent) !important" },
   ".cm-changedText, .cm-deletedText": {

@@ -3,8 +3,8 @@ import { AUTO_DECODER, type DecodedData, parseDecodedData } from "../../api/deco
 import type { EncodeRequest } from "../../api/endpoints";
 import { fromBase64, toBase64 } from "../../format/bytes";
 import { getPreferredDecoder } from "../../ui/decoder_preferences";
-import { type OpenedValue, openValue } from "./editable_value";
 import { EncodeError } from "./encodings";
+import { type OpenedValue, openValue } from "./open_value";
 
 /** Opens data for editing, with the decoder that the user has chosen for `path`. */
 export async function loadValue(api: ApiClient, path: string, data: Uint8Array): Promise<OpenedValue> {

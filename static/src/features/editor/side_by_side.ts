@@ -1,7 +1,7 @@
 import type { DiffRenderer } from "../../ui/editor_launcher";
 import { createDiffView } from "./diff_view";
 import { loadValue } from "./load_value";
-import { chooseDiffTexts } from "./review";
+import { chooseDiffTexts } from "./diff_texts";
 
 /** Renders a read-only diff of two values of a znode, decoded as they would be in the editor. */
 export const renderSideBySideDiff: DiffRenderer = async (container, api, path, leftData, rightData) => {

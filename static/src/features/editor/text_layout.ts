@@ -75,3 +75,8 @@ export function isPrintable({ text }: TextLayout): boolean {
   // oxlint-disable-next-line no-control-regex
   return !/[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]/.test(text);
 }
+
+/** Converts line endings to "\n". Text with mixed line endings is left unchanged, because its `eol` is already "\n". */
+export function normalizeEol(text: string, { eol }: TextLayout): string {
+  return text.replaceAll(eol, "\n");
+}

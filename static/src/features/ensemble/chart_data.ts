@@ -1,5 +1,5 @@
-import { formatBytes, formatCount } from "../../format/numbers";
 import type { Charts } from "../../live/protocol";
+import { compareServerIds } from "./server_id";
 
 export type MetricKind = NonNullable<Charts["lines"]>[number]["kind"];
 
@@ -29,14 +29,6 @@ export interface ChartData {
   hasData: boolean[];
 }
 
-interface SeriesSummary {
-  min: number;
-  mean: number;
-  max: number;
-  /** Null if the series has no recent value. */
-  current: number | null;
-}
-
 const METRIC_ORDER: readonly MetricKind[] = [
   "rate",
   "latency",
@@ -54,13 +46,6 @@ const METRIC_ORDER: readonly MetricKind[] = [
   "session_count",
 ];
 
-/** A value is current if it is within this many buckets of the end. The very last buckets may not have arrived yet. */
-export const RECENT_BUCKET_COUNT = 3;
-
-const AXIS_HEADROOM_FACTOR = 1.05;
-/** An axis ends at one of these multiples of a power of ten. */
-const ROUND_FACTORS = [1, 2, 4, 6, 8, 10, 20];
-
 /**
  * Decodes the backend's chart data for the time range that ends at `now`. The range lasts `length` ms, and each bucket
  * lasts `step` ms.
@@ -70,11 +55,7 @@ const ROUND_FACTORS = [1, 2, 4, 6, 8, 10, 20];
  */
 export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, now: number): ChartData {
   const bucketCount = Math.round(length / step);
-  // The bucket that contains `now` is incomplete, so end with the previous one, unless `rows` has a newer one.
-  const receivedBuckets = Object.keys(rows).map(Number).filter(Number.isFinite);
-  const lastCompleteBucket = Math.floor(now / step) - 1;
-  const lastBucket = Math.max(0, lastCompleteBucket, ...receivedBuckets);
-  const firstBucket = lastBucket - bucketCount + 1;
+  const firstBucket = getLastBucket(Object.keys(rows), step, now) - bucketCount + 1;
   const times = Array.from({ length: bucketCount }, (_, index) => ((firstBucket + index) * step) / 1000);
   const createValues = (): BucketValues => times.map(() => null);
   const allSeries = lines.map(({ server = "" }): TimeSeries => ({
@@ -91,13 +72,25 @@ export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, 
     hasData[index] = true;
     parseRowInto(allSeries, index, row);
   }
+  return { times, stepMs: step, metrics: groupByMetric(allSeries, lines), hasData };
+}
+
+/** Returns the number of the chart's last bucket: the last complete one, unless a newer one has been received. */
+function getLastBucket(rowKeys: readonly string[], stepMs: number, now: number): number {
+  const receivedBuckets = rowKeys.map(Number).filter(Number.isFinite);
+  const currentBucket = Math.floor(now / stepMs);
+  return Math.max(0, currentBucket - 1, ...receivedBuckets);
+}
+
+/** `allSeries` has one series for each of the `columns`. Metrics without any series are omitted. */
+function groupByMetric(allSeries: readonly TimeSeries[], columns: readonly { kind: MetricKind }[]): ChartMetric[] {
   const metrics = METRIC_ORDER.map((kind) => ({
     kind,
     series: allSeries
-      .filter((_, column) => lines[column]!.kind === kind)
+      .filter((_, index) => columns[index]!.kind === kind)
       .sort((a, b) => compareServerIds(a.serverId, b.serverId)),
   }));
-  return { times, stepMs: step, metrics: metrics.filter(({ series }) => series.length), hasData };
+  return metrics.filter(({ series }) => series.length > 0);
 }
 
 /** Stores each cell of a row, such as "1/2/5 3 -", in the series of its column. */
@@ -113,30 +106,6 @@ function parseRowInto(allSeries: readonly TimeSeries[], bucketIndex: number, row
   }
 }
 
-export function compareServerIds(a: string, b: string): number {
-  return a.localeCompare(b, "en", { numeric: true });
-}
-
-/** Returns the minimum, mean, maximum and current value of a series, or null if it has no values. */
-export function summarizeSeries(series: TimeSeries): SeriesSummary | null {
-  const means = withoutNulls(series.mean);
-  if (!means.length) return null;
-  return {
-    min: Math.min(...withoutNulls(series.min)),
-    mean: means.reduce((sum, value) => sum + value, 0) / means.length,
-    max: Math.max(...withoutNulls(series.max)),
-    current: getCurrentValue(series),
-  };
-}
-
-export function getCurrentValue(series: TimeSeries): number | null {
-  return withoutNulls(series.mean.slice(-RECENT_BUCKET_COUNT)).at(-1) ?? null;
-}
-
-function withoutNulls(values: BucketValues): number[] {
-  return values.filter((value) => value !== null);
-}
-
 /** Returns the runs of buckets without data. `end` is exclusive. */
 export function findGaps(hasData: readonly boolean[]): { start: number; end: number }[] {
   const gaps: { start: number; end: number }[] = [];
@@ -147,36 +116,4 @@ export function findGaps(hasData: readonly boolean[]): { start: number; end: num
     else gaps.push({ start: index, end: index + 1 });
   }
   return gaps;
-}
-
-/** Formats a value with few digits: "0.42", "12.5", "1,203". */
-export function formatMetricValue(value: number | null | undefined): string {
-  if (value === null || value === undefined) return "–";
-  if (Number.isInteger(value) || Math.abs(value) >= 100) return formatCount(Math.round(value));
-  const significantDigits = Math.abs(value) >= 10 ? 3 : 2;
-  // The conversion to a number removes trailing zeros.
-  return String(Number(value.toPrecision(significantDigits)));
-}
-
-export function getValueFormatter(kind: MetricKind): typeof formatMetricValue {
-  if (kind !== "data_size") return formatMetricValue;
-  return (value) => (typeof value === "number" ? formatBytes(Math.round(value)) : formatMetricValue(value));
-}
-
-const COMPACT_FORMAT = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
-const MIN_COMPACT_VALUE = 10_000;
-
-/** Formats a tick so that it fits the axis: "0.5", "2,000", "1.5M". */
-export function formatAxisValue(value: number): string {
-  // "G" rather than "B" for billions, which would be read as bytes.
-  return value < MIN_COMPACT_VALUE ? formatMetricValue(value) : COMPACT_FORMAT.format(value).replace("B", "G");
-}
-
-/** Returns a round number at least 5% above `dataMax`, so that the axis does not change with every value. */
-export function getAxisMax(dataMax: number | null | undefined): number {
-  if (!dataMax || dataMax <= 0) return 1;
-  const magnitude = 10 ** Math.floor(Math.log10(dataMax));
-  const minAxisMax = dataMax * AXIS_HEADROOM_FACTOR;
-  const factor = ROUND_FACTORS.find((candidate) => candidate * magnitude >= minAxisMax) ?? ROUND_FACTORS.at(-1)!;
-  return factor * magnitude;
 }

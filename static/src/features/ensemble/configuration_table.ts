@@ -3,9 +3,8 @@ import { escapeInvisible } from "../../format/names";
 import { formatPointInTime } from "../../format/times";
 import type { ServerConfiguration, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
-import { compareServerIds } from "./chart_data";
 import { renderMissingSource } from "./missing_metrics";
-import { isNumericServerId } from "./server_id";
+import { compareServerIds, isNumericServerId } from "./server_id";
 import "./configuration_table.css";
 
 type Configurations = NonNullable<Servers["configurations"]>;

@@ -41,7 +41,7 @@ export function spreadLabels(labels: readonly LineLabel[], spacing: number, top:
   }
 }
 
-/** Formats IDs compactly, such as "1–3 5". Servers that are identified by their address are truncated or counted. */
+/** Formats IDs compactly, such as "1–3,5". Servers that are identified by their address are truncated or counted. */
 export function formatLineLabel(serverIds: readonly string[]): string {
   const numbers = serverIds.map(Number).sort((a, b) => a - b);
   if (!numbers.every(Number.isInteger)) {
@@ -54,5 +54,5 @@ export function formatLineLabel(serverIds: readonly string[]): string {
     if (run?.at(-1) === number - 1) run.push(number);
     else runs.push([number]);
   }
-  return runs.map((run) => (run.length > 2 ? `${run[0]}–${run.at(-1)}` : run.join(" "))).join(" ");
+  return runs.map((run) => (run.length > 2 ? `${run[0]}–${run.at(-1)}` : run.join(","))).join(",");
 }

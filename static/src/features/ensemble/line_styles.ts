@@ -1,4 +1,5 @@
-import { type ChartData, compareServerIds } from "./chart_data";
+import type { ChartData } from "./chart_data";
+import { compareServerIds } from "./server_id";
 
 export interface LineStyle {
   /** The index of a color in metric_charts.css. */

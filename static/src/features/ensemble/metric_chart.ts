@@ -8,15 +8,9 @@ import { ref } from "lit/directives/ref.js";
 import { escapeInvisible } from "../../format/names";
 import { Component } from "../../ui/component";
 import type { ChartColors } from "./chart_colors";
-import {
-  type ChartData,
-  type ChartMetric,
-  getCurrentValue,
-  getValueFormatter,
-  type MetricKind,
-  summarizeSeries,
-  type TimeSeries,
-} from "./chart_data";
+import type { ChartData, ChartMetric, MetricKind, TimeSeries } from "./chart_data";
+import { getValueFormatter } from "./metric_format";
+import { getCurrentValue, summarizeSeries } from "./series_summary";
 import { getLineStyles, type LineStyle } from "./line_styles";
 import { METRIC_LABELS } from "./metric_labels";
 import { isNumericServerId } from "./server_id";

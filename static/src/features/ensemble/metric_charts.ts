@@ -13,11 +13,11 @@ import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
 import { renderColorProbes } from "./chart_colors";
 import { ChartColorsController } from "./chart_colors_controller";
-import { type ChartData, type ChartMetric, type MetricKind, parseChartData } from "./chart_data";
+import { type ChartData, type ChartMetric, parseChartData } from "./chart_data";
 import "./metric_chart";
 import type { MetricChart } from "./metric_chart";
 import { renderMetricTable } from "./metric_table";
-import { renderMissingSource } from "./missing_metrics";
+import { isEmptyRequestQueue, renderEmptyQueueNote, renderMissingChartNotes, renderStorageNote } from "./chart_notes";
 import "./metric_charts.css";
 
 const RANGES = ["10m", "2h", "24h"] as const;
@@ -41,9 +41,18 @@ const CURSOR_STEPS: Record<string, number> = {
 /** With longer buckets, the first values take minutes rather than seconds to appear. */
 const MAX_SHORT_BUCKET_MS = 10_000;
 
+/** The parsed chart data, and the inputs for which it is valid. */
+interface ParsedCharts {
+  data: ChartData;
+  topicValue: Charts;
+  /** The number of the bucket that contained the current time. The time axis moves when it changes. */
+  currentBucket: number;
+}
+
 /** A grid of charts that share a time range and a cursor. */
 @customElement("zs-metric-charts")
 export class MetricCharts extends AppComponent {
+  /** The details of each server, by ID. They say which metrics a server does not report. */
   @property({ attribute: false }) details: Servers["details"] = {};
   /** The index of the bucket under the cursor, or null if the cursor is hidden. */
   @state() private cursorIndex: number | null = null;
@@ -59,8 +68,7 @@ export class MetricCharts extends AppComponent {
     task: ([isNeeded]) => (isNeeded ? import("./time_series_chart") : initialState),
   });
   private readonly colors = new ChartColorsController(this);
-  /** Caches the parsed data. It is parsed again when the topic's `value` changes or the clock enters a new `bucket`. */
-  private parsed: { value: Charts; bucket: number; data: ChartData } | null = null;
+  private parsed: ParsedCharts | null = null;
 
   constructor() {
     super();
@@ -69,14 +77,21 @@ export class MetricCharts extends AppComponent {
   }
 
   protected override willUpdate(): void {
-    const { value } = this.topic;
+    const topicValue = this.topic.value;
+    if (!topicValue) {
+      this.parsed = null;
+      return;
+    }
     const { now } = this.view;
-    const bucket = value ? Math.floor(now / value.step) : 0;
-    if (value === this.parsed?.value && bucket === this.parsed.bucket) return;
-    this.parsed = value && { value, bucket, data: parseChartData(value, now) };
+    const currentBucket = Math.floor(now / topicValue.step);
+    const isUpToDate = this.parsed?.topicValue === topicValue && this.parsed.currentBucket === currentBucket;
+    if (!isUpToDate) this.parsed = { data: parseChartData(topicValue, now), topicValue, currentBucket };
   }
 
   protected override render(): TemplateResult {
+    const { parsed } = this;
+    const hasAnyBucketData = parsed?.data.hasData.some(Boolean);
+    const content = parsed && hasAnyBucketData ? this.renderCharts(parsed) : this.renderPlaceholder();
     // The color probes are hidden elements from which `colors` reads the theme's colors for the charts.
     return html`<section class="charts" aria-label="Charts">
       <header class="status-header charts-header">
@@ -87,7 +102,7 @@ export class MetricCharts extends AppComponent {
         <p class="charts-cursor-time" aria-live=${this.isKeyboardCursor ? "polite" : "off"}>${this.formatCursor()}</p>
         ${renderColorProbes()}
       </header>
-      ${this.parsed?.data.hasData.includes(true) ? this.renderCharts(this.parsed) : this.renderPlaceholder()}
+      ${content}
     </section>`;
   }
 
@@ -117,7 +132,7 @@ export class MetricCharts extends AppComponent {
     return renderMessage(`Collecting data. The first values appear within ${delay}.`);
   }
 
-  private renderCharts({ value, data }: { value: Charts; data: ChartData }): TemplateResult {
+  private renderCharts({ data, topicValue }: ParsedCharts): TemplateResult {
     const range = RANGE_LABELS[this.range.value].description;
     const metrics = data.metrics.filter((metric) => !isEmptyRequestQueue(metric));
     const label =
@@ -129,36 +144,19 @@ export class MetricCharts extends AppComponent {
       (metric) => this.renderChart(data, metric),
     );
     const hasFailed = this.chartModule.status === TaskStatus.ERROR;
-    const emptyQueueNote = html`<p class="charts-note">No outstanding requests were observed in ${range}.</p>`;
     return html`<div
         class="charts-stack"
         role="group"
         tabindex="0"
         aria-label=${label}
         @keydown=${this.handleKeyDown}
-        @blur=${() => this.moveCursor(null)}
+        @blur=${() => this.moveKeyboardCursor(null)}
       >
         ${charts}
       </div>
       ${hasFailed ? renderMessage("The charts failed to load. The table shows the same data.") : nothing}
-      ${this.renderMissingCharts(data, range)} ${data.metrics.some(isEmptyRequestQueue) ? emptyQueueNote : nothing}
-      ${renderStorageNote(value)} ${guard([data], () => renderMetricTable(data, range))}`;
-  }
-
-  /** Explains why charts or lines are missing. */
-  private renderMissingCharts(data: ChartData, range: string): unknown[] {
-    const { details } = this;
-    const serverIds = Object.keys(details);
-    const hasKind = (kind: MetricKind): boolean => data.metrics.some((metric) => metric.kind === kind);
-    // Both metrics come from mntr. If only the fsync time is missing, mntr works and there were no fsyncs.
-    const hasNoFsyncs = hasKind("request_rate") && !hasKind("fsync");
-    const notes = [
-      renderMissingSource(serverIds, details, "mntr", "No fsync time, rates, watches or data size"),
-      // The source "hidden" stands for metrics that are withheld because they would count hidden znodes.
-      renderMissingSource(serverIds, details, "hidden", "No watches, znodes or data size"),
-      hasNoFsyncs ? html`No fsyncs were observed in ${range}: nothing was written, or forceSync is off.` : nothing,
-    ];
-    return notes.map((note) => (note === nothing ? nothing : html`<div class="charts-note">${note}</div>`));
+      ${renderMissingChartNotes(data, this.details, range)} ${renderEmptyQueueNote(data, range)}
+      ${renderStorageNote(topicValue)} ${guard([data], () => renderMetricTable(data, range))}`;
   }
 
   private renderChart(data: ChartData, metric: ChartMetric): TemplateResult {
@@ -174,6 +172,7 @@ export class MetricCharts extends AppComponent {
     ></zs-metric-chart>`;
   }
 
+  /** Called when a chart reports that its cursor has moved. */
   private readonly handleCursorMove = (bucketIndex: number | null): void => {
     this.cursorIndex = bucketIndex;
   };
@@ -187,27 +186,16 @@ export class MetricCharts extends AppComponent {
     const bucketCount = this.parsed.data.times.length;
     // A hidden cursor starts at the right edge.
     const targetIndex = (this.cursorIndex ?? bucketCount) + step;
-    this.moveCursor(Math.min(bucketCount - 1, Math.max(0, targetIndex)));
+    this.moveKeyboardCursor(Math.min(bucketCount - 1, Math.max(0, targetIndex)));
   };
 
-  private moveCursor(bucketIndex: number | null): void {
+  private moveKeyboardCursor(bucketIndex: number | null): void {
     for (const chart of this.charts) chart.moveCursor(bucketIndex);
     this.cursorIndex = bucketIndex;
     this.isKeyboardCursor = bucketIndex !== null;
   }
 }
 
-/** Returns whether a metric counts outstanding requests and is always zero. A note then replaces its chart. */
-function isEmptyRequestQueue({ kind, series }: ChartMetric): boolean {
-  return kind === "outstanding" && series.every(({ max }) => !max.some(Boolean));
-}
-
 function renderMessage(text: string): TemplateResult {
   return html`<p class="charts-message">${text}</p>`;
-}
-
-function renderStorageNote({ problem, persistent }: Charts): unknown {
-  if (problem) return html`<p class="charts-note" data-tone="problem"><b>${problem.message}</b> ${problem.hint}</p>`;
-  if (persistent) return nothing;
-  return html`<p class="charts-note">Chart data is stored in memory and is lost when Zooscope restarts.</p>`;
 }

@@ -1,6 +1,8 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
-import { type ChartData, type ChartMetric, getValueFormatter, summarizeSeries } from "./chart_data";
+import type { ChartData, ChartMetric } from "./chart_data";
+import { getValueFormatter } from "./metric_format";
+import { summarizeSeries } from "./series_summary";
 import { METRIC_LABELS } from "./metric_labels";
 
 const COLUMNS = ["Metric", "Server", "Last", "Min", "Mean", "Max"];

@@ -5,7 +5,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import type { Ensemble, QuorumGroup } from "../../live/protocol";
-import { styles } from "../../ui/icons";
+import { styles } from "../../ui/styles_directive";
 import { formatShortServerId } from "./server_id";
 import { getServerState, type ServerState } from "./server_state";
 import "./quorum_meter.css";

@@ -2,41 +2,25 @@ import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { ACTION_TIMEOUTS_MS } from "../../api/client";
-import type { Preview, ReconfigRequest, ServerSpec } from "../../api/endpoints";
+import type { Preview, ReconfigRequest } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { Problem, Quorum } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
-import { checkbox, type Choice, messageDialog, note, problemNote, radioGroup, textField } from "../../ui/form";
+import { messageDialog, problemNote } from "../../ui/form";
+import { checkbox } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
 import { icon } from "../../ui/icons";
 import { IntervalController } from "../../ui/interval_controller";
-import {
-  createNewServer,
-  type MemberRole,
-  type NewServerInput,
-  type NewServerField,
-  getFieldError,
-  withFieldValue,
-} from "./new_server";
-import { type MemberChange, ReconfigDraft } from "./reconfig_draft";
+import { ReconfigDraft } from "./reconfig_draft";
+import { renderMember } from "./reconfig_member";
+import { renderNewServer } from "./reconfig_new_server";
 import "./reconfig_dialog.css";
 
 const TITLE = "Reconfigure the ensemble";
 const PREVIEW_DEBOUNCE_MS = 300;
 /** The preview is refreshed periodically, because servers can fail or recover while the dialog is open. */
 const PREVIEW_REFRESH_INTERVAL_MS = 3_000;
-
-const ROLE_CHOICES: Choice<MemberRole>[] = [
-  { value: "participant", label: "Participant", description: "Votes and counts toward the quorum." },
-  { value: "observer", label: "Observer", description: "Serves clients but does not vote." },
-];
-
-const CHANGE_LABELS: Record<MemberChange, string> = {
-  remove: "will be removed",
-  observer: "becomes an observer",
-  participant: "becomes a participant",
-};
 
 /** Adds or removes servers or changes their roles, with a preview of the quorum before and after. */
 @customElement("zs-reconfig-dialog")
@@ -47,6 +31,7 @@ export class ReconfigDialog extends Dialog {
   @state() private draft: ReconfigDraft | null = null;
   /** The last successful preview. It can belong to an earlier draft. */
   @state() private preview: Preview | null = null;
+  /** Why the last request for a preview failed. */
   @state() private previewProblem: Problem | null = null;
   /** True from an edit until the preview of that edit has arrived. */
   @state() private isPreviewStale = false;
@@ -109,7 +94,7 @@ export class ReconfigDialog extends Dialog {
     clearTimeout(this.debounceTimer);
   }
 
-  /** Why the draft cannot be submitted, according to the last preview. */
+  /** Why the draft cannot be submitted: its preview failed to load, or says that the change would be refused. */
   private get rejection(): Problem | null {
     return this.previewProblem ?? this.preview?.refused ?? null;
   }
@@ -136,81 +121,21 @@ export class ReconfigDialog extends Dialog {
       const content = previewProblem ? problemNote(previewProblem) : html`<p>Loading the configuration…</p>`;
       return messageDialog(TITLE, content, this.close);
     }
-    const { newServer } = draft.edits;
+    const onEdit = (editedDraft: ReconfigDraft) => this.edit(editedDraft);
+    // The form shows the error of a failed submission itself, and one error is enough.
+    const rejectionNote = this.form.problem ? nothing : problemNote(this.rejection);
     const fields = html`<h2 id="dialog-title">${TITLE}</h2>
       <p class="reconfig-version">
         Configuration version <span class="mono">${escapeInvisible(draft.version)}</span>. Your change is rejected if
         the configuration changes first.
       </p>
       <ul class="reconfig-members">
-        ${draft.members.map((member) => this.renderMember(member, draft, preview))}
+        ${draft.members.map((member) => renderMember(member, draft, preview, onEdit))}
       </ul>
-      ${newServer ? this.renderNewServer(newServer, draft, preview) : this.renderAddButton(draft)}
-      ${draft.hasChanges && draft.isValid ? this.renderPreview(preview) : nothing}
-      ${this.form.problem ? nothing : problemNote(this.rejection)} ${this.renderRecoveryOptions(draft)}`;
+      ${renderNewServer(draft, preview, onEdit)}
+      ${draft.hasChanges && draft.isValid ? this.renderPreview(preview) : nothing} ${rejectionNote}
+      ${this.renderRecoveryOptions(draft)}`;
     return this.form.render(fields, { label: draft.describe() });
-  }
-
-  private renderMember(member: ServerSpec, draft: ReconfigDraft, preview: Preview): TemplateResult {
-    const name = `server ${escapeInvisible(member.id)}`;
-    const change = draft.edits.memberChanges.get(member.id);
-    const isRemoved = change === "remove";
-    const currentRole = member.role ?? "participant";
-    const role = change === "observer" || change === "participant" ? change : currentRole;
-    const otherRole = role === "observer" ? "participant" : "observer";
-    const status = escapeInvisible(preview.member_status[member.id]?.message ?? "");
-    const toggleRole = () => this.edit(draft.withMemberChange(member, otherRole));
-    const toggleRemoval = () => this.edit(draft.withMemberChange(member, isRemoved ? null : "remove"));
-    return html`<li data-change=${change ?? nothing}>
-      <p>
-        <b>${name}</b> ${change ? html`<em>${CHANGE_LABELS[change]}</em>` : html`<span>(${role}) ${status}</span>`}
-        <small class="mono">${renderAddresses(member)}</small>
-      </p>
-      <button type="button" class="btn-line" ?disabled=${isRemoved} @click=${toggleRole}>
-        Make ${otherRole}<span class="visually-hidden"> ${name}</span>
-      </button>
-      <button type="button" class="btn-line" aria-pressed=${isRemoved} @click=${toggleRemoval}>
-        ${isRemoved ? "Keep" : "Remove"}<span class="visually-hidden"> ${name}</span>
-      </button>
-    </li>`;
-  }
-
-  private renderAddButton(draft: ReconfigDraft): TemplateResult {
-    const add = () => this.edit(draft.with({ newServer: createNewServer(draft.members) }));
-    return html`<button type="button" class="btn-small reconfig-add" @click=${add}>
-      ${icon("i-plus")}Add server
-    </button>`;
-  }
-
-  private renderNewServer(server: NewServerInput, draft: ReconfigDraft, preview: Preview): TemplateResult {
-    const update = (newServer: NewServerInput) => this.edit(draft.with({ newServer }));
-    const discard = () => this.edit(draft.with({ newServer: null, force: false }));
-    const renderField = (field: NewServerField, label: string, hint: string) =>
-      textField({
-        label,
-        hint,
-        value: server.values[field],
-        error: server.editedFields.has(field) ? getFieldError(server, field) : "",
-        autofocus: field === "host",
-        onInput: (value) => update(withFieldValue(server, field, value)),
-      });
-    const status = draft.isValid ? preview.member_status[server.values.id] : undefined;
-    const statusNote = status
-      ? html`<p class="reconfig-status">
-          ${icon(status.in_sync ? "i-check" : "i-warn")}It ${escapeInvisible(status.message)}.
-        </p>`
-      : note("plain", "Start the new server first. Its configuration must list the current members and itself.");
-    return html`<fieldset class="reconfig-new-server">
-      <legend>New server</legend>
-      <div class="reconfig-fields">
-        ${renderField("host", "Host", "Must be reachable from the other servers.")}
-        ${renderField("id", "Server ID", "The value in myid.")} ${renderField("client", "Client port", "For clients.")}
-        ${renderField("quorum", "Quorum port", "For followers.")}
-        ${renderField("election", "Election port", "For elections.")}
-      </div>
-      ${radioGroup("role", "Role", server.role, ROLE_CHOICES, (role) => update({ ...server, role }))} ${statusNote}
-      <button type="button" class="btn-text" @click=${discard}>Discard new server</button>
-    </fieldset>`;
   }
 
   private renderPreview(preview: Preview): TemplateResult {
@@ -243,28 +168,9 @@ export class ReconfigDialog extends Dialog {
   }
 }
 
-/** Renders "host:quorumPort:electionPort" as in zoo.cfg, followed by the client address if there is one. */
-function renderAddresses({
-  host,
-  quorum: quorumPort,
-  election: electionPort,
-  client: clientPort,
-  client_host: clientHost,
-}: ServerSpec): TemplateResult {
-  const peerAddress = html`<span>${escapeInvisible(formatHostPort(host, quorumPort))}:${electionPort}</span>`;
-  // The port is 0 if the server's entry in the configuration has no client address.
-  if (clientPort === 0) return peerAddress;
-  return html`${peerAddress} · <span>${escapeInvisible(formatHostPort(clientHost || host, clientPort))}</span>`;
-}
-
 function renderQuorum(label: string, quorum: Quorum): TemplateResult {
   return html`<div>
     <dt>${label}</dt>
     <dd><b>${pluralize(quorum.size, "voter")}</b> ${escapeInvisible(quorum.message)}</dd>
   </div>`;
-}
-
-/** Formats host:port as in a connect string, with brackets around an IPv6 address. */
-function formatHostPort(host: string, port: number): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

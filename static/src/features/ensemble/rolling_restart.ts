@@ -9,24 +9,34 @@ import { ROLLING_RESTART } from "../overview";
 import { formatShortServerId } from "./server_id";
 import "./rolling_restart.css";
 
-/**
- * Renders the progress and the next step of a running rolling restart. All users see it, but the buttons require a
- * permission. `restart.next` is the server to restart next, and `restart.safe` says whether it can be restarted now.
- */
+interface RestartRequest {
+  body?: RollingRestartRequest;
+}
+
+// One API method starts and controls a rolling restart. A request without a body starts it.
+const START_REQUEST: RestartRequest = {};
+const CANCEL_REQUEST: RestartRequest = { body: { action: "cancel" } };
+const skipRequest = (serverId: string): RestartRequest => ({ body: { action: "skip", id: serverId } });
+
+/** The target ID of an action that applies to the whole ensemble. */
+const NO_TARGET = "";
+
+/** Renders the progress and the next step of a running rolling restart, with buttons for users who may control it. */
 export function renderRollingRestart(view: ViewState, restart: RollingRestart | undefined): unknown {
   if (!restart || restart.ended_at !== undefined) return nothing;
   const canControl = view.permissions.has(ROLLING_RESTART.method) && !view.connection.stale;
-  const origin = restart.user ? `started by ${escapeInvisible(restart.user)} at` : "since";
+  const startedPrefix = restart.user ? `started by ${escapeInvisible(restart.user)} at` : "since";
   const servers = Object.entries(restart.servers).map(
     ([id, server]) =>
       html`<li data-state=${server.state ?? "pending"} ?data-next=${id === restart.next}>
         <b>${formatShortServerId(id)}</b> ${formatProgress(server, view.now)}
       </li>`,
   );
+  // `restart.safe` says whether the next server can be restarted now.
   return html`<section class="restart" aria-labelledby="restart-title">
     <header class="status-header">
       <h2 id="restart-title">Rolling restart</h2>
-      <p>${origin} ${formatTimeOfDay(restart.started_at)}</p>
+      <p>${startedPrefix} ${formatTimeOfDay(restart.started_at)}</p>
     </header>
     <p class="restart-message" data-safe=${restart.safe} role="status">
       ${icon(restart.safe ? "i-right" : "i-clock")}<span>${escapeInvisible(restart.message)}</span>
@@ -51,26 +61,25 @@ export function renderRollingRestartButton(view: ViewState, lastRestart: Rolling
       ? nothing
       : html`<br />Last rolling restart, ${formatTimeOfDay(lastRestart.ended_at)}:
           ${escapeInvisible(lastRestart.message)}`;
+  const label = html`${icon(ROLLING_RESTART.icon)}${ROLLING_RESTART.label}…`;
   return html`<div class="ensemble-action">
-    ${renderButton(view, html`${icon(ROLLING_RESTART.icon)}${ROLLING_RESTART.label}…`)}
+    ${renderButton(view, label, START_REQUEST)}
     <p>${description} ${lastResult}</p>
   </div>`;
 }
 
 function renderControls(view: ViewState, { next }: RollingRestart): TemplateResult {
   return html`<div class="restart-buttons">
-    ${next ? renderButton(view, `Skip server ${escapeInvisible(next)}`, { action: "skip", id: next }) : nothing}
-    ${renderButton(view, html`${icon("i-stop")}Cancel rolling restart`, { action: "cancel" })}
+    ${next ? renderButton(view, `Skip server ${escapeInvisible(next)}`, skipRequest(next)) : nothing}
+    ${renderButton(view, html`${icon("i-stop")}Cancel rolling restart`, CANCEL_REQUEST)}
   </div>`;
 }
 
-/** Renders a button that sends the command in `body` to the running restart. Without `body`, it starts a restart. */
-function renderButton(view: ViewState, label: unknown, body?: RollingRestartRequest): unknown {
-  const { method } = ROLLING_RESTART;
-  // The keys of `runningActions` are "<method> <target ID>". A rolling restart has no target, so its ID is "".
-  const isBusy = view.runningActions.has(`${method} `);
+function renderButton(view: ViewState, label: unknown, request: RestartRequest): unknown {
+  // The keys of `runningActions` are "<method> <target ID>".
+  const isBusy = view.runningActions.has(`${ROLLING_RESTART.method} ${NO_TARGET}`);
   const run = () => {
-    if (!isBusy) view.dispatch({ type: "run-action", method: "ensemble.restart", id: "", ...(body && { body }) });
+    if (!isBusy) view.dispatch({ type: "run-action", method: "ensemble.restart", id: NO_TARGET, ...request });
   };
   return html`<button class="btn-small" ?disabled=${view.connection.stale} aria-busy=${isBusy} @click=${run}>
     ${label}

@@ -7,3 +7,8 @@ export function isNumericServerId(id: string): boolean {
 export function formatShortServerId(id: string): string {
   return isNumericServerId(id) ? id : "·";
 }
+
+/** Orders IDs numerically, so that "2" comes before "10". */
+export function compareServerIds(a: string, b: string): number {
+  return a.localeCompare(b, "en", { numeric: true });
+}

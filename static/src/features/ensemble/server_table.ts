@@ -13,6 +13,8 @@ import { renderLastSeen } from "./server_facts";
 import { formatShortServerId, isNumericServerId } from "./server_id";
 import { getServerState, isServing } from "./server_state";
 import "./server_table.css";
+import "./server_name.css";
+import "./server_icon.css";
 
 /** Renders a table with the role and metrics of each server, followed by a note about missing metrics. */
 export function renderServerTable(view: ViewState, details: Servers["details"]): TemplateResult {

@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
 import type { Finding } from "../../live/protocol";
-import { styles } from "../../ui/icons";
+import { styles } from "../../ui/styles_directive";
 import { getShareOfLimit } from "./findings";
 import { renderSeverity } from "./labels";
 import { formatShare, formatTimeLeft } from "./measurements";

@@ -1,7 +1,5 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { pluralize } from "../../format/numbers";
-import { formatList } from "../../format/text";
 import type { Finding, Health, SkippedCheck } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
@@ -11,9 +9,9 @@ import { overviewHooks } from "../overview";
 import { renderIncidents, renderPassedChecks, renderScans, renderSkippedChecks } from "./check_lists";
 import "./finding_details";
 import { FINDING_PARAM } from "./finding_link";
-import { type FindingSeverity, getFindings, getReports } from "./findings";
+import { getFindings, getReports } from "./findings";
 import { renderFindingsTable } from "./findings_table";
-import { formatFindingCount } from "./labels";
+import { renderHeader, renderResultsHeader } from "./page_header";
 import type { ScanName } from "./scan_control";
 import "../../ui/styles/status_page.css";
 import "./page.css";
@@ -57,7 +55,7 @@ export class HealthPage extends AppComponent {
     return html`<div class="status-page health-page">${content}</div>`;
   }
 
-  /** Scrolls to the finding that a link has selected. */
+  /** When the table first appears, scrolls to the finding that the URL selects. */
   protected override updated(): void {
     if (this.hasShownTable || !this.querySelector(".findings-table")) return;
     this.hasShownTable = true;
@@ -91,10 +89,8 @@ export class HealthPage extends AppComponent {
       // On a narrow page, a second click on the selected row collapses its details.
       onSelect: (id) => (this.selectedId.value = !isWide && id === selectedId ? "" : id),
     });
-    const header = renderHeader(
-      this.renderHeadline(findings, passed.length),
-      `${this.describeChecks(findings, passed.length, skipped)} ${this.describeSecurityChecks()}`,
-    );
+    const { isViewUpToDate } = this;
+    const header = renderResultsHeader(view, { findings, passedCount: passed.length, skipped, isViewUpToDate });
     const expandsPassedChecks = findings.length === 0;
     const missingNote = html`<p class="health-missing">The selected finding is not currently reported.</p>`;
     return html`<div class="health-layout" data-wide=${isWide}>
@@ -102,7 +98,7 @@ export class HealthPage extends AppComponent {
       ${isWide && details ? html`<div class="health-side">${details}</div>` : nothing}
       <div class="health-sections">
         ${renderIncidents(view, incidents)} ${renderSkippedChecks(skipped, findings)} ${renderScans(listedScans)}
-        ${renderPassedChecks(passed, this.isViewUpToDate, expandsPassedChecks)}
+        ${renderPassedChecks(passed, isViewUpToDate, expandsPassedChecks)}
       </div>
     </div>`;
   }
@@ -112,65 +108,10 @@ export class HealthPage extends AppComponent {
     const defaultId = isWide ? (findings[0]?.id ?? "") : "";
     return this.selectedId.value || defaultId;
   }
-
-  /** Summarizes the findings by severity. Silenced findings are counted too, because their problems remain. */
-  private renderHeadline(findings: readonly Finding[], passedCount: number): unknown {
-    const criticalText = describeCount(findings, "critical");
-    const warningText = describeCount(findings, "warning");
-    if (criticalText || warningText) {
-      const suffix = criticalText && warningText ? ` and ${warningText}` : nothing;
-      return html`<b>${criticalText || warningText}</b>${suffix}`;
-    }
-    // The absence of findings is good news only if the page is up to date and checks have passed on an up-to-date tree.
-    const hasCheckedCurrentTree = this.view.store.value("health")?.current;
-    if (!this.isViewUpToDate || !hasCheckedCurrentTree || passedCount === 0) return "Health unknown";
-    return findings.length ? "No critical findings or warnings" : "No findings";
-  }
-
-  private describeChecks(findings: readonly Finding[], passedCount: number, skipped: readonly { check: string }[]) {
-    const failedChecks = new Set(findings.map(({ check }) => check));
-    // A check that lacks input can be skipped and still have findings. It is counted once, as incomplete.
-    const incompleteCount = skipped.filter(({ check }) => failedChecks.has(check)).length;
-    const skippedCount = skipped.length - incompleteCount;
-    const total = failedChecks.size + passedCount + skippedCount;
-    const counts = formatList([
-      `${failedChecks.size} with findings${incompleteCount ? ` (${incompleteCount} incomplete)` : ""}`,
-      `${passedCount} passed`,
-      `${skippedCount} skipped`,
-    ]);
-    const silencedCount = findings.filter(({ silence }) => silence).length;
-    return [
-      this.isViewUpToDate ? "" : "The data is not live, so these are the last known results.",
-      `${pluralize(total, "check")}: ${counts}.`,
-      silencedCount > 0 ? `${pluralize(silencedCount, "finding is", "findings are")} silenced.` : "",
-    ].join(" ");
-  }
-
-  private describeSecurityChecks(): string {
-    const { store, playback, permissions } = this.view;
-    if (store.value("security")) return "";
-    if (playback) return "Security checks are not shown during time travel.";
-    return permissions.has("health.security")
-      ? "The security checks have not been loaded."
-      : "Security checks are not shown to your role.";
-  }
-}
-
-/** Returns a count such as "2 warnings", or "" if no finding has this severity. */
-function describeCount(findings: readonly Finding[], severity: FindingSeverity): string {
-  const count = findings.filter((finding) => finding.severity === severity).length;
-  return count > 0 ? formatFindingCount(count, severity) : "";
 }
 
 /** Returns the scans for the Scans section. A scan that a skipped check needs appears in that check's row instead. */
 function getListedScans(reports: readonly Health[], skipped: readonly SkippedCheck[]): ScanName[] {
   const names = new Set(reports.flatMap(({ scans = {} }) => Object.keys(scans) as ScanName[]));
   return [...names].filter((name) => !skipped.some(({ scan }) => scan === name));
-}
-
-function renderHeader(headline: unknown, description: string): TemplateResult {
-  return html`<header>
-    <h1 class="status-headline"><span>${headline}</span></h1>
-    <p class="health-note">${description}</p>
-  </header>`;
 }

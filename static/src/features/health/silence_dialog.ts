@@ -3,7 +3,7 @@ import { customElement, state } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
 import type { Finding } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
-import { selectField, textField } from "../../ui/form";
+import { selectField, textField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
 import { renderSubject } from "./subject";
 

@@ -1,8 +1,9 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { renderZnodePath } from "../../format/names";
-import { parentOf, getPathError } from "../../format/paths";
+import { getPathError } from "../../format/path_error";
+import { parentOf } from "../../format/paths";
 import type { AppComponent } from "../../ui/app_component";
-import { textField, type TextFieldOptions } from "../../ui/form";
+import { textField, type TextFieldOptions } from "../../ui/form_fields";
 import { ZnodeSubscription } from "../../ui/znode_subscription";
 
 interface DestinationOptions {
@@ -16,10 +17,9 @@ interface DestinationOptions {
 /** The destination of a copy, move or import. It checks the path against the live tree while the user types. */
 export class DestinationField {
   path: string;
-  /**
-   * The name of the destination cluster, or "" for the current one. The page cannot inspect paths in another cluster.
-   */
+  /** The name of the destination cluster, or "" for the current one. */
   cluster = "";
+  /** Errors are shown only after the user has edited the path. */
   isEdited = false;
   private readonly znode: ZnodeSubscription;
   private readonly parent: ZnodeSubscription;
@@ -30,8 +30,8 @@ export class DestinationField {
   ) {
     this.path = options.initialPath;
     // A path of "" subscribes to nothing.
-    this.znode = new ZnodeSubscription(host, () => (this.canInspect ? this.path : ""), { debounce: true });
-    this.parent = new ZnodeSubscription(host, () => (this.canInspect ? parentOf(this.path) : ""), { debounce: true });
+    this.znode = new ZnodeSubscription(host, () => (this.canSubscribe ? this.path : ""), { debounce: true });
+    this.parent = new ZnodeSubscription(host, () => (this.canSubscribe ? parentOf(this.path) : ""), { debounce: true });
   }
 
   /** Whether a znode exists at the destination, or null while that is unknown. */
@@ -42,7 +42,8 @@ export class DestinationField {
   /** Why the destination is invalid, or "" if it is valid. */
   get error(): string {
     const { pathError } = this;
-    if (pathError || this.cluster) return pathError;
+    if (pathError) return pathError;
+    if (this.isInOtherCluster) return "";
     if (!this.host.services.permissions.paths.allowsInSubtree(this.options.permission, this.path))
       return "You do not have permission to create znodes at the destination.";
     return this.parent.value?.kind === "ephemeral" ? "The parent is ephemeral and cannot have children." : "";
@@ -76,13 +77,20 @@ export class DestinationField {
     });
   }
 
+  /** The page cannot look into another cluster, so only the syntax of such a destination is checked. */
+  private get isInOtherCluster(): boolean {
+    return Boolean(this.cluster);
+  }
+
+  /** The error that is evident from the path alone, without reading the tree, or "" if there is none. */
   private get pathError(): string {
     const syntaxError = getPathError(this.path);
-    if (syntaxError || this.cluster) return syntaxError;
+    if (syntaxError) return syntaxError;
+    if (this.isInOtherCluster) return "";
     return this.options.getError?.(this.path) ?? "";
   }
 
-  private get canInspect(): boolean {
-    return !this.cluster && !this.pathError;
+  private get canSubscribe(): boolean {
+    return !this.isInOtherCluster && !this.pathError;
   }
 }

@@ -1,20 +1,21 @@
 import { Task } from "@lit/task";
 import { html, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import { type Outcome, withQuery } from "../../api/client";
+import type { Outcome } from "../../api/client";
 import type { Job, JobResponse } from "../../api/endpoints";
-import { clusterUrl } from "../../api/urls";
-import { truncateName } from "../../format/names";
-import { ROOT, getPathError, isValidPath } from "../../format/paths";
+import { truncateName } from "../../format/truncated_names";
+import { getPathError, isValidPath } from "../../format/path_error";
+import { ROOT } from "../../format/paths";
 import { fromInputValue, toInputValue } from "../../format/time_zone";
 import { formatPointInTime } from "../../format/times";
 import { Dialog } from "../../ui/dialog";
-import { type Choice, fileField, note, pathHeading, radioGroup, textField } from "../../ui/form";
+import { note, pathHeading } from "../../ui/form";
+import { type Choice, fileField, radioGroup, textField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
 import type { TimeRange } from "../../ui/navigation";
 import { ZnodeSubscription } from "../../ui/znode_subscription";
-import { type FollowUp, JobDialog } from "./job_dialog";
-import { TransferDialog } from "./transfer_dialog";
+import { getDiffFollowUps } from "./diff_follow_ups";
+import { JobDialog } from "./job_dialog";
 
 type DiffSource = "path" | "file" | "past";
 
@@ -38,6 +39,7 @@ export class DiffDialog extends Dialog {
   @state() private startTime = "";
   @state() private endTime = "";
 
+  /** Reports whether a znode exists at the entered path. */
   private readonly otherZnode = new ZnodeSubscription(this, () => (isValidPath(this.otherPath) ? this.otherPath : ""), {
     debounce: true,
   });
@@ -53,7 +55,7 @@ export class DiffDialog extends Dialog {
     describe: () => `Diff ${truncateName(this.path)}`,
     isValid: () => this.isValid,
     send: () => this.send(),
-    onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id, { getFollowUps: this.getFollowUps })),
+    onSuccess: ({ job }) => this.openJobDialog(job.id),
   });
 
   constructor(private readonly path: string) {
@@ -157,41 +159,12 @@ export class DiffDialog extends Dialog {
     return jobs.start("/api/jobs/diff", { body: { left: path, right: this.otherPath } });
   }
 
-  /** Returns the buttons that the job's dialog offers as next steps. */
-  private readonly getFollowUps = (job: Job): FollowUp[] => {
-    if (job.state !== "done") return [];
-    // A diff with an earlier time has the times `from` and `to`. A diff of two subtrees has the paths `left` and
-    // `right`.
-    const { left, right, from, to } = job.parameters;
-    if (typeof from === "number" && typeof to === "number") return this.getHistoryFollowUps({ from, to });
-    if (typeof left !== "string" || typeof right !== "string") return [];
-    const counts = job.report?.counts ?? {};
-    const { differs: differingCount = 0, "only-left": onlyLeftCount = 0, "only-right": onlyRightCount = 0 } = counts;
-    const canUpdateLeft = differingCount > 0 || onlyRightCount > 0;
-    const canUpdateRight = differingCount > 0 || onlyLeftCount > 0;
-    return [
-      ...(canUpdateLeft ? this.getCopyFollowUps("left", { from: right, to: left }) : []),
-      ...(canUpdateRight ? this.getCopyFollowUps("right", { from: left, to: right }) : []),
-    ];
-  };
-
-  private getHistoryFollowUps(range: TimeRange): FollowUp[] {
-    const { path } = this;
-    const viewHistory: FollowUp = { label: "View history", variant: "quiet", onClick: () => this.showChanges(range) };
-    if (!this.services.permissions.paths.allows("subtree.export", path)) return [viewHistory];
-    const download = () => location.assign(clusterUrl(withQuery("/api/history/diff", { path, ...range })));
-    return [{ label: "Download diff", variant: "quiet", onClick: download }, viewHistory];
+  private openJobDialog(jobId: Job["id"]): void {
+    const { services, path } = this;
+    services.dialogs.open(new JobDialog(jobId, { getFollowUps: (job) => getDiffFollowUps(services, path, job) }));
   }
 
-  /** Offers to make one side of the diff match the other, by copying the subtree `from` over the subtree `to`. */
-  private getCopyFollowUps(side: "left" | "right", { from, to }: { from: string; to: string }): FollowUp[] {
-    const { permissions, dialogs } = this.services;
-    if (!permissions.paths.allowsInSubtree("subtree.copy", to)) return [];
-    const onClick = () => dialogs.open(new TransferDialog("copy", from, to));
-    return [{ label: `Copy all to the ${side}…`, variant: "quiet", onClick }];
-  }
-
-  /** Opens the History tab. First closes the open dialog, which is either this one or the job's dialog. */
+  /** Closes this dialog and opens the History tab. */
   private showChanges(range: TimeRange): void {
     this.services.dialogs.close();
     this.services.navigation.showChanges(this.path, range);

@@ -3,7 +3,7 @@ import type { Outcome } from "../../api/client";
 import type { Job, JobResponse } from "../../api/endpoints";
 import { formatCount, pluralize } from "../../format/numbers";
 import type { Dialog } from "../../ui/dialog";
-import type { SubmitButton } from "../../ui/form";
+import type { SubmitButton } from "../../ui/form_buttons";
 import { FormController } from "../../ui/form_controller";
 import { type FollowUp, JobDialog } from "./job_dialog";
 import { isDryRun } from "./job_summary";
@@ -30,22 +30,16 @@ interface Submission {
  */
 export class DryRunForm {
   private readonly form: FormController<JobResponse>;
-  /** Replaces the default submission for the duration of a call to `submit`. */
-  private submissionOverride: Submission | null = null;
 
   constructor(
     private readonly host: Dialog,
-    options: DryRunFormOptions,
+    private readonly options: DryRunFormOptions,
   ) {
     const getFollowUps = (job: Job) => this.getFollowUps(job);
-    const send = () => {
-      const submission: Submission = this.submissionOverride ?? { dryRun: options.dryRunByDefault };
-      return options.send(submission.dryRun, submission.dryRunId ?? "");
-    };
     this.form = new FormController(host, {
       describe: () => options.describe(),
       isValid: () => options.isValid(),
-      send,
+      send: () => this.send({ dryRun: options.dryRunByDefault }),
       onSuccess: ({ job }) => host.services.dialogs.open(new JobDialog(job.id, { getFollowUps })),
     });
   }
@@ -56,15 +50,17 @@ export class DryRunForm {
 
   /** Submits the form from code, regardless of `dryRunByDefault`. */
   submit(submission: Submission): void {
-    // `form.submit` takes no arguments. It calls `send` synchronously, so the override can be cleared at once.
-    this.submissionOverride = submission;
-    void this.form.submit();
-    this.submissionOverride = null;
+    void this.form.submit(() => this.send(submission));
+  }
+
+  private send({ dryRun, dryRunId = "" }: Submission): Promise<Outcome<JobResponse>> {
+    return this.options.send(dryRun, dryRunId);
   }
 
   /** Returns the buttons below a dry run's report: one to return to the form and, if possible, one to apply it. */
   private getFollowUps(job: Job): FollowUp[] {
     if (!isDryRun(job)) return [];
+    // The report has replaced the form's dialog (`host`), so both buttons open that dialog again.
     const reopen = (): void => this.host.services.dialogs.open(this.host);
     const apply = (): void => {
       reopen();

@@ -1,9 +1,11 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import { escapeInvisible, renderZnodePath, truncateName } from "../../format/names";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { formatPointInTime } from "../../format/times";
 import { Dialog } from "../../ui/dialog";
-import { fileField, note, pathHeading } from "../../ui/form";
+import { note, pathHeading } from "../../ui/form";
+import { fileField } from "../../ui/form_fields";
 import { DestinationField } from "./destination_field";
 import { DryRunForm } from "./dry_run_form";
 import { type ExportOrigin, readExportOrigin, suggestDestination } from "./export_file";

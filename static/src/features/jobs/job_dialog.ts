@@ -4,7 +4,8 @@ import { withQuery } from "../../api/client";
 import type { Job } from "../../api/endpoints";
 import { reportOutcome } from "../../api/outcomes";
 import { otherClusterUrl } from "../../api/urls";
-import { escapeInvisible, renderZnodePath, truncateName } from "../../format/names";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { formatExactTime } from "../../playback/point_in_time";
 import { Dialog } from "../../ui/dialog";
 import { closeButton, messageDialog, pathHeading, problemNote } from "../../ui/form";
@@ -38,6 +39,7 @@ interface JobDialogOptions {
 export class JobDialog extends Dialog {
   readonly kind = "job";
 
+  /** The displayed job. It changes if the report runs a comparison again, which starts a new job. */
   @state() private jobId: string;
   private unsubscribe: (() => void) | undefined;
 
@@ -55,10 +57,10 @@ export class JobDialog extends Dialog {
     const { job } = this;
     const { isNew = true } = this.options;
     if (job?.state === "running") {
-      this.unsubscribe = this.services.jobs.onEnd(job.id, this.handleEnd);
+      this.unsubscribe = this.services.jobs.onEnd(job.id, this.selectRenamedZnode);
     } else if (job && isNew) {
       // A small job can end before the response to its request arrives.
-      this.handleEnd(job);
+      this.selectRenamedZnode(job);
     }
   }
 
@@ -100,11 +102,12 @@ export class JobDialog extends Dialog {
     ${isRunning ? nothing : this.getFollowUps(job).map(renderFollowUp)}`;
   }
 
+  /** Returns the caller's buttons, and "Show in tree" if the job has copied, moved or imported a subtree. */
   private getFollowUps(job: Job): readonly FollowUp[] {
     const followUps = this.options.getFollowUps?.(job) ?? [];
-    const root = writtenRoot(job);
-    if (root === null || !this.canAccessDestination(job)) return followUps;
-    return [...followUps, { label: "Show in tree", variant: "main", onClick: () => this.showZnode(root) }];
+    const destinationPath = writtenRoot(job);
+    if (destinationPath === null || !this.canAccessDestination(job)) return followUps;
+    return [...followUps, { label: "Show in tree", variant: "main", onClick: () => this.showZnode(destinationPath) }];
   }
 
   /**
@@ -125,10 +128,10 @@ export class JobDialog extends Dialog {
     this.services.navigation.showZnode(path);
   };
 
-  /** Selects a renamed znode at its new path. */
-  private readonly handleEnd = (job: Job): void => {
-    const root = writtenRoot(job);
-    if (root !== null && isRename(job)) this.services.navigation.showZnode(root);
+  /** If the finished job was a rename, selects the znode at its new path. */
+  private readonly selectRenamedZnode = (job: Job): void => {
+    const destinationPath = writtenRoot(job);
+    if (destinationPath !== null && isRename(job)) this.services.navigation.showZnode(destinationPath);
   };
 
   private async stop(job: Job): Promise<void> {
@@ -141,15 +144,17 @@ function renderFollowUp({ label, variant, onClick }: FollowUp): TemplateResult {
   return html`<button type="button" class="btn-${variant}" @click=${onClick}>${label}</button>`;
 }
 
-/** Renders the heading. A comparison has either two times (`from`, `to`) or two sources (`left`, `right`). */
 function renderHeading(job: Job): TemplateResult {
   const { left, right, from, to, cluster } = job.parameters;
-  if (typeof from === "number") {
+  const comparesTwoTimes = typeof from === "number";
+  if (comparesTwoTimes) {
     const [start, end] = [from, Number(to)].map((timeMs) => formatExactTime(timeMs, Date.now()));
     return html`${pathHeading(jobVerb(job), job.path)}
       <p class="dialog-subject">From ${start} to ${end}</p>`;
   }
-  if (typeof left === "string") {
+  // The right side is either another subtree or an uploaded export file.
+  const comparesTwoSources = typeof left === "string";
+  if (comparesTwoSources) {
     return html`<h2 id="dialog-title">${jobVerb(job)}</h2>
       <p class="dialog-subject">Left: ${renderZnodePath(left)}</p>
       <p class="dialog-subject">Right: ${typeof right === "string" ? renderZnodePath(right) : "export file"}</p>`;

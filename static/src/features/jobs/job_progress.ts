@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import type { Job } from "../../api/endpoints";
-import { styles } from "../../ui/icons";
+import { styles } from "../../ui/styles_directive";
 import { isDryRun, jobTitle } from "./job_summary";
 import "./jobs.css";
 
@@ -15,15 +15,16 @@ const STATE_LABELS: Record<Job["state"], string> = {
 const INDETERMINATE_BAR_WIDTH = "30%";
 
 /**
- * Renders a progress bar, which is indeterminate while the total is unknown. A job that ended without changing anything
- * has no bar.
+ * Renders a progress bar, which is indeterminate while the total is unknown. After the job has ended, the bar remains
+ * only to show how much of a known total was applied.
  */
 export function renderJobProgress(job: Job): TemplateResult | typeof nothing {
   const processedCount = job.done;
   const total = job.total ?? 0;
   const hasTotal = total > 0;
-  const hasMadeProgress = hasTotal && processedCount !== 0 && !isDryRun(job);
-  if (job.state !== "running" && !hasMadeProgress) return nothing;
+  const hasAppliedChanges = hasTotal && processedCount !== 0 && !isDryRun(job);
+  const showsBar = job.state === "running" || hasAppliedChanges;
+  if (!showsBar) return nothing;
   const width = hasTotal ? `${(Math.min(1, processedCount / total) * 100).toFixed(2)}%` : INDETERMINATE_BAR_WIDTH;
   return html`<div
     class="job-bar"

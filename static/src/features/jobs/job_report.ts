@@ -6,16 +6,10 @@ import { reportOutcome } from "../../api/outcomes";
 import { renderZnodePath } from "../../format/names";
 import { formatCount } from "../../format/numbers";
 import { AppComponent } from "../../ui/app_component";
-import { styles } from "../../ui/icons";
-import {
-  buildDifferenceTree,
-  DIFFERENCE_STATUSES,
-  type DifferenceRow,
-  formatDifferenceDetails,
-  formatDifferenceStatus,
-  resolveDifferencePath,
-  resolvePath,
-} from "./differences";
+import { styles } from "../../ui/styles_directive";
+import { resolveDifferencePath, resolvePath } from "./difference_path";
+import { buildDifferenceTree, type DifferenceRow } from "./difference_tree";
+import { DIFFERENCE_STATUSES, formatDifferenceDetails, formatDifferenceStatus } from "./differences";
 import { isDryRun, isZipUpload, wasApplied } from "./job_summary";
 import "./value_diff";
 import type { WriteNotice } from "./value_diff";

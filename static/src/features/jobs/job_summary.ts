@@ -1,6 +1,6 @@
 // Describes a background job, such as copying a subtree, based on its kind and parameters.
 import type { Job } from "../../api/endpoints";
-import { truncateName } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { parentOf } from "../../format/paths";
 
 const VERBS: Record<string, string> = {

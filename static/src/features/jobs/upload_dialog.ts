@@ -1,10 +1,12 @@
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import { escapeInvisible, truncateName } from "../../format/names";
+import { escapeInvisible } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import { Dialog } from "../../ui/dialog";
-import { checkbox, type Choice, fileField, note, pathHeading, radioGroup, textField } from "../../ui/form";
+import { note, pathHeading } from "../../ui/form";
+import { checkbox, type Choice, fileField, radioGroup, textField } from "../../ui/form_fields";
 import { DestinationField } from "./destination_field";
 import { DryRunForm } from "./dry_run_form";
 import { MAX_ZIP_EXPANDED_BYTES, MAX_ZIP_ZNODES, OMITTED_FILE } from "./zip_limits";

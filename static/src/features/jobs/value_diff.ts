@@ -5,14 +5,15 @@ import { customElement, property, state } from "lit/decorators.js";
 import type { Difference, Job } from "../../api/endpoints";
 import { aclsEqual, isMaskedDigest } from "../../format/acl";
 import { bytesEqual, toBase64 } from "../../format/bytes";
-import { renderZnodePath, truncateName } from "../../format/names";
+import { renderZnodePath } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import type { Problem } from "../../live/protocol";
 import { aclList } from "../../ui/acl_list";
 import { AppComponent } from "../../ui/app_component";
 import { problemNote } from "../../ui/form";
-import { type DiffSide, loadFileSide, loadHistorySide, loadLiveSide, loadZipSide } from "./diff_side";
-import { resolvePath } from "./differences";
+import type { DiffSide } from "./diff_side";
 import { isZipUpload } from "./job_summary";
+import { type Comparison, loadComparison } from "./load_comparison";
 import "./value_diff.css";
 
 /** A confirmation of a write, which the job's report shows above its list of differences. */
@@ -20,10 +21,6 @@ export interface WriteNotice {
   message: string;
   undo?: (() => void) | undefined;
 }
-
-type DiffSides =
-  | { kind: "two-subtrees" | "export-file" | "zip-upload"; left: DiffSide; right: DiffSide }
-  | { kind: "two-times"; left: DiffSide; right: DiffSide; isDeletedNow: boolean };
 
 type OptionalButton = TemplateResult | typeof nothing;
 
@@ -51,10 +48,10 @@ export class ValueDiff extends AppComponent {
   @state() private problem: Problem | null = null;
   @state() private isWriting = false;
 
-  private readonly sides = new Task(this, {
+  private readonly comparison = new Task(this, {
     args: () => [this.difference.path],
-    task: () => this.loadSides(),
-    onComplete: (sides) => void this.mountMergeView(sides),
+    task: () => loadComparison(this.services, this.job, this.difference),
+    onComplete: (comparison) => void this.mountMergeView(comparison),
   });
   /** Holds the merge view, which is CodeMirror's side-by-side diff. Lit does not render this element's content. */
   private readonly mergeContainer = Object.assign(document.createElement("div"), { className: "value-diff-data" });
@@ -66,14 +63,14 @@ export class ValueDiff extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    if (!this.sides.value) return html`<p class="field-message">Loading…</p>`;
-    const { left, right } = this.sides.value;
+    if (!this.comparison.value) return html`<p class="field-message">Loading…</p>`;
+    const { left, right } = this.comparison.value;
     const error = left.error || right.error;
     const message = error || (bytesEqual(left.data, right.data) ? "The data is identical." : "");
     const aclsDiffer = left.exists && right.exists && !this.haveSameAcl(left, right);
     // A stale side is only the last known state during an outage, so it must not be used for a write.
     const isReadOnly = Boolean(error) || left.isStale || right.isStale;
-    const [leftButton, rightButton] = isReadOnly ? [nothing, nothing] : this.renderButtons(this.sides.value);
+    const [leftButton, rightButton] = isReadOnly ? [nothing, nothing] : this.renderButtons(this.comparison.value);
     return html`<div class="value-diff" aria-busy=${this.isWriting}>
       <div class="value-diff-sides">
         <div>${this.renderCaption(left, LEFT_CLASS)} ${leftButton}</div>
@@ -93,26 +90,30 @@ export class ValueDiff extends AppComponent {
   }
 
   /** Renders the button of each side, which writes that side's value to the live tree. */
-  private renderButtons(sides: DiffSides): [left: OptionalButton, right: OptionalButton] {
-    const { left, right } = sides;
-    switch (sides.kind) {
+  private renderButtons(comparison: Comparison): [left: OptionalButton, right: OptionalButton] {
+    const { left, right } = comparison;
+    switch (comparison.kind) {
       case "two-subtrees":
-        return [this.renderWriteButton(left, right), this.renderWriteButton(right, left)];
+        // Both sides are live znodes, so either can overwrite the other.
+        return [this.renderWriteButton({ from: left, to: right }), this.renderWriteButton({ from: right, to: left })];
       case "export-file":
-        // A missing znode would have to be created by a copy job, which cannot read from a file.
-        return [nothing, left.exists ? this.renderWriteButton(right, left) : nothing];
+        // The file (right) can overwrite the live znode (left). It cannot create a missing one, because that takes a
+        // copy job, which cannot read from a file.
+        return [nothing, left.exists ? this.renderWriteButton({ from: right, to: left }) : nothing];
       case "two-times":
+        // The live znode can be set back to the earlier value (left).
         if (!left.exists) return [nothing, nothing];
-        return [sides.isDeletedNow ? this.renderRestoreButton(left) : this.renderRevertButton(left), nothing];
+        return [comparison.isDeletedNow ? this.renderRestoreButton(left) : this.renderRevertButton(left), nothing];
       case "zip-upload":
         // This is only a preview. The upload itself writes the values.
         return [nothing, nothing];
     }
   }
 
-  private renderWriteButton(from: DiffSide, to: DiffSide): OptionalButton {
+  private renderWriteButton({ from, to }: { from: DiffSide; to: DiffSide }): OptionalButton {
     if (!from.exists) return nothing;
-    if (!this.services.permissions.paths.allows(to.exists ? "znode.set" : "subtree.copy", to.path)) return nothing;
+    const permission = to.exists ? "znode.set" : "subtree.copy";
+    if (!this.services.permissions.paths.allows(permission, to.path)) return nothing;
     const verb = to.exists ? "Write to" : "Copy recursively to";
     return this.renderButton(`${verb} ${truncateName(to.path)}`, () => void this.write(from, to));
   }
@@ -134,39 +135,7 @@ export class ValueDiff extends AppComponent {
     </button>`;
   }
 
-  /** Loads both values. The job's parameters and its uploaded file determine the kind of comparison. */
-  private async loadSides(): Promise<DiffSides> {
-    const { api, jobs } = this.services;
-    const { parameters } = this.job;
-    const { left: leftRoot = this.job.path, right: rightRoot, directory: zipDirectory } = parameters;
-    const { path: relativePath, differs: differingProperties = [] } = this.difference;
-    const path = resolvePath(String(leftRoot), relativePath);
-    const file = jobs.uploads.get(this.job.id);
-    const loadingLive = loadLiveSide(api, path);
-
-    if (file && typeof zipDirectory === "string") {
-      const [left, right] = await Promise.all([loadingLive, loadZipSide(file, path, zipDirectory, relativePath)]);
-      return { kind: "zip-upload", left, right };
-    }
-    if (file) {
-      // If a property such as the ACL differs, the job must have found the znode in the file.
-      const mustExistInFile = differingProperties.length > 0;
-      const [left, right] = await Promise.all([loadingLive, loadFileSide(file, path, relativePath, mustExistInFile)]);
-      return { kind: "export-file", left, right };
-    }
-    if (typeof rightRoot === "string") {
-      const [left, right] = await Promise.all([loadingLive, loadLiveSide(api, resolvePath(rightRoot, relativePath))]);
-      return { kind: "two-subtrees", left, right };
-    }
-    const [live, earlier, later] = await Promise.all([
-      loadingLive,
-      loadHistorySide(api, path, Number(parameters["from"])),
-      loadHistorySide(api, path, Number(parameters["to"])),
-    ]);
-    return { kind: "two-times", left: earlier, right: later, isDeletedNow: !live.exists && !live.error };
-  }
-
-  private async mountMergeView({ left, right }: DiffSides): Promise<void> {
+  private async mountMergeView({ left, right }: Comparison): Promise<void> {
     const { api, editor } = this.services;
     this.mergeView?.destroy();
     this.mergeView = bytesEqual(left.data, right.data)
@@ -187,7 +156,7 @@ export class ValueDiff extends AppComponent {
     } else {
       problem = await this.services.jobs.run("/api/jobs/copy", { body: { path: from.path, to: to.path } });
     }
-    await this.sides.run();
+    await this.comparison.run();
     this.problem = problem;
     if (this.isResolved) await this.onResolved();
     this.isWriting = false;
@@ -224,8 +193,8 @@ export class ValueDiff extends AppComponent {
 
   /** Whether both sides are now equal. A difference in kind, such as ephemeral or persistent, cannot be resolved. */
   private get isResolved(): boolean {
-    if (!this.sides.value || this.difference.differs?.includes("kind")) return false;
-    const { left, right } = this.sides.value;
+    if (!this.comparison.value || this.difference.differs?.includes("kind")) return false;
+    const { left, right } = this.comparison.value;
     const areReadable = [left, right].every((side) => side.exists && !side.error);
     return areReadable && bytesEqual(left.data, right.data) && this.haveSameAcl(left, right);
   }

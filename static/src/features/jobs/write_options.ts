@@ -1,5 +1,5 @@
 import { html, type ReactiveControllerHost, type TemplateResult } from "lit";
-import { checkbox, type Choice, radioGroup } from "../../ui/form";
+import { checkbox, type Choice, radioGroup } from "../../ui/form_fields";
 
 /** How a job handles existing znodes, ephemeral znodes and ACLs. The field names are those of the API. */
 interface WriteOptionValues {

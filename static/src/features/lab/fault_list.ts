@@ -7,7 +7,8 @@ import { pluralize } from "../../format/numbers";
 import { formatTimeAgo } from "../../format/times";
 import type { Fault } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
-import { icon, styles } from "../../ui/icons";
+import { icon } from "../../ui/icons";
+import { styles } from "../../ui/styles_directive";
 import { renderActionButton } from "./action_button";
 import {
   describeExitedNodes,

@@ -1,4 +1,6 @@
 import "./lab_page.css";
+import "./fault_list.css";
+import "./resource_usage.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { AppComponent } from "../../ui/app_component";

@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { formatBytes, pluralize } from "../../format/numbers";
 import type { Lab } from "../../live/protocol";
-import { styles } from "../../ui/icons";
+import { styles } from "../../ui/styles_directive";
 import { isNode, isServer } from "./endpoints";
 
 interface ResourceTotals {

@@ -24,27 +24,30 @@ export function focusScenarios(): void {
   section?.focus({ preventScroll: true });
 }
 
-/**
- * Renders the button that runs the scenario `name`, or the reset button while its run is holding. With
- * `holdsEndState`, the run that the button starts will hold when it has finished.
- */
+interface RunButtonOptions {
+  /** Whether the run keeps the lab in its end state when it has finished. */
+  holdsEndState: boolean;
+  label?: string;
+}
+
+/** Renders the button that runs the scenario `name`, or the reset button while its run is holding. */
 export function renderRunButton(
   view: ViewState,
   name: string,
-  { holdsEndState, label = "Run" }: { holdsEndState: boolean; label?: string },
+  { holdsEndState, label = "Run" }: RunButtonOptions,
 ): TemplateResult | typeof nothing {
   const scenarios = getScenarios(view);
   const scenario = scenarios?.available[name];
   if (!scenarios || !scenario || !view.permissions.has("scenario.run")) return nothing;
-  const { current } = scenarios;
-  const isAnyScenarioActive = isRunActive(current);
-  const isThisScenarioActive = isAnyScenarioActive && current?.name === name;
-  if (isThisScenarioActive && current.state === "holding") return renderResetButton(view, current);
+  // An active run is running, holding or resetting. There is at most one.
+  const activeRun = isRunActive(scenarios.current) ? scenarios.current : undefined;
+  const isThisScenarioActive = activeRun?.name === name;
+  if (isThisScenarioActive && activeRun.state === "holding") return renderResetButton(view, activeRun);
 
-  // The button is busy while this scenario is starting, running or resetting. It is blocked if no run can start now.
-  const isBusy = isThisScenarioActive || isActionRunning(view, "scenario.run", name);
-  const isBlocked = Boolean(scenario.blocked_reason) || isAnyScenarioActive || view.connection.stale;
-  const run = (): void => {
+  const isStarting = isActionRunning(view, "scenario.run", name);
+  const isBusy = isStarting || isThisScenarioActive;
+  const canStart = !activeRun && !scenario.blocked_reason && !view.connection.stale;
+  const startRun = (): void => {
     if (isBusy) return;
     // `slow` adds pauses, so that viewers can follow the steps.
     const body: ScenarioRunRequest = holdsEndState ? { hold: true, slow: true } : { slow: true };
@@ -55,9 +58,9 @@ export function renderRunButton(
   return html`<button
     class="btn-quiet"
     aria-label="Run: ${escapeInvisible(scenario.title)}"
-    ?disabled=${isBlocked && !isBusy}
+    ?disabled=${!canStart && !isBusy}
     aria-busy=${isBusy}
-    @click=${run}
+    @click=${startRun}
   >
     ${icon("i-play")}${isThisScenarioActive ? "Running" : label}
   </button>`;

@@ -11,6 +11,8 @@ import { renderRunDetails } from "./run_details";
 import { RUN_STATUSES } from "./run_status";
 import { renderRunButton } from "./scenario_controls";
 import "./scenario_list.css";
+import "./run_details.css";
+import "./run_steps.css";
 
 interface ScenarioListOptions {
   /** Whether a run leaves the lab in its final state for inspection, instead of resetting the lab at once. */

@@ -6,6 +6,7 @@ import { TopicController } from "../../ui/topic_controller";
 import "./workload_form";
 import { renderWorkloadProgress } from "./workload_progress";
 import "./workload_panel.css";
+import "./workload_progress.css";
 
 const AGE_INTERVAL_MS = 1_000;
 

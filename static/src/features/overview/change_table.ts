@@ -1,13 +1,9 @@
-// The log of znode changes. A change comes from one of three sources, which the sign of its ID tells apart:
-//
-// - Positive: a recent change from the `changes` topic, a value that the server keeps up to date.
-// - Negative: an older change, which is loaded from the recording as the user scrolls down.
-// - Zero: an older change that was inferred from a znode's modification time. These are shown if there is no recording.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { ref } from "lit/directives/ref.js";
 import { repeat } from "lit/directives/repeat.js";
-import { escapeInvisible, renderTruncatedName } from "../../format/names";
+import { escapeInvisible } from "../../format/names";
+import { renderTruncatedName } from "../../format/truncated_names";
 import { formatZxid } from "../../format/numbers";
 import { formatDuration, formatPointInTime, formatTimeOfDay } from "../../format/times";
 import { describeChangeSource } from "../../live/connection_status";
@@ -33,9 +29,12 @@ export function getRenderedRange(rowCount: number, scrollTop: number, height: nu
   return { start: Math.max(0, start), end: Math.min(rowCount, end) };
 }
 
-/** Returns a row's unique key. All inferred changes have the ID 0, but there is at most one per path. */
+/** The ID of every change that was not observed, but inferred from a znode's modification time. */
+const INFERRED_CHANGE_ID = 0;
+
+/** Returns a row's unique key. Inferred changes share an ID, but there is at most one per path. */
 function getRowKey({ id, path }: Change): number | string {
-  return id === 0 ? path : id;
+  return id === INFERRED_CHANGE_ID ? path : id;
 }
 
 /** A virtualized table of znode changes, newest first. It fills the height of its parent. */
@@ -45,8 +44,11 @@ export class ChangeTable extends AppComponent {
   @state() private scrollOffset = 0;
   @state() private viewportHeight = INITIAL_VIEWPORT_HEIGHT_PX;
 
+  /** A subscription to the recent changes, which the server keeps up to date. */
   private readonly topic = new TopicController(this, () => "changes?limit=1000" as const);
+  /** Holds the recent changes, followed by the older ones that have been loaded from the recorded history. */
   private readonly buffer = new ChangeBuffer();
+  /** The value of the topic that was last passed to the buffer. */
   private bufferedValue: Changes | null = null;
   private readonly resizeObserver = new ResizeObserver(([entry]) => (this.viewportHeight = entry!.contentRect.height));
 
@@ -57,6 +59,10 @@ export class ChangeTable extends AppComponent {
   }
 
   protected override updated(): void {
+    this.loadOlderIfNearEnd();
+  }
+
+  private loadOlderIfNearEnd(): void {
     const { recording } = this.view;
     if (!recording || !this.topic.value || !this.buffer.canLoadOlder) return;
     const remainingRows = this.buffer.changes.length - (this.scrollOffset + this.viewportHeight) / ROW_HEIGHT_PX;
@@ -68,6 +74,7 @@ export class ChangeTable extends AppComponent {
     if (!value) {
       return html`<p class="log-empty">${problem ? escapeInvisible(problem.message) : "Loading changes."}</p>`;
     }
+    // Without a recorded history, the only older changes are those inferred from the znodes' modification times.
     const inferredChanges = value.earlier ?? [];
     const changes = this.view.recording ? this.buffer.changes : [...this.buffer.changes, ...inferredChanges];
     if (!changes.length) {
@@ -125,7 +132,9 @@ export class ChangeTable extends AppComponent {
 
   private renderRow(change: Change, visiblePaths: readonly string[], rowIndex: number): TemplateResult {
     const { view } = this;
-    const { symbol, action, details } = describeChange(change, Boolean(view.status?.data_directory));
+    const isReadFromLogFiles = Boolean(view.status?.data_directory);
+    const { symbol, action, details } = describeChange(change, isReadFromLogFiles);
+    // Only the recent changes have positive IDs. Their times are shown with milliseconds.
     const isRecent = change.id > 0;
     const time = isRecent ? formatTimeOfDay(change.at, 3) : formatPointInTime(change.at, view.now);
     const select = () => view.dispatch({ type: "select", selection: { kind: "znode", path: change.path } });

@@ -1,4 +1,7 @@
+import "./diagram_heading.css";
 import "./diagram.css";
+import "./watch_arcs.css";
+import "./session_lines.css";
 import { html, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import type { ViewState } from "../../live/view";

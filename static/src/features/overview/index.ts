@@ -14,7 +14,8 @@ export { ChangeTable } from "./change_table";
 export { DiagramPanel, renderDiagram } from "./diagram_panel";
 export { dismissNodes } from "./dismiss_nodes";
 export { extendOverview, type OverviewExtension, overviewHooks } from "./extensions";
-export { formatGroupKind, getShortLabels } from "./labels";
+export { formatGroupKind } from "./labels";
+export { getShortLabels } from "./short_labels";
 export { NodeBar } from "./node_bar";
 export { describeNodeKill, describeNodeStop } from "./node_consequences";
 export { NodePane } from "./node_pane";
@@ -26,22 +27,16 @@ export {
   isQuorumLost,
   usesMajorityQuorum,
 } from "./quorum";
-export {
-  describeServerAction,
-  forecastQuorum,
-  getConfirmationParagraphs,
-  getRemovalBlocker,
-} from "./server_consequences";
+export { forecastQuorum } from "./quorum_forecast";
+export { getConfirmationParagraphs } from "./server_confirmation";
+export { describeServerAction, getRemovalBlocker } from "./server_consequences";
 export { formatRole, formatRoleDuration, formatServerAddress, ROLE_LABELS, sortServers } from "./server_status";
 export { showsApplicationList, showsApplicationPage } from "./shows_application_list";
-export {
-  getNextEntryId,
-  getSummaryAt,
-  getSummaryPosition,
-  HIGHLIGHT_LEAD_MS,
-  withGroupSummary,
-} from "./summary_entries";
+export { withGroupSummary } from "./group_summary";
+export { getSummaryAt, HIGHLIGHT_LEAD_MS } from "./playback_summary";
+export { getNextEntryId, getSummaryPosition } from "./summary_entries";
 export { SummaryPanel } from "./summary_panel";
-export { isStepNumber, renderSentence, toPlainText } from "./summary_sentence";
+export { isStepNumber } from "./sentence_phrases";
+export { renderSentence, toPlainText } from "./summary_sentence";
 export { TimelinePanel } from "./timeline_panel";
-export { formatTaskRate } from "./workload_bar";
+export { formatTaskRate } from "./workload_status";

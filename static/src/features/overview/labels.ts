@@ -1,11 +1,9 @@
-// Short labels for groups, their members and their znodes. A group is a set of clients that coordinate through one
-// znode, such as the candidates of an election.
-import { escapeInvisible, parseSequentialName, type SequentialName } from "../../format/names";
+// Labels for groups and their znodes. A group is a set of clients that coordinate through one znode, such as
+// the candidates of an election.
+import { escapeInvisible } from "../../format/names";
+import { parseSequentialName, type SequentialName } from "../../format/sequential_names";
 import { nameOf } from "../../format/paths";
 import type { Group } from "../../live/protocol";
-
-const MAX_NAME_PATTERNS = 3;
-const MAX_LABEL_DIGITS = 2;
 
 const GROUP_KINDS: Record<Group["kind"], string> = {
   // The kind is "" if the group matches no known recipe.
@@ -30,50 +28,4 @@ export function formatGroupKind(group: Group): string {
 export function splitZnodeName(path: string): SequentialName {
   const name = escapeInvisible(nameOf(path));
   return parseSequentialName(name) ?? { prefix: name, zeros: "", digits: "" };
-}
-
-/**
- * Returns a unique label for each name, short enough to fit in a circle in the diagram. If that is impossible, every
- * label is "".
- *
- * "pg1" and "pg2" become "1" and "2". Names of different patterns keep their initial: "m1" for "master1".
- */
-export function getShortLabels(names: readonly string[]): string[] {
-  const noLabels = names.map(() => "");
-  const patterns = new Set(names.map(getNamePattern));
-  if (patterns.size > MAX_NAME_PATTERNS) return noLabels;
-  const needsInitials = patterns.size > 1;
-  const labelsByName = new Map<string, string>();
-  for (const pattern of patterns) {
-    const similarNames = names.filter((name) => getNamePattern(name) === pattern);
-    const numbers = findDistinctNumbers(similarNames);
-    const firstLetter = /^\p{L}/u.exec(pattern)?.[0] ?? "";
-    if (!numbers || (needsInitials && !firstLetter)) return noLabels;
-    const initial = needsInitials ? firstLetter : "";
-    similarNames.forEach((name, index) => labelsByName.set(name, initial + numbers[index]!));
-  }
-  const labels = names.map((name) => labelsByName.get(name)!);
-  return new Set(labels).size === names.length ? labels : noLabels;
-}
-
-/** Replaces the numbers in a name, so that "pg1" and "pg2" both have the pattern "pg#". */
-function getNamePattern(name: string): string {
-  return name.replace(/\d+/g, "#");
-}
-
-/**
- * Returns the number that identifies each of several names with the same pattern.
- *
- * For "dc1-pg1" and "dc1-pg2", the first numbers are equal, so the result is the second numbers: "1" and "2".
- */
-function findDistinctNumbers(names: readonly string[]): string[] | undefined {
-  const numbersByName = names.map((name): string[] => name.match(/\d+/g) ?? []);
-  const firstNumbers = numbersByName[0]!;
-  // A single name gives no clue which of its numbers identifies it.
-  if (names.length === 1 && firstNumbers.length > 1) return undefined;
-  // The first column has the first number of every name, the second column has the second number, and so on.
-  const columns = firstNumbers.map((_, index) => numbersByName.map((numbers) => numbers[index]!));
-  return columns.find(
-    (column) => new Set(column).size === names.length && column.every((number) => number.length <= MAX_LABEL_DIGITS),
-  );
 }

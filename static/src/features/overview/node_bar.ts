@@ -1,6 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { escapeInvisible, truncateName } from "../../format/names";
+import { escapeInvisible } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";

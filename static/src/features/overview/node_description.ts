@@ -1,11 +1,7 @@
 // Describes a node, which is a client process, in sentences: its role, what it waits for, and what would happen next.
 //
-// A node's fields come from two sources, which can disagree:
-// - The tree of znodes determines whether the node `leads`, and its `position` among the candidates, starting at 1.
-// - The node itself reports when it became the leader (`elected_at`), which leader it `acknowledges`, and the state of
-//   its `connection`.
-//
-// A node is "dead" once its session has ended, even if its process still runs.
+// In an election, each candidate creates a sequential znode, and the lowest sequence number leads. `node.position` is
+// the rank in that order, starting at 1. A node is "dead" once its session has ended, even if its process still runs.
 import { formatOrdinal } from "../../format/numbers";
 import { formatCountdown, formatDuration, formatTimeOfDay } from "../../format/times";
 import type { Diagram, Node } from "../../live/protocol";
@@ -29,7 +25,7 @@ function linkTo(id: string, diagram: Diagram): SentencePart {
   return { id, name: getNodeName(id, diagram) };
 }
 
-function getNodeName(id: string, diagram: Diagram): string {
+export function getNodeName(id: string, diagram: Diagram): string {
   return diagram.nodes[id]?.name ?? id;
 }
 
@@ -43,7 +39,7 @@ export function formatNodeRole(node: Node): string {
   return node.znode ? "member" : "not a candidate";
 }
 
-/** Describes a node's situation according to the tree, in a few sentences. */
+/** Describes a node's situation according to the tree of znodes, in a few sentences. */
 export function describeNode(node: Node, diagram: Diagram, now: number): SentencePart[] {
   const subject = linkTo(node.id, diagram);
   if (node.state === "dead") return [subject, describeEndedSession(node)];
@@ -55,6 +51,7 @@ export function describeNode(node: Node, diagram: Diagram, now: number): Sentenc
 
 function describeMissingHeartbeats(node: Node): string {
   if (node.state === "paused") return " is paused. It cannot send or receive anything. ";
+  // `ended_at` is the time at which the process exited.
   return node.ended_at === undefined ? " is unresponsive. " : " has exited, but its session is still alive. ";
 }
 
@@ -82,18 +79,23 @@ function describeFollower(node: Node, diagram: Diagram): SentencePart[] {
   const position = node.position ?? 0;
   const predecessor =
     position > 1 ? Object.values(diagram.nodes).find((other) => other.position === position - 1) : undefined;
-  const parts = describeWatchedNodes(node, diagram, predecessor);
-  if (!predecessor) return parts;
+  const watches = describeWatchedNodes(node, diagram, predecessor);
+  return predecessor ? [...watches, ...describePromotion(node, position, predecessor, diagram)] : watches;
+}
+
+/** Predicts what a failure would change, as in "If node-3 fails, node-4 moves up to 3rd." */
+function describePromotion(node: Node, position: number, predecessor: Node, diagram: Diagram): SentencePart[] {
   const subject = linkTo(node.id, diagram);
   const failure = isMissingHeartbeats(predecessor) ? " expires, " : " fails, ";
   const promotion = position === 2 ? " leads." : ` moves up to ${formatOrdinal(position - 1)}.`;
-  parts.push(" If ", linkTo(predecessor.id, diagram), failure, subject, promotion);
+  const parts = [" If ", linkTo(predecessor.id, diagram), failure, subject, promotion];
   // The third in line is two failures away from leading, so the second failure is described as well.
   if (position === 3 && diagram.leader && diagram.leader !== predecessor.id)
     parts.push(" If ", linkTo(diagram.leader, diagram), " then fails, ", subject, " leads.");
   return parts;
 }
 
+/** Returns a sentence such as "It watches node-1, the leader; not its predecessor, node-2." */
 function describeWatchedNodes(node: Node, diagram: Diagram, predecessor: Node | undefined): SentencePart[] {
   const watchedNodes = getWatchedNodes(node, diagram);
   if (!watchedNodes.length)
@@ -123,46 +125,9 @@ function describeEndedSession(node: Node): string {
   }
   const event = node.ended_at === undefined ? "has left" : `exited at ${formatTimeOfDay(node.ended_at)}`;
   const exit = ` ${event}${node.cause ? ` (${node.cause})` : ""}. `;
+  // `detection_ms` is the time from the exit until ZooKeeper deleted the node's ephemeral znodes.
   if (node.detection_ms === undefined) return exit;
   return node.detection_ms < SIMULTANEOUS_MS
     ? `${exit}Its znodes were deleted at the same time.`
     : `${exit}ZooKeeper deleted its znodes ${formatDuration(node.detection_ms)} later.`;
-}
-
-export interface SelfReport {
-  /** What the node itself believes. */
-  report: string;
-  /** How the tree contradicts the report, or "" if they agree. */
-  conflict: string;
-}
-
-/** Returns what a node itself reports about the election and its connection, or null if it reports nothing. */
-export function getSelfReport(node: Node, diagram: Diagram): SelfReport | null {
-  const isExitedOrPaused = node.state === "dead" && !isRunningWithoutSession(node);
-  if (isExitedOrPaused || node.state === "starting") return null;
-  const claims: string[] = [];
-  if (node.elected_at !== undefined) claims.push(`“I am the leader”, since ${formatTimeOfDay(node.elected_at)}`);
-  else if (node.acknowledges) claims.push(`“${getNodeName(node.acknowledges, diagram)} leads”`);
-  if (node.connection === "suspended") claims.push("connection suspended");
-  if (node.connection === "lost") claims.push("session lost");
-  return claims.length ? { report: claims.join("; "), conflict: describeConflict(node, diagram) } : null;
-}
-
-function describeConflict(node: Node, diagram: Diagram): string {
-  const { leader } = diagram;
-  const wronglyClaimsToLead = claimsToLead(node) && !node.leads;
-  if (!leader) return wronglyClaimsToLead ? "The tree shows no leader." : "";
-  const isFollower = !claimsToLead(node) && node.id !== leader;
-  const acknowledgesWrongLeader = Boolean(node.acknowledges) && node.acknowledges !== leader;
-  const hasConflict = wronglyClaimsToLead || (isFollower && acknowledgesWrongLeader);
-  return hasConflict ? `The tree shows that ${getNodeName(leader, diagram)} leads.` : "";
-}
-
-/** Explains why the negotiated session timeout differs from the requested one. Returns "" if no reason is known. */
-export function explainTimeout(node: Node, tickTimeMs: number): string {
-  const { timeout, requested_timeout: requested } = node;
-  if (!timeout || !requested) return "";
-  if (timeout === 2 * tickTimeMs && requested < timeout) return "the server’s minimum is 2 × tickTime";
-  if (timeout === 20 * tickTimeMs && requested > timeout) return "the server’s maximum is 20 × tickTime";
-  return "";
 }

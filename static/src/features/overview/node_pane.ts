@@ -1,6 +1,8 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
-import { escapeInvisible, parseSequentialName, renderZnodePath, truncateName } from "../../format/names";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { parseSequentialName } from "../../format/sequential_names";
+import { truncateName } from "../../format/truncated_names";
 import { formatCount } from "../../format/numbers";
 import { applyTypography } from "../../format/text";
 import { formatDuration, formatTimeAgo, formatTimeOfDay } from "../../format/times";
@@ -16,7 +18,9 @@ import { type Action, NODE_ACTIONS } from "./actions";
 import { getClockIntervalMs } from "./clock_interval";
 import { overviewHooks } from "./extensions";
 import { describeNodeAction } from "./node_consequences";
-import { describeNode, explainTimeout, formatNodeRole, getSelfReport, type SentencePart } from "./node_description";
+import { explainTimeout } from "./explain_timeout";
+import { describeNode, formatNodeRole, type SentencePart } from "./node_description";
+import { getSelfReport } from "./self_report";
 import { getWatchedNodes, hasUnknownWatches } from "./node_state";
 
 const MAX_LISTED_EPHEMERALS = 8;

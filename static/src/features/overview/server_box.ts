@@ -5,8 +5,10 @@ import { nothing, svg, type SVGTemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import type { Server } from "../../live/protocol";
 import { activateOnKey } from "./diagram_keyboard";
-import { getTextInset, hasShortId, layoutServerText, type ServerBox } from "./server_layout";
-import { formatServerAddress, getServerAriaLabel } from "./server_status";
+import { getTextInset, hasShortId, type ServerBox } from "./server_layout";
+import { layoutServerText } from "./server_text";
+import { formatServerAddress } from "./server_status";
+import { getServerAriaLabel } from "./server_status_lines";
 import { FLAG_PATH } from "./shapes";
 
 interface ServerBoxOptions {

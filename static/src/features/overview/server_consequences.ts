@@ -1,133 +1,16 @@
-// Explains what an action on a server would do to the ensemble in its current state.
-//
-// A voter is a server that counts toward the quorum. A server whose `voter` field is false is an observer.
-import { pluralize } from "../../format/numbers";
+// The text next to the buttons that act on a server. A server whose `voter` field is false is an observer.
 import type { Ensemble, Server } from "../../live/protocol";
 import { type Action, isAvailable } from "./actions";
+import { countVoters, describeVoterChange, getMajority, getVoters, isServing, usesMajorityQuorum } from "./quorum";
 import {
-  countVoters,
-  describeVoterChange,
-  getMajority,
-  getVoters,
-  isQuorumLost,
-  isServing,
-  usesMajorityQuorum,
-} from "./quorum";
+  countUpVoters,
+  describeMissingQuorum,
+  describeSpareVoters,
+  forecastQuorum,
+  type QuorumForecast,
+} from "./quorum_forecast";
 
-const WIPE_CONSEQUENCE = "It starts empty and syncs a snapshot from the leader.";
-
-const GERUNDS: Record<string, string> = {
-  "server.stop": "Stopping",
-  "server.kill": "Killing",
-  "server.pause": "Pausing",
-  "server.wipe": "Wiping",
-};
-
-export interface QuorumForecast {
-  /**
-   * The number of voters that would still be up. Null if that number does not decide the outcome: the server is an
-   * observer, or the quorum is hierarchical.
-   */
-  remainingVoters: number | null;
-  /** Whether the ensemble would have no quorum. */
-  lost: boolean;
-  message: string;
-}
-
-/** Predicts the state of the quorum after `server` is stopped, killed, paused or wiped. */
-export function forecastQuorum(server: Server, ensemble: Ensemble, method = "server.kill"): QuorumForecast {
-  const subject = `${GERUNDS[method] ?? "Killing"} server ${server.id}`;
-  if (server.voter === false) {
-    const message = `${subject} does not affect the quorum, because it has no vote.`;
-    return { remainingVoters: null, lost: false, message };
-  }
-  const forecast = usesMajorityQuorum(ensemble) ? forecastMajorityQuorum : forecastHierarchicalQuorum;
-  return forecast(server, ensemble, subject, method === "server.pause" ? "resumed" : "started again");
-}
-
-/**
- * `subject` starts the message, as in "Killing server 2". `recovery` says how the server comes back: "resumed" or
- * "started again".
- */
-function forecastMajorityQuorum(server: Server, ensemble: Ensemble, subject: string, recovery: string): QuorumForecast {
-  const { size, required, has_quorum: hasQuorum } = ensemble.quorum;
-  const remainingVoters = Math.max(0, countUpVoters(ensemble) - (isUp(server, ensemble) ? 1 : 0));
-  if (!hasQuorum) {
-    const outcome = `${subject} would leave ${remainingVoters} of ${size} servers, and ${required} are needed.`;
-    return { remainingVoters, lost: true, message: `${describeMissingQuorum(ensemble)}. ${outcome}` };
-  }
-  if (remainingVoters < required) {
-    const votersLeft = `${remainingVoters || "none"} of ${size} ${isOrAre(remainingVoters)} left`;
-    const message =
-      `${subject} would lose the quorum: ${votersLeft}, and ${required} ${isOrAre(required)} needed. ` +
-      `Until a server is ${recovery} nothing can be written and no session can expire.`;
-    return { remainingVoters, lost: true, message };
-  }
-  const margin = describeMargin(remainingVoters - required);
-  const message = `${subject} leaves ${remainingVoters} of ${size} servers. ${margin}`;
-  return { remainingVoters, lost: false, message };
-}
-
-function isOrAre(count: number): string {
-  return count === 1 ? "is" : "are";
-}
-
-/**
- * With groups or weights, counting servers is not enough. Instead, the backend sets `quorum_critical` on each server
- * whose loss would break the quorum.
- */
-function forecastHierarchicalQuorum(
-  server: Server,
-  ensemble: Ensemble,
-  subject: string,
-  recovery: string,
-): QuorumForecast {
-  const { quorum } = ensemble;
-  if (!quorum.has_quorum) {
-    // For example, "There is no quorum now: the ensemble needs 3 of 5 votes, has 2."
-    const message = `${describeMissingQuorum(ensemble)}: the ensemble ${quorum.message}.`;
-    return { remainingVoters: null, lost: true, message };
-  }
-  if (server.quorum_critical) {
-    const message =
-      `${subject} would lose the quorum: the other servers do not have enough votes. ` +
-      `Until it is ${recovery} nothing can be written and no session can expire.`;
-    return { remainingVoters: null, lost: true, message };
-  }
-  const message = `${subject} keeps the quorum: the other servers have enough votes.`;
-  return { remainingVoters: null, lost: false, message };
-}
-
-/** A voter is up if it serves clients. Without a quorum none does, so a voter then counts as up if it responds. */
-function isUp(voter: Server, { quorum }: Ensemble): boolean {
-  return quorum.has_quorum ? isServing(voter) : voter.role !== "down" && voter.role !== "unknown";
-}
-
-/** Counts the voters of a majority quorum that are up. `quorum.up` is the backend's count of responding voters. */
-function countUpVoters(ensemble: Ensemble): number {
-  return ensemble.quorum.has_quorum ? getVoters(ensemble).filter(isServing).length : ensemble.quorum.up;
-}
-
-function describeMissingQuorum(ensemble: Ensemble): string {
-  return isQuorumLost(ensemble.quorum) ? "There is no quorum now" : "It is not known whether there is a quorum";
-}
-
-function describeMargin(spareVoters: number): string {
-  return `There is still a quorum, and it can lose ${spareVoters || "no"} more.`;
-}
-
-/** Returns the reason why a server cannot be removed from the ensemble now, or "" if it can. */
-export function getRemovalBlocker(server: Server, ensemble: Ensemble): string {
-  if (server.voter === false) return "";
-  const remaining = getVoters(ensemble).filter((voter) => voter.id !== server.id);
-  if (!remaining.length) return "It is the last voting server.";
-  const servingCount = remaining.filter(isServing).length;
-  const required = getMajority(remaining.length);
-  if (servingCount >= required) return "";
-  if (remaining.length === 1) return "The only remaining voter would not be serving.";
-  const subject = servingCount > 0 ? `Only ${servingCount}` : "None";
-  return `${subject} of the ${remaining.length} remaining voters would be serving, and ${required} are needed.`;
-}
+export const WIPE_CONSEQUENCE = "It starts empty and syncs a snapshot from the leader.";
 
 /** Returns the text next to an action's button: what the action would do, or why it is unavailable. */
 export function describeServerAction(action: Action, server: Server, ensemble: Ensemble): string {
@@ -154,6 +37,19 @@ function describeRemoval(server: Server, ensemble: Ensemble): string {
   return getRemovalBlocker(server, ensemble) || `Leaves ${describeVoterChange(voterCount, voterCount - 1)}.`;
 }
 
+/** Returns the reason why a server cannot be removed from the ensemble now, or "" if it can. */
+export function getRemovalBlocker(server: Server, ensemble: Ensemble): string {
+  if (server.voter === false) return "";
+  const remaining = getVoters(ensemble).filter((voter) => voter.id !== server.id);
+  if (!remaining.length) return "It is the last voting server.";
+  const servingCount = remaining.filter(isServing).length;
+  const required = getMajority(remaining.length);
+  if (servingCount >= required) return "";
+  if (remaining.length === 1) return "The only remaining voter would not be serving.";
+  const howMany = servingCount > 0 ? `Only ${servingCount}` : "None";
+  return `${howMany} of the ${remaining.length} remaining voters would be serving, and ${required} are needed.`;
+}
+
 function describeStart(server: Server, ensemble: Ensemble): string {
   if (server.voter === false) return "It serves reads again.";
   if (!usesMajorityQuorum(ensemble)) return "It catches up and votes again.";
@@ -178,40 +74,9 @@ function describePause(server: Server): string {
 function describeQuorumEffect({ remainingVoters, lost }: QuorumForecast, server: Server, ensemble: Ensemble): string {
   if (server.voter === false) return "Its clients move to other servers. The quorum is not affected.";
   if (!ensemble.quorum.has_quorum) return `${describeMissingQuorum(ensemble)}.`;
+  // A hierarchical quorum does not depend on the number of voters, so the forecast has no count.
   if (remainingVoters === null) return lost ? "The quorum is lost." : "There is still a quorum.";
   const { size, required } = ensemble.quorum;
-  const outcome = lost ? "The quorum is lost." : describeMargin(remainingVoters - required);
+  const outcome = lost ? "The quorum is lost." : describeSpareVoters(remainingVoters - required);
   return `Leaves ${remainingVoters} of ${size}. ${outcome}`;
-}
-
-/** Returns the paragraphs of a confirmation dialog: the effects on the quorum, the leader and the connections. */
-export function getConfirmationParagraphs(method: string, server: Server, ensemble: Ensemble): string[] {
-  if (method === "server.remove") return getRemovalParagraphs(server, ensemble);
-  const { lost, message } = forecastQuorum(server, ensemble, method);
-  const paragraphs = [message];
-  if (method === "server.wipe")
-    paragraphs.push(`The server is stopped, its data is deleted, and it is restarted. ${WIPE_CONSEQUENCE}`);
-  if (lost) return paragraphs;
-  if (server.role === "leading") {
-    paragraphs.push(
-      "It leads the ensemble. Clients have to wait until a new leader is elected. " +
-        "All connections are interrupted, but sessions stay alive.",
-    );
-  } else if (server.connections) {
-    const connectionsMove = pluralize(server.connections, "connection moves", "connections move");
-    paragraphs.push(`Its ${connectionsMove} to other servers. Their sessions stay alive.`);
-  }
-  return paragraphs;
-}
-
-function getRemovalParagraphs(server: Server, ensemble: Ensemble): string[] {
-  const voterCount = countVoters(ensemble);
-  const paragraphs = ["It leaves the ensemble. Then its process exits and its files are deleted."];
-  if (server.voter !== false) paragraphs.push(`${describeVoterChange(voterCount, voterCount - 1)}.`);
-  if (server.role === "leading")
-    paragraphs.push(
-      "It leads the ensemble, so a new leader is elected immediately. " +
-        "Connections are interrupted, but sessions stay alive.",
-    );
-  return paragraphs;
 }

@@ -5,19 +5,7 @@
 // The grid depends only on the width and the number of slots in use, so nodes rarely move when others join or leave.
 // All lengths are in SVG units.
 import { clamp, type Point } from "./geometry";
-
-/**
- * How much text fits under a node, which depends on the width of its slot.
- *
- * - "full": the name, the znode and two status lines.
- * - "medium": the same lines, abbreviated.
- * - "small": the name and one status line.
- * - "tiny": status lines only.
- */
-type DetailLevel = "full" | "medium" | "small" | "tiny";
-
-/** How tightly several rows are packed. "compact" shows name, znode and status, and "dense" omits the znode's line. */
-export type RowDensity = "relaxed" | "compact" | "dense";
+import { type DetailLevel, getDetailLevel, getSlotTypography, type RowDensity } from "./slot_typography";
 
 export interface SlotGrid {
   columns: number;
@@ -25,6 +13,7 @@ export interface SlotGrid {
   slotWidth: number;
   /** The radius of the session ring around a node's disc. */
   ringRadius: number;
+  /** How much text fits under a node, from "full" in wide slots to "tiny" in narrow ones. */
   detailLevel: DetailLevel;
   /** The space above each row, for watch arcs and the leader's crown. */
   arcHeight: number;
@@ -51,29 +40,19 @@ export const NARROW_DIAGRAM_WIDTH = 560;
 
 /** The number of columns grows in these steps, so that adding a node rarely moves the others. */
 const COLUMN_STEPS = [7, 9, 12, 14, 16, 20, 24];
+const MIN_COLUMNS = 4;
 const MAX_SINGLE_ROW_SLOTS = 12;
+const MIN_SLOT_WIDTH = 60;
+const NARROW_DIAGRAM_MIN_SLOT_WIDTH = 50;
+
+// The sizes that depend on how tightly the rows are packed.
 const MAX_RING_RADIUS: Record<RowDensity, number> = { relaxed: 52, compact: 28, dense: 25 };
 const MAX_LINE_COUNT: Record<RowDensity, number> = { relaxed: 4, compact: 3, dense: 2 };
-/** The distance from the bottom of a node's ring to the baseline of its first line of text. */
-const TEXT_OFFSET: Record<DetailLevel, number> = { full: 25, medium: 25, small: 21, tiny: 20 };
-const COMPACT_TEXT_OFFSET = 19;
-
-/** In presentation mode, names are as large as the slots allow, to be legible from the back of a lecture hall. */
-const PRESENTATION_FONT_SIZES = [
-  { minSlotWidth: 180, fontSize: 25 },
-  { minSlotWidth: 148, fontSize: 22 },
-  { minSlotWidth: 118, fontSize: 20 },
-  { minSlotWidth: 84, fontSize: 17 },
-];
+const BOTTOM_PADDING: Record<RowDensity, number> = { relaxed: 8, compact: 6, dense: 6 };
 
 const MIN_RING_RADIUS = 12;
-const MIN_SLOT_WIDTH_FOR_DETAIL = { full: 112, medium: 72, small: 58 };
-const NARROW_DIAGRAM_MIN_SLOT_WIDTH = 50;
-const MIN_SLOT_WIDTH = 60;
-const MIN_COLUMNS = 4;
+/** With fewer lines of text, the znode has no line of its own. */
 const MIN_LINES_FOR_ZNODE = 3;
-const COMPACT_BOTTOM_PADDING = 6;
-const BOTTOM_PADDING = 8;
 
 // The space for arcs. It is relative to the slot width in a single row, and to the ring's radius between rows.
 const SINGLE_ROW_ARC_RATIO = 0.76;
@@ -82,18 +61,6 @@ const MAX_SINGLE_ROW_ARC_HEIGHT = 104;
 const MULTI_ROW_ARC_RATIO = 0.95;
 const COMPACT_ARC_PADDING = 6;
 const ARC_PADDING = 12;
-
-// The text under a node.
-const LARGE_FONT_SIZE = 17;
-const FONT_SIZE = 15;
-const TINY_FONT_SIZE = 14;
-const LARGE_LINE_HEIGHT = 19;
-const LINE_HEIGHT = 18;
-const COMPACT_LINE_HEIGHT = 17;
-/** How much the spacing grows for each unit by which presentation mode enlarges the name. */
-const LINE_HEIGHT_GROWTH = 0.9;
-const TEXT_OFFSET_GROWTH = 0.6;
-const COMPACT_PRESENTATION_FONT_REDUCTION = 3;
 
 /** Returns the grid for `slotCount` nodes. A single row ignores `requestedDensity` and is always relaxed. */
 export function layoutSlots(
@@ -105,27 +72,16 @@ export function layoutSlots(
   const { rows, columns } = countRowsAndColumns(width, slotCount);
   const slotWidth = width / columns;
   const density = rows > 1 ? requestedDensity : "relaxed";
-  const isCompact = density !== "relaxed";
   const detailLevel = getDetailLevel(slotWidth);
   const ringRadius = clamp(getPreferredRingRadius(slotWidth), MIN_RING_RADIUS, MAX_RING_RADIUS[density]);
   const arcHeight =
     rows === 1 ? getSingleRowArcHeight(slotWidth) : getMultiRowArcHeight(ringRadius, detailLevel, density);
 
-  const defaultNameFontSize = detailLevel === "full" ? LARGE_FONT_SIZE : FONT_SIZE;
-  const nameFontSize = presentationMode
-    ? enlargeForPresentation(defaultNameFontSize, slotWidth, isCompact)
-    : defaultNameFontSize;
-  // The spacing grows with any enlargement of the name. The other text grows only once the name exceeds the large size.
-  const nameGrowth = nameFontSize - defaultNameFontSize;
-  const textGrowth = Math.max(0, nameFontSize - LARGE_FONT_SIZE);
-  const fontSize = (detailLevel === "tiny" ? TINY_FONT_SIZE : FONT_SIZE) + textGrowth;
-  const lineHeight = getDefaultLineHeight(detailLevel, density) + Math.round(nameGrowth * LINE_HEIGHT_GROWTH);
-  const textOffset = isCompact ? COMPACT_TEXT_OFFSET : TEXT_OFFSET[detailLevel];
-  const firstBaseline = ringRadius + textOffset + Math.round(nameGrowth * TEXT_OFFSET_GROWTH);
-
+  const { nameFontSize, fontSize, lineHeight, textOffset } = getSlotTypography(slotWidth, density, presentationMode);
+  const firstBaseline = ringRadius + textOffset;
   const lineCount = Math.min(countTextLines(detailLevel, rows), MAX_LINE_COUNT[density]);
-  const bottomPadding = isCompact ? COMPACT_BOTTOM_PADDING : BOTTOM_PADDING;
-  const rowHeight = arcHeight + ringRadius + firstBaseline + (lineCount - 1) * lineHeight + bottomPadding;
+  const heightAboveCenter = arcHeight + ringRadius;
+  const rowHeight = heightAboveCenter + firstBaseline + (lineCount - 1) * lineHeight + BOTTOM_PADDING[density];
   return {
     columns,
     rows,
@@ -170,25 +126,7 @@ function getMultiRowArcHeight(ringRadius: number, detailLevel: DetailLevel, dens
   return ringRadius * MULTI_ROW_ARC_RATIO + padding;
 }
 
-function getDefaultLineHeight(detailLevel: DetailLevel, density: RowDensity): number {
-  if (density !== "relaxed") return COMPACT_LINE_HEIGHT;
-  return detailLevel === "full" ? LARGE_LINE_HEIGHT : LINE_HEIGHT;
-}
-
-function getDetailLevel(slotWidth: number): DetailLevel {
-  if (slotWidth >= MIN_SLOT_WIDTH_FOR_DETAIL.full) return "full";
-  if (slotWidth >= MIN_SLOT_WIDTH_FOR_DETAIL.medium) return "medium";
-  return slotWidth >= MIN_SLOT_WIDTH_FOR_DETAIL.small ? "small" : "tiny";
-}
-
-/** Returns the font size of names in presentation mode, which is never below `defaultSize`. */
-function enlargeForPresentation(defaultSize: number, slotWidth: number, isCompact: boolean): number {
-  const largestFit = PRESENTATION_FONT_SIZES.find(({ minSlotWidth }) => slotWidth >= minSlotWidth);
-  if (!largestFit) return defaultSize;
-  const reduction = isCompact ? COMPACT_PRESENTATION_FONT_REDUCTION : 0;
-  return Math.max(defaultSize, largestFit.fontSize - reduction);
-}
-
+/** Wide slots show the name, the znode and two status lines. Narrow ones show two lines, or one if space is tight. */
 function countTextLines(detailLevel: DetailLevel, rows: number): number {
   if (detailLevel === "full" || detailLevel === "medium") return 4;
   return detailLevel === "tiny" && rows > 1 ? 1 : 2;

@@ -1,33 +1,22 @@
-// Decides where in the diagram each numbered step of the summary sentence is shown. That place is the step's anchor.
-//
-// The summary sentence describes a chain of events, such as a failover. The diagram shows one group of nodes, such as
-// the candidates of an election. A node is a client process, drawn as a disc with a line to the server of its session.
-
+// A summary sentence describes a chain of events, such as a failover, in numbered steps. This module decides which part
+// of the diagram shows each number. That part is the step's anchor.
 import { parentOf } from "../../format/paths";
 import type { Diagram, Mark, Node, SummaryEntry, Timeline } from "../../live/protocol";
 
-/**
- * One numbered step of the summary sentence. The protocol lists the steps of an entry in `SummaryEntry.marks`.
- *
- * - `n`: the step's number.
- * - `on`: the kind of its subject, such as "node" or "znode".
- * - `ref`: the ID or path of its subject.
- * - `also`: the IDs of any further subjects.
- * - `path`: the znode that it concerns, if any. The parent of that znode is the step's group.
- * - `event`: the ID of its event in the timeline.
- */
+/** One numbered step. `on` is the kind of its subject, such as "server", and `ref` is that subject's ID or path. */
 export type SummaryStep = Mark;
 
-/**
- * - "disc": the node's disc.
- * - "status" and "detail": the first and second status lines under the node.
- * - "znode", "watch" and "session": the name of the node's znode, its watch arc, and the line to its server.
- * - "storage": the node's write to the external storage, in the scenario about fencing tokens.
- * - "server" and "ensemble": one server, or the ensemble as a whole.
- * - "none": the step is not shown in the diagram.
- */
 type StepAnchor =
-  "disc" | "status" | "detail" | "znode" | "watch" | "session" | "storage" | "server" | "ensemble" | "none";
+  | "disc" // The disc that stands for a node, which is a client process.
+  | "status" // The first status line under the node.
+  | "detail" // The second status line.
+  | "znode" // The name of the node's znode.
+  | "watch" // The arc of the node's watch.
+  | "session" // The line from the node to its server.
+  | "storage" // The node's write to external storage, in the scenario about fencing tokens.
+  | "server"
+  | "ensemble"
+  | "none"; // The step is not shown.
 
 export interface AnchoredStep {
   step: SummaryStep;
@@ -36,7 +25,7 @@ export interface AnchoredStep {
   targetId: string;
 }
 
-/** These events concern a whole process, so their steps are shown in every group that the process belongs to. */
+/** These events concern a whole process, rather than its role in one group, such as an election. */
 const PROCESS_EVENT_KINDS = new Set([
   "killed",
   "stopped",
@@ -62,14 +51,15 @@ export function anchorSteps(
   const involvesServer = steps.some((step) => step.on === "server");
   return steps.flatMap((step): AnchoredStep[] => {
     const eventKind = timeline?.events[step.event ?? ""]?.kind ?? "";
+    // `also` lists the further subjects of a step that has several.
     const otherRefs = step.also ?? [];
     // When a server fails, many clients reconnect at once. Show that step once, at the ensemble.
-    if (involvesServer && otherRefs.length && eventKind === "reconnected")
-      return [{ step, anchor: "ensemble", targetId: "" }];
-    const copyPerSubject = [step, ...otherRefs.map((ref) => ({ ...step, ref }))];
-    return copyPerSubject.map((copy) =>
-      step.on === "server" ? anchorServerStep(copy, eventKind, serverIds) : anchorNodeStep(copy, eventKind, diagram),
-    );
+    const isMassReconnect = involvesServer && eventKind === "reconnected" && otherRefs.length > 0;
+    if (isMassReconnect) return [{ step, anchor: "ensemble", targetId: "" }];
+
+    const stepsBySubject = [step, ...otherRefs.map((ref) => ({ ...step, ref }))];
+    if (step.on === "server") return stepsBySubject.map((copy) => anchorServerStep(copy, eventKind, serverIds));
+    return stepsBySubject.map((copy) => anchorNodeStep(copy, eventKind, diagram));
   });
 }
 
@@ -81,18 +71,17 @@ function anchorServerStep(step: SummaryStep, eventKind: string, serverIds: reado
 
 function anchorNodeStep(step: SummaryStep, eventKind: string, diagram: Diagram | null): AnchoredStep {
   const node = diagram && findStepNode(diagram, step);
+  if (!node) return { step, anchor: "none", targetId: "" };
+  // A process can belong to several groups. Steps about the process itself are shown in all of them.
   const concernsProcess = step.on === "session" || PROCESS_EVENT_KINDS.has(eventKind);
-  if (!node || (isInOtherGroup(step, diagram) && !concernsProcess)) return { step, anchor: "none", targetId: "" };
+  if (!concernsProcess && isInOtherGroup(step, diagram)) return { step, anchor: "none", targetId: "" };
   return { step, anchor: getNodeAnchor(node, step, eventKind), targetId: node.id };
 }
 
-/**
- * Returns whether a step concerns a group other than the displayed one, `diagram.group`. A step without a path concerns
- * the group that is shown by default, `diagram.followed`.
- */
-function isInOtherGroup(step: SummaryStep, diagram: Diagram): boolean {
-  const group = step.path ? parentOf(step.path) : diagram.followed;
-  return Boolean(group && diagram.group && diagram.group !== group);
+/** The diagram shows one group of nodes at a time. A group is identified by the parent path of its members' znodes. */
+function isInOtherGroup(step: SummaryStep, { group: displayedGroup, followed: defaultGroup }: Diagram): boolean {
+  const stepGroup = step.path ? parentOf(step.path) : defaultGroup;
+  return Boolean(stepGroup && displayedGroup && stepGroup !== displayedGroup);
 }
 
 /** Finds the node that a step refers to, by node id, by session id or by a znode that the node owns. */

@@ -9,9 +9,8 @@ import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";
-import { ADD_NODE } from "./actions";
+import { renderAddNodeButton } from "./add_node_button";
 import { renderDismissButton } from "./dismiss_nodes";
-import { overviewHooks } from "./extensions";
 import { getNextEntryId, getSummaryPosition, type SummaryPosition } from "./summary_entries";
 import { getSentenceLength, renderSentence } from "./summary_sentence";
 import "./summary.css";
@@ -46,7 +45,7 @@ export function renderSummary(view: ViewState): TemplateResult {
         ${position ? renderSentence(view, position.entry.parts) : getEmptyMessage(view)}
       </p>
     </div>
-    <div class="summary-actions">${renderAddButton(view)}${renderDismissButton(view)}</div>
+    <div class="summary-actions">${renderAddNodeButton(view)}${renderDismissButton(view)}</div>
   </div>`;
 }
 
@@ -58,7 +57,8 @@ function classifyLength(characters: number): string {
 }
 
 function renderTime(view: ViewState, { entry, nextId }: SummaryPosition): TemplateResult {
-  // An entry is open while more of its events are expected, such as a pending session expiry.
+  // An entry is open while more of its events are expected, such as a pending session expiry. An open entry is
+  // dated by its start, and a finished one by its end.
   const time = entry.open ? entry.at : (entry.end ?? entry.at);
   const ageMs = view.now - time;
   const link = timeTravelLink(view, time);
@@ -72,8 +72,11 @@ function renderTime(view: ViewState, { entry, nextId }: SummaryPosition): Templa
     <span>${link}<span class="ago">, ${formatTimeAgo(ageMs)}</span></span>`;
 }
 
+/** Renders the buttons that step through the entries. Their keyboard shortcuts are `[` and `]`. */
 function renderNavigation(view: ViewState, { index, count, previousId, nextId }: SummaryPosition): TemplateResult {
+  // A null ID shows whichever entry is the latest. `getNextEntryId` returns null for the step onto that entry.
   const show = (id: string | null): void => view.dispatch({ type: "show-event-chain", id });
+  const isLatest = nextId === null;
   return html`
     <button
       aria-label="Previous event"
@@ -92,7 +95,7 @@ function renderNavigation(view: ViewState, { index, count, previousId, nextId }:
       ${icon("i-right")}
     </button>
     ${
-      nextId === null
+      isLatest
         ? nothing
         : html`<span>${index + 1} of ${count}</span>
             <button class="back-to-live" @click=${() => show(null)}>Latest</button>`
@@ -102,26 +105,10 @@ function renderNavigation(view: ViewState, { index, count, previousId, nextId }:
 
 function getEmptyMessage({ status, diagram }: ViewState): string {
   if (!status || status.state === "connecting") return "Waiting for ZooKeeper.";
-  // A group is an election, a lock or a list of members. `diagram.group` is the displayed group, and `diagram.followed`
-  // is the default one. For any group but the default, the summary has only that group's events.
-  if (diagram?.group && diagram.group !== diagram.followed)
-    return `No recent events in ${escapeInvisible(diagram.group)}.`;
+  // A group is an election, a lock or a list of members. Any group but the default one shows only its own events.
+  const displayedGroup = diagram?.group;
+  const defaultGroup = diagram?.followed;
+  if (displayedGroup && displayedGroup !== defaultGroup)
+    return `No recent events in ${escapeInvisible(displayedGroup)}.`;
   return `Watching ${status.cluster}. No events yet.`;
-}
-
-/** Renders the button that starts another node (a client process). It exists only in the demo lab. */
-function renderAddButton(view: ViewState): TemplateResult | typeof nothing {
-  const { method } = ADD_NODE;
-  if (!view.permissions.has(method) || !view.status?.lab || overviewHooks.hidesAddButton(view)) return nothing;
-  // A running action is listed as "method id". This action has no target, so the key ends with the space.
-  const isBusy = view.runningActions.has(`${method} `);
-  return html`<button
-    class="add-node"
-    data-tooltip="Starts a new node, which joins at the end of the line (a)"
-    ?disabled=${view.connection.stale}
-    aria-busy=${isBusy}
-    @click=${() => isBusy || view.dispatch({ type: "run-action", method, id: "" })}
-  >
-    ${icon(ADD_NODE.icon)}<span>${isBusy ? "Adding" : "Add node"}</span>
-  </button>`;
 }

@@ -1,32 +1,17 @@
 // Renders the sentence of a summary entry, which describes a chain of related events, such as a failover.
 //
-// A sentence is a list of parts. A part is plain text, a step number, or the name of a node, server, znode or
-// application. A node is a client process. A name links to the ID or path in its `ref` field. The part for an
-// application has the kind "system".
-//
-// To control line wrapping, the sentence is split into phrases. A line can break only between two phrases.
-
+// A sentence is a list of parts: plain text, step numbers, and the names of things such as servers and znodes.
 import { html, nothing, type TemplateResult } from "lit";
-import { escapeInvisible, parseSequentialName, renderTruncatedName, renderZnodeName } from "../../format/names";
-import { applyTypography } from "../../format/text";
+import { escapeInvisible, renderZnodeName } from "../../format/names";
+import { parseSequentialName } from "../../format/sequential_names";
+import { renderTruncatedName } from "../../format/truncated_names";
 import type { Part } from "../../live/protocol";
 import type { Command, ViewState } from "../../live/view";
+import { isStepNumber, type SentenceToken, splitIntoPhrases } from "./sentence_phrases";
 
-/** Either a plain word with its trailing space, or the `Part` for a name or step number. */
-type SentenceToken = string | Part;
-
-/**
- * Matches after each space, except between a number and its unit: "in 20 ms flat" splits into "in ", "20 ms " and
- * "flat". The first alternative is a space that follows no digit. The second follows a digit, but precedes no unit.
- */
-const WORD_BOUNDARY = /(?<=(?:^|\D) )|(?<=\d )(?!(?:ms|s|min)\b)/;
 /** A phrase up to this length stays on one line. Longer ones may wrap, because names can have any length. */
 const MAX_NOWRAP_LENGTH = 40;
 const NO_BREAK_SPACE = "\u00a0";
-
-export function isStepNumber(part: Part | undefined): boolean {
-  return part?.kind === "numeral";
-}
 
 /** Renders a summary sentence. Its names are links, and its step numbers match the markers in the diagram. */
 export function renderSentence(view: ViewState, parts: readonly Part[]): unknown[] {
@@ -53,32 +38,7 @@ export function getSentenceLength(tokens: readonly SentenceToken[]): number {
   return length;
 }
 
-/** Splits a sentence where lines may break. Step numbers and punctuation stay with the preceding word. */
-function splitIntoPhrases(parts: readonly Part[]): SentenceToken[][] {
-  const phrases: SentenceToken[][] = [[]];
-  for (const [partIndex, part] of parts.entries()) {
-    const isPlainText = (part.kind ?? "text") === "text";
-    if (!isPlainText) {
-      phrases.at(-1)!.push(part);
-      continue;
-    }
-    const words = part.text.split(WORD_BOUNDARY).map(formatWord);
-    for (const [wordIndex, word] of words.entries()) {
-      phrases.at(-1)!.push(word);
-      const precedesStepNumber = wordIndex === words.length - 1 && isStepNumber(parts[partIndex + 1]);
-      const endsPhrase = word.endsWith(" ") && !precedesStepNumber;
-      if (endsPhrase) phrases.push([]);
-    }
-  }
-  return phrases;
-}
-
-/** Escapes and formats a word. Its trailing space is set aside, because `escapeInvisible` would escape it. */
-function formatWord(word: string): string {
-  return applyTypography(escapeInvisible(word.replace(/ $/, ""))) + (word.endsWith(" ") ? " " : "");
-}
-
-/** Renders a phrase that should stay on one line. Only the space after it allows a line break. */
+/** Renders a phrase: a few words (strings) and other parts that should stay on one line, such as "crashed ①, ". */
 function renderPhrase(view: ViewState, phrase: readonly SentenceToken[]): unknown {
   const isPlainText = phrase.every((token) => typeof token === "string");
   if (isPlainText) return phrase.join("");
@@ -94,9 +54,11 @@ function renderPhrase(view: ViewState, phrase: readonly SentenceToken[]): unknow
     >${separator}`;
 }
 
+/** Renders a step number or a name. A name is a link if it has a `ref`, which is the ID or path of what it names. */
 function renderPart(view: ViewState, part: Part): TemplateResult {
   const { kind, text, ref } = part;
   if (isStepNumber(part)) return html`<span class="step-number" role="img" aria-label="step ${text}">${text}</span>`;
+  const isApplication = kind === "system";
   const name = kind === "znode" && parseSequentialName(text) ? renderZnodeName(text) : renderTruncatedName(text);
   const kindClass = kind === "znode" ? "znode" : "";
   if (!ref) return html`<b class=${kindClass}>${name}</b>`;
@@ -104,11 +66,12 @@ function renderPart(view: ViewState, part: Part): TemplateResult {
   // prettier-ignore
   return html`<button
     class="name ${kindClass}"
-    data-tooltip=${kind === "znode" || kind === "system" ? escapeInvisible(ref) : nothing}
+    data-tooltip=${kind === "znode" || isApplication ? escapeInvisible(ref) : nothing}
     @click=${() => view.dispatch(getLinkCommand(kind, ref))}
   >${name}</button>`;
 }
 
+/** Returns the command that opens an application ("system"), or selects a znode, a server or a client ("node"). */
 function getLinkCommand(kind: Part["kind"], ref: string): Command {
   if (kind === "system") return { type: "open-group", path: ref };
   if (kind === "znode") return { type: "select", selection: { kind, path: ref } };

@@ -1,4 +1,7 @@
 import "./timeline.css";
+import "./timeline_scroll_area.css";
+import "./timeline_lanes.css";
+import "./timeline_events.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { classMap } from "lit/directives/class-map.js";
@@ -13,10 +16,11 @@ import { QueryParam } from "../../ui/query_param";
 import { sized } from "../../ui/sized";
 import "./change_table";
 import { getClockIntervalMs } from "./clock_interval";
+import { describeHiddenLanes } from "./describe_hidden_lanes";
 import { clamp } from "./geometry";
 import { renderTimelineAxis } from "./timeline_axis";
 import { describeEvent, renderEventDetails } from "./timeline_event_details";
-import { describeHiddenLanes, fitTimeline, type FittedTimeline } from "./timeline_fit";
+import { fitTimeline, type FittedTimeline } from "./timeline_fit";
 import { renderTimelineLanes } from "./timeline_lanes";
 
 const AXIS_HEIGHT_PX = 30;
@@ -41,6 +45,7 @@ export class TimelinePanel extends AppComponent {
   @state() private lanesHeight: number | null = null;
   @state() private isScrolledToEnd = false;
 
+  /** Stored in the URL as `?events=log`. The default is "timeline". */
   private readonly mode = new QueryParam(this, "events", "timeline", ["timeline", "log"]);
   // Measure in the next frame. The measurement causes a render, which can resize the lanes again, and browsers report
   // a ResizeObserver loop error if that happens in the same frame.
@@ -50,15 +55,15 @@ export class TimelinePanel extends AppComponent {
 
   constructor() {
     super();
+    // Renders periodically, so that the time axis advances.
     new ClockController(this, () => getClockIntervalMs(this.view));
   }
 
   protected override render(): TemplateResult {
-    // `sized` renders the content again whenever the container is resized. It needs no state here.
+    // `sized` renders the content with the size of its parent element, and again whenever that size changes.
+    const initialSize = { width: this.view.width, height: 0 };
     const createEmptyState = () => ({});
-    const content = sized({ width: this.view.width, height: 0 }, createEmptyState, ({ width }) =>
-      this.renderContent(width),
-    );
+    const content = sized(initialSize, createEmptyState, ({ width }) => this.renderContent(width));
     return html`<div class="timeline">${content}</div>`;
   }
 
@@ -152,6 +157,7 @@ export class TimelinePanel extends AppComponent {
     return html`<button class="lanes-more" @click=${this.scrollToNextPage}>${label}</button>`;
   }
 
+  /** Reports that the server left out older events, and links to the time of the oldest one that it sent. */
   private renderOmittedNote({ omitted_count: omittedCount = 0, events }: Timeline): TemplateResult {
     const oldestEventMs = Math.min(...Object.values(events).map(({ at }) => at));
     const link = timeTravelLink(this.view, oldestEventMs, "Time travel to them", { exact: true });
@@ -163,15 +169,13 @@ export class TimelinePanel extends AppComponent {
   /** The arrow keys step through the events, Enter selects the event's znode or node, and Escape hides the details. */
   private handleKeydown(keyEvent: KeyboardEvent, events: readonly TimelineEvent[]): void {
     const { key } = keyEvent;
-    const index = events.findIndex(({ id }) => id === this.activeEventId);
+    const activeEvent = events.find(({ id }) => id === this.activeEventId);
     if (key === "ArrowLeft" || key === "ArrowRight") {
-      const lastIndex = events.length - 1;
-      const nextIndex = index < 0 ? lastIndex : clamp(index + (key === "ArrowLeft" ? -1 : 1), 0, lastIndex);
-      this.activateEvent(events[nextIndex] ?? null);
+      this.activateEvent(getAdjacentEvent(events, activeEvent, key === "ArrowLeft" ? -1 : 1));
     } else if (key === "Escape" && this.activeEventId) {
       this.activateEvent(null);
-    } else if (key === "Enter" && index >= 0) {
-      this.selectSubject(events[index]!);
+    } else if (key === "Enter" && activeEvent) {
+      this.selectZnodeOrNode(activeEvent);
     } else {
       return;
     }
@@ -179,7 +183,8 @@ export class TimelinePanel extends AppComponent {
     keyEvent.stopPropagation();
   }
 
-  private selectSubject({ path, lane }: TimelineEvent): void {
+  /** Selects the event's znode. Without one, selects the node in whose lane the event is, if any. */
+  private selectZnodeOrNode({ path, lane }: TimelineEvent): void {
     const { view } = this;
     if (path) view.dispatch({ type: "select", selection: { kind: "znode", path } });
     else if (view.diagram?.nodes[lane]) view.dispatch({ type: "select", selection: { kind: "node", id: lane } });
@@ -204,6 +209,7 @@ export class TimelinePanel extends AppComponent {
     container.scrollTo({ top: this.isScrolledToEnd ? 0 : container.scrollTop + container.clientHeight });
   };
 
+  /** Lit's `ref` calls this with the element when it is rendered, and with undefined when it is removed. */
   private readonly observeLanes = (lanes?: Element): void => {
     this.resizeObserver.disconnect();
     if (lanes) {
@@ -218,4 +224,15 @@ export class TimelinePanel extends AppComponent {
     const isDisplayed = clientWidth > 0;
     if (isDisplayed) this.lanesHeight = clientHeight;
   }
+}
+
+/** Returns the previous (-1) or next (1) event, stopping at both ends. Without a current event, returns the last. */
+function getAdjacentEvent(
+  events: readonly TimelineEvent[],
+  current: TimelineEvent | undefined,
+  direction: -1 | 1,
+): TimelineEvent | null {
+  const lastIndex = events.length - 1;
+  const index = current ? clamp(events.indexOf(current) + direction, 0, lastIndex) : lastIndex;
+  return events[index] ?? null;
 }

@@ -3,7 +3,8 @@
 // A finding is a problem that a health check has found. An application, or group, is a set of clients that coordinate
 // through ZooKeeper, such as the candidates of an election.
 import { html } from "lit";
-import { escapeInvisible, renderTruncatedName } from "../../format/names";
+import { escapeInvisible } from "../../format/names";
+import { renderTruncatedName } from "../../format/truncated_names";
 import { getActiveAlerts } from "../../live/alerts";
 import type { Finding, Group, Server } from "../../live/protocol";
 import type { ViewState } from "../../live/view";

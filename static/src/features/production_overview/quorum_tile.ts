@@ -28,14 +28,17 @@ export function getQuorumTile({ ensemble, connection, now }: ViewState): Tile {
         >${id.length > MAX_ICON_LABEL_LENGTH ? "?" : id}</span
       >`;
     });
-  const staleFields = connection.stale && ({ note: `as of ${formatTimeOfDay(now)}`, tone: "stale" } as const);
   const chart = html`<span class="tile-servers" aria-hidden="true">${icons}</span>`;
-  return { ...tile, ...describeQuorum(ensemble.quorum), chart, ...staleFields };
+  const quorumTile = { ...tile, ...describeQuorum(ensemble.quorum), chart };
+  if (!connection.stale) return quorumTile;
+  // The data is out of date, so keep the last known value, but replace the note with a timestamp.
+  return { ...quorumTile, note: `as of ${formatTimeOfDay(now)}`, tone: "stale" };
 }
 
 /** Returns, for example, "3 of 3" and "tolerates 1 failure". */
 export function describeQuorum(quorum: Quorum): Pick<Tile, "value" | "note" | "tone"> {
   const { up, size, unit = "servers", fault_tolerance: tolerance } = quorum;
+  // The default unit is not displayed.
   const value = `${up} of ${size}${unit === "servers" ? "" : ` ${unit}`}`;
   if (quorum.uncertain) return { value: "Unknown", note: "too few servers respond", tone: "stale" };
   if (isQuorumLost(quorum)) return { value, note: "no quorum", tone: "critical" };

@@ -4,14 +4,13 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
-import { renderTruncatedName } from "../../format/names";
-import { pluralize } from "../../format/numbers";
-import { formatDuration, formatPointInTime } from "../../format/times";
+import { formatPointInTime } from "../../format/times";
 import type { Burst, Part, SummaryEntry } from "../../live/protocol";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { TopicController } from "../../ui/topic_controller";
 import { isStepNumber, renderSentence } from "../overview";
+import { renderBurstSentence } from "./burst_sentence";
 import "./recent_events.css";
 
 /** This entry describes the cluster's initial state rather than an event, so the list omits it. */
@@ -21,19 +20,6 @@ const INITIAL_ENTRY_ID = "c0";
 const INITIAL_ROW_COUNT = 8;
 /** Without this limit, routine writes would push a failover off the initial list. */
 const MAX_INITIAL_BURSTS = 4;
-const MIN_DISPLAYED_DURATION_MS = 1_000;
-/**
- * Widens the time range of a link to the History tab. The history uses the servers' timestamps, which differ slightly
- * from the times at which Zooscope received the changes.
- */
-const HISTORY_MARGIN_MS = 5_000;
-
-const BURST_VERBS: Record<Burst["kind"], string> = {
-  created: "created",
-  data: "changed",
-  deleted: "deleted",
-  acl: "changed",
-};
 
 type Row = { id: string; at: number } & ({ entry: SummaryEntry } | { burst: Burst });
 
@@ -74,7 +60,9 @@ export class RecentEvents extends AppComponent {
   private renderRow(row: Row): TemplateResult {
     const { view } = this;
     const text =
-      "entry" in row ? renderSentence(view, withoutStepNumbers(row.entry.parts)) : this.renderBurst(row.burst);
+      "entry" in row
+        ? renderSentence(view, withoutStepNumbers(row.entry.parts))
+        : renderBurstSentence(row.burst, this.services.navigation);
     // Link to the end of a chain of events, where its outcome is visible.
     const linkedTime = "entry" in row ? (row.entry.end ?? row.at) : row.at;
     return html`<li>
@@ -82,33 +70,9 @@ export class RecentEvents extends AppComponent {
       <p>${text}</p>
     </li>`;
   }
-
-  /** Renders a sentence such as "/config was changed." or "12 znodes created under /tasks by worker-1 in 3 s." */
-  private renderBurst(burst: Burst): TemplateResult {
-    const { navigation } = this.services;
-    const { kind, path, count, start, end } = burst;
-    const showZnode = () => navigation.showZnode(path);
-    const pathLink = html`<button class="event-path" @click=${showZnode}>${renderTruncatedName(path)}</button>`;
-    const range = { from: start - HISTORY_MARGIN_MS, to: end + HISTORY_MARGIN_MS };
-    const renderHistoryLink = (label: string) =>
-      html`<button class="overview-action" @click=${() => navigation.showChanges(path, range)}>${label}</button>`;
-    // If a burst is `incomplete`, its count is only a lower bound.
-    if (count === 1 && !burst.incomplete) {
-      const subject = kind === "acl" ? html`The ACL of ${pathLink}` : pathLink;
-      return html`${subject} was ${BURST_VERBS[kind]}. ${renderHistoryLink(kind === "data" ? "Diff" : "History")}`;
-    }
-    const amount = renderHistoryLink(`${burst.incomplete ? "At least " : ""}${formatAmount(burst)}`);
-    // "3 writes" and "3 ACL changes" need no verb.
-    const verb = kind === "created" || kind === "deleted" ? BURST_VERBS[kind] : "";
-    const singleZnodePreposition = kind === "data" ? "to" : "at";
-    const preposition = burst.recursive ? "under" : singleZnodePreposition;
-    const owner = burst.owner_name ? html` by <b>${renderTruncatedName(burst.owner_name)}</b>` : nothing;
-    const duration = end - start >= MIN_DISPLAYED_DURATION_MS ? ` in ${formatDuration(end - start)}` : "";
-    return html`${amount} ${verb} ${preposition} ${pathLink}${owner}${duration}.`;
-  }
 }
 
-/** Returns the newest rows. Bursts exceed their limit only to fill rows for which there is no summary entry. */
+/** Returns the newest rows. If there are too few entries to fill the list, extra bursts fill it. */
 function selectInitialRows(entries: readonly Row[], bursts: readonly Row[]): Row[] {
   const unusedRowCount = INITIAL_ROW_COUNT - entries.length;
   const newestBursts = bursts.slice(0, Math.max(MAX_INITIAL_BURSTS, unusedRowCount));
@@ -117,12 +81,6 @@ function selectInitialRows(entries: readonly Row[], bursts: readonly Row[]): Row
 
 function compareNewestFirst(a: Row, b: Row): number {
   return b.at - a.at;
-}
-
-function formatAmount({ kind, count, ephemeral }: Burst): string {
-  if (kind === "data") return pluralize(count, "write");
-  if (kind === "acl") return pluralize(count, "ACL change");
-  return pluralize(count, ephemeral ? "ephemeral znode" : "znode");
 }
 
 /**

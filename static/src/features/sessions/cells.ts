@@ -3,7 +3,8 @@
 // A group is an election, a lock or a registry, and a role is a session's part in a group. `ended` is null while a
 // session is alive.
 import { html, nothing, type TemplateResult } from "lit";
-import { escapeInvisible, parseSequentialName } from "../../format/names";
+import { escapeInvisible } from "../../format/names";
+import { parseSequentialName } from "../../format/sequential_names";
 import { formatCount } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 import type { GroupRole } from "../../live/protocol";

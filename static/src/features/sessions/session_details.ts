@@ -1,6 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
-import { escapeInvisible, parseSequentialName, renderZnodePath } from "../../format/names";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { parseSequentialName } from "../../format/sequential_names";
 import type { ExpiryPreview, Session } from "../../live/protocol";
 import { sessionTopic } from "../../live/session_topics";
 import { AppComponent } from "../../ui/app_component";
@@ -30,6 +31,7 @@ export class SessionDetails extends AppComponent {
 
   constructor() {
     super();
+    // Keeps "Last seen" up to date.
     new ClockController(this);
   }
 
@@ -61,6 +63,7 @@ export class SessionDetails extends AppComponent {
   private renderIdentity(): TemplateResult {
     const { id, client, node, last_seen_at: lastSeenAt } = this.session;
     const lastSeen = lastSeenAt === undefined ? nothing : `Last seen ${formatAge(lastSeenAt, this.view.now)}.`;
+    // In the demo lab, `node` names the client process that owns the session.
     const nodeLink = node && renderInspectLink(this.view, { kind: "node", id: node }, `Show ${escapeInvisible(node)}`);
     return html`<p class="mono">${escapeInvisible(id)}</p>
       <p>${formatClientAddress(client)} ${lastSeen}</p>
@@ -68,7 +71,7 @@ export class SessionDetails extends AppComponent {
       <p><button type="button" class="link" @click=${this.onShowWrites}>Show writes</button></p>`;
   }
 
-  /** Renders the button or, if the backend would refuse to expire the session, the reason for that `refusal`. */
+  /** Renders the "Expire session" button. If the backend would refuse the request, renders its reason instead. */
   private renderExpireButton({ refusal }: ExpiryPreview): unknown {
     if (!this.view.permissions.has("session.expire")) return nothing;
     if (refusal?.code === "too-large") return note("problem", `${refusal.message} ${refusal.hint ?? ""}`);
@@ -91,8 +94,10 @@ export class SessionDetails extends AppComponent {
       const content = html`${glyph("ephemeral", { sequential })}${renderZnodePath(path)}`;
       return renderInspectLink(this.view, { kind: "znode", path }, content, "znode-link");
     });
+    // The session's own count also covers the ephemeral znodes that the preview does not list.
+    const totalCount = session?.ephemeral_count ?? ephemerals.length;
     return html`<div class="sessions-ephemerals">${links}</div>
-      ${renderOmittedCount((session?.ephemeral_count ?? ephemerals.length) - links.length)}`;
+      ${renderOmittedCount(totalCount - links.length)}`;
   }
 
   private renderWatches(): TemplateResult {

@@ -6,7 +6,7 @@ import type { SessionActivity, SessionActivityList } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, formatRate, pluralize } from "../../format/numbers";
 import type { Problem } from "../../live/protocol";
-import { timeRangeButtons } from "../../playback/point_in_time";
+import { timeRangeButtons } from "../../ui/time_range_buttons";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { problemNote } from "../../ui/form";

@@ -2,37 +2,13 @@
 //
 // A page is a range of `CHILD_ROWS` consecutive children, to which the browser subscribes. Its `order` lists their
 // names, starting with the child at index `offset`, and its `rows` has their details by name.
-//
-// A tombstone is the row of a deleted child, which stays in the tree for a while. The summary is the description of
-// recent events on the overview page.
-import { sequenceNumber } from "../../format/names";
+import { sequenceNumber } from "../../format/sequential_names";
 import { pluralize } from "../../format/numbers";
 import type { Children, Row } from "../../live/protocol";
 import { CHILD_ROWS, type ChildOrder } from "../../live/topics";
 import type { ChildSource, PlacedTombstone, Tombstone } from "./layout";
-
-/** Pages overlap by half, so any range of up to this many children lies within a single page. */
-const PAGE_STRIDE = CHILD_ROWS / 2;
-
-/** The number of deleted children whose kind and owner are kept, in case the summary refers to them later. */
-const MAX_REMEMBERED_DELETIONS = 50;
-
-/** Returns the offset of the page that is centered on the children from `from` up to, but not including, `to`. */
-export function getPageOffset(from: number, to: number): number {
-  const centerIndex = (from + to) / 2;
-  const idealOffset = centerIndex - CHILD_ROWS / 2;
-  // Pages start only at multiples of the stride.
-  return Math.max(0, Math.round(idealOffset / PAGE_STRIDE) * PAGE_STRIDE);
-}
-
-/** Returns the offsets of the pages that cover a range of children. */
-export function getPageOffsets(from: number, to: number): number[] {
-  // The first page covers the start of the range. Any further pages follow it without overlap.
-  const firstOffset = getPageOffset(from, Math.min(to, from + PAGE_STRIDE));
-  const offsets = [firstOffset];
-  for (let offset = firstOffset + CHILD_ROWS; offset < to; offset += CHILD_ROWS) offsets.push(offset);
-  return offsets;
-}
+import { getPageOffset } from "./page_offsets";
+import { TombstoneCollector } from "./tombstone_collector";
 
 /** One subscribed page of a parent's children. `value` is null until the page has loaded. */
 export interface ChildPage {
@@ -55,6 +31,7 @@ export class ChildList implements ChildSource {
   unfilteredTotal = 0;
   /** A message to show above the children, or "" if there is none. */
   note = "";
+  /** The rows of deleted children, which stay in the tree for a while. */
   tombstones: readonly PlacedTombstone[] = [];
   /** The subscribed pages by offset. */
   readonly pages = new Map<number, ChildPage>();
@@ -63,8 +40,7 @@ export class ChildList implements ChildSource {
   private usablePages: readonly Children[] = [];
   private hasLoaded = false;
   private readonly lastKnownIndexes = new Map<string, number>();
-  /** The most recent deletions by name, oldest first. They outlive the backend's own list of deletions. */
-  private readonly recentDeletions = new Map<string, Tombstone>();
+  private readonly tombstoneCollector = new TombstoneCollector();
 
   constructor(
     readonly path: string,
@@ -109,8 +85,7 @@ export class ChildList implements ChildSource {
    * Applies the current values of the pages.
    *
    * `expectedCount` is the child count from the parent's row, and is used until a page has loaded.
-   * `summaryChildren` has the children that the overview's summary mentions, with the times of their events. If they
-   * have been deleted, they keep a tombstone for as long as the summary mentions them.
+   * `summaryChildren` has the children that the overview page mentions, which keep their tombstones for longer.
    */
   refresh(expectedCount: number | undefined, summaryChildren: ReadonlyMap<string, number> = new Map()): void {
     this.usablePages = this.selectUsablePages();
@@ -123,7 +98,9 @@ export class ChildList implements ChildSource {
     } else if (expectedCount !== undefined) {
       this.estimateTotal(expectedCount);
     }
-    this.tombstones = this.placeTombstones(this.collectTombstones(summaryChildren));
+    // Every page lists all recent deletions under the parent, so one page is enough.
+    const candidates = this.tombstoneCollector.collect(primary?.deleted ?? {}, summaryChildren);
+    this.tombstones = this.placeTombstones(candidates);
   }
 
   /** Records the index of a child whose page is not loaded, so that the tree can scroll to it. */
@@ -157,29 +134,6 @@ export class ChildList implements ChildSource {
       return `Zooscope cannot list ${children} of this znode (no read access). Enter a child’s path to open it.`;
     }
     return this.total === 0 && this.filter !== "" ? "No matching children." : "";
-  }
-
-  /**
-   * Returns the recently deleted children, and a faded tombstone for each other child in the summary.
-   * `placeTombstones` then drops the tombstones of children that exist.
-   */
-  private collectTombstones(summaryChildren: ReadonlyMap<string, number>): Tombstone[] {
-    // Every page lists all recent deletions under the parent.
-    const deleted = this.usablePages[0]?.deleted ?? {};
-    const tombstones: Tombstone[] = Object.values(deleted);
-    for (const tombstone of tombstones.slice(-MAX_REMEMBERED_DELETIONS))
-      this.recentDeletions.set(tombstone.name, tombstone);
-    for (const [name, eventTime] of summaryChildren) {
-      if (Object.hasOwn(deleted, name)) continue;
-      const rememberedDetails = this.recentDeletions.get(name);
-      tombstones.push({ kind: null, ...rememberedDetails, name, at: eventTime, isFaded: true });
-    }
-    // A map iterates in insertion order, so this forgets the oldest deletions.
-    for (const name of this.recentDeletions.keys()) {
-      if (this.recentDeletions.size <= MAX_REMEMBERED_DELETIONS) break;
-      this.recentDeletions.delete(name);
-    }
-    return tombstones;
   }
 
   /** Positions tombstones among the children. Drops those that do not match the filter or whose child exists. */

@@ -1,11 +1,7 @@
-// Subscribes to the pages of children near the viewport, and evicts those that are no longer needed.
-//
-// A page is a batch of consecutive children of one znode. Each page is a separate topic, which is a value that the
-// backend keeps up to date for its subscribers. A list's primary page is the one in the viewport. A page is idle if the
-// latest call to `load` did not need it.
 import type { TopicSource } from "../../live/store";
 import { type ChildOrder, childrenTopic } from "../../live/topics";
-import { ChildList, type ChildPage, getPageOffsets } from "./child_list";
+import { ChildList, type ChildPage } from "./child_list";
+import { getPageOffsets } from "./page_offsets";
 import type { ChildRange } from "./layout";
 
 /** A page stays subscribed for this long after it leaves the viewport, because users often scroll back. */
@@ -24,8 +20,12 @@ interface PageLocation {
   offset: number;
 }
 
-/** Holds the child list of every expanded parent, and subscribes to the pages near the viewport. */
+/**
+ * Holds the child list of every expanded znode. Children are loaded in pages, and each page is a separate subscription
+ * that the backend keeps up to date. The cache subscribes to the pages near the viewport and evicts the others.
+ */
 export class ChildPageCache {
+  /** The lists by the path of their parent. */
   readonly lists = new Map<string, ChildList>();
 
   constructor(
@@ -47,20 +47,22 @@ export class ChildPageCache {
       this.lists.set(path, list);
       if (!previous) continue;
       closePages(previous);
-      // Keep the height of the list while the new pages load.
+      // Estimate the number of children, so that the list keeps its height while the new pages load. The number of
+      // matches for a filter is not known yet, so a filtered list keeps its previous length.
       list.unfilteredTotal = previous.unfilteredTotal;
       list.total = filter === "" ? previous.unfilteredTotal : previous.total;
     }
   }
 
-  /** Tells each list which of its children are visible. Returns true if the primary page of any list changed. */
+  /** Tells each list which of its children are visible. Returns true if any list has scrolled to another page. */
   setVisibleRanges(ranges: readonly ChildRange[]): boolean {
     const changes = ranges.map(({ parent, from, to }) => this.lists.get(parent)?.setVisibleRange(from, to));
     return changes.includes(true);
   }
 
   /**
-   * Subscribes to `ranges`, given in order of priority, and evicts idle pages. Returns true if anything changed.
+   * Subscribes to `ranges`, given in order of priority. Pages that are subscribed but no longer needed are idle, and
+   * are evicted after a short time. Returns true if any page was added or evicted.
    *
    * Fast scrolling leaves many pages behind, and the backend recomputes each one whenever a child changes. Set
    * `keepsIdlePages` to false to evict such pages at once.
@@ -102,13 +104,16 @@ export class ChildPageCache {
    * of pages that were evicted.
    */
   private evict(maxIdlePages: number, now: number): number {
-    const idlePages = [...this.lists.values()]
+    // `load` has just set `lastNeededAt` to `now` on every page that is still needed.
+    const idlePagesNewestFirst = [...this.lists.values()]
       .flatMap((list) => [...list.pages].map(([offset, page]) => ({ list, offset, page })))
       .filter(({ page }) => page.lastNeededAt < now)
       .sort((a, b) => b.page.lastNeededAt - a.page.lastNeededAt);
-    const evicted = idlePages.filter(
-      ({ page }, index) => index >= maxIdlePages || now - page.lastNeededAt > PAGE_RETENTION_MS,
-    );
+    const evicted = idlePagesNewestFirst.filter(({ page }, index) => {
+      const isOverLimit = index >= maxIdlePages;
+      const hasExpired = now - page.lastNeededAt > PAGE_RETENTION_MS;
+      return isOverLimit || hasExpired;
+    });
     for (const { list, offset, page } of evicted) {
       page.unsubscribe();
       list.pages.delete(offset);

@@ -1,4 +1,4 @@
-import { isValidPath } from "../../format/paths";
+import { isValidPath } from "../../format/path_error";
 import type { ChildOrder } from "../../live/topics";
 import type { QueryParams } from "../../ui/services";
 import type { ChildQuery } from "./child_page_cache";

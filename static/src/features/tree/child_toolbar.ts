@@ -2,7 +2,7 @@ import { html, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
 import { escapeInvisible } from "../../format/names";
 import type { ChildOrder } from "../../live/topics";
-import { styles } from "../../ui/icons";
+import { styles } from "../../ui/styles_directive";
 import type { ChildQuery } from "./child_page_cache";
 import { MAX_INDENT_LEVEL } from "./row_element";
 
@@ -16,7 +16,9 @@ const ORDER_LABELS: Record<ChildOrder, string> = {
 };
 
 interface ChildToolbarOptions extends ChildQuery {
+  /** The path of the znode whose children are sorted and filtered. */
   parent: string;
+  /** The depth of those children. The children of the root have depth 1, and are not indented. */
   depth: number;
   topPx: number;
   onOrderChange: (order: ChildOrder) => void;
@@ -27,7 +29,7 @@ interface ChildToolbarOptions extends ChildQuery {
 export function childToolbar(options: ChildToolbarOptions): TemplateResult {
   const { order, filter, depth, topPx, onOrderChange, onFilterInput } = options;
   const parent = escapeInvisible(options.parent);
-  const level = String(Math.min(depth - 1, MAX_INDENT_LEVEL));
+  const indentLevel = String(Math.min(depth - 1, MAX_INDENT_LEVEL));
   const orderOptions = Object.entries(ORDER_LABELS).map(
     ([value, label]) => html`<option value=${value} ?selected=${value === order}>${label}</option>`,
   );
@@ -35,7 +37,7 @@ export function childToolbar(options: ChildToolbarOptions): TemplateResult {
     class="tree-tools"
     role="group"
     aria-label="Sort and filter ${parent}"
-    style=${styles({ transform: `translateY(${topPx}px)`, "--level": level })}
+    style=${styles({ transform: `translateY(${topPx}px)`, "--level": indentLevel })}
   >
     <select
       aria-label="Sort the children of ${parent}"

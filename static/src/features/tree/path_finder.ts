@@ -3,7 +3,8 @@
 // The tree loads children in pages, so it cannot scroll to a znode until it knows the znode's index among its siblings.
 // All data comes from topics, which are values that the browser subscribes to, such as a znode or a page of children.
 import { escapeInvisible } from "../../format/names";
-import { ancestorsOf, nameOf, parentOf, ROOT, getPathError } from "../../format/paths";
+import { getPathError } from "../../format/path_error";
+import { ancestorsOf, nameOf, parentOf, ROOT } from "../../format/paths";
 import type { Children } from "../../live/protocol";
 import type { TopicSource } from "../../live/store";
 import { CHILD_ROWS, childrenTopic, type TopicKey, type TopicValue, znodeTopic } from "../../live/topics";

@@ -5,7 +5,9 @@
 //
 // A znode is "unreadable" if Zooscope has no access to it, and "redacted" if Zooscope hides its data.
 import { html, nothing, type TemplateResult } from "lit";
-import { escapeInvisible, parseSequentialName, renderTruncatedName, renderZnodeName } from "../../format/names";
+import { escapeInvisible, renderZnodeName } from "../../format/names";
+import { parseSequentialName } from "../../format/sequential_names";
+import { renderTruncatedName } from "../../format/truncated_names";
 import { formatZnodeKind } from "../../format/znode_kind";
 import { REDACTED_MESSAGE } from "../../format/missing_value";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";

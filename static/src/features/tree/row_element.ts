@@ -1,23 +1,9 @@
-// Updates the DOM element of a single row in the tree.
-//
-// A line is an entry of the flattened tree, and a `RowElement` is the DOM element that shows it. A line is a znode, a
-// recently deleted znode, a note, or the space for a toolbar. `line.row` holds the properties of a znode, and is null
-// until they have loaded. `line.tombstone` holds what is remembered about a deleted znode.
 import { html, nothing, render } from "lit";
-import type { Row } from "../../live/protocol";
 import { icon } from "../../ui/icons";
+import { getAgeSeconds, getChangeSign, getHighlightedChangeTime } from "./change_highlight";
 import type { TreeLine } from "./layout";
-import {
-  type ChangeSign,
-  PLACEHOLDER_CONTENT,
-  type RowContent,
-  type RowDetails,
-  tombstoneContent,
-  znodeContent,
-} from "./row_content";
+import { PLACEHOLDER_CONTENT, type RowContent, type RowDetails, tombstoneContent, znodeContent } from "./row_content";
 
-/** How long a change stays highlighted. The backend keeps listing a deleted child for the same time. */
-const CHANGE_HIGHLIGHT_MS = 10_000;
 export const MAX_INDENT_LEVEL = 24;
 
 /** The state outside the tree's data that affects how rows look. */
@@ -39,42 +25,46 @@ export function getRowId(lineNumber: number): string {
   return `tree-line-${lineNumber}`;
 }
 
-/** A reusable row. It caches what it has written, so updating an unchanged row does not touch the DOM. */
+/**
+ * A reusable DOM element that shows one line of the flattened tree: a znode, a recently deleted znode, a note, or the
+ * space for a toolbar. It caches what it has written, so updating an unchanged row does not touch the DOM.
+ */
 export class RowElement {
   readonly element = document.createElement("div");
+  /** The values from which the content was last rendered. */
   private contentInputs: readonly unknown[] = [];
   private readonly attributes = new Map<string, unknown>();
   private readonly styles = new Map<string, string | null>();
 
   update(line: TreeLine, lineNumber: number, topPx: number, context: RowContext): void {
-    const isItem = line.kind === "znode" || line.kind === "deleted";
-    const path = isItem ? line.path : null;
-    const znode = line.kind === "znode" ? line : null;
-    const row = znode?.row;
+    const path = isTreeItem(line) ? line.path : null;
+    // `line.row` holds the znode's properties. Like the znode's path, it is null until the znode has loaded.
+    const znode = line.kind === "znode" ? line.row : null;
+    const isLoading = line.kind === "znode" && !znode;
+    const hasChildren = Boolean(znode?.children);
     const isSelected = path !== null && path === context.selectedPath;
     const isExpanded = path !== null && context.isExpanded(path);
     // Undefined means that the row has no checkbox.
-    const isChecked = row && path !== null ? context.checkedPaths?.has(path) : undefined;
-    const changeSign = row ? getChangeSign(row, context.now, isExpanded) : "";
+    const isChecked = znode && path !== null ? context.checkedPaths?.has(path) : undefined;
+    const changeSign = znode ? getChangeSign(znode, context.now, isExpanded) : "";
     const changedAt = getHighlightedChangeTime(line, changeSign);
     const steps = context.stepsByPath.get(path ?? "") ?? [];
     this.updateContent(line, { path: path ?? "", depth: line.depth, isExpanded, changeSign, steps }, isChecked);
 
-    const isLoading = znode !== null && !row;
     const classes = [
       "row",
       isLoading && "waiting",
       line.kind === "deleted" && "deleted",
-      line.depth === 1 && row?.children && "parent",
+      line.depth === 1 && hasChildren && "parent",
       changedAt !== null && "changed",
-      row && context.ownedPaths.has(path ?? "") && "owned",
+      znode && context.ownedPaths.has(path ?? "") && "owned",
       isSelected && "selected",
       isChecked && "checked",
-      isItem && lineNumber === context.activeLine && "active",
+      isTreeItem(line) && lineNumber === context.activeLine && "active",
     ];
     this.setAttribute("class", classes.filter(Boolean).join(" "));
     this.updateItemAttributes(line, lineNumber);
-    this.setAttribute("aria-expanded", row?.children ? isExpanded : undefined);
+    this.setAttribute("aria-expanded", hasChildren ? isExpanded : undefined);
     this.setAttribute("aria-selected", path === null ? undefined : isSelected);
     this.setAttribute("aria-checked", isChecked);
     this.setAttribute("aria-busy", isLoading ? true : undefined);
@@ -86,7 +76,7 @@ export class RowElement {
   /** Sets the attributes that identify the row and state its position in the ARIA tree. */
   private updateItemAttributes(line: TreeLine, lineNumber: number): void {
     const isZnode = line.kind === "znode";
-    const isItem = isZnode || line.kind === "deleted";
+    const isItem = isTreeItem(line);
     this.setAttribute("role", isItem ? "treeitem" : "none");
     this.setAttribute("id", isItem ? getRowId(lineNumber) : undefined);
     this.setAttribute("data-line", isItem ? lineNumber : undefined);
@@ -122,6 +112,11 @@ export class RowElement {
   }
 }
 
+/** Returns whether the line is an existing or deleted znode, as opposed to a note or a toolbar. */
+function isTreeItem(line: TreeLine): line is Extract<TreeLine, { kind: "znode" | "deleted" }> {
+  return line.kind === "znode" || line.kind === "deleted";
+}
+
 function getLineData(line: TreeLine): unknown {
   if (line.kind === "znode") return line.row;
   if (line.kind === "deleted") return line.tombstone;
@@ -134,29 +129,4 @@ function getContent(line: TreeLine, details: RowDetails): RowContent {
   // A toolbar's row stays empty, because an ARIA tree may contain only tree items. `VirtualTree` renders the toolbar
   // in a separate element on top of the row.
   return { template: line.kind === "note" ? html`<span class="row-note">${line.text}</span>` : html`` };
-}
-
-/** Returns the sign for a recent change: "+" if created, "~" if the data changed, "±" if the children did, or "". */
-function getChangeSign(row: Row, now: number, isExpanded: boolean): ChangeSign {
-  if (row.changed_at == null || now - row.changed_at >= CHANGE_HIGHLIGHT_MS) return "";
-  if (row.change === "created") return "+";
-  if (row.change === "data") return "~";
-  // The children of an expanded parent show their own changes.
-  return row.change === "children" && !isExpanded ? "±" : "";
-}
-
-/** Returns when the line's znode changed or was deleted, or null if the row is not highlighted. */
-function getHighlightedChangeTime(line: TreeLine, changeSign: ChangeSign): number | null {
-  if (line.kind === "znode" && changeSign) return line.row?.changed_at ?? null;
-  // A faded tombstone is still listed, but is no longer highlighted.
-  if (line.kind === "deleted" && !line.tombstone.isFaded) return line.tombstone.at;
-  return null;
-}
-
-/**
- * Returns the age of a change in seconds. Both times are rounded down to whole seconds first, so that the ages of all
- * rows increase at the same moment and their highlights fade in the same frame.
- */
-function getAgeSeconds(at: number, now: number): number {
-  return Math.max(0, Math.floor(now / 1000) - Math.floor(at / 1000));
 }

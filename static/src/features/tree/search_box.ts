@@ -1,16 +1,9 @@
-import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { guard } from "lit/directives/guard.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
-import type { RecordedChange } from "../../api/endpoints";
-import { escapeInvisible, renderEscaped } from "../../format/names";
-import { isUnder, ROOT } from "../../format/paths";
-import { formatTimeAgo } from "../../format/times";
-import type { Problem } from "../../live/protocol";
 import type { SearchMode } from "../../live/topics";
-import { formatChangeTime } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";
@@ -18,10 +11,9 @@ import type { PathFinder } from "./path_finder";
 import { keepFocus, renderSearchHit, splitExcerpt } from "./search_hit";
 import { FIELD_LABELS, searchStatus } from "./search_status";
 import { SEARCH_FIELDS, type SearchHit, type ZnodeSearch } from "./znode_search";
+import { DeletedZnodeSearch } from "./deleted_znode_search";
 import "./search.css";
 
-const MAX_LOADED_DELETIONS = 500;
-const MAX_LISTED_DELETIONS = 5;
 /** The number of hits (search results) by which each key moves the highlight. */
 const KEY_STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1, PageDown: 8, PageUp: -8 };
 
@@ -30,11 +22,6 @@ const MODES: readonly { mode: SearchMode; label: string; tooltip: string }[] = [
   { mode: "glob", label: "glob", tooltip: "Glob: *, ?, [a-c], and ** for any depth" },
   { mode: "regex", label: "regex", tooltip: "Regular expression (RE2 syntax)" },
 ];
-
-interface DeletionResult {
-  deletions: RecordedChange[];
-  problem: Problem | null;
-}
 
 /** How often the ages of the listed deletions are updated. */
 const AGE_INTERVAL_MS = 1_000;
@@ -54,13 +41,10 @@ export class TreeSearchBox extends AppComponent {
   /** While the field is empty, a fingerprint of the inputs of the last render. Otherwise null. */
   private emptyRenderFingerprint: string | null = null;
 
-  /**
-   * Searches the history for deleted znodes. `runCount` increases with every search, so the task runs again even if the
-   * user repeats the same text.
-   */
-  private readonly deletionTask = new Task(this, {
-    args: () => [this.deletionQuery, this.search.runCount] as const,
-    task: ([text], { signal }) => this.loadDeletions(text, signal),
+  private readonly deletedZnodes = new DeletedZnodeSearch(this, {
+    getQuery: () => this.deletionQuery,
+    getRunCount: () => this.search.runCount,
+    getApi: () => this.services.api,
   });
 
   constructor() {
@@ -68,7 +52,7 @@ export class TreeSearchBox extends AppComponent {
     this.observe(() => this.search);
     this.observe(() => this.finder);
     // An interval of 0 stops the clock while there are no ages to update.
-    new ClockController(this, () => (this.deletionTask.value?.deletions.length ? AGE_INTERVAL_MS : 0));
+    new ClockController(this, () => (this.deletedZnodes.hasResults ? AGE_INTERVAL_MS : 0));
   }
 
   override connectedCallback(): void {
@@ -118,30 +102,6 @@ export class TreeSearchBox extends AppComponent {
     this.toggleAttribute("data-active", this.search.text !== "");
   }
 
-  /** Returns the latest deletion of each matching znode, newest first. Of a deleted subtree, keeps only the root. */
-  private async loadDeletions(text: string, signal: AbortSignal): Promise<DeletionResult> {
-    if (!text) return { deletions: [], problem: null };
-    const { ok, value, problem } = await this.services.api.request("GET", "/api/history", {
-      query: {
-        path: ROOT,
-        recursive: true,
-        kind: "deleted",
-        q: text,
-        latest: true,
-        limit: MAX_LOADED_DELETIONS,
-        data: false,
-      },
-      signal,
-    });
-    const deletions: RecordedChange[] = [];
-    const newestFirst = ok ? value.toReversed() : [];
-    for (const change of newestFirst) {
-      const isCovered = deletions.some(({ path }) => path === change.path || isUnder(change.path, path));
-      if (!isCovered) deletions.push(change);
-    }
-    return { deletions, problem };
-  }
-
   private readonly handleInput = (event: Event): void => {
     this.finder.reset();
     this.search.setText((event.target as HTMLInputElement).value);
@@ -164,24 +124,23 @@ export class TreeSearchBox extends AppComponent {
   private readonly handleSubmit = async (event: Event): Promise<void> => {
     event.preventDefault();
     const { search } = this;
-    if (search.text !== search.submittedText) {
-      // The debounce is still pending, so the listed hits belong to the previous query.
+    const areHitsOutdated = search.text !== search.submittedText;
+    if (areHitsOutdated) {
+      // The user pressed Enter before the debounced search started. Only a path can be opened without its results.
       search.run();
       if (!search.isPath) return;
     }
-    // Enter does the first of these that applies: open the highlighted hit, go to the typed path, open the first hit,
-    // or start the search.
-    if (search.activeIndex >= 0) return this.openHit(search.activeIndex);
+    const hasHighlightedHit = search.activeIndex >= 0;
+    if (hasHighlightedHit) return this.openHit(search.activeIndex);
     if (search.isPath || !search.text) {
       // For an empty field, `goTo` shows an error message.
       const wasFound = await this.finder.goTo(search.text);
       if (wasFound) this.close();
-    } else if (search.hits.length) {
-      this.openHit(0);
-    } else if (!search.results.name) {
-      // `results.name` holds the results of the search in names. It is undefined until those have arrived.
-      search.run();
+      return;
     }
+    if (search.hits.length) return this.openHit(0);
+    const hasReceivedNameResults = Boolean(search.results.name);
+    if (!hasReceivedNameResults) search.run();
   };
 
   private readonly close = (): void => {
@@ -202,13 +161,14 @@ export class TreeSearchBox extends AppComponent {
   protected override render(): TemplateResult {
     const { search, finder } = this;
     const { hits } = search;
-    // This note is shown during playback. `liveStatus` is null in a recording file, which has no live tree.
+    // During playback, the page shows the past. `liveStatus` is null in a recording file, which has no live tree.
+    const isLiveTreeHidden = Boolean(this.view.playback?.liveStatus);
     const playbackNote = html`<p class="search-status">Search uses the live tree, not the selected point in time.</p>`;
     const statusClass = finder.hasFailed ? "failed" : "";
     return html`<div class="tree-search">
-      ${this.renderField(hits)} ${this.renderModeButtons()}
+      ${this.renderField(hits)} ${this.renderSearchOptions()}
       <p class="search-field-status ${statusClass}" id="goto-status" role="status">${finder.message}</p>
-      ${search.text && this.view.playback?.liveStatus ? playbackNote : nothing}
+      ${search.text && isLiveTreeHidden ? playbackNote : nothing}
       ${search.isPath && !finder.message ? html`<p class="search-hint">Press Enter to go to this path.</p>` : nothing}
       ${search.text ? this.renderResults(hits) : nothing}
     </div>`;
@@ -243,7 +203,7 @@ export class TreeSearchBox extends AppComponent {
     </form>`;
   }
 
-  private renderModeButtons(): TemplateResult {
+  private renderSearchOptions(): TemplateResult {
     const { search } = this;
     // A field is the part of a znode to search in: its name or its data. Null means both.
     const fieldButtons = [null, ...SEARCH_FIELDS].map((field) =>
@@ -276,7 +236,7 @@ export class TreeSearchBox extends AppComponent {
       <ol class="search-results" id="hits" role="listbox" aria-label="Search results" ?hidden=${hits.length === 0}>
         ${options}
       </ol>
-      ${this.renderDeletions(hits)}
+      ${this.deletedZnodes.render(this.view, hits)}
       <h2 class="tree-heading">All znodes</h2>`;
   }
 
@@ -284,40 +244,6 @@ export class TreeSearchBox extends AppComponent {
     const heading = html`<li class="hit-heading" role="presentation">In ${FIELD_LABELS[hit.matched_in]}</li>`;
     const option = renderSearchHit(hit, `hit-${index}`, index === this.search.activeIndex, () => this.openHit(index));
     return html`${isFirstInField ? heading : nothing}${option}`;
-  }
-
-  private renderDeletions(hits: readonly SearchHit[]): unknown {
-    if (!this.deletionQuery) return nothing;
-    if (this.deletionTask.status === TaskStatus.PENDING)
-      return html`<p class="search-history">Searching deleted znodes…</p>`;
-    const { deletions = [], problem } = this.deletionTask.value ?? {};
-    // "no-recording" means that the history is disabled, which is not an error.
-    if (problem && problem.code !== "no-recording") {
-      const message = `Could not search deleted znodes. ${escapeInvisible(problem.message)}`;
-      return html`<p class="search-history failed">${message}</p>`;
-    }
-    const listed = deletions
-      .filter(({ path }) => !hits.some((hit) => hit.path === path))
-      .slice(0, MAX_LISTED_DELETIONS);
-    if (!listed.length) return nothing;
-    return html`<h2 class="hit-heading">Deleted</h2>
-      <ul class="search-deleted" aria-label="Deleted znodes">
-        ${listed.map((deletion) => this.renderDeletion(deletion))}
-      </ul>`;
-  }
-
-  private renderDeletion(deletion: RecordedChange): TemplateResult {
-    const { path, at, author } = deletion;
-    const now = this.view.serverNow;
-    // `from` is set if the exact time is unknown. The deletion then happened between `from` and `at`.
-    const time = deletion.from ? formatChangeTime(deletion, now) : formatTimeAgo(Math.max(0, now - at));
-    const select = (): void => this.view.dispatch({ type: "select", selection: { kind: "znode", path } });
-    return html`<li>
-      <button type="button" @click=${select}>
-        <bdi>${renderEscaped(path)}</bdi>
-        <small>deleted ${time}${author ? html`, by ${renderEscaped(author)}` : nothing}</small>
-      </button>
-    </li>`;
   }
 }
 

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
-import { escapeInvisible, parseSequentialName, renderEscaped } from "../../format/names";
+import { escapeInvisible, renderEscaped } from "../../format/names";
+import { parseSequentialName } from "../../format/sequential_names";
 import { formatZnodeKind } from "../../format/znode_kind";
 import { nameOf } from "../../format/paths";
 import { glyph } from "../../ui/icons";

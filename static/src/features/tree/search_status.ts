@@ -15,21 +15,32 @@ export const FIELD_LABELS: Record<SearchField, string> = { name: "paths", data: 
 /** Renders the number of hits, the progress, and the ways to continue the search. */
 export function searchStatus(search: ZnodeSearch): TemplateResult {
   if (search.problem) return renderProblem(search.problem);
-  const slowest = getSlowestResult(search);
-  const { searched = 0, total = 0 } = slowest ?? {};
-  const progress = slowest ? `searched ${formatCount(searched)} of ${formatCount(total)}` : "searching";
-  const counts = formatHitCounts(search);
-  const hitCount = search.hits.length;
   if (search.isRunning) {
-    return html`<span>${capitalize(hitCount > 0 ? `${counts}, ${progress}` : progress)}</span>
+    const slowest = getSlowestResult(search);
+    const { searched = 0, total = 0 } = slowest ?? {};
+    const progress = formatProgress(slowest);
+    const status = search.hits.length > 0 ? `${formatHitCounts(search)}, ${progress}` : progress;
+    return html`<span>${capitalize(status)}</span>
       <progress max=${total || 1} value=${searched} aria-label="Search progress"></progress>
       ${renderAction("Cancel", () => search.cancel())}`;
   }
-  const canShowMore = search.isTruncated && hitCount < MAX_HIT_LIMIT;
-  return html`<span>${capitalize(counts)}${search.isCanceled ? `, canceled: ${progress}` : ""}.</span>
+  return renderEnded(search);
+}
+
+/** Renders the status of a search that has completed or was canceled. */
+function renderEnded(search: ZnodeSearch): TemplateResult {
+  const cancellation = search.isCanceled ? `, canceled: ${formatProgress(getSlowestResult(search))}` : "";
+  const canShowMore = search.isTruncated && search.hits.length < MAX_HIT_LIMIT;
+  return html`<span>${capitalize(formatHitCounts(search))}${cancellation}.</span>
     ${canShowMore ? renderAction(`Show ${formatCount(MAX_HIT_LIMIT)}`, () => search.showMore()) : nothing}
     ${search.isCanceled ? renderAction("Search again", () => search.run()) : nothing} ${renderFullDataStatus(search)}
     ${search.fields.map((field) => renderUnreadableNote(field, search.results[field]?.omitted_count))}`;
+}
+
+function formatProgress(result: Search | undefined): string {
+  if (!result) return "searching";
+  const { searched = 0, total = 0 } = result;
+  return `searched ${formatCount(searched)} of ${formatCount(total)}`;
 }
 
 /** Returns the result of the field whose search has made the least progress, or undefined if any has no result. */
@@ -39,6 +50,7 @@ function getSlowestResult({ fields, results }: ZnodeSearch): Search | undefined 
   return loaded.sort((a, b) => (a.searched ?? 0) - (b.searched ?? 0))[0];
 }
 
+/** Returns text such as "first 100 in paths, none in data" or "no matches in paths or data". */
 function formatHitCounts(search: ZnodeSearch): string {
   const { fields, results, fullData } = search;
   const previewBytes = results.data?.preview;
@@ -48,7 +60,8 @@ function formatHitCounts(search: ZnodeSearch): string {
       ? `the first ${formatCount(previewBytes)} bytes of data`
       : FIELD_LABELS[field];
   // `fieldFilter` limits `hits` to one field. While it is set, the other field may still have matches.
-  if (!search.hits.length && !search.fieldFilter) return `no matches in ${fields.map(describeField).join(" or ")}`;
+  const hasNoMatchesAnywhere = !search.hits.length && !search.fieldFilter;
+  if (hasNoMatchesAnywhere) return `no matches in ${fields.map(describeField).join(" or ")}`;
   const counts = fields.map((field) => {
     const { length } = search.getHits(field);
     const qualifier = results[field]?.truncated ? "first " : "";

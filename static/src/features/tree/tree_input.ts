@@ -1,26 +1,20 @@
-import { pluralize } from "../../format/numbers";
-import type { Row } from "../../live/protocol";
 import type { ZnodeActionId } from "../../live/view";
 import type { AppComponent } from "../../ui/app_component";
-import { type ActionTarget, currentTargets, type SelectedZnode, type ZnodeSelection } from "../znodes";
+import { type ActionTarget, currentTargets, type ZnodeSelection } from "../znodes";
 import { getKeyEffect, isTypeAheadKey } from "./key_navigation";
 import type { TreeLine } from "./layout";
+import { isLoaded, toSelectedZnode } from "./loaded_line";
+import { detectLongPress } from "./long_press";
 import { getRowId } from "./row_element";
 import { ROW_HEIGHT_PX } from "./scroll_scale";
+import { selectRange } from "./select_range";
 import type { VirtualTree } from "./virtual_tree";
 
-const LONG_PRESS_MS = 500;
-const LONG_PRESS_TOLERANCE_PX = 10;
 const KEYBOARD_MENU_INDENT_PX = 40;
 const TYPE_AHEAD_TIMEOUT_MS = 800;
-/** A range selection, such as a Shift-click, examines at most this many lines after its first line. */
-const MAX_RANGE_LINES = 2_000;
 
 /** Letters are not bound to actions here, because they are used for type-ahead. */
 const ACTION_KEYS: Record<string, ZnodeActionId> = { Delete: "delete", F2: "rename", Insert: "create" };
-
-/** A line of the flattened tree that shows a znode whose details (`row`) have been loaded. */
-type LoadedLine = Extract<TreeLine, { kind: "znode" }> & { path: string; row: Row };
 
 /**
  * Handles pointer and keyboard input on the tree's rows.
@@ -60,11 +54,13 @@ export class TreeInput {
     tree.setActiveLine(lineNumber, line.path);
     if (target.closest("[data-expander]")) return tree.toggle(line.path);
     if (selection && isLoaded(line)) {
-      if (event.shiftKey) return this.checkRange(selection, previousLine, lineNumber);
-      if (event.ctrlKey || event.metaKey || target.closest(".row-checkbox")) return selection.toggle(toSelected(line));
+      if (event.shiftKey) return selectRange(this.host, selection, previousLine, lineNumber);
+      if (event.ctrlKey || event.metaKey || target.closest(".row-checkbox"))
+        return selection.toggle(toSelectedZnode(line));
     }
     // A plain click clears the checked znodes, except on touch screens, where a tap can easily miss a checkbox.
     if (!matchMedia("(pointer: coarse)").matches) selection?.clear();
+    // A later Shift-click selects the range from this znode.
     selection?.setAnchor(line.path);
     tree.select(line.path);
   };
@@ -89,20 +85,9 @@ export class TreeInput {
     const { clientX: x, clientY: y } = event;
     const row = (event.target as Element).closest<HTMLElement>("[data-line]");
     if (!row) return;
-    this.longPress = new AbortController();
-    const { signal } = this.longPress;
-    const cancel = (): void => this.longPress?.abort();
-    const timer = setTimeout(() => {
-      cancel();
+    this.longPress = detectLongPress(event, () => {
       this.didLongPress = this.openMenu(Number(row.dataset["line"]), x, y);
-    }, LONG_PRESS_MS);
-    const handleMove = ({ clientX, clientY }: PointerEvent): void => {
-      if (Math.hypot(clientX - x, clientY - y) > LONG_PRESS_TOLERANCE_PX) cancel();
-    };
-    signal.addEventListener("abort", () => clearTimeout(timer));
-    addEventListener("pointermove", handleMove, { signal });
-    addEventListener("pointerup", cancel, { signal });
-    addEventListener("pointercancel", cancel, { signal });
+    });
   };
 
   readonly handleKeyDown = (event: KeyboardEvent): void => {
@@ -136,6 +121,7 @@ export class TreeInput {
     return true;
   }
 
+  /** Handles the keys that check znodes or act on them. Returns whether the key was one of them. */
   private handleSelectionKey(event: KeyboardEvent): boolean {
     const { selection, tree } = this;
     if (!selection) return false;
@@ -143,10 +129,11 @@ export class TreeInput {
     const line = tree.layout.at(tree.activeLine);
     const action = ACTION_KEYS[key];
     if (key === " " && isLoaded(line)) {
-      selection.toggle(toSelected(line));
+      selection.toggle(toSelectedZnode(line));
     } else if (shiftKey && (key === "ArrowDown" || key === "ArrowUp")) {
+      // Move the active line first, and then extend the selection to it.
       this.handleNavigationKey(event);
-      this.checkRange(selection, line, tree.activeLine);
+      selectRange(this.host, selection, line, tree.activeLine);
     } else if (key === "ContextMenu" || (shiftKey && key === "F10")) {
       const { left = 0, top = 0 } = document.getElementById(getRowId(tree.activeLine))?.getBoundingClientRect() ?? {};
       return this.openMenu(tree.activeLine, left + KEYBOARD_MENU_INDENT_PX, top + ROW_HEIGHT_PX);
@@ -161,46 +148,6 @@ export class TreeInput {
     return true;
   }
 
-  /**
-   * Returns the number of the line at which a range starts: the selection's anchor, which an earlier click has set.
-   * If there is no anchor yet, `previousLine` becomes the anchor.
-   */
-  private ensureAnchor(selection: ZnodeSelection, previousLine: TreeLine | undefined): number | undefined {
-    const anchorPath = selection.rangeStart(isLoaded(previousLine) ? previousLine.path : null);
-    if (anchorPath === null) return undefined;
-    selection.setAnchor(anchorPath);
-    return this.tree.layout.find(anchorPath);
-  }
-
-  /** Adds the loaded rows between the selection's anchor and `endLine` to the selection. */
-  private checkRange(selection: ZnodeSelection, previousLine: TreeLine | undefined, endLine: number): void {
-    const { layout } = this.tree;
-    const startLine = this.ensureAnchor(selection, previousLine) ?? endLine;
-    const first = Math.min(startLine, endLine);
-    const last = Math.max(startLine, endLine);
-    const znodes: SelectedZnode[] = [];
-    const lastExamined = Math.min(last, first + MAX_RANGE_LINES);
-    let skippedCount = last - lastExamined;
-    for (let lineNumber = first; lineNumber <= lastExamined; lineNumber += 1) {
-      const line = layout.at(lineNumber);
-      if (isLoaded(line)) znodes.push(toSelected(line));
-      else if (line?.kind === "znode") skippedCount += 1;
-    }
-    const isWithinLimit = selection.extend(znodes);
-    if (!isWithinLimit || skippedCount > 0) this.reportPartialRange(selection, { isWithinLimit, skippedCount });
-  }
-
-  private reportPartialRange(
-    selection: ZnodeSelection,
-    { isWithinLimit, skippedCount }: { isWithinLimit: boolean; skippedCount: number },
-  ): void {
-    const skipped = pluralize(skippedCount, "row in the range is", "rows in the range are");
-    const reason = isWithinLimit
-      ? `${skipped} not loaded yet. Scroll through the range first.`
-      : "This is the selection limit.";
-    this.host.services.toasts.add("note", `${pluralize(selection.size, "znode")} selected.`, reason);
-  }
-
   /** Opens the context menu for a line. Returns whether it was opened. */
   private openMenu(lineNumber: number, x: number, y: number): boolean {
     const { tree, host } = this;
@@ -210,13 +157,12 @@ export class TreeInput {
     return host.services.znodeActions.openMenu(host.view, this.getTargets(line), { x, y }, tree.treeElement);
   }
 
-  /**
-   * Returns the znodes that an action applies to: all checked znodes, or only the line's znode if that is unchecked.
-   */
+  /** Returns the znodes that an action on `line` applies to: the checked znodes, or else the line's own znode. */
   private getTargets(line: TreeLine): ActionTarget[] {
     const { selection } = this;
-    if (selection?.size && (!isLoaded(line) || selection.has(line.path)))
-      return currentTargets(this.host.view, selection);
+    // As in a file manager, an action on a znode outside the selection ignores the selection.
+    const isOutsideSelection = isLoaded(line) && !selection?.has(line.path);
+    if (selection?.size && !isOutsideSelection) return currentTargets(this.host.view, selection);
     if (!isLoaded(line)) return [];
     const { children = 0, kind, unreadable = false, redacted = false } = line.row;
     return [{ path: line.path, children, ephemeral: kind === "ephemeral", unreadable, redacted }];
@@ -226,12 +172,4 @@ export class TreeInput {
 /** Returns the number of the line that an event occurred on, or -1 if it was not on a tree item. */
 function getLineNumber(event: Event): number {
   return Number((event.target as Element).closest<HTMLElement>("[data-line]")?.dataset["line"] ?? -1);
-}
-
-function isLoaded(line: TreeLine | undefined): line is LoadedLine {
-  return line?.kind === "znode" && line.row !== null;
-}
-
-function toSelected({ path, row }: LoadedLine): SelectedZnode {
-  return { path, version: row.version ?? 0, czxid: row.czxid ?? "", children: row.children ?? 0 };
 }

@@ -8,10 +8,11 @@ import { formatBytes, formatCount, formatRate, pluralize } from "../../format/nu
 import { formatDuration, formatPointInTime } from "../../format/times";
 import { ROOT } from "../../format/paths";
 import type { Problem } from "../../live/protocol";
-import { liveOnlyNotice, timeRangeButtons } from "../../playback/point_in_time";
+import { liveOnlyNotice } from "../../playback/point_in_time";
+import { timeRangeButtons } from "../../ui/time_range_buttons";
 import { AppComponent } from "../../ui/app_component";
 import { problemNote } from "../../ui/form";
-import { styles } from "../../ui/icons";
+import { styles } from "../../ui/styles_directive";
 import { IntervalController } from "../../ui/interval_controller";
 import { QueryParam } from "../../ui/query_param";
 import { COLUMNS, SORTABLE_COLUMNS, type SortableColumn } from "./columns";

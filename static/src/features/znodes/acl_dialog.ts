@@ -3,10 +3,11 @@ import { customElement, state } from "lit/decorators.js";
 import type { Outcome } from "../../api/client";
 import type { Changed, JobResponse } from "../../api/endpoints";
 import { aclsEqual } from "../../format/acl";
-import { truncateName } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { aclList } from "../../ui/acl_list";
 import { Dialog } from "../../ui/dialog";
-import { checkbox, closeButton, confirmPathField, note, pathHeading, problemNote, radioGroup } from "../../ui/form";
+import { closeButton, note, pathHeading, problemNote } from "../../ui/form";
+import { checkbox, confirmPathField, radioGroup } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
 import { JobDialog } from "../jobs";
 import { fetchAcl, parseAcl, type ZnodeAcl } from "./acl_api";
@@ -57,11 +58,12 @@ export class AclDialog extends Dialog {
     return this.draft !== this.initialDraft;
   }
 
+  /** Whether the draft is a complete ACL, rather than permissions to add or remove. */
   private get replacesAcl(): boolean {
     return !this.isRecursive || this.mode === "replace";
   }
 
-  /** Whether the new ACL would certainly deny READ or ADMIN to Zooscope's session, which has `original.identities`. */
+  /** Whether the new ACL would certainly deny READ or ADMIN to Zooscope's session, given its identities. */
   private get causesLockout(): boolean {
     return this.replacesAcl && hasCertainLockout(this.draft, this.original?.identities);
   }
@@ -111,11 +113,16 @@ export class AclDialog extends Dialog {
   private renderReadOnly(): TemplateResult {
     const { original } = this;
     const problem = original?.aclProblem ?? this.form.problem;
-    const hasLoadFailed = !original && Boolean(problem);
-    const message = original ? "Zooscope cannot change this ACL." : "Loading…";
-    return html`${pathHeading("ACL of", this.path)} ${hasLoadFailed ? nothing : html`<p>${message}</p>`}
+    const status = this.getReadOnlyStatus();
+    return html`${pathHeading("ACL of", this.path)} ${status ? html`<p>${status}</p>` : nothing}
       ${original ? aclList(original.entries) : nothing} ${problemNote(problem)}
       <div class="button-row">${closeButton(this.close)}</div>`;
+  }
+
+  private getReadOnlyStatus(): string | null {
+    if (this.original) return "Zooscope cannot change this ACL.";
+    const hasLoadFailed = Boolean(this.form.problem);
+    return hasLoadFailed ? null : "Loading…";
   }
 
   private renderRecursiveCheckbox(): TemplateResult | typeof nothing {
@@ -144,7 +151,8 @@ export class AclDialog extends Dialog {
   }
 
   private renderConflict(conflicting: ZnodeAcl): TemplateResult {
-    return html`${note("unknown", CONFLICT_WARNING)} ${aclList(conflicting.entries)}
+    const warningTone = "unknown";
+    return html`${note(warningTone, CONFLICT_WARNING)} ${aclList(conflicting.entries)}
       <button type="button" class="btn-text" @click=${() => this.resetTo(conflicting)}>
         Reset to the current version
       </button>`;
@@ -177,11 +185,13 @@ export class AclDialog extends Dialog {
   private async save(): Promise<Outcome<Changed>> {
     const { path } = this;
     const { api } = this.services;
-    // After a conflict, the user has chosen to overwrite the other client's ACL, so expect that ACL's version.
+    // The write succeeds only if the ACL still has this version. After a conflict, the user has chosen to overwrite the
+    // other client's ACL, so expect that ACL's version.
     const aversion = (this.conflicting ?? this.original)?.aversion ?? 0;
     const body = { acl: this.draft.map(toRequestEntry), aversion };
     const outcome = await api.request("PUT", "/api/acl", { query: { path }, body });
     if (outcome.ok || outcome.problem?.code !== "wrong-version") return outcome;
+    // Another client has changed the ACL. Take the current one from the error response, or else fetch it.
     this.conflicting = parseAcl(outcome.value.current ?? {}) ?? (await fetchAcl(api, path)).acl;
     // The dialog now shows the conflict by displaying both ACLs, so the error message is not needed.
     return this.conflicting ? { ...outcome, problem: null } : outcome;

@@ -8,7 +8,8 @@ import {
   isMaskedDigest,
 } from "../../format/acl";
 import { escapeInvisible } from "../../format/names";
-import { checkbox, note } from "../../ui/form";
+import { note } from "../../ui/form";
+import { checkbox } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
 import { type AclDraft, BUILT_IN_SCHEMES, type DraftAclEntry, getAclError, getAclEntryError } from "./acl_draft";
 import { findLockouts, type ZooscopeIdentities } from "./lockouts";

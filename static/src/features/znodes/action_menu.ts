@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, query } from "lit/decorators.js";
-import { truncateName } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { AppComponent } from "../../ui/app_component";
 import { icon, severityMeter } from "../../ui/icons";
 import { ACTION_GROUPS } from "./actions";

@@ -7,7 +7,7 @@ import { type DataFormat, detectContent } from "../../format/content";
 import type { SearchMatch } from "../../format/lines";
 import { escapeInvisible, renderEscaped } from "../../format/names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
-import { decodeName, nameOf, parentOf } from "../../format/paths";
+import { nameOf, parentOf } from "../../format/paths";
 import type { Problem, Znode } from "../../live/protocol";
 import { formatStaleLabel } from "../../live/staleness";
 import { AppComponent } from "../../ui/app_component";
@@ -17,6 +17,7 @@ import { hasDraft } from "../../ui/editor_launcher";
 import { MISSING_VALUE_MESSAGES, REDACTED_MESSAGE } from "../../format/missing_value";
 import "../../ui/copy_button";
 import "./data_viewer";
+import { renderDecodedName } from "./decoded_name";
 import { renderDecoderSelect, LOCAL_DECODERS } from "./decoder_select";
 import { type DecodeInput, needsServerDecoding, ServerDecoder } from "./server_decoder";
 import { toActionTarget } from "./targets";
@@ -32,12 +33,15 @@ import "./data_tab.css";
 export class DataTab extends AppComponent {
   @property({ attribute: false }) znode!: Znode;
   @property({ type: Boolean }) isDeleted = false;
+  /** The search match to highlight in the data. */
   @property({ attribute: false }) match: SearchMatch | null = null;
-  @state() private decoder = AUTO_DECODER;
+  /** The name of the format in the "Decode as" menu. */
+  @state() private selectedDecoder = AUTO_DECODER;
 
-  private content = detectContent("");
+  /** The browser's own interpretation of the data. It is displayed unless `serverDecoder` has a result. */
+  private localContent = detectContent("");
   private readonly serverDecoder = new ServerDecoder(this, () => this.getDecodeRequest());
-  private readonly decodedBytes = { hex: "", bytes: fromHex("") };
+  private readonly parseHexCache = { hex: "", bytes: fromHex("") };
 
   constructor() {
     super();
@@ -77,8 +81,9 @@ export class DataTab extends AppComponent {
   }
 
   /** The format of the chosen decoder, if the browser can produce it without the server. */
-  private get localFormat(): DataFormat | undefined {
-    const format = this.content.formats.find((candidate) => LOCAL_DECODERS[candidate] === this.decoder);
+  private get selectedLocalFormat(): DataFormat | undefined {
+    // `formats` lists which of JSON, text and hex fit the data. `LOCAL_DECODERS` maps each to its decoder's name.
+    const format = this.localContent.formats.find((candidate) => LOCAL_DECODERS[candidate] === this.selectedDecoder);
     // Only hex can be produced from a part of the data.
     return this.isTruncated && format !== "hex" ? undefined : format;
   }
@@ -86,8 +91,8 @@ export class DataTab extends AppComponent {
   protected override willUpdate(changes: PropertyValues): void {
     const { api, decoders, znodeActions } = this.services;
     const { path, data = "" } = this.znode;
-    if (!this.hasUpdated) this.decoder = getPreferredDecoder(path);
-    if (changes.has("znode")) this.content = detectContent(data, { isTruncated: this.isTruncated });
+    if (!this.hasUpdated) this.selectedDecoder = getPreferredDecoder(path);
+    if (changes.has("znode")) this.localContent = detectContent(data, { isTruncated: this.isTruncated });
     if (this.hasVisibleData) void decoders.ensureLoaded(api);
     // The ACL determines whether the edit button is offered.
     if (this.isEditable && !this.hiddenReason) znodeActions.inspectedAcl.ensureLoaded(path, this.view.serverNow);
@@ -110,28 +115,29 @@ export class DataTab extends AppComponent {
   }
 
   private renderData(): TemplateResult {
-    const { content, decoder, match } = this;
-    const { value: decoded, problem } = this.serverDecoder;
-    const value = this.getDisplayedValue(decoded);
-    const showsOnlyPreview = this.isTruncated && !decoded;
+    const { localContent: content, selectedDecoder: selected, match } = this;
+    const { value: serverResult, problem } = this.serverDecoder;
+    const value = this.getDisplayedValue(serverResult);
+    // The server decodes the whole value, even if the browser has only the beginning.
+    const showsOnlyPreview = this.isTruncated && !serverResult;
     const previewSize = formatBytes(this.previewLength);
     const size = showsOnlyPreview
       ? `first ${previewSize} of ${formatBytes(this.dataLength)}`
       : formatSize(this.dataLength);
-    const warning = decoded?.warning || (problem && describeDecodingProblem(problem));
+    const warning = serverResult?.warning || (problem && describeDecodingProblem(problem));
     const decoders = this.services.decoders.all;
 
-    const copyLabel = showsOnlyPreview ? `Copy the first ${previewSize}` : getCopyLabel(value, decoded);
+    const copyLabel = showsOnlyPreview ? `Copy the first ${previewSize}` : getCopyLabel(value, serverResult);
     const getText = (): string => (typeof value === "string" ? value : toHex(value));
 
     return html`<div class="znode-meta">
-        <span>${this.describeFormat(decoded)}, ${size}</span>
+        <span>${this.describeFormat(serverResult)}, ${size}</span>
         ${this.renderEditButton()}
       </div>
-      ${renderDecoderSelect({ selected: decoder, content, decoded, decoders, onSelect: this.selectDecoder })}
+      ${renderDecoderSelect({ selected, content, decoded: serverResult, decoders, onSelect: this.selectDecoder })}
       ${this.renderPreferenceScope()} ${warning ? renderWarning(renderEscaped(warning)) : nothing}
-      ${this.renderEncodingSuggestion(decoded)}
-      ${keyed(decoder, html`<zs-data-viewer .value=${value} .match=${match}></zs-data-viewer>`)}
+      ${this.renderEncodingSuggestion(serverResult)}
+      ${keyed(this.selectedDecoder, html`<zs-data-viewer .value=${value} .match=${match}></zs-data-viewer>`)}
       <zs-copy-button name="data" .label=${copyLabel} .getText=${getText}></zs-copy-button>`;
   }
 
@@ -155,10 +161,10 @@ export class DataTab extends AppComponent {
 
   /** Tells the user to which znodes the chosen decoder applies. */
   private renderPreferenceScope(): TemplateResult | typeof nothing {
-    if (this.decoder === AUTO_DECODER) return nothing;
+    if (this.selectedDecoder === AUTO_DECODER) return nothing;
     const { path } = this.znode;
     const parentName = escapeInvisible(`/${nameOf(parentOf(path))}`);
-    const scope = isPerZnodePreference(path, this.decoder) ? "this znode" : `all children of ${parentName}`;
+    const scope = isPerZnodePreference(path, this.selectedDecoder) ? "this znode" : `all children of ${parentName}`;
     return html`<p class="znode-decoder-scope">Saved for ${scope} in this browser.</p>`;
   }
 
@@ -166,8 +172,8 @@ export class DataTab extends AppComponent {
    * Offers the text encoding that the server has guessed. It is not applied automatically, because guesses are
    * unreliable.
    */
-  private renderEncodingSuggestion(decoded: DecodedData | null): TemplateResult | typeof nothing {
-    const guess = decoded?.guess;
+  private renderEncodingSuggestion(serverResult: DecodedData | null): TemplateResult | typeof nothing {
+    const guess = serverResult?.guess;
     if (!guess) return nothing;
     return renderWarning(
       html`This may be text in another encoding:
@@ -178,72 +184,57 @@ export class DataTab extends AppComponent {
   }
 
   /** Describes the format of the data, such as "gzip, then JSON" or "JSON, UTF-8". */
-  private describeFormat(decoded: DecodedData | null): string {
-    if (!decoded) return this.content.description;
+  private describeFormat(serverResult: DecodedData | null): string {
+    if (!serverResult) return this.localContent.description;
     // Each layer is one step of the server's decoding, such as decompression.
-    const hasNestedFormats = decoded.layers.length > 1;
-    const browserKnowsFormat = Object.values(LOCAL_DECODERS).includes(decoded.decoder);
-    if (browserKnowsFormat && !hasNestedFormats) return this.content.description;
-    return escapeInvisible(decoded.layers.map(({ label }) => label).join(", then "));
+    const hasNestedFormats = serverResult.layers.length > 1;
+    const browserKnowsFormat = Object.values(LOCAL_DECODERS).includes(serverResult.decoder);
+    if (browserKnowsFormat && !hasNestedFormats) return this.localContent.description;
+    return escapeInvisible(serverResult.layers.map(({ label }) => label).join(", then "));
   }
 
-  private getDisplayedValue(decoded: DecodedData | null): string | Uint8Array {
-    if (decoded) return decoded.text ?? this.parseHex(decoded.hex ?? "");
-    const { text, json, bytes, formats } = this.content;
-    const format = this.localFormat ?? formats[0];
+  private getDisplayedValue(serverResult: DecodedData | null): string | Uint8Array {
+    // The server returns text, or hex if the result is binary.
+    if (serverResult) return serverResult.text ?? this.parseHex(serverResult.hex ?? "");
+    const { text, json, bytes, formats } = this.localContent;
+    const mostReadableFormat = formats[0];
+    const format = this.selectedLocalFormat ?? mostReadableFormat;
     if (format === "hex" || text === null) return bytes;
     return format === "json" ? (json ?? text) : text;
   }
 
   /** Converts hex to bytes. The result is cached, so that the viewer does not re-render for the same input. */
   private parseHex(hex: string): Uint8Array {
-    if (hex !== this.decodedBytes.hex) {
-      this.decodedBytes.hex = hex;
-      this.decodedBytes.bytes = fromHex(hex);
+    if (hex !== this.parseHexCache.hex) {
+      this.parseHexCache.hex = hex;
+      this.parseHexCache.bytes = fromHex(hex);
     }
-    return this.decodedBytes.bytes;
+    return this.parseHexCache.bytes;
   }
 
   /** Returns what the server should decode, or null if the browser's own rendering is used. */
   private getDecodeRequest(): DecodeInput | null {
-    const { decoder, isTruncated } = this;
-    if (!this.hasVisibleData || this.localFormat) return null;
+    const { selectedDecoder: decoder, isTruncated } = this;
+    if (!this.hasVisibleData || this.selectedLocalFormat) return null;
     // To decode a truncated value, the server reads the live znode. That would be the wrong value while the page shows
     // an earlier time.
     if (this.view.playback && isTruncated) return null;
     const { hasPlugins } = this.services.decoders;
-    if (decoder === AUTO_DECODER && !needsServerDecoding(this.content, isTruncated, hasPlugins)) return null;
+    if (decoder === AUTO_DECODER && !needsServerDecoding(this.localContent, isTruncated, hasPlugins)) return null;
     const { path, data = "", stat } = this.znode;
+    // Without `data`, the server reads the znode itself.
     return { path, data: isTruncated ? null : data, mzxid: stat?.mzxid ?? "", decoder };
   }
 
   private readonly selectDecoder = (decoder: string): void => {
-    this.decoder = decoder;
+    this.selectedDecoder = decoder;
     setPreferredDecoder(this.znode.path, decoder);
   };
 }
 
-/** Renders the decoded form of a percent-encoded name, such as a Dubbo URL. */
-function renderDecodedName(path: string): TemplateResult | typeof nothing {
-  const decoded = decodeName(nameOf(path));
-  if (!decoded) return nothing;
-  const parameters = decoded.parameters.map(
-    ({ name, value }) =>
-      html`<div>
-        <dt>${renderEscaped(name)}</dt>
-        <dd>${renderEscaped(value)}</dd>
-      </div>`,
-  );
-  return html`<section class="znode-decoded-name" aria-label="Decoded name">
-    <h3>Decoded name</h3>
-    <p class="znode-decoded-name-text">${renderEscaped(decoded.text)}</p>
-    ${parameters.length ? html`<dl>${parameters}</dl>` : nothing}
-  </section>`;
-}
-
-function getCopyLabel(value: string | Uint8Array, decoded: DecodedData | null): string {
+function getCopyLabel(value: string | Uint8Array, serverResult: DecodedData | null): string {
   if (typeof value !== "string") return "Copy as hex";
-  return decoded ? "Copy as shown" : "Copy data";
+  return serverResult ? "Copy as shown" : "Copy data";
 }
 
 function describeDecodingProblem({ code, message }: Problem): string {

@@ -1,6 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import { escapeInvisible, renderZnodePath, truncateName } from "../../format/names";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { formatZnodeKind } from "../../format/znode_kind";
 import { formatBytes, pluralize } from "../../format/numbers";
 import type { Znode } from "../../live/protocol";

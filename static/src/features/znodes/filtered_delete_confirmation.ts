@@ -2,10 +2,11 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { Job, JobResponse } from "../../api/endpoints";
 import type { RequestOf } from "../../api/types";
-import { truncateName } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { pluralize } from "../../format/numbers";
 import { Dialog } from "../../ui/dialog";
-import { confirmPathField, note, pathHeading } from "../../ui/form";
+import { note, pathHeading } from "../../ui/form";
+import { confirmPathField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
 import { BackupController, type FollowUp, JobDialog } from "../jobs";
 

@@ -1,10 +1,11 @@
 import { html, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { Job, JobResponse } from "../../api/endpoints";
-import { truncateName } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { pluralize } from "../../format/numbers";
 import { Dialog } from "../../ui/dialog";
-import { checkbox, pathHeading, textField } from "../../ui/form";
+import { pathHeading } from "../../ui/form";
+import { checkbox, textField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
 import { type FollowUp, JobDialog } from "../jobs";
 import { type DeleteFilter, FilteredDeleteConfirmation } from "./filtered_delete_confirmation";

@@ -2,7 +2,8 @@ import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { keyed } from "lit/directives/keyed.js";
 import type { SearchMatch } from "../../format/lines";
-import { escapeInvisible, parseSequentialName, renderEscaped, renderZnodeName } from "../../format/names";
+import { escapeInvisible, renderEscaped, renderZnodeName } from "../../format/names";
+import { parseSequentialName } from "../../format/sequential_names";
 import { ancestorsOf, nameOf, parentOf, ROOT } from "../../format/paths";
 import type { Znode } from "../../live/protocol";
 import { znodeTopic } from "../../live/topics";
@@ -49,11 +50,11 @@ export class ZnodePane extends AppComponent {
     onValue: (value) => this.handleValue(value),
   });
   /** A time range that has not yet been handed to the History tab. */
-  private requestedRange: TimeRange | null = null;
+  private pendingRange: TimeRange | null = null;
 
   constructor() {
     super();
-    // Updates when another component requests a tab. See `willUpdate`.
+    // A navigation request triggers an update, which applies it.
     this.observe(() => this.services.navigation);
   }
 
@@ -71,14 +72,19 @@ export class ZnodePane extends AppComponent {
       this.znode = null;
       this.deletedAtMs = null;
       this.match = null;
-      this.requestedRange = null;
+      this.pendingRange = null;
     }
-    // Another component can ask this pane to show the changes in a time range, or to highlight a search match.
+    this.applyNavigationRequest();
+  }
+
+  /** Another component can ask this pane to show the changes in a time range, or to highlight a search match. */
+  private applyNavigationRequest(): void {
     const request = this.services.navigation.takeZnodeRequest(this.path);
-    if (request && "range" in request) {
+    if (!request) return;
+    if ("range" in request) {
       this.tab.value = "history";
-      this.requestedRange = request.range;
-    } else if (request) {
+      this.pendingRange = request.range;
+    } else {
       this.tab.value = "data";
       this.match = request.match;
     }
@@ -97,7 +103,7 @@ export class ZnodePane extends AppComponent {
 
   protected override updated(): void {
     // The History tab has now received the range, which must be applied only once.
-    if (this.querySelector("zs-history-tab")) this.requestedRange = null;
+    if (this.querySelector("zs-history-tab")) this.pendingRange = null;
   }
 
   private renderBreadcrumbs(): TemplateResult | typeof nothing {
@@ -114,6 +120,7 @@ export class ZnodePane extends AppComponent {
 
   private renderHeading(): TemplateResult {
     const { path, znode } = this;
+    // A top-level znode has no breadcrumbs, so the heading shows its whole path.
     const isTopLevel = path === ROOT || parentOf(path) === ROOT;
     const name = isTopLevel ? path : nameOf(path);
     // Until the znode has loaded, guess from its name.
@@ -147,6 +154,7 @@ export class ZnodePane extends AppComponent {
     }
     const { view, path, isDeleted } = this;
     const tab = this.tab.value;
+    // For a deleted znode, the link to its owner opens that session's writes instead of its details.
     const showSession = (id: string): void => this.services.navigation.showSession({ id, history: isDeleted });
     const watchers = keyed(path, html`<zs-znode-watchers .path=${path}></zs-znode-watchers>`);
     return html`${isDeleted ? this.renderDeletionNotice() : nothing}
@@ -171,7 +179,7 @@ export class ZnodePane extends AppComponent {
       .path=${this.path}
       .znode=${this.znode}
       .deletedAtMs=${this.deletedAtMs}
-      .requestedRange=${this.requestedRange}
+      .requestedRange=${this.pendingRange}
     ></zs-history-tab>`;
   }
 
@@ -204,17 +212,16 @@ export class ZnodePane extends AppComponent {
     }
   }
 
-  /**
-   * Stores the znode's new state, or null while none is loaded. If the znode has been deleted, keeps its last state and
-   * records the time of the deletion instead.
-   */
+  /** `value` is null while the znode is loading. */
   private handleValue(value: Znode | null): void {
-    if (!value || value.exists) {
-      this.znode = value;
-      this.deletedAtMs = null;
-    } else if (this.znode) {
-      this.deletedAtMs ??= this.services.clock.read().now;
+    const isMissing = value !== null && !value.exists;
+    if (isMissing) {
+      // If the pane has seen the znode before, it has been deleted. Its last state stays on display.
+      if (this.znode) this.deletedAtMs ??= this.services.clock.read().now;
+      return;
     }
+    this.znode = value;
+    this.deletedAtMs = null;
   }
 
   private readonly handleTabKeyDown = (event: KeyboardEvent): void => {

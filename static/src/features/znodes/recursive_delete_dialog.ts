@@ -1,10 +1,11 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { Job, JobResponse } from "../../api/endpoints";
-import { truncateName } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { Dialog } from "../../ui/dialog";
-import { confirmPathField, note, pathHeading, textField } from "../../ui/form";
+import { note, pathHeading } from "../../ui/form";
+import { confirmPathField, textField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
 import { HiddenAclCheck } from "../../ui/hidden_acl_check";
 import { SubtreeCounter } from "../../ui/subtree_counter";

@@ -1,21 +1,12 @@
 import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
-import { ALERTS } from "../../../gallery/charts_and_alerts";
 import { renderAlertBadge } from "../../../src/features/alerts";
 import "../../../src/features/alerts/page";
 import type { Alert, Alerts } from "../../../src/live/protocol";
 import { type Fixture, mount } from "../../support/mount";
 
 const PAGE = html`<zs-alerts-page></zs-alerts-page>`;
-
-/**
- * Four firing alerts: a critical one for a quorum that was lost 48 s ago, two warnings (the second has no current data)
- * and one for information. The webhook is failing, and the most recently resolved alert lasted 61 s.
- */
-const FOUR_ALERTS = ALERTS["firing"]!;
-/** Five rules, none of which is firing. */
-const NO_ALERTS = ALERTS["quiet"]!;
 
 /** Mounts the page, and then adds the badge. The badge does not subscribe to the alerts, so the page must load them. */
 async function mountPage(alerts: Alerts | null): Promise<Fixture> {
@@ -24,44 +15,58 @@ async function mountPage(alerts: Alerts | null): Promise<Fixture> {
   return page;
 }
 
-/** Returns a state with one firing alert, which is critical by default. */
-const firing = (fields: Partial<Alert>): Alerts => ({
-  rules: {},
-  firing: { key: { rule: "down", severity: "critical", since: NOW, fired_at: NOW, message: "", ...fields } },
-});
+/** Returns a state with these firing alerts, which are critical by default. */
+function firing(...alerts: Partial<Alert>[]): Alerts {
+  const defaults: Alert = { rule: "down", severity: "critical", since: NOW, fired_at: NOW, message: "" };
+  return { rules: {}, firing: Object.fromEntries(alerts.map((fields, index) => [index, { ...defaults, ...fields }])) };
+}
 
 describe("AlertsPage", () => {
-  it("lists the most severe alerts first, with their start time", async () => {
-    const page = await mountPage(FOUR_ALERTS);
+  it("lists the most severe alerts first", async () => {
+    const page = await mountPage(
+      firing({ severity: "warning" }, { severity: "info" }, { severity: "critical" }, { severity: "warning" }),
+    );
     const severities = [...page.root.querySelectorAll(".alerts-row")].map((row) => row.getAttribute("data-severity"));
     expect(severities).toEqual(["critical", "warning", "warning", "info"]);
-    const rows = page.texts(".alerts-row");
-    expect(rows[0]).toMatch(
+  });
+
+  it("shows an alert's message, severity, rule and start time", async () => {
+    const message = "The ensemble has no quorum: it needs 2 of 3, has 1.";
+    const page = await mountPage(firing({ message, severity: "critical", rule: "no-quorum", since: NOW - 48_000 }));
+    expect(page.text(".alerts-row")).toMatch(
       /^The ensemble has no quorum: it needs 2 of 3, has 1\. critical · no-quorum · since \d\d:\d\d:\d\d ?, 48 s ago$/,
     );
-    expect(rows[2]).toContain("no current data");
+  });
+
+  it("marks an alert whose current state is unknown", async () => {
+    const page = await mountPage(firing({ unknown: true }));
+    expect(page.text(".alerts-row")).toContain("no current data");
   });
 
   it("reports a failing webhook", async () => {
-    const page = await mountPage(FOUR_ALERTS);
+    const page = await mountPage({
+      webhook: { state: "failing", queued: 3, since: NOW, reason: "connection refused" },
+    });
     expect(page.text()).toContain("Webhook delivery is failing: connection refused");
   });
 
   it("shows how long a resolved alert lasted", async () => {
-    const page = await mountPage(FOUR_ALERTS);
+    const firedAt = NOW - 61_000;
+    const page = await mountPage({
+      resolved: {
+        "1": { rule: "down", severity: "critical", message: "", since: firedAt, fired_at: firedAt, ended_at: NOW },
+      },
+    });
     expect(page.text(".alerts-resolved tbody td:nth-child(2)")).toBe("1 min");
   });
 
-  const rulesWithoutData: Alerts = {
-    rules: {
-      lag: { kind: "lag", severity: "warning", description: "lag", state: "unknown" },
-      down: { kind: "server-down", severity: "warning", description: "down" },
-    },
-  };
+  const rule = { kind: "lag", severity: "warning", description: "" } as const;
+  const fiveRules: Alerts = { rules: { a: rule, b: rule, c: rule, d: rule, e: rule } };
+  const oneOfTwoRulesWithoutData: Alerts = { rules: { lag: { ...rule, state: "unknown" }, other: rule } };
 
   it.each<[string, Alerts | null]>([
-    ["No alerts are firing. 5 rules evaluated.", NO_ALERTS],
-    ["1 rule evaluated. No data: lag.", rulesWithoutData],
+    ["No alerts are firing. 5 rules evaluated.", fiveRules],
+    ["1 rule evaluated. No data: lag.", oneOfTwoRulesWithoutData],
     ["This cluster has no alert rules.", {}],
     ["No data yet.", null],
   ])("shows no badge, and reports %j", async (text, alerts) => {
@@ -104,7 +109,9 @@ describe("AlertsPage", () => {
 });
 
 it("counts the alerts in a badge that opens the page", async () => {
-  const page = await mountPage(FOUR_ALERTS);
+  const page = await mountPage(
+    firing({ severity: "critical" }, { severity: "warning" }, { severity: "warning" }, { severity: "info" }),
+  );
   // The count and the label are adjacent elements, with no space between them.
   expect(page.text(".alert-badge[data-severity=critical]")).toBe("4alerts");
   page.find(".alert-badge").click();

@@ -1,18 +1,18 @@
-// An application's `layout` is the software that Zooscope has recognized, such as "HDFS". Its name is the last segment
-// of its path, or the whole path if it is unrecognized. Its `state` is "ok" (the default), "attention" or "broken".
 import { expect, it } from "vitest";
 import { application } from "../../../gallery/applications";
-import { getMemberName } from "../../../src/features/applications/application";
 import { buildRows, keepRowOrder } from "../../../src/features/applications/application_rows";
 import type { Group } from "../../../src/live/protocol";
 
-/** Returns an HDFS application whose only member, nn1, is the leader. */
+/**
+ * Returns an application whose `layout` (the recognized software) is HDFS, and whose only member is nn1. It is named
+ * after the last segment of its path, and its state is "ok" by default.
+ */
 function hdfs(path: string, fields: Partial<Group> = {}): Group {
   const leaderIndex = 0;
   return application(path, "HDFS", ["nn1"], leaderIndex, fields);
 }
 
-/** 60 ClickHouse applications at /t/0 to /t/59. Only "7" needs attention. */
+/** 60 ClickHouse applications at /t/0 to /t/59. Only /t/7 needs attention. */
 const clickHouseApplications = Array.from({ length: 60 }, (_, index) => {
   const leaderIndex = null;
   return application(`/t/${index}`, "ClickHouse", ["a"], leaderIndex, index === 7 ? { state: "attention" } : {});
@@ -27,15 +27,21 @@ function getRowNames(groups: readonly Group[], { filter = "", expandedLayouts = 
 it("puts problems first and unrecognized layouts last", () => {
   const unrecognized: Group = { path: "/a/sync", kind: "", layout: "", members: [] };
   const groups = [unrecognized, hdfs("/b"), hdfs("/c", { state: "attention" }), hdfs("/d", { state: "broken" })];
+  // An unrecognized application is named by its whole path.
   expect(getRowNames(groups)).toEqual(["d", "c", "b", "/a/sync"]);
 });
 
 it("collapses many applications of one layout, except those that need attention", () => {
   const groups = [...clickHouseApplications, hdfs("/b")];
   expect(getRowNames(groups)).toEqual(["7", "59 ClickHouse", "b"]);
-  // Expanding the collapsed row adds its 59 applications to the three rows.
-  expect(getRowNames(groups, { expandedLayouts: ["ClickHouse"] })).toHaveLength(62);
-  // Nothing is collapsed if all applications have the same layout.
+});
+
+it("lists the 59 applications of an expanded layout in addition to the 3 rows of the collapsed list", () => {
+  const groups = [...clickHouseApplications, hdfs("/b")];
+  expect(getRowNames(groups, { expandedLayouts: ["ClickHouse"] })).toHaveLength(59 + 3);
+});
+
+it("collapses nothing if all applications have the same layout", () => {
   expect(getRowNames(clickHouseApplications)).toHaveLength(60);
 });
 
@@ -53,15 +59,10 @@ it("keeps the previous order, with a placeholder for a removed row", () => {
   const before = buildUnfilteredRows(hdfs("/a"), hdfs("/b"), hdfs("/c"));
   // /b is removed and /d is added. /c is now broken, which would normally put it first.
   const after = buildUnfilteredRows(hdfs("/a"), hdfs("/c", { state: "broken" }), hdfs("/d"));
-  const rows = keepRowOrder(after, before).map((row) => `${row.name} ${"group" in row ? row.group.state : row.type}`);
-  expect(rows).toEqual(["a ok", "b removed", "c broken", "d ok"]);
-});
-
-it("names a member by its session if it has no label and no readable znode name", () => {
-  // A znode name is readable if it is short and ends in a sequence number. This one is too long.
-  const path = "/l/_c_6a1f0c1e-0000-4000-8000-000000000000-latch-0000000003";
-  expect(getMemberName({ path, session: "0x200000a3c4d0007" })).toBe("session 0x200000a3c4d0007");
-  expect(getMemberName({ path, session: "0x200000a3c4d0007", label: "w1" })).toBe("w1");
-  expect(getMemberName({ path: "/l/n_0000000003", session: "0x1" })).toBe("n_0000000003");
-  expect(getMemberName({ path: "/solr/overseer_elect/leader", session: "0x1" })).toBe("session 0x1");
+  expect(keepRowOrder(after, before)).toMatchObject([
+    { name: "a", group: { state: "ok" } },
+    { name: "b", type: "removed" },
+    { name: "c", group: { state: "broken" } },
+    { name: "d", group: { state: "ok" } },
+  ]);
 });

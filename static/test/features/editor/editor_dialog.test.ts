@@ -21,20 +21,25 @@ Object.defineProperty(ShadowRoot.prototype, "activeElement", {
   },
 });
 
-const stat = (version: number, mzxid: string, czxid = "0x1") => ({ version, mzxid, czxid });
+/** The stat of /a when the editor opens. Each write increases `version` and `mzxid`, and leaves `czxid` unchanged. */
+const STAT_V0 = { version: 0, mzxid: "0x600000010", czxid: "0x1" };
+const STAT_V1 = { ...STAT_V0, version: 1, mzxid: "0x600000020" };
+const STAT_V2 = { ...STAT_V0, version: 2, mzxid: "0x600000030" };
+type Stat = typeof STAT_V0;
+
 let page: OperatorPage;
 let dialog: EditorDialog;
 /** What the fake API returns for /a. */
-let storedZnode: { text: string; stat: ReturnType<typeof stat> };
+let storedZnode: { text: string; stat: Stat };
 
 beforeEach(async () => {
   sessionStorage.clear();
-  storedZnode = { text: "first", stat: stat(0, "0x600000010") };
+  storedZnode = { text: "first", stat: STAT_V0 };
   page = await OperatorPage.create(({ method, pathname }) => {
     if (pathname !== "/api/znodes") return undefined;
     return method === "GET"
       ? { exists: true, kind: "persistent", data: btoa(storedZnode.text), stat: storedZnode.stat }
-      : { result: "ok", stat: stat(9, "0x600000099") };
+      : { result: "ok", stat: { ...STAT_V0, version: 9, mzxid: "0x600000099" } };
   });
   // The znode must also exist in the fake tree, which serves subscriptions.
   page.forest.add("/a");
@@ -64,12 +69,12 @@ const dialogText = (): string => (dialog.textContent ?? "").replace(/\s+/g, " ")
 const pressSave = (): Promise<void> => press("s", { ctrlKey: true });
 
 /** Notifies the editor of a change, as its subscription to the znode would. */
-function publishUpdate(fields: { exists: boolean; stat?: ReturnType<typeof stat> }): void {
+function publishUpdate(fields: { exists: boolean; stat?: Stat }): void {
   dialog.editor.session.handleUpdate({ path: "/a", ...fields } as Znode, Date.now());
 }
 
 /** Simulates a write by another client, and opens the review of the resulting conflict. */
-async function writeConcurrently(text: string, newStat: ReturnType<typeof stat>): Promise<void> {
+async function writeConcurrently(text: string, newStat: Stat): Promise<void> {
   storedZnode = { text, stat: newStat };
   publishUpdate({ exists: true, stat: newStat });
   await dialog.editor.session.loadConflict();
@@ -111,8 +116,8 @@ it("saves the edits that were made after leaving an earlier review", async () =>
   await waitFor(() => expect(page.writes).toEqual(["PUT /api/znodes"]));
   expect(page.server.requests.findLast(({ method }) => method === "PUT")?.body).toMatchObject({
     data: { value: btoa("firstxy") },
-    version: 0,
-    mzxid: "0x600000010",
+    version: STAT_V0.version,
+    mzxid: STAT_V0.mzxid,
   });
 });
 
@@ -132,16 +137,17 @@ it("closes the review when the draft is discarded", async () => {
 
 it("updates the age of another client's change", async () => {
   typeAtEnd("x");
-  publishUpdate({ exists: true, stat: stat(1, "0x600000020") });
+  publishUpdate({ exists: true, stat: STAT_V1 });
   await page.settle();
-  await page.settle(20_000);
+  const elapsedMs = 20_000;
+  await page.settle(elapsedMs);
   expect(dialogText()).toMatch(/Changed to version 1, 20\ss ago/);
 });
 
-/** The user appends lines after line 1 while another client changes that line. Adjacent changes are a conflict. */
+/** The user appends lines to "first" while another client changes it to "FIRST". Adjacent changes are a conflict. */
 async function causeConflictAtLine1(): Promise<void> {
   typeAtEnd("\nlast\nmine");
-  await writeConcurrently("FIRST", stat(1, "0x600000020"));
+  await writeConcurrently("FIRST", STAT_V1);
 }
 
 it("does not overwrite a conflicting change with the save shortcut", async () => {
@@ -153,8 +159,9 @@ it("does not overwrite a conflicting change with the save shortcut", async () =>
 
 it("merges a second concurrent change after the first conflict was resolved", async () => {
   await causeConflictAtLine1();
-  await press("Escape"); // Accepts the merge and resumes editing.
-  await writeConcurrently("zero\nFIRST", stat(2, "0x600000030"));
+  // Escape accepts the merge and resumes editing, now based on version 1 ("FIRST").
+  await press("Escape");
+  await writeConcurrently("zero\nFIRST", STAT_V2);
   expect(dialog.editor.review).toMatchObject({ isMerged: true });
 });
 
@@ -167,7 +174,7 @@ it("does not save a deleted znode", async () => {
 
 it("returns from the review with Escape, without asking to close", async () => {
   typeAtEnd(" mine");
-  await writeConcurrently("theirs", stat(1, "0x600000020"));
+  await writeConcurrently("theirs", STAT_V1);
   expect(dialogText()).toContain("Conflict at line 1:");
   await press("Escape");
   expect(dialog.editor.session.conflict).toBeNull();
@@ -182,7 +189,7 @@ it("returns from the review with Escape, without asking to close", async () => {
 it("keeps the close prompt open when a conflict arrives", async () => {
   typeAtEnd(" mine");
   await press("Escape");
-  await writeConcurrently("theirs", stat(1, "0x600000020"));
+  await writeConcurrently("theirs", STAT_V1);
   expect(dialogText()).toContain("Close without saving?");
   await press("Escape");
   // Dismissing the prompt reveals the review of the conflict.
@@ -191,7 +198,7 @@ it("keeps the close prompt open when a conflict arrives", async () => {
 
 it("reports that the znode was deleted and re-created", async () => {
   // A different czxid shows that this is a new znode, although its version is 0 again.
-  storedZnode = { text: "re-created", stat: stat(0, "0x600000030", "0x600000030") };
+  storedZnode = { text: "re-created", stat: { version: 0, mzxid: "0x600000030", czxid: "0x600000030" } };
   publishUpdate({ exists: true, stat: storedZnode.stat });
   await dialog.updateComplete;
   expect(dialogText()).toContain("Deleted and re-created, now at version 0");

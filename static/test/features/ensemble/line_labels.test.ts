@@ -24,9 +24,9 @@ it("keeps labels apart, in order and inside the chart", () => {
 
 it.each([
   [["1"], "1"],
-  [["3", "1"], "1 3"],
+  [["3", "1"], "1,3"],
   [["3", "2", "1"], "1–3"],
-  [["5", "1", "2", "3"], "1–3 5"],
+  [["5", "1", "2", "3"], "1–3,5"],
   // A server without a numeric ID is identified by its address, which is cut to six characters.
   [["zk-1.example:2181"], "zk-1.e…"],
   [["a:1", "b:1"], "2 servers"],

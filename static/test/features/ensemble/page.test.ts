@@ -1,27 +1,14 @@
-// Tests the Servers page. The samples are:
-//
-// - "ens-1": a standalone server.
-// - "ens-3": three healthy servers that run ZooKeeper 3.8.0.
-// - "ens-5": five servers. Servers 2 and 4 are down, and server 5 leads.
-// - "ens-7": four followers, the leader, a server that is down and an observer, in that order.
-// - "ens-noquorum": three servers, of which two are down.
-// - "ens-foreign": three servers that answer only `srvr`, because `mntr` is not whitelisted and no AdminServer port is
-//   configured. The first is zk-1.internal.example:2181, and runs 3.8.4 while the others run 3.9.2.
-// - "ens-odd": like "ens-3", but server 1 returns a web page for `mntr`, and compressed data on its AdminServer port.
-//
-// A topic is a value to which the page subscribes. The "servers" topic holds the details of each server.
+// Tests the Servers page with the gallery's sample ensembles. A topic is a value to which the page subscribes.
 import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { ENSEMBLE_SAMPLES } from "../../../gallery/ensembles";
+import { ensemble } from "../../../gallery/builders/ensemble";
+import { server } from "../../../gallery/builders/server";
 import { NOW, type SampleParts, view as createView } from "../../../gallery/samples";
+// Installs the hook that hides explanations during a quiz question.
 import "../../../src/features/classroom/overview_extension";
 import "../../../src/features/ensemble/page";
-import { formatElectionTime, formatPolledOutage } from "../../../src/features/ensemble/leader_terms";
-import { groupMissingMetrics } from "../../../src/features/ensemble/missing_metrics";
-import { getSortedVotes, layoutVotes } from "../../../src/features/ensemble/quorum_meter";
-import { SERVER_COLUMNS } from "../../../src/features/ensemble/server_columns";
-import { getCommonVersion, getVisibleColumns } from "../../../src/features/ensemble/server_table";
-import type { LeaderTerm, Server, Servers } from "../../../src/live/protocol";
+import type { Servers } from "../../../src/live/protocol";
 import { TopicStore } from "../../../src/live/store";
 import type { ViewState } from "../../../src/live/view";
 import { mount } from "../../support/mount";
@@ -43,6 +30,7 @@ describe("ServersPage", () => {
   });
 
   it("describes the quorum in the headline and the meter", async () => {
+    // In this sample, servers 2 and 4 of five are down.
     const page = await mountPage(getSample("ens-5"));
     expect(page.text("h1")).toBe("3 of 5 up: can lose none");
     expect(page.text(".quorum-description")).toContain("If one more server fails");
@@ -50,6 +38,7 @@ describe("ServersPage", () => {
   });
 
   it("hides the fault tolerance while students are answering a question about it", async () => {
+    // In this sample, two of five servers are down.
     const question = { id: "q", text: "What happens to a write?", options: { a: "refused" }, open: true };
     const page = await mountPage(getSample("ens-5"), {
       classroom: { admission: "open", question },
@@ -60,18 +49,25 @@ describe("ServersPage", () => {
   });
 
   it("names the role of each server", async () => {
-    const page = await mountPage(getSample("ens-7"));
-    const followers = Array<string>(4).fill("follower");
-    expect(page.texts(".server-title b")).toEqual([...followers, "quorum leader", "down", "observer"]);
+    const servers = [
+      server(1, { role: "following" }),
+      server(2, { role: "leading" }),
+      server(3, { role: "down" }),
+      server(4, { role: "observing", voter: false }),
+    ];
+    const page = await mountPage({ ensemble: ensemble(servers) });
+    expect(page.texts(".server-title b")).toEqual(["follower", "quorum leader", "down", "observer"]);
   });
 
   it("reports a lost quorum and the missing leader", async () => {
+    // In this sample, two of three servers are down.
     const page = await mountPage(getSample("ens-noquorum"));
     expect(page.text("h1.is-critical")).toContain("1 of 3 up: no quorum");
     expect(page.text()).toContain("no leader");
   });
 
   it("omits elections for a standalone server", async () => {
+    // This sample has one server.
     const page = await mountPage(getSample("ens-1"));
     expect(page.text()).not.toContain("elections");
     expect(page.text()).toContain("This is a single server");
@@ -79,6 +75,8 @@ describe("ServersPage", () => {
   });
 
   it("shows the available metrics, and names each required setting once", async () => {
+    // In this sample, all three servers answer only `srvr`, because `mntr` is not whitelisted and no AdminServer port
+    // is configured. Their versions differ, so each row shows one: zk-1.internal.example:2181 runs 3.8.4.
     const page = await mountPage(getSample("ens-foreign"));
     expect(page.texts(".servers thead th")).toEqual([
       "Server",
@@ -109,11 +107,18 @@ describe("ServersPage", () => {
   });
 
   it("explains unexpected responses", async () => {
-    const page = await mountPage(getSample("ens-odd"));
+    const sample = getSample("ens-3");
+    getServersTopic(sample).details["1"] = {
+      missing: [
+        { source: "mntr", reason: "it returned a web page larger than 512 KiB" },
+        { source: "AdminServer", reason: "the service on port 8081 is not AdminServer: it returned compressed data" },
+      ],
+    };
+    const page = await mountPage(sample);
     expect(page.text()).toContain("it returned a web page larger than 512 KiB");
     expect(page.text()).toContain("is not AdminServer: it returned compressed data");
     const emptyCells = [...page.root.querySelectorAll<HTMLElement>('tr[data-server="1"] .is-empty')];
-    // These metrics are not available from `srvr`, the only command that server 1 answers properly.
+    // These columns need `mntr` or AdminServer. They are shown because the other servers have values for them.
     const labels = emptyCells.map((cell) => cell.dataset["label"]);
     expect(labels).toEqual(["Watches", "Data size", "Open files", "Uptime", "Snapshot"]);
   });
@@ -126,7 +131,11 @@ describe("ServersPage", () => {
   });
 
   it("explains missing metrics in the server pane", async () => {
-    const page = await mountPage(getSample("ens-foreign"));
+    const sample = getSample("ens-3");
+    getServersTopic(sample).details["2"] = {
+      missing: [{ source: "mntr", reason: "mntr is not in 4lw.commands.whitelist" }],
+    };
+    const page = await mountPage(sample);
     await page.render(html`<zs-server-pane serverId="2"></zs-server-pane>`);
     expect(page.text()).toContain("Missing metrics: mntr is not in 4lw.commands.whitelist.");
   });
@@ -155,7 +164,7 @@ describe("ServersPage", () => {
   });
 
   it("escapes text that comes from servers", async () => {
-    const sample = getSample("ens-odd");
+    const sample = getSample("ens-3");
     getServersTopic(sample).details["2"] = {
       missing: [{ source: "mntr", reason: "<img src=x onerror=alert(1)>\u202e", setting: "<script>" }],
     };
@@ -175,111 +184,11 @@ describe("ServersPage", () => {
       await page.render(template);
       return requests.toSorted();
     };
+    // By default, the charts show the last 10 minutes.
     const subscriptions = ["subscribe charts?span=10m", "subscribe servers"];
     expect(await requestsDuring(PAGE)).toEqual(subscriptions);
     expect(await requestsDuring(PAGE)).toEqual([]);
     expect(await requestsDuring(null)).toEqual(["unsubscribe charts?span=10m", "unsubscribe servers"]);
     expect(await requestsDuring(PAGE)).toEqual(subscriptions);
-  });
-});
-
-describe("the quorum meter", () => {
-  // The meter draws a box for each vote, and a threshold bar at the weight that is passed to `layoutVotes`.
-  const VOTE_SIZE_PX = 32;
-  const VOTE_GAP_PX = 6;
-  const { servers } = createView(getSample("ens-5")).ensemble!;
-  // `weights` maps server IDs to weights. Only servers 1, 3 and 5 are serving.
-  const getVotes = (weights: Record<string, number>) =>
-    getSortedVotes({ name: "", weight: 0, required: 0, up_weight: 0, weights }, servers);
-
-  it("puts serving voters first, and the threshold after the required ones", () => {
-    const votes = getVotes({ 1: 1, 2: 1, 3: 1, 4: 1, 5: 1 });
-    expect(votes.map(({ serverId }) => serverId)).toEqual(["1", "3", "5", "2", "4"]);
-    const { boxes, thresholdLeft } = layoutVotes(votes, /* requiredWeight */ 3);
-    expect(thresholdLeft).toBe(boxes[2]!.left + boxes[2]!.width + VOTE_GAP_PX / 2);
-  });
-
-  it("sizes votes by weight, and can put the threshold inside one", () => {
-    const { boxes, thresholdLeft, width } = layoutVotes(getVotes({ 1: 3, 3: 1, 5: 0 }), /* requiredWeight */ 2);
-    expect(boxes[0]!.width).toBe(3 * VOTE_SIZE_PX + 2 * VOTE_GAP_PX);
-    // The required weight of 2 is two thirds of the first box, which is 108 px wide.
-    expect(thresholdLeft).toBe(72);
-    expect(width).toBe(boxes.at(-1)!.left + boxes.at(-1)!.width);
-  });
-
-  it("scales down huge weights", () => {
-    const { width, thresholdLeft } = layoutVotes(getVotes({ 1: 10 ** 15, 3: 1 }), /* requiredWeight */ 5 * 10 ** 14);
-    // A box is at most as wide as five votes, so the two boxes are no wider than six votes with their gaps.
-    expect(width).toBeLessThanOrEqual(6 * VOTE_SIZE_PX + 5 * VOTE_GAP_PX);
-    expect(thresholdLeft).toBeLessThan(width);
-  });
-});
-
-describe("election times", () => {
-  // `gap_low` and `gap_high` are the bounds of the time without a leader, in ms, as observed by polling. `outage` is
-  // the exact time that the new leader reports.
-  const term = (fields: Partial<LeaderTerm>): LeaderTerm => ({ epoch: 1, leader: "1", since: NOW, ...fields });
-
-  it.each([
-    [{}, ""],
-    [{ gap_low: 0, gap_high: 1_000 }, "less than 1 s"],
-    [{ gap_low: 1_000, gap_high: 3_020 }, "1 s to 3 s"],
-    [{ gap_low: 900, gap_high: 900 }, "900 ms"],
-  ])("formats the bounds %j", (bounds, text) => expect(formatPolledOutage(term(bounds))).toBe(text));
-
-  it("prefers the leader's own measurement", () => {
-    expect(formatElectionTime(term({ gap_low: 0, gap_high: 1_000, outage: 553 }))).toBe("553 ms");
-    expect(formatElectionTime(term({ gap_low: 0, gap_high: 1_000 }))).toBe("less than 1 s");
-  });
-});
-
-describe("the server table", () => {
-  const servers = Object.values(createView(getSample("ens-3")).ensemble!.servers);
-
-  it("groups missing metrics by source, and merges identical causes", () => {
-    const timeout = (port: number) => ({ source: "AdminServer" as const, reason: `port ${port} timed out` });
-    const groups = groupMissingMetrics(["1", "2", "3"], {
-      1: { missing: [timeout(8080)] },
-      2: { missing: [timeout(8080)] },
-      3: { missing: [timeout(8081), { source: "mntr", reason: "not whitelisted" }] },
-    });
-    expect([...groups.keys()]).toEqual(["AdminServer", "mntr"]);
-    expect(groups.get("AdminServer")!.map(({ serverIds }) => serverIds)).toEqual([["1", "2"], ["3"]]);
-  });
-
-  it("omits columns that are empty for all servers", () => {
-    const getKeys = (details: Servers["details"]) => getVisibleColumns(servers, details, NOW).map(({ key }) => key);
-    // These columns need no details, because `srvr` supplies them.
-    expect(getKeys({})).toEqual(["lag", "latency", "outstanding", "connections", "znodes"]);
-    expect(getKeys({ 1: { watches: 0, open_files: 3 } })).toEqual(expect.arrayContaining(["watches", "open-files"]));
-  });
-
-  describe("for a server whose long-term latency averages 0.5 ms and ranges from 0 to 508 ms", () => {
-    const WORD_JOINER = "\u2060";
-    const RANGE = `0–${WORD_JOINER}508`;
-
-    function getLatencyCell(recent: Pick<Server, "recent_latency" | "requests">) {
-      const { getCell } = SERVER_COLUMNS.find(({ key }) => key === "latency")!;
-      const server: Server = { id: "1", address: "zk1:2181", role: "following", since: NOW, latency: 0.5, ...recent };
-      return getCell(server, { latency_min: 0, latency_max: 508 }, NOW);
-    }
-
-    it("shows the latency of recent requests above the average", () => {
-      const cell = getLatencyCell({ recent_latency: 507, requests: 20 });
-      expect(cell).toEqual({ value: "507 ms", secondLine: `avg 0.5, ${RANGE}` });
-    });
-
-    it("shows that the server is idle if it had no recent requests", () => {
-      expect(getLatencyCell({ requests: 0 })).toEqual({ value: "idle", secondLine: `avg 0.5, ${RANGE}` });
-    });
-
-    it("shows the average as the value if the number of recent requests is unknown", () => {
-      expect(getLatencyCell({})).toEqual({ value: "0.5 ms", secondLine: `avg, ${RANGE}` });
-    });
-  });
-
-  it("has a common version only if all servers agree", () => {
-    expect(getCommonVersion(servers)).toBe("3.8.0");
-    expect(getCommonVersion([servers[0]!, { ...servers[1]!, version: "3.9.2" }])).toBe("");
   });
 });

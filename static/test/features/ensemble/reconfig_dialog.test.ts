@@ -1,18 +1,12 @@
-// Tests the dialog that reconfigures the ensemble.
-//
-// `MEMBERS` are the servers 1 to 3, with the ports 2181, 2888 and 3888, and `VERSION` is their configuration's version.
-// `reconfigPreviewHandler` fakes the preview endpoint, and supplies the messages that the tests expect. It reports
-// server 2 as the leader, a host that ends in ".9" as unreachable, and any other server as a follower in sync.
+// Tests the dialog that reconfigures an ensemble of the servers 1 to 3. After each edit, the dialog requests a preview
+// from the backend, which `reconfigPreviewHandler` fakes.
 //
 // The submit button is labeled with the pending change, or with "Reconfigure" if there is none.
-import { html } from "lit";
 import { describe, expect, it, vi } from "vitest";
-import { reconfigPreviewHandler, MEMBERS, VERSION } from "../../../gallery/reconfig_preview";
+import { reconfigPreviewHandler, MEMBERS } from "../../../gallery/reconfig_preview";
 import { type RequestHandler, FakeApi, type FakeRequest } from "../../../gallery/fake_api";
 import { ReconfigDialog } from "../../../src/features/ensemble";
-import { createNewServer, toServerSpec } from "../../../src/features/ensemble/new_server";
-import { ReconfigDraft } from "../../../src/features/ensemble/reconfig_draft";
-import { type Fixture, mount, mountDialog } from "../../support/mount";
+import { type Fixture, mountDialog } from "../../support/mount";
 
 const PREVIEW_URL = "/api/ensemble/preview";
 const RECONFIG_URL = "/api/ensemble/reconfig";
@@ -58,22 +52,47 @@ const sentChanges = (dialog: Fixture) =>
 
 describe("ReconfigDialog", () => {
   it("starts with the current configuration and nothing to submit", async () => {
-    const dialog = await openDialog();
-    expect(dialog.text(".reconfig-version")).toContain(VERSION);
+    const preview = { version: "0x5", member_status: { 2: { message: "is the leader" } } };
+    const dialog = await openDialog((request) => previewWith(request, preview));
+    expect(dialog.text(".reconfig-version")).toContain("0x5");
     expect(dialog.text(".reconfig-members")).toContain("server 2 (participant) is the leader");
     expect(dialog.button("Reconfigure").disabled).toBe(true);
     expect(sentChanges(dialog)).toEqual([]);
   });
 
-  it("previews a removal and submits it", async () => {
-    const dialog = await openDialog(acceptReconfig);
+  it("previews a removal", async () => {
+    const preview = {
+      quorum_before: {
+        size: 3,
+        required: 2,
+        up: 3,
+        has_quorum: true,
+        fault_tolerance: 1,
+        message: "needs 2 of 3, can lose 1",
+      },
+      quorum_after: {
+        size: 2,
+        required: 2,
+        up: 2,
+        has_quorum: true,
+        fault_tolerance: 0,
+        message: "needs 2 of 2, can lose none",
+      },
+      notes: ["Removing a server does not stop its process."],
+    };
+    const dialog = await openDialog((request) => previewWith(request, preview));
     await editMember(dialog, "Remove server 3");
     expect(dialog.text(".reconfig-preview")).toContain("3 voters needs 2 of 3, can lose 1");
     expect(dialog.text(".reconfig-preview")).toContain("2 voters needs 2 of 2, can lose none");
     expect(dialog.text(".reconfig-preview")).toContain("does not stop its process");
     expect(dialog.text(".reconfig-members li:nth-child(3)")).toContain("will be removed");
+  });
+
+  it("submits a removal and closes", async () => {
+    const dialog = await openDialog((request) => previewWith(request, { version: "0x5" }), acceptReconfig);
+    await editMember(dialog, "Remove server 3");
     await submit(dialog, "Remove server 3");
-    expect(sentChanges(dialog)).toEqual([{ version: VERSION, add: [], remove: ["3"], roles: {}, force: false }]);
+    expect(sentChanges(dialog)).toEqual([{ version: "0x5", add: [], remove: ["3"], roles: {}, force: false }]);
     expect(dialog.services.dialogs.current).toBeNull();
     expect(dialog.services.toasts.items.map(({ title }) => title)).toEqual(["Remove server 3: done."]);
   });
@@ -93,9 +112,10 @@ describe("ReconfigDialog", () => {
     expect(dialog.button("Reconfigure").disabled).toBe(true);
   });
 
-  it("adds a server that does not respond only if forced", async () => {
-    const dialog = await openDialog(acceptReconfig);
+  it("allows adding a server that does not respond only if forced", async () => {
+    const dialog = await openDialog();
     await dialog.click("Add server");
+    // The fake backend refuses a host that ends in ".9" as unreachable, unless the change is forced.
     await dialog.fill("Host", "10.0.0.9");
     await advance(dialog);
     expect(dialog.text(".note")).toContain("does not respond: connection refused");
@@ -104,14 +124,19 @@ describe("ReconfigDialog", () => {
     dialog.find("input[type=checkbox]").click();
     await advance(dialog);
     expect(dialog.button("Add server 4").disabled).toBe(false);
-    // Switch to a reachable host before submitting.
+  });
+
+  it("adds a reachable server with the next ID and the ports of the other members", async () => {
+    const preview = { member_status: { 4: { message: "is a follower, in sync", counts: true, in_sync: true } } };
+    const dialog = await openDialog((request) => previewWith(request, preview), acceptReconfig);
+    await dialog.click("Add server");
     await dialog.fill("Host", "zk4.example.internal");
     await advance(dialog);
     expect(dialog.text(".reconfig-status")).toBe("It is a follower, in sync.");
     await submit(dialog, "Add server 4");
-    const ports = { client: 2181, quorum: 2888, election: 3888 };
+    const { client, quorum, election } = MEMBERS[0]!;
     expect(sentChanges(dialog)).toMatchObject([
-      { add: [{ id: "4", host: "zk4.example.internal", role: "participant", ...ports }] },
+      { add: [{ id: "4", host: "zk4.example.internal", role: "participant", client, quorum, election }] },
     ]);
   });
 
@@ -130,7 +155,7 @@ describe("ReconfigDialog", () => {
   });
 
   it("offers to reload after a concurrent change", async () => {
-    let version = VERSION;
+    let version = "0x5";
     const conflict = { problem: { code: "wrong-version", message: "The configuration has changed.", hint: "" } };
     const rejectReconfig: RequestHandler = ({ pathname }) => (pathname === RECONFIG_URL ? [409, conflict] : undefined);
     const dialog = await openDialog((request) => previewWith(request, { version }), rejectReconfig);
@@ -161,7 +186,12 @@ describe("ReconfigDialog", () => {
   });
 
   it("reports before any edit that the ACL denies reconfiguration", async () => {
-    const dialog = await openDialog(reconfigPreviewHandler("acl-denied"));
+    const refused = {
+      code: "acl-denied",
+      message: "The ACL of /zookeeper/config does not let Zooscope write it.",
+      hint: "",
+    };
+    const dialog = await openDialog((request) => previewWith(request, { refused }));
     expect(dialog.text(".note")).toContain("does not let Zooscope write it");
   });
 
@@ -171,29 +201,4 @@ describe("ReconfigDialog", () => {
     expect(dialog.root.querySelector("img")).toBeNull();
     expect(dialog.text(".reconfig-members")).toContain(host);
   });
-});
-
-it.each([
-  { permissions: [], readOnly: false, isShown: false },
-  { permissions: ["ensemble.reconfig"], readOnly: false, isShown: true },
-  { permissions: ["ensemble.reconfig"], readOnly: true, isShown: false },
-])("shows the button only if the user can reconfigure: %j", async ({ permissions, readOnly, isShown }) => {
-  const view = { permissions: new Set(permissions), readOnly };
-  const page = await mount(html`<zs-reconfig-button></zs-reconfig-button>`, { view });
-  expect(page.text().includes("Reconfigure")).toBe(isShown);
-});
-
-it("proposes the next ID and the ports of the other members for a new server", () => {
-  const ports = { client: 2181, quorum: 2888, election: 3888 };
-  expect(toServerSpec(createNewServer(MEMBERS))).toEqual({ id: "4", host: "", role: "participant", ...ports });
-});
-
-it("keeps one change per member in a draft, and counts several changes", () => {
-  const empty = new ReconfigDraft(VERSION, MEMBERS);
-  expect([empty.describe(), empty.hasChanges]).toEqual(["Reconfigure", false]);
-  const draft = empty.withMemberChange(MEMBERS[0]!, "remove").withMemberChange(MEMBERS[1]!, "observer");
-  expect(draft.describe()).toBe("Change 2 servers");
-  expect(draft.toRequest()).toMatchObject({ remove: ["1"], roles: { 2: "observer" } });
-  const { remove, roles } = draft.withMemberChange(MEMBERS[1]!, "remove").toRequest();
-  expect([remove, roles]).toEqual([["1", "2"], {}]);
 });

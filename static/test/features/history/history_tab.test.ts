@@ -129,21 +129,35 @@ it("says that a group of deletions may continue on the next page", async () => {
   expect(page.text(".history li")).toMatch(/^At least 50 znodes deleted/);
 });
 
-it("restores a deleted znode once its parent exists, without ACLs if they were not recorded", async () => {
-  const page = await mountHistory([change(9, { kind: "deleted", author: "anna" })]);
+/**
+ * Opens the dialog that restores PATH, whose parent /app does not exist yet. The deleted subtree has three znodes, and
+ * their ACLs were not recorded. Returns the page and the list of restore requests, which grows as the dialog sends them.
+ */
+async function openRestoreDialog(deletion = change(1, { kind: "deleted" })) {
+  const page = await mountHistory([deletion]);
   const requests: { acl: boolean; dry_run: boolean }[] = [];
   page.server.handlers.unshift(({ pathname, body }) => {
     if (pathname !== "/api/jobs/restore") return undefined;
     const request = body as (typeof requests)[number];
     requests.push(request);
-    // The server reports that three znodes have no recorded ACL if ACLs are requested, and otherwise creates them.
     const counts = request.acl ? { "no-acl": 3 } : { create: 3 };
     return { job: createJob({ id: `job-${requests.length}`, report: { counts, differences: [], truncated: false } }) };
   });
   await page.click("Restore…");
+  return { page, requests };
+}
+
+it("does not restore a deleted znode while its parent is missing", async () => {
+  const { page, requests } = await openRestoreDialog();
   expect(page.text(".dialog")).toContain("/app does not exist. Restore it first");
   expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
   expect(requests).toEqual([]);
+});
+
+it("restores a deleted znode once its parent exists, without ACLs if they were not recorded", async () => {
+  const deletion = change(9, { kind: "deleted" });
+  const { page, requests } = await openRestoreDialog(deletion);
+  // `forest` is the fake znode tree.
   page.forest.create("/app");
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
   expect(page.text(".dialog")).toContain("Any client can modify these znodes until you set their ACLs");
@@ -152,8 +166,8 @@ it("restores a deleted znode once its parent exists, without ACLs if they were n
   await page.click("Restore 3 znodes");
   expect(requests.pop()).toEqual({
     path: PATH,
-    // Restore the state before the change with this ID, which is the deletion.
-    before: "9-0",
+    before: deletion.id,
+    // By default, existing znodes are not overwritten and ephemeral znodes are not restored.
     existing: "fail",
     ephemerals: "skip",
     acl: false,

@@ -1,11 +1,9 @@
 // A difference is one line of a job's report: a status, and a path that is relative to the root of the subtree.
 import { describe, expect, it } from "vitest";
 import type { Job } from "../../../src/api/endpoints";
-import {
-  buildDifferenceTree,
-  formatDifferenceStatus,
-  resolveDifferencePath,
-} from "../../../src/features/jobs/differences";
+import { resolveDifferencePath } from "../../../src/features/jobs/difference_path";
+import { buildDifferenceTree } from "../../../src/features/jobs/difference_tree";
+import { formatDifferenceStatus } from "../../../src/features/jobs/differences";
 import { wasApplied } from "../../../src/features/jobs/job_summary";
 import { createJob } from "./support";
 

@@ -1,24 +1,29 @@
-import { expect, it } from "vitest";
-import { parseFileName } from "../../../src/ui/download";
+import { describe, expect, it } from "vitest";
 import { parseExportOrigin, readExportOrigin, suggestDestination } from "../../../src/features/jobs/export_file";
 
-// These are the beginnings of export files from Zooscope, zkui and ZooNavigator. All contain data from /app/jobs.
-// To restore the original paths, they must be imported into /app/jobs, / and /app, respectively.
+// The beginnings of export files from Zooscope and from two other tools. All contain data from /app/jobs.
 const ZOOSCOPE_EXPORT =
   '{"zooscope":"export","format":2,"path":"/app/jobs","cluster":"prod","at":"2026-11-26T10:00:00Z"}\n';
 const ZKUI_EXPORT = "#App Config Dashboard (ACD) dump created on :Thu\n/app/jobs=first=a=b\n";
 const ZOONAVIGATOR_EXPORT = '[{"h":{"path":"/app/jobs","data":"","acl":[]},"t":[]}]';
 
+/** Returns the destination that is suggested to a user who starts to import the file at `selectedPath`. */
 function suggestFor(fileText: string, { selectedPath }: { selectedPath: string }): string {
   return suggestDestination(parseExportOrigin(fileText)!, selectedPath);
 }
 
-it("suggests restoring the original paths if they are in the selected subtree", () => {
-  expect(suggestFor(ZOOSCOPE_EXPORT, { selectedPath: "/" })).toBe("/app/jobs");
-  expect(suggestFor(ZOOSCOPE_EXPORT, { selectedPath: "/app" })).toBe("/app/jobs");
-  expect(suggestFor(ZOOSCOPE_EXPORT, { selectedPath: "/app/jobs" })).toBe("/app/jobs");
-  expect(suggestFor(ZKUI_EXPORT, { selectedPath: "/app" })).toBe("/");
-  expect(suggestFor(ZOONAVIGATOR_EXPORT, { selectedPath: "/app" })).toBe("/app");
+describe("suggests restoring the original paths if they are in the selected subtree", () => {
+  it("imports a Zooscope export into its original root", () => {
+    expect(suggestFor(ZOOSCOPE_EXPORT, { selectedPath: "/" })).toBe("/app/jobs");
+    expect(suggestFor(ZOOSCOPE_EXPORT, { selectedPath: "/app" })).toBe("/app/jobs");
+    expect(suggestFor(ZOOSCOPE_EXPORT, { selectedPath: "/app/jobs" })).toBe("/app/jobs");
+  });
+  it("imports a zkui export into /, because its whole paths are appended to the destination", () => {
+    expect(suggestFor(ZKUI_EXPORT, { selectedPath: "/app" })).toBe("/");
+  });
+  it("imports a ZooNavigator export into the original parent, because its first znode becomes a child", () => {
+    expect(suggestFor(ZOONAVIGATOR_EXPORT, { selectedPath: "/app" })).toBe("/app");
+  });
 });
 
 it("suggests a child of an unrelated selected path, named after the root of a Zooscope export", () => {
@@ -49,10 +54,3 @@ it.each(["", "{", "hello", '{"zooscope":"diff","path":"/a"}', '[{"h":{"path":3}}
     expect(parseExportOrigin(text)).toBeNull();
   },
 );
-
-it("parses the name of a downloaded file", () => {
-  expect(parseFileName('attachment; filename="prod-app-20261126-100000.ndjson"')).toBe(
-    "prod-app-20261126-100000.ndjson",
-  );
-  expect(parseFileName("attachment; filename*=utf-8''prod-%E5%BA%94-1.ndjson")).toBe("prod-应-1.ndjson");
-});

@@ -13,10 +13,10 @@ const POLL_INTERVAL_MS = 600;
 /** The service waits this long after a failed poll. */
 const RETRY_DELAY_MS = 4_000;
 
-// `createJob` returns a job that deletes /app.
-const RUNNING = createJob({ state: "running" });
-const DELETE_REQUEST = { body: { path: "/a", confirm: "/a", znodes: 1 } };
+const RUNNING_JOB = createJob({ id: "job-1", kind: "subtree.delete", path: "/app", state: "running" });
+const DELETE_REQUEST = { body: { path: "/app", confirm: "/app", znodes: 1 } };
 
+/** The jobs that the fake server returns for a poll. */
 let listedJobs: Job[];
 let toastTitles: () => string[];
 let server: FakeApi;
@@ -26,9 +26,10 @@ let jobs: JobService;
 const pollCount = (): number => server.requests.filter(({ method }) => method === "GET").length;
 
 beforeEach(() => {
-  listedJobs = [RUNNING];
+  listedJobs = [RUNNING_JOB];
   server = new FakeApi();
-  server.handlers.push(({ method }) => (method === "GET" ? { jobs: listedJobs } : [202, { job: RUNNING }]));
+  // A GET request is a poll. Any other request starts a job.
+  server.handlers.push(({ method }) => (method === "GET" ? { jobs: listedJobs } : [202, { job: RUNNING_JOB }]));
   fetchSpy = vi.spyOn(server, "fetch");
   const client = new ApiClient(() => {}, server.fetch);
   const toasts = new ToastQueue();
@@ -37,13 +38,18 @@ beforeEach(() => {
   jobs = new JobService(client, toasts, new PermissionStore(client), new DialogManager());
 });
 
-it("polls at most twice per second while a job is running, then stops and shows a toast", async () => {
+it("polls at most twice per second while a job is running", async () => {
+  const seconds = 6;
   await jobs.refresh();
-  await vi.advanceTimersByTimeAsync(6_000);
-  expect(pollCount()).toBeGreaterThan(5);
-  expect(pollCount()).toBeLessThanOrEqual(12);
-  listedJobs = [createJob({ state: "done" })];
-  await vi.advanceTimersByTimeAsync(1_000);
+  await vi.advanceTimersByTimeAsync(seconds * 1_000);
+  expect(pollCount()).toBeGreaterThanOrEqual(seconds);
+  expect(pollCount()).toBeLessThanOrEqual(2 * seconds);
+});
+
+it("stops polling and shows a toast when the job ends", async () => {
+  await jobs.refresh();
+  listedJobs = [{ ...RUNNING_JOB, state: "done" }];
+  await vi.advanceTimersByTimeAsync(POLL_INTERVAL_MS);
   const finalCount = pollCount();
   await vi.advanceTimersByTimeAsync(60_000);
   expect(pollCount()).toBe(finalCount);
@@ -70,8 +76,8 @@ it("polls more slowly while requests fail", async () => {
 
 it("shows no toast for a job that a caller is waiting for", async () => {
   await jobs.start("/api/jobs/delete", DELETE_REQUEST);
-  const result = jobs.waitFor(RUNNING.id);
-  listedJobs = [createJob({ state: "canceled", done: 412 })];
+  const result = jobs.waitFor(RUNNING_JOB.id);
+  listedJobs = [{ ...RUNNING_JOB, state: "canceled", done: 412 }];
   await vi.advanceTimersByTimeAsync(POLL_INTERVAL_MS);
   expect(await result).toMatchObject({ state: "canceled", done: 412 });
   expect(toastTitles()).toEqual([]);
@@ -96,11 +102,11 @@ it("keeps polling a new job if a list from before its start arrives late", async
 
   await jobs.start("/api/jobs/delete", DELETE_REQUEST);
   const onEnd = vi.fn();
-  void jobs.waitFor(RUNNING.id).then(onEnd);
+  void jobs.waitFor(RUNNING_JOB.id).then(onEnd);
   deliverEmptyList();
   await delayedRefresh;
 
-  const finishedJob = createJob({ id: RUNNING.id, state: "done" });
+  const finishedJob: Job = { ...RUNNING_JOB, state: "done" };
   listedJobs = [finishedJob];
   await vi.advanceTimersByTimeAsync(POLL_INTERVAL_MS);
   expect(onEnd).toHaveBeenCalledWith(finishedJob);

@@ -1,15 +1,10 @@
-// Tests how the overview describes the displayed group: in the diagram's heading, its markers and the cluster summary.
-// A group, such as an election or a service registry, is a znode whose children represent nodes (client processes).
+// Tests the text above the diagram of a group, such as an election, whose members are nodes (client processes).
 import { render } from "lit";
 import { expect, it } from "vitest";
-import { chain, node, NOW, sample, buildDiagram } from "../../../gallery/samples";
-import { layoutWatchArcs } from "../../../src/features/overview/watch_arcs";
-import { describeWatches, describeGroup } from "../../../src/features/overview/captions";
-import { renderDiagramHeading } from "../../../src/features/overview/diagram_heading";
-import { anchorSteps } from "../../../src/features/overview/step_anchors";
-import { layoutSlots } from "../../../src/features/overview/slot_grid";
+import { buildDiagram, node, NOW, sample } from "../../../gallery/samples";
 import { renderClusterSummary } from "../../../src/app/cluster_summary";
-import type { SummaryEntry, Diagram, Failover, Group, Mark, Node } from "../../../src/live/protocol";
+import { renderDiagramHeading } from "../../../src/features/overview/diagram_heading";
+import type { Failover, Group, SummaryEntry } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 
 /** A height of 0 means that the height is not limited. */
@@ -24,21 +19,6 @@ const ELECTION: Group = {
 };
 const REGISTRY: Group = { ...ELECTION, path: "/service_registry", kind: "registry" };
 
-function buildNode(id: `node-${number}`, overrides: Parameters<typeof node>[1] = {}): Node {
-  const slot = Number(id.replace("node-", "")) - 1;
-  return node(slot, overrides);
-}
-
-/** Returns the candidates of an election. The first one leads, and each of the others watches its predecessor. */
-function buildChain(...ids: `node-${number}`[]): Node[] {
-  return chain(ids.map((id) => buildNode(id)));
-}
-
-/** Returns a diagram that displays the registry, while the summary of recent events follows the election. */
-function buildRegistryDiagram(nodes: Node[], overrides: Partial<Diagram> = {}): Diagram {
-  return buildDiagram(nodes, { group: REGISTRY.path, followed: ELECTION.path, leader: "", ...overrides });
-}
-
 function headingText(view: ViewState): string {
   const root = document.createElement("div");
   render(renderDiagramHeading(view, SIZE), root);
@@ -46,48 +26,7 @@ function headingText(view: ViewState): string {
   return root.textContent!.replace(/\s+/g, " ").trim();
 }
 
-it("distinguishes a chain of watches from a herd", () => {
-  const nodes = buildChain("node-1", "node-2", "node-3");
-  expect(describeWatches(buildDiagram(nodes))).toBe("each node watches its predecessor");
-  const herd = nodes.map((member) => (member.watches ? { ...member, watches: ["node-1"] } : member));
-  expect(describeWatches(buildDiagram(herd))).toBe("all nodes watch the leader (herd effect)");
-  expect(describeGroup(buildDiagram(herd), ELECTION)).toBe(
-    "Lowest number leads; all nodes watch the leader (herd effect).",
-  );
-  // Only node-4 watches the leader instead of its predecessor, so the watches are neither a chain nor a herd.
-  const mixed = buildChain("node-1", "node-2", "node-3", "node-4").map((member) =>
-    member.id === "node-4" ? { ...member, watches: ["node-1"] } : member,
-  );
-  expect(describeWatches(buildDiagram(mixed))).toBe("each arrow is a watch");
-});
-
-it("says when watches are unknown or old, and does not draw unknown ones", () => {
-  // The lab's nodes always report their watches. For an external client, an empty list means that they are unknown.
-  const external = buildChain("node-1", "node-2", "node-3").map((member) => ({ ...member, lab: false }));
-  const unreported = external.map((member) => ({ ...member, watches: [] }));
-  // `certain: false` means that the znodes could belong to either recipe.
-  expect(describeGroup(buildDiagram(unreported), { ...ELECTION, certain: false })).toBe(
-    "A lock or an election. The lowest number wins; watches unknown.",
-  );
-  const slots = layoutSlots(SIZE.width, unreported.length);
-  const selectedId = "";
-  expect(layoutWatchArcs(buildDiagram(unreported), slots, selectedId, NOW)).toEqual([]);
-  // Only the watches of node-2 are unknown.
-  expect(describeWatches(buildDiagram([external[0]!, unreported[1]!, external[2]!]))).toBe(
-    "each arrow is a watch; other watches are unknown",
-  );
-  expect(describeWatches(buildDiagram(external, { watches_listed_at: NOW - 40_000 }), NOW)).toBe(
-    "each node watches its predecessor, as of 40 s ago",
-  );
-});
-
-it("reports no leader if a persistent znode has the lowest number", () => {
-  const persistentZnode = "/election/c_0000000003";
-  const waiting = buildDiagram([buildNode("node-2", { position: 2 })], { leader: "", blocked_by: persistentZnode });
-  expect(describeGroup(waiting, ELECTION)).toBe("No leader: no session owns c_…3, the lowest number.");
-});
-
-/** Returns a view of `ELECTION` and `REGISTRY`, five seconds after node-5 has replaced node-2 as the leader. */
+/** Returns a view of `ELECTION`, in which each node watches its predecessor, five seconds after a change of leader. */
 const viewWithFailover = (details: Partial<Failover> = {}): ViewState => {
   const failover: Failover = { at: NOW - 5_000, before: "node-2", after: "node-5", ...details };
   const groups = [ELECTION, REGISTRY];
@@ -131,45 +70,6 @@ it("notes that the diagram is current while an earlier event is selected in the 
   expect(headingText(viewingLatest)).not.toContain("The diagram shows the current state");
 });
 
-it("describes the member that last left a registry, but only for a while", () => {
-  const exited = buildNode("node-4", {
-    state: "dead",
-    since: NOW - 3_000,
-    znode: "/service_registry/n_0000000002",
-    detection_ms: 4_300,
-    actions: ["dismiss"],
-  });
-  const registry = buildRegistryDiagram([exited, buildNode("node-1", { znode: "/service_registry/n_0000000004" })]);
-  const isBrief = false;
-  expect(describeGroup(registry, REGISTRY, isBrief, NOW)).toBe(
-    "node-4 left: its address n_…2 was deleted 4.3 s later.",
-  );
-  // A departure is mentioned for one minute.
-  expect(describeGroup(registry, REGISTRY, isBrief, NOW + 120_000)).toBe(
-    "Members of /service_registry. This group has no leader.",
-  );
-});
-
-/**
- * Returns the part of the diagram that marks the summary's step "node-5's watch in /election fired". The step names
- * only the node. The kind of its timeline event selects the part of that node.
- */
-function getFiredWatchAnchor({ displayedGroup }: { displayedGroup: Group }): string {
-  const view = sample("failover");
-  const event = { id: "watch-fired", lane: "node-5", at: NOW, kind: "watch" as const, label: "watch fired" };
-  const step: Mark = { n: 1, at: NOW, on: "node", ref: "node-5", event: event.id };
-  const entry: SummaryEntry = { id: "failover", at: NOW, parts: [], marks: [step] };
-  const timeline = { ...view.timeline!, events: { [event.id]: event } };
-  const diagram = { ...view.diagram!, group: displayedGroup.path, followed: ELECTION.path };
-  const serverIds: string[] = [];
-  return anchorSteps(entry, diagram, timeline, serverIds)[0]!.anchor;
-}
-
-it("marks a fired watch on its arrow, but only while its election is displayed", () => {
-  expect(getFiredWatchAnchor({ displayedGroup: ELECTION })).toBe("watch");
-  expect(getFiredWatchAnchor({ displayedGroup: REGISTRY })).toBe("none");
-});
-
 it("keeps a removed group in the selector", () => {
   // The view knows only /election and /service_registry.
   const view = viewWithFailover();
@@ -180,7 +80,14 @@ it("keeps a removed group in the selector", () => {
 });
 
 it("names the election's leader in the cluster summary of a registry", () => {
-  const registry = buildRegistryDiagram([buildNode("node-1"), buildNode("node-2")], { followed_leader: "node-5" });
+  // The diagram displays the registry, while the summary of recent events follows the election.
+  const members = [node(0), node(1)];
+  const registry = buildDiagram(members, {
+    group: REGISTRY.path,
+    leader: "",
+    followed: ELECTION.path,
+    followed_leader: "node-5",
+  });
   const root = document.createElement("div");
   render(renderClusterSummary({ ...viewWithFailover(), diagram: registry }), root);
   expect(root.querySelector(".explanation")!.textContent!.replace(/\s+/g, " ").trim()).toBe(

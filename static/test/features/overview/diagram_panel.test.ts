@@ -5,9 +5,6 @@
 import { html, render } from "lit";
 import { afterEach, describe, expect, it } from "vitest";
 import { renderDiagram } from "../../../src/features/overview/diagram_panel";
-import { layoutDiagram, REFERENCE_WIDTH } from "../../../src/features/overview/diagram_layout";
-import { anchorSteps } from "../../../src/features/overview/step_anchors";
-import { getSelectedEntry } from "../../../src/features/overview/summary_entries";
 import { textWidth } from "../../../src/ui/text_width";
 import type { Command, ViewState } from "../../../src/live/view";
 import { chain, node, sample, SAMPLES, buildDiagram } from "../../../gallery/samples";
@@ -19,7 +16,8 @@ let root: HTMLElement | null = null;
 function renderView(view: ViewState): HTMLElement {
   root ??= document.body.appendChild(document.createElement("div"));
   // The rest of the page takes some of the window's width.
-  const reservedWidth = view.width < 700 ? 32 : 330;
+  const isPhone = view.width < 700;
+  const reservedWidth = isPhone ? 32 : 330;
   render(html`${renderDiagram(view, { width: view.width - reservedWidth, height: UNLIMITED_HEIGHT })}`, root);
   return root;
 }
@@ -48,6 +46,7 @@ it("gives each node and server a button whose label describes its state", () => 
   // The seven nodes come first, followed by the three servers.
   expect(labels).toHaveLength(10);
   const [nodeLabels, serverLabels] = [labels.slice(0, 7), labels.slice(7)];
+  // node-5 took over just under 7 s ago, and the age is rounded down.
   expect(nodeLabels[4]).toMatch(/^node-5, LEADER, for 6 s, znode .*session on server 3$/);
   expect(serverLabels[1]).toMatch(/^server 2, quorum leader, /);
 });
@@ -57,10 +56,12 @@ it("has one tab stop for the nodes and one for the servers", () => {
 });
 
 it("shows the legend that explains a node's session ring only if the legend fits", () => {
-  const fontSize = 16;
+  const legendFontSize = 16;
+  // From 720 to 1270 px.
   const windowWidths = Array.from({ length: 12 }, (_, step) => 720 + 50 * step);
-  // Five nodes in seven slots leave space for the legend on the right.
-  const diagram = { ...buildDiagram(chain([0, 1, 2, 3, 4].map((slot) => node(slot)))), slots: 7 };
+  // Five nodes in a row of seven grid cells ("slots") leave space for the legend on the right.
+  const electionCandidates = chain([0, 1, 2, 3, 4].map((slot) => node(slot)));
+  const diagram = { ...buildDiagram(electionCandidates), slots: 7 };
   const legendShownAt: number[] = [];
   for (const width of windowWidths) {
     // A rendered diagram keeps its initial size, so start with a new one.
@@ -69,7 +70,7 @@ it("shows the legend that explains a node's session ring only if the legend fits
     const [, , viewBoxWidth] = rendered.querySelector(".diagram-svg")!.getAttribute("viewBox")!.split(" ");
     const legendLines = [...rendered.querySelectorAll(".ring-note text")];
     for (const line of legendLines) {
-      const rightEdge = Number(line.getAttribute("x")) + textWidth(line.textContent!, fontSize);
+      const rightEdge = Number(line.getAttribute("x")) + textWidth(line.textContent!, legendFontSize);
       expect(rightEdge).toBeLessThanOrEqual(Number(viewBoxWidth));
     }
     if (legendLines.length) legendShownAt.push(width);
@@ -92,41 +93,6 @@ it("selects a node with Enter and dismisses an exited node", () => {
 
 it("has no button to dismiss a node without the permission", () => {
   expect(renderView({ ...sample("failover"), permissions: new Set() }).querySelector(".dismiss")).toBeNull();
-});
-
-it("anchors each numbered step of the summary at the part of the diagram that it concerns", () => {
-  // The sample's steps are: (1) node-2 is killed, (2) server 2 expires its session, (3) its znode is deleted,
-  // (4) node-5's watch fires and (5) node-5 leads. A node's "disc" is the circle that represents it.
-  const view = sample("failover");
-  const latestEntry = getSelectedEntry(view.summary, null);
-  const serverIds = ["1", "2", "3"];
-  const anchoredSteps = anchorSteps(latestEntry, view.diagram, view.timeline, serverIds);
-  expect(anchoredSteps.map(({ step, anchor, targetId }) => [step.n, anchor, targetId])).toEqual([
-    [1, "disc", "node-2"],
-    [2, "server", "2"],
-    [3, "znode", "node-2"],
-    [4, "watch", "node-5"],
-    [5, "status", "node-5"],
-  ]);
-});
-
-function layoutIn(size: { width: number; height: number }) {
-  const { diagram, ensemble } = sample("failover");
-  return layoutDiagram(diagram, ensemble, size);
-}
-
-it("shrinks the diagram to the available height, but not below a legible height", () => {
-  const naturalHeight = layoutIn({ width: REFERENCE_WIDTH, height: UNLIMITED_HEIGHT }).height;
-  const slightlyLowerHeight = naturalHeight - 30;
-  expect(layoutIn({ width: REFERENCE_WIDTH, height: slightlyLowerHeight }).height).toBeCloseTo(slightlyLowerHeight, 0);
-  const minLegibleHeight = 360;
-  expect(layoutIn({ width: REFERENCE_WIDTH, height: 100 }).height).toBeGreaterThan(minLegibleHeight);
-});
-
-it("scales the diagram up in a large container", () => {
-  // Twice the width does not double the scale, which is also limited by the height and capped at 1.7.
-  const clearlyEnlargedScale = 1.4;
-  expect(layoutIn({ width: 2 * REFERENCE_WIDTH, height: 1000 }).scale).toBeGreaterThan(clearlyEnlargedScale);
 });
 
 it("shows no state for servers that have never responded", () => {

@@ -1,10 +1,11 @@
 // Tests the order of the timeline's lanes (rows). There is one for each node (client process), one for the ensemble and
 // one for all znodes.
-import { expect, it } from "vitest";
-import { describeCollapsedLanes, orderLanes, limitLanes } from "../../../src/features/overview/lane_order";
-import { describeHiddenLanes } from "../../../src/features/overview/timeline_fit";
+import { describe, expect, it } from "vitest";
+import { describeCollapsedLanes } from "../../../src/features/overview/collapsed_lanes";
+import { orderLanes, limitLanes } from "../../../src/features/overview/lane_order";
 import type { SummaryEntry, Span, Timeline } from "../../../src/live/protocol";
 
+/** The time range that the timeline shows. */
 const RANGE = { start: 1_000, end: 2_000 };
 
 interface TimelineOptions {
@@ -28,92 +29,87 @@ function createTimeline(lanes: string[], { leader, exited = [], startedLater = [
   if (leader) spans["leading"] = { id: "leading", lane: leader, kind: "leading", start: 100 };
   return { lanes: lanes.map((id) => ({ id, name: id })), spans, events: {} } as Timeline;
 }
+
 const ids = (lanes: { id: string }[]): string[] => lanes.map(({ id }) => id);
 const NODES = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"];
-const EXITED = ["n1", "n2", "n3", "n4"];
+
 /** Builds the summary of an event that involves the given nodes. */
-const entryAbout = (...lanes: string[]): SummaryEntry =>
+const summaryAbout = (...lanes: string[]): SummaryEntry =>
   ({
     id: "c",
     at: 1_500,
     marks: lanes.map((ref, i) => ({ n: i + 1, at: 1_500, on: "node", ref })),
   }) as SummaryEntry;
 
-const NO_ENTRY = null;
+const NO_SUMMARY = null;
 // The numbers of lines that are available. Eight nodes, the ensemble and the znodes need ten.
 const TEN_LINES = 10;
 const SIX_LINES = 6;
 
-it("keeps the original order if all lanes fit", () => {
-  const timeline = createTimeline([...NODES, "ensemble", "znodes"], { leader: "n5" });
-  expect(ids(orderLanes(timeline, RANGE, NO_ENTRY, TEN_LINES).lanes)).toEqual([...NODES, "ensemble", "znodes"]);
+describe("orderLanes", () => {
+  it("keeps the original order if all lanes fit", () => {
+    const timeline = createTimeline([...NODES, "ensemble", "znodes"], { leader: "n5" });
+    expect(ids(orderLanes(timeline, RANGE, NO_SUMMARY, TEN_LINES).lanes)).toEqual([...NODES, "ensemble", "znodes"]);
+  });
+
+  it("collapses nodes that exited before the range into one line", () => {
+    const timeline = createTimeline([...NODES, "ensemble"], { leader: "n5", exited: ["n1", "n2", "n3", "n4"] });
+    const { lanes, collapsed } = orderLanes(timeline, RANGE, NO_SUMMARY, TEN_LINES);
+    expect(ids(lanes)).toEqual(["n5", "n6", "n7", "n8", "ensemble"]);
+    expect(ids(collapsed)).toEqual(["n1", "n2", "n3", "n4"]);
+    expect(describeCollapsedLanes(collapsed, timeline, RANGE)).toBe("4 exited: n1, n2, n3 and n4");
+    expect(describeCollapsedLanes(collapsed.slice(0, 1), timeline, RANGE)).toBe("1 exited: n1");
+  });
+
+  it("does not collapse an exited node that the summary of an event refers to", () => {
+    const timeline = createTimeline([...NODES, "ensemble"], { leader: "n5", exited: ["n1", "n2", "n3", "n4"] });
+    expect(ids(orderLanes(timeline, RANGE, summaryAbout("n2"), TEN_LINES).lanes)).toContain("n2");
+  });
+
+  it("does not describe a node that started after the range as exited", () => {
+    const timeline = createTimeline(["n1", "n2", "ensemble"], { startedLater: ["n2"] });
+    const { collapsed } = orderLanes(timeline, RANGE, NO_SUMMARY, TEN_LINES);
+    expect(describeCollapsedLanes(collapsed, timeline, RANGE)).toBe("1 not running at that time: n2");
+  });
+
+  it("puts the leader first if not all lanes fit, then nodes in the summary, then running nodes", () => {
+    const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n5" });
+    const { lanes } = orderLanes(timeline, RANGE, summaryAbout("n7"), SIX_LINES);
+    const [leader, involvedNode, firstOtherNode] = ["n5", "n7", "n1"];
+    expect(ids(lanes).slice(0, 3)).toEqual([leader, involvedNode, firstOtherNode]);
+  });
+
+  it("always keeps the ensemble visible above the scroll button", () => {
+    const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n5" });
+    for (let lineCount = 2; lineCount < 12; lineCount++) {
+      const { lanes } = orderLanes(timeline, RANGE, summaryAbout(...NODES), lineCount);
+      // If some lanes do not fit, a scroll button covers the last line.
+      const visibleLaneCount = lanes.length > lineCount ? lineCount - 1 : lineCount;
+      expect(ids(lanes).slice(0, visibleLaneCount), `with ${lineCount} lines`).toContain("ensemble");
+      expect(new Set(ids(lanes)).size, "all ten lanes must still be listed").toBe(10);
+    }
+  });
 });
 
-it("collapses nodes that exited before the range into one line", () => {
-  const timeline = createTimeline([...NODES, "ensemble"], { leader: "n5", exited: EXITED });
-  const { lanes, collapsed } = orderLanes(timeline, RANGE, NO_ENTRY, TEN_LINES);
-  expect(ids(lanes)).toEqual(["n5", "n6", "n7", "n8", "ensemble"]);
-  expect(ids(collapsed)).toEqual(EXITED);
-  expect(describeCollapsedLanes(collapsed, timeline, RANGE)).toBe("4 exited: n1, n2, n3 and n4");
-  expect(describeCollapsedLanes(collapsed.slice(0, 1), timeline, RANGE)).toBe("1 exited: n1");
-});
+describe("limitLanes", () => {
+  it("drops exited nodes first, and keeps the original order", () => {
+    const timeline = createTimeline([...NODES, "znodes", "ensemble"], {
+      leader: "n5",
+      exited: ["n1", "n2", "n3", "n4"],
+    });
+    const { lanes } = limitLanes(timeline, RANGE, summaryAbout("n8"), SIX_LINES);
+    expect(ids(lanes)).toEqual(["n5", "n6", "n7", "n8", "znodes", "ensemble"]);
+  });
 
-it("does not collapse an exited node that the summary entry refers to", () => {
-  const timeline = createTimeline([...NODES, "ensemble"], { leader: "n5", exited: EXITED });
-  expect(ids(orderLanes(timeline, RANGE, entryAbout("n2"), TEN_LINES).lanes)).toContain("n2");
-});
+  it("keeps the leader and the ensemble, and drops the znodes and the last running nodes", () => {
+    const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n8" });
+    const { lanes } = limitLanes(timeline, RANGE, NO_SUMMARY, SIX_LINES);
+    // The leader and the ensemble take two lines. The first four other nodes take the rest.
+    expect(ids(lanes)).toEqual(["n1", "n2", "n3", "n4", "n8", "ensemble"]);
+  });
 
-it("does not describe a node that started after the range as exited", () => {
-  const timeline = createTimeline(["n1", "n2", "ensemble"], { startedLater: ["n2"] });
-  const { collapsed } = orderLanes(timeline, RANGE, NO_ENTRY, TEN_LINES);
-  expect(describeCollapsedLanes(collapsed, timeline, RANGE)).toBe("1 not running at that time: n2");
-});
-
-it("puts the leader first if not all lanes fit, then involved nodes, then running nodes", () => {
-  const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n5" });
-  const { lanes } = orderLanes(timeline, RANGE, entryAbout("n7"), SIX_LINES);
-  expect(ids(lanes).slice(0, 3)).toEqual(["n5", "n7", "n1"]);
-});
-
-it("always keeps the ensemble visible above the scroll button", () => {
-  const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n5" });
-  for (let lineCount = 2; lineCount < 12; lineCount++) {
-    const { lanes } = orderLanes(timeline, RANGE, entryAbout(...NODES), lineCount);
-    // If some lanes do not fit, a scroll button covers the last line.
-    const visibleLaneCount = lanes.length > lineCount ? lineCount - 1 : lineCount;
-    expect(ids(lanes).slice(0, visibleLaneCount), `with ${lineCount} lines`).toContain("ensemble");
-    expect(new Set(ids(lanes)).size, "all ten lanes must still be listed").toBe(10);
-  }
-});
-
-it("drops exited nodes first when limiting the lanes, and keeps the original order", () => {
-  const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n5", exited: EXITED });
-  const { lanes } = limitLanes(timeline, RANGE, entryAbout("n8"), SIX_LINES);
-  expect(ids(lanes)).toEqual(["n5", "n6", "n7", "n8", "znodes", "ensemble"]);
-});
-
-it("keeps the leader and the ensemble, and drops other running nodes, when limiting the lanes", () => {
-  const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n8" });
-  const { lanes } = limitLanes(timeline, RANGE, NO_ENTRY, SIX_LINES);
-  // The leader and the ensemble take two lines. Running nodes outrank the znodes, so the first four take the rest.
-  expect(ids(lanes)).toEqual(["n1", "n2", "n3", "n4", "n8", "ensemble"]);
-});
-
-it("keeps all lanes if there are fewer than the limit", () => {
-  const timeline = createTimeline(["n1", "ensemble"], { leader: "n1" });
-  expect(ids(limitLanes(timeline, RANGE, NO_ENTRY, SIX_LINES).lanes)).toEqual(["n1", "ensemble"]);
-});
-
-it("names up to three lanes that are scrolled out of view", () => {
-  const rows = NODES.map((id) => ({ lane: { id, name: id }, y: 0 }));
-  const describeWithVisibleLanes = (count: number) => describeHiddenLanes({ rows, collapsedRow: null }, count);
-  expect(describeWithVisibleLanes(7)).toBe("1 more lane: n8");
-  expect(describeWithVisibleLanes(3)).toBe("5 more lanes: n4, n5, n6 and 2 more");
-});
-
-it("quotes the line of exited nodes if only that line is scrolled out of view", () => {
-  const rows = NODES.map((id) => ({ lane: { id, name: id }, y: 0 }));
-  const collapsedRow = { y: 0, text: "2 exited: a and b" };
-  const visibleLaneCount = rows.length;
-  expect(describeHiddenLanes({ rows, collapsedRow }, visibleLaneCount)).toBe("more: 2 exited: a and b");
+  it("keeps all lanes if there are fewer than the limit", () => {
+    const timeline = createTimeline(["n1", "ensemble"], { leader: "n1" });
+    expect(ids(limitLanes(timeline, RANGE, NO_SUMMARY, SIX_LINES).lanes)).toEqual(["n1", "ensemble"]);
+  });
 });

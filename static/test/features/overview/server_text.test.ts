@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { NOW, sample } from "../../../gallery/samples";
-import { layoutServerBoxes, layoutServerText } from "../../../src/features/overview/server_layout";
+import { layoutServerBoxes } from "../../../src/features/overview/server_layout";
+import { layoutServerText } from "../../../src/features/overview/server_text";
 
 it("writes out a server's name and role if its box is too narrow for the badge with its ID", () => {
   // The sample has three servers, of which server 2 is the leader. The width is that of a small phone.

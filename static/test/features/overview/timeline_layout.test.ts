@@ -8,16 +8,23 @@ import type { TimelineEvent } from "../../../src/live/protocol";
 
 const VIEWPORT = { width: 912, gutter: 92, laneHeight: 20, isNarrow: false, visibleLaneCount: 10 };
 
-// These IDs are from the "failover" sample. The session expires 4.2 s after the kill, and starts a burst.
-const LEADER_KILLED = "m1";
-const SESSION_EXPIRED = "m2";
-const WATCH_FIRED = "m4"; // 6 ms after the expiry.
-const SUCCESSOR_ELECTED = "m5"; // 14 ms after the expiry.
-const SUCCESSOR_ACKNOWLEDGED = "m7"; // 19 ms after the expiry.
-const UNRESPONSIVE_SPAN = "a2s"; // From the kill to the expiry.
-const SUCCESSOR_LEADING_SPAN = "a5l";
+const SAMPLE_RANGE_MS = 14_000;
 
-function layoutSample(name: string, durationMs = 14_000) {
+/** A leader is killed. Its session expires 4.2 s later, which starts a burst that elects a successor. */
+const FAILOVER = sample("failover").timeline!;
+const findEvent = (kind: TimelineEvent["kind"]): TimelineEvent =>
+  Object.values(FAILOVER.events).find((event) => event.kind === kind)!;
+const KILL = findEvent("killed");
+const EXPIRY = findEvent("expired");
+const WATCH = findEvent("watch");
+const ELECTION = findEvent("leads");
+const ACKNOWLEDGMENT = findEvent("acknowledged");
+
+const SPANS = Object.values(FAILOVER.spans);
+const UNRESPONSIVE_SPAN = SPANS.find(({ start, end }) => start === KILL.at && end === EXPIRY.at)!;
+const SUCCESSOR_LEADING_SPAN = SPANS.find(({ kind, start }) => kind === "leading" && start === ELECTION.at)!;
+
+function layoutSample(name: string, durationMs = SAMPLE_RANGE_MS) {
   const { timeline, summary } = sample(name);
   return layoutTimeline(timeline!, { start: NOW - durationMs, end: NOW }, getSelectedEntry(summary, null), VIEWPORT);
 }
@@ -26,28 +33,28 @@ it("spreads out the events of a failover so that each cause precedes its effect"
   const layout = layoutSample("failover");
   const xById = Object.fromEntries(layout.events.map(({ event, x }) => [event.id, x]));
   const getGapPx = (causeId: string, effectId: string): number => xById[effectId]! - xById[causeId]!;
-  // Without magnification, both gaps would be under one pixel. The limits are loose bounds for a visible gap.
-  expect(getGapPx(SESSION_EXPIRED, WATCH_FIRED)).toBeGreaterThan(8);
-  expect(getGapPx(WATCH_FIRED, SUCCESSOR_ELECTED)).toBeGreaterThan(20);
-  expect(layout.labels.map(({ text }) => text)).toContain("leads +14 ms");
+  // These events are milliseconds apart, which is under one pixel without magnification. The limits are loose.
+  expect(getGapPx(EXPIRY.id, WATCH.id)).toBeGreaterThan(8);
+  expect(getGapPx(WATCH.id, ELECTION.id)).toBeGreaterThan(20);
+  expect(layout.labels.map(({ text }) => text)).toContain(`leads +${ELECTION.at - EXPIRY.at} ms`);
 });
 
 it("links a fired watch to its cause, but not an acknowledgment", () => {
   const { events, links } = layoutSample("failover");
   const getEvent = (id: string) => events.find(({ event }) => event.id === id)!;
   const linkedEffects = links.map(({ to }) => to);
-  expect(linkedEffects).toContain(getEvent(WATCH_FIRED));
-  expect(getEvent(SUCCESSOR_ACKNOWLEDGED).event).toMatchObject({ kind: "acknowledged", cause: SUCCESSOR_ELECTED });
-  expect(linkedEffects).not.toContain(getEvent(SUCCESSOR_ACKNOWLEDGED));
+  expect(linkedEffects).toContain(getEvent(WATCH.id));
+  expect(getEvent(ACKNOWLEDGMENT.id).event).toMatchObject({ kind: "acknowledged", cause: ELECTION.id });
+  expect(linkedEffects).not.toContain(getEvent(ACKNOWLEDGMENT.id));
 });
 
 it("labels the events of a burst with their offset from its start, and other events without one", () => {
   const textById = Object.fromEntries(layoutSample("failover").labels.map(({ id, text }) => [id, text]));
   expect(textById).toMatchObject({
-    [LEADER_KILLED]: "killed",
-    [SESSION_EXPIRED]: "session expired",
-    [WATCH_FIRED]: "watch fired +6 ms",
-    [SUCCESSOR_ACKNOWLEDGED]: "acknowledged +19 ms",
+    [KILL.id]: "killed",
+    [EXPIRY.id]: "session expired",
+    [WATCH.id]: `watch fired +${WATCH.at - EXPIRY.at} ms`,
+    [ACKNOWLEDGMENT.id]: `acknowledged +${ACKNOWLEDGMENT.at - EXPIRY.at} ms`,
   });
 });
 
@@ -61,10 +68,10 @@ it.each(Object.keys(SAMPLES))("keeps events in order and aligns spans with their
 
     const getEventX = (id: string) => layout.events.find(({ event }) => event.id === id)!.x;
     // Only the samples that are based on "failover" have these spans.
-    const unresponsiveSpan = layout.spans.find(({ id }) => id === UNRESPONSIVE_SPAN);
-    const leadingSpan = layout.spans.find(({ id }) => id === SUCCESSOR_LEADING_SPAN);
-    if (unresponsiveSpan) expect(unresponsiveSpan.right).toBeLessThanOrEqual(getEventX(SESSION_EXPIRED));
-    if (leadingSpan) expect(leadingSpan.left).toBe(getEventX(SUCCESSOR_ELECTED));
+    const unresponsiveSpan = layout.spans.find(({ id }) => id === UNRESPONSIVE_SPAN.id);
+    const leadingSpan = layout.spans.find(({ id }) => id === SUCCESSOR_LEADING_SPAN.id);
+    if (unresponsiveSpan) expect(unresponsiveSpan.right).toBeLessThanOrEqual(getEventX(EXPIRY.id));
+    if (leadingSpan) expect(leadingSpan.left).toBe(getEventX(ELECTION.id));
   }
 });
 
@@ -76,17 +83,17 @@ it("labels only the most important of several overlapping events", () => {
     const kind = index === 2 ? "suspended" : "other";
     events[id] = { id, lane: "node-3", at: NOW - 500_000 + 60 * index, kind, label: `event ${index}` };
   }
-  const timeline = { ...sample("failover").timeline!, events, spans: {} };
+  const timeline = { ...FAILOVER, events, spans: {} };
   const { labels } = layoutTimeline(timeline, { start: NOW - 600_000, end: NOW }, null, VIEWPORT);
   expect(labels.map(({ text }) => text)).toEqual(["event 2"]);
 });
 
 it("labels a leader's span only if its election is not shown", () => {
   const getSpanLabel = ({ labels }: ReturnType<typeof layoutTimeline>) =>
-    labels.find(({ id }) => id === `span ${SUCCESSOR_LEADING_SPAN}`);
+    labels.find(({ id }) => id === `span ${SUCCESSOR_LEADING_SPAN.id}`);
   expect(getSpanLabel(layoutSample("failover"))).toBeUndefined();
 
-  const timeline = { ...sample("failover").timeline!, events: {} };
-  const layout = layoutTimeline(timeline, { start: NOW - 14_000, end: NOW }, null, VIEWPORT);
+  const timeline = { ...FAILOVER, events: {} };
+  const layout = layoutTimeline(timeline, { start: NOW - SAMPLE_RANGE_MS, end: NOW }, null, VIEWPORT);
   expect(getSpanLabel(layout)?.text).toBe("leads");
 });

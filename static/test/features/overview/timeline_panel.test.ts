@@ -1,16 +1,21 @@
 // Tests the overview's timeline, which has a lane of events for each client process, the ensemble and the znodes.
 //
-// Unless a test passes another view, it gets the "failover" sample. In that sample, the last three events are:
-// "session created" at 10:42:15.400, the creation of /election/c_0000000009 9 ms later (labeled "znode", with the zxid
-// 0x500001a2c), and a pause.
+// Unless a test passes another view, it gets the "failover" sample, in which an election has a new leader.
 import { html } from "lit";
 import { describe, expect, it } from "vitest";
-import { sample, SAMPLES } from "../../../gallery/samples";
+import { NOW, sample, SAMPLES } from "../../../gallery/samples";
 import "../../../src/features/overview/timeline_panel";
+import type { Timeline, TimelineEvent } from "../../../src/live/protocol";
 import type { Recording } from "../../../src/playback/recording";
 import { mount, type MountOptions } from "../../support/mount";
 
 const mountTimeline = (options?: MountOptions) => mount(html`<zs-timeline></zs-timeline>`, options);
+
+/** Returns the sample's timeline with only the given events. They are all in the lane of the client "node-1". */
+function timelineOf(events: Omit<TimelineEvent, "lane">[]): Timeline {
+  const entries = events.map((event) => [event.id, { ...event, lane: "node-1" }] as const);
+  return { ...sample("failover").timeline!, events: Object.fromEntries(entries) };
+}
 
 describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
   it.each([358, 950, 1270])("renders at %i px without invalid numbers, injected markup or styles", async (width) => {
@@ -22,16 +27,36 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
 });
 
 it("offers to go back to the oldest listed event if earlier events were omitted", async () => {
-  const timeline = { ...sample("failover").timeline!, omitted_count: 63 };
+  const oldestEventMs = NOW - 2_000.5;
+  const listed = timelineOf([
+    { id: "oldest", at: oldestEventMs, kind: "paused", label: "paused" },
+    { id: "newest", at: NOW - 1_000, kind: "resumed", label: "resumed" },
+  ]);
+  const timeline = { ...listed, omitted_count: 63 };
+  // The link is offered only if there is a recording to travel in.
   const page = await mountTimeline({ view: { timeline, recording: {} as Recording } });
   await page.click("Time travel to them");
-  const oldestEventMs = Math.min(...Object.values(timeline.events).map(({ at }) => at));
-  // The link goes to the event's own time, rounded up to a whole ms, and not to the next recorded state (`after`).
+  // `after: false` goes to the event's own time, rounded up to a whole ms, and not to the next recorded state.
   expect(page.commands).toEqual([{ type: "seek", at: Math.ceil(oldestEventMs), after: false }]);
 });
 
 it("steps through the events with the arrow keys and shows their time and zxid", async () => {
-  const page = await mountTimeline();
+  const atSecond = (seconds: number, ms: number) => new Date(NOW).setSeconds(seconds, ms);
+  const timeline = timelineOf([
+    { id: "first", at: atSecond(15, 400), kind: "session", label: "session created" },
+    // `delta` is the time in ms since the event's cause.
+    {
+      id: "second",
+      at: atSecond(15, 409),
+      kind: "created",
+      label: "znode",
+      zxid: "0x500001a2c",
+      cause: "first",
+      delta: 9,
+    },
+    { id: "last", at: atSecond(17, 0), kind: "paused", label: "paused" },
+  ]);
+  const page = await mountTimeline({ view: { timeline } });
   const press = (key: string) => page.find(".lanes svg").dispatchEvent(new KeyboardEvent("keydown", { key }));
   // The first press selects the last event, and the second press selects the one before it.
   press("ArrowLeft");
@@ -50,7 +75,7 @@ it("switches to the log of changes and stores the choice in the URL", async () =
   const page = await mountTimeline({ store: sample("failover").store });
   await page.click("Log");
   expect(location.search).toBe("?events=log");
-  // The newest change comes first, and its time includes milliseconds.
+  // The first row is the sample's newest change, the creation of this znode. Its time includes milliseconds.
   expect(page.text(".log tbody tr")).toContain("/election/c_0000000009");
   expect(page.text(".log-time")).toMatch(/\.\d{3}$/);
   expect(page.text(".log-source")).toMatch(/^Watch mode\. /);
@@ -68,7 +93,7 @@ it("enlarges the tick labels to at least 16 px in presentation mode", async () =
   const page = await mountTimeline({ view: { presentationMode: true, width: 1600, height: 900 } });
   // The axis is an SVG that is scaled as a whole, so its labels grow by the same factor as its height.
   const unscaledAxisHeight = 30; // AXIS_HEIGHT_PX in timeline_panel.ts
-  const unscaledFontSize = 13; // .tick-label in timeline.css
+  const unscaledFontSize = 13; // .tick-label in timeline_lanes.css
   const zoom = Number(page.find(".axis").getAttribute("height")) / unscaledAxisHeight;
   expect(unscaledFontSize * zoom).toBeGreaterThanOrEqual(16);
 });

@@ -8,14 +8,12 @@ import { sample, workload } from "../../../gallery/samples";
 import {
   renderWorkloadBar,
   getWorkloadBarHalfWidth,
-  getWorkloadBars,
   getWorkloadBarTop,
-  formatTaskRate,
   withWorkloadSpace,
-  getActiveWorkload,
-  describeWorkload,
 } from "../../../src/features/overview/workload_bar";
-import { layoutSlots } from "../../../src/features/overview/slot_grid";
+import { getWorkloadBars, type WorkloadBar } from "../../../src/features/overview/workload_bar_values";
+import { formatTaskRate, getActiveWorkload, describeWorkload } from "../../../src/features/overview/workload_status";
+import { layoutSlots, type SlotGrid } from "../../../src/features/overview/slot_grid";
 import { layoutDiagram } from "../../../src/features/overview/diagram_layout";
 import type { Workload } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
@@ -27,6 +25,12 @@ function viewWithWorkload(data: Workload | null): ViewState {
   view.store.subscribe("workload", () => {});
   if (data) view.store.handleFrame({ type: "snapshot", topic: "workload", epoch: 1, seq: 1, data });
   return view;
+}
+
+function renderBar(bar: WorkloadBar, slots: SlotGrid): SVGElement {
+  const element = document.createElementNS("http://www.w3.org/2000/svg", "svg");
+  render(svg`${renderWorkloadBar(bar, slots)}`, element);
+  return element;
 }
 
 describe("workload bars", () => {
@@ -88,21 +92,28 @@ describe("workload bars", () => {
       expect(slots.height - plainSlots.height).toBeCloseTo(workloadHeight * plainSlots.rows);
     });
 
-    it("fit into their slots", () => {
+    it("are no wider than their slots", () => {
       for (const bar of bars) expect(2 * getWorkloadBarHalfWidth(bar, slots)).toBeLessThanOrEqual(slots.slotWidth);
-      // Both distances are measured from the center of a node. Above the center are its ring and the arcs of watches.
-      const barBottom = getWorkloadBarTop(slots) + workloadHeight;
-      const rowBottom = slots.rowHeight - slots.arcHeight - slots.ringRadius;
-      // The gap above a bar (10) exceeds the row's bottom padding (8), so the bar's space overhangs the row slightly.
-      const maxOverhang = 8;
-      expect(barBottom).toBeLessThanOrEqual(rowBottom + maxOverhang);
     });
 
-    it("have a label only if all nodes fit in one row, and never overflow their track", () => {
+    it("stay within their row, apart from a small overhang", () => {
+      // From the top, a row holds the arcs that depict watches, the ring that depicts a node, its text and its bar.
+      const nodeCenterY = slots.arcHeight + slots.ringRadius;
+      const barTopY = nodeCenterY + getWorkloadBarTop(slots);
+      // The bar's space includes padding, which may extend into the next row.
+      const maxOverhang = 8;
+      expect(barTopY + workloadHeight).toBeLessThanOrEqual(slots.rowHeight + maxOverhang);
+    });
+
+    it("have a label only if all nodes fit in one row", () => {
       for (const bar of bars) {
-        const element = document.createElementNS("http://www.w3.org/2000/svg", "svg");
-        render(svg`${renderWorkloadBar(bar, slots)}`, element);
-        expect(element.querySelectorAll("text").length).toBe(plainSlots.rows > 1 ? 0 : 1);
+        expect(renderBar(bar, slots).querySelectorAll("text").length).toBe(plainSlots.rows > 1 ? 0 : 1);
+      }
+    });
+
+    it("never overflow their track", () => {
+      for (const bar of bars) {
+        const element = renderBar(bar, slots);
         const filledPart = element.querySelector(".load-full");
         if (!filledPart) continue;
         const trackWidth = Number(element.querySelector(".load-track")!.getAttribute("width"));

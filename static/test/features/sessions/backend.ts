@@ -1,4 +1,7 @@
-import { sampleSessions, previewExpiry, querySessions, watchesHandler } from "../../../gallery/sessions";
+import { previewExpiry } from "../../../gallery/expiry_preview";
+import { querySessions } from "../../../gallery/session_query";
+import { sampleSessions } from "../../../gallery/sessions";
+import { watchesHandler } from "../../../gallery/watches";
 import { FakeTree } from "../../../gallery/fake_tree";
 import { FakeApi } from "../../../gallery/fake_api";
 import { NOW } from "../../../gallery/samples";

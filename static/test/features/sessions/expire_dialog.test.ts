@@ -1,7 +1,7 @@
-// `new SessionsBackend(n)` serves n client sessions, followed by Zooscope's own. The first session belongs to node-1,
-// which leads an election and owns two ephemeral znodes. The client node-2 is next in line.
+// `new SessionsBackend(n)` is a fake backend with n client sessions, in addition to Zooscope's own.
 import { expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
+import { previewExpiry } from "../../../gallery/expiry_preview";
 import { renderExpireAction } from "../../../src/features/sessions";
 import { ExpireDialog } from "../../../src/features/sessions/expire_dialog";
 import { type Fixture, mount, mountDialog } from "../../support/mount";
@@ -25,22 +25,27 @@ async function submit(page: Fixture): Promise<void> {
   await page.settle();
 }
 
-const getBodies = (page: Fixture): unknown[] => page.server.requests.map(({ body }) => body);
+const getRequestBodies = (page: Fixture): unknown[] => page.server.requests.map(({ body }) => body);
 
 /**
- * The request body repeats these values from the fake backend's preview. The server uses them to reject the request if
- * the session has created ephemeral znodes since the preview.
+ * Returns what the request must repeat from the preview of the first session. With these values, the server rejects the
+ * request if the session has created ephemeral znodes since the preview.
  */
-const PREVIEW_CHECK = { ephemeral_count: 2, fingerprint: "2a-0123456789ab" };
+function getPreviewCheck({ sessions }: SessionsBackend): object {
+  return { ephemeral_count: 2, fingerprint: previewExpiry(sessions, sessions[0]!.id).fingerprint };
+}
 
 it("previews the deleted znodes and the next leader, then expires the session once", async () => {
   const backend = new SessionsBackend(8);
+  // The first session owns two ephemeral znodes and leads an election. Its successor is node-2, with c_0000000001.
   const { id } = backend.sessions[0]!;
   const page = await openDialog(backend, id, { result: "ok", duration_ms: 17.4, ephemeral_count: 2 });
   expect(page.text()).toContain("2 ephemeral znodes will be deleted");
   expect(page.text()).toContain("node-2 (c_0000000001) is next in line");
   await submit(page);
-  expect(page.server.requests).toMatchObject([{ pathname: `/api/sessions/${id}/expire`, body: PREVIEW_CHECK }]);
+  expect(page.server.requests).toMatchObject([
+    { pathname: `/api/sessions/${id}/expire`, body: getPreviewCheck(backend) },
+  ]);
   expect(page.services.dialogs.current).toBeNull();
   expect(page.services.toasts.items[0]!.text).toBe("2 znodes were deleted (17 ms).");
 });
@@ -52,15 +57,16 @@ it("requires the last five characters of the ID if the session has more than 20 
   const page = await openDialog(backend, session.id, { result: "ok" });
   expect(page.button("Expire session").disabled).toBe(true);
   await submit(page);
-  expect(getBodies(page)).toEqual([]);
+  expect(getRequestBodies(page)).toEqual([]);
   await page.fill("To confirm", session.id.slice(-5));
   await submit(page);
-  expect(getBodies(page)).toHaveLength(1);
+  expect(getRequestBodies(page)).toHaveLength(1);
 });
 
 it("refuses to expire Zooscope's own session", async () => {
   const backend = new SessionsBackend(3);
-  const page = await openDialog(backend, backend.sessions[3]!.id);
+  const ownSession = backend.sessions.find((session) => session.own)!;
+  const page = await openDialog(backend, ownSession.id);
   expect(page.text()).toContain("Zooscope's own session");
   expect(page.button("Expire session").disabled).toBe(true);
 });
@@ -83,7 +89,7 @@ it("offers to skip the preview check only after it has failed", async () => {
   // Check "Expire anyway", so that the second request has an empty body.
   page.find("input[type=checkbox]").click();
   await submit(page);
-  expect(getBodies(page)).toEqual([PREVIEW_CHECK, {}]);
+  expect(getRequestBodies(page)).toEqual([getPreviewCheck(backend), {}]);
   expect(page.services.dialogs.current).toBeNull();
 });
 

@@ -33,31 +33,40 @@ const EXPIRED_SESSION_DETAIL = {
   subtrees: [{ path: "/jobs", writes: 7_100 }],
   deleted_ephemerals: ["/members/worker-3"],
 };
-const CHANGES = [{ id: "5-0", zxid: "0x5", at: NOW - 60_000, kind: "data", path: "/jobs/9" }];
+const EXPIRED_SESSION_CHANGES = [{ id: "5-0", zxid: "0x5", at: NOW - 60_000, kind: "data", path: "/jobs/9" }];
 
 function mountWriters(writers: SessionActivityList): Promise<Fixture> {
   const server = new FakeApi();
-  server.handlers.push(
-    ({ pathname }) =>
-      ({
-        "/api/history/sessions": writers,
-        "/api/history/sessions/0x7": EXPIRED_SESSION_DETAIL,
-        "/api/history": [200, CHANGES],
-      })[pathname],
-  );
+  const responsesByPath: Record<string, object> = {
+    "/api/history/sessions": writers,
+    "/api/history/sessions/0x7": EXPIRED_SESSION_DETAIL,
+    // The fake API reads an array as [status, body].
+    "/api/history": [200, EXPIRED_SESSION_CHANGES],
+  };
+  server.handlers.push(({ pathname }) => responsesByPath[pathname]);
   return mount(html`<zs-top-writers></zs-top-writers>`, { server, view: { serverNow: NOW } });
 }
 
 describe("top writers", () => {
-  it("lists sessions with their write rate and state", async () => {
+  it("lists a session with its name, write count and write rate", async () => {
     const text = (await mountWriters(WRITERS)).text();
     expect(text).toContain("worker-3");
+    // 7,200 writes in about an hour are 2 per second. The markup has no space between the two values.
     const writeCount = "7,200";
-    const rateOverOneHour = "2/s";
-    expect(text).toContain(writeCount + rateOverOneHour);
-    expect(text).toMatch(/expired, \d/);
-    expect(text).toContain("Session 0x8");
-    expect(text).not.toContain("session is unknown");
+    const writeRate = "2/s";
+    expect(text).toContain(writeCount + writeRate);
+  });
+
+  it("shows why a session ended, followed by the time", async () => {
+    expect((await mountWriters(WRITERS)).text()).toMatch(/expired, \d/);
+  });
+
+  it("identifies a session without a name by its ID", async () => {
+    expect((await mountWriters(WRITERS)).text()).toContain("Session 0x8");
+  });
+
+  it("does not mention unknown sessions if every write has a known one", async () => {
+    expect((await mountWriters({ ...WRITERS, unknown: 0 })).text()).not.toContain("session is unknown");
   });
 
   it("shows the lifetime, top paths and deleted ephemerals of a session", async () => {
@@ -70,7 +79,8 @@ describe("top writers", () => {
     expect(text).toContain("/jobs 7,100 writes");
     expect(text).toContain("Ephemeral znodes deleted /members/worker-3");
     expect(text).toContain("updated /jobs/9");
-    expect(page.server.requests.at(-1)!.query.get("session")).toBe("0x7");
+    const changesRequest = page.server.requests.at(-1)!;
+    expect(changesRequest.query.get("session")).toBe("0x7");
   });
 
   it("explains writes that have no known session", async () => {
@@ -79,8 +89,9 @@ describe("top writers", () => {
     expect(text).toContain("detected the changes later");
   });
 
-  it("recommends --learner for unattributed writes in watch mode", async () => {
-    // Only the transaction stream, which --learner enables, reports start times. Their absence implies watch mode.
+  it("recommends --learner for writes with no known session if that option is not in use", async () => {
+    // With --learner, Zooscope receives every transaction, including the start of each session. If no session has a
+    // start time, the page concludes that the option is not in use.
     const page = await mountWriters({ ...WRITERS, unknown: 8_000, sessions: [SESSION_WITHOUT_START_TIME] });
     expect(page.text()).toContain("--learner");
   });

@@ -1,9 +1,8 @@
-// A znode's children are loaded in pages of `CHILD_ROWS` (200), which start at every multiple of 100 and so overlap.
-// The primary page is the one that is centered on the visible rows; initially it is the first page. A tombstone is the
-// row of a recently deleted child. The argument of `refresh` is the child count to assume until a page has loaded.
+// A znode's children are loaded in overlapping pages: 0 to 199, 100 to 299 and so on. The primary page is the one
+// that is centered on the visible rows, and initially the first.
 import { expect, test } from "vitest";
 import type { Children, DeletedChild } from "../../../src/live/protocol";
-import { ChildList, getPageOffset, getPageOffsets } from "../../../src/features/tree/child_list";
+import { ChildList } from "../../../src/features/tree/child_list";
 import { CHILD_ROWS } from "../../../src/live/topics";
 
 /** Returns "n000000", "n000001" and so on, with `extraNames` sorted in. */
@@ -34,43 +33,39 @@ function addPage(list: ChildList, offset: number, names: string[], tombstones: D
   list.pages.set(offset, { value, unsubscribe: () => {}, lastNeededAt: 0 });
 }
 
+/** Makes the loaded pages take effect. */
+function applyPages(list: ChildList): void {
+  // `refresh` uses an expected count only until a page has loaded.
+  list.refresh(/* expectedCount */ undefined);
+}
+
 const getNames = (list: ChildList, from: number, to: number): (string | undefined)[] =>
   Array.from({ length: to - from }, (_, at) => list.at(from + at)?.name);
 
-test("any 100 children fit in the page that is centered on them", () => {
-  for (let from = 0; from < 1200; from += 1) {
-    for (const count of [1, 25, 60, 100]) {
-      const [offset, ...others] = getPageOffsets(from, from + count);
-      expect(others).toEqual([]);
-      expect(offset).toBeLessThanOrEqual(from);
-      expect(offset! + CHILD_ROWS).toBeGreaterThanOrEqual(from + count);
-    }
-  }
+test("setVisibleRange returns whether the primary page has changed", () => {
+  const list = createList();
+  // The centers of these ranges are nearest to those of the pages at 100, 100 and 0.
+  expect(list.setVisibleRange(150, 175)).toBe(true);
+  expect(list.setVisibleRange(160, 185)).toBe(false);
+  expect(list.setVisibleRange(90, 115)).toBe(true);
 });
 
-test("a short range gets the page that is centered on it, and a long range gets consecutive pages", () => {
-  // The arguments are the start and the end of a range of children.
-  expect(getPageOffset(0, 25)).toBe(0);
-  expect(getPageOffset(190, 215)).toBe(100);
-  expect(getPageOffsets(50, 650)).toEqual([0, 200, 400, 600]);
-});
-
-test("visible rows never mix pages that disagree", () => {
+test("visible rows come from the primary page if the pages disagree", () => {
   const list = createList();
   // Only the first page has the new child, so combining the pages would show one child twice.
   addPage(list, 0, NEW_NAMES);
   addPage(list, 100, OLD_NAMES);
-  // `setVisibleRange` returns whether the primary page changed. It is now the page at 100.
-  expect(list.setVisibleRange(150, 175)).toBe(true);
-  list.refresh(1000);
+
+  list.setVisibleRange(150, 175); // The page at 100 becomes primary.
+  applyPages(list);
   expect(getNames(list, 150, 250)).toEqual(OLD_NAMES.slice(150, 250));
-  expect(list.total).toBe(1000);
-  expect(list.setVisibleRange(160, 185)).toBe(false);
-  // This range makes the page at 0 primary.
-  expect(list.setVisibleRange(90, 115)).toBe(true);
-  list.refresh(1000);
+  expect(list.total).toBe(OLD_NAMES.length);
+
+  list.setVisibleRange(90, 115); // The page at 0 becomes primary.
+  applyPages(list);
   expect(getNames(list, 90, 200)).toEqual(NEW_NAMES.slice(90, 200));
-  expect(list.total).toBe(1001);
+  expect(list.total).toBe(NEW_NAMES.length);
+  // The new child has moved this one down from index 100.
   expect(list.indexOf("n000100")).toBe(101);
 });
 
@@ -81,7 +76,7 @@ test("other pages fill in while the primary page is not loaded", () => {
   addPage(list, 200, names);
   // The primary page for this range is the one at 100.
   list.setVisibleRange(150, 250);
-  list.refresh(1000);
+  applyPages(list);
   expect(getNames(list, 150, 250)).toEqual(names.slice(150, 250));
   expect(list.at(500)).toBeUndefined();
 });
@@ -91,12 +86,12 @@ test("only pages that are consistent with the primary page are used", () => {
   addPage(list, 0, NEW_NAMES);
   addPage(list, 100, OLD_NAMES);
   addPage(list, 200, NEW_NAMES);
-  list.refresh(1000);
+  applyPages(list);
   // The page at 100 contradicts the primary page at 0, so it is ignored.
   expect(getNames(list, 0, 400)).toEqual(NEW_NAMES.slice(0, 400));
   addPage(list, 100, NEW_NAMES);
   addPage(list, 200, OLD_NAMES);
-  list.refresh(1000);
+  applyPages(list);
   // Now the page at 200 contradicts the page at 100. No other page covers the children from 300 on.
   expect(getNames(list, 100, 300)).toEqual(NEW_NAMES.slice(100, 300));
   expect(list.at(310)).toBeUndefined();
@@ -115,8 +110,8 @@ test("a deleted child keeps its position within the loaded page", () => {
   ];
   addPage(list, 100, names, tombstones);
   list.setVisibleRange(150, 175);
-  list.refresh(1000);
-  // Only the first two get a row. `before` is the index of the child that follows the tombstone.
+  applyPages(list);
+  // Only the first two get a tombstone, the row of a deleted child. Both go before n000151, which has index 151.
   expect(list.tombstones.map(({ before, tombstone }) => [before, tombstone.name])).toEqual([
     [151, "n000150-a"],
     [151, "n000150-x"],
@@ -130,7 +125,7 @@ test("deleted sequential children are placed by number", () => {
     { name: "z-0000000002", at: 1, kind: "ephemeral" },
     { name: "a-0000000009", at: 1, kind: "ephemeral" },
   ]);
-  list.refresh(4);
+  applyPages(list);
   // Number 2 goes before number 3, at index 1. Number 9 goes before "plain", at index 3, which has no number.
   expect(list.tombstones.map(({ before }) => before)).toEqual([1, 3]);
 });
@@ -140,7 +135,7 @@ test("a note reports children that cannot be listed", () => {
   addPage(list, 0, ["open"]);
   // Two more children exist, but Zooscope has no permission to list them.
   list.pages.get(0)!.value!.unlisted = 2;
-  list.refresh(3);
+  applyPages(list);
   expect(getNames(list, 0, 2)).toEqual(["open", undefined]);
   expect(list.note).toContain("cannot list 2 children");
 });

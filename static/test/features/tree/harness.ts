@@ -49,6 +49,10 @@ export class TreeHarness {
     await vi.advanceTimersByTimeAsync(0);
   }
 
+  unmount(): void {
+    render(html``, this.root);
+  }
+
   /** Advances the fake clock in small steps, and renders after each one. */
   async advance(durationMs = 300): Promise<void> {
     for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += STEP_MS) {

@@ -1,7 +1,5 @@
 // The viewport tracks two positions: `top` in the list of lines, and `scrollTop` of the element that scrolls. When
-// lines are added or removed above the viewport, only `top` changes, so that the visible rows stay in place. The
-// difference is called "drift". Rows are drawn with the offset `shift` (scrollTop - top) until `syncScrollTop` removes
-// the drift. "Anchors" are the first visible znodes, which the viewport follows when the list changes.
+// lines are added or removed above the viewport, only `top` changes. The difference between the two is the "drift".
 import { expect, test } from "vitest";
 import { type ChildSource, TreeLayout } from "../../../src/features/tree/layout";
 import { ROW_HEIGHT_PX } from "../../../src/features/tree/scroll_scale";
@@ -23,7 +21,7 @@ function layout(): TreeLayout {
   return new TreeLayout(new Map([[ROOT, source]]));
 }
 
-/** Resets `names` to 1,000 children, and returns a viewport of 20 lines that is scrolled to `topLine`. */
+/** Resets `names` to "n000000" to "n000999", and returns a viewport of 20 lines that is scrolled to `topLine`. */
 function createViewport({ topLine }: { topLine: number }): Viewport {
   names = Array.from({ length: 1000 }, (_, number) => `n${String(number).padStart(6, "0")}`);
   const viewport = new Viewport();
@@ -34,6 +32,7 @@ function createViewport({ topLine }: { topLine: number }): Viewport {
   return viewport;
 }
 
+/** Moves the viewport along with the znodes that were at its top (its anchors), after `names` has changed. */
 function applyChanges(viewport: Viewport): void {
   viewport.followAnchors(layout());
   viewport.setLineCount(names.length);
@@ -46,13 +45,20 @@ test("changes above the viewport move neither the visible rows nor the scroll of
   applyChanges(viewport);
   expect(viewport.top).toBe(503 * ROW_HEIGHT_PX);
   expect(viewport.scrollTop).toBe(500 * ROW_HEIGHT_PX);
-  // The first visible row is now on line 503, but is still drawn where line 500 was.
+  // The first visible row is now on line 503, but rows are drawn with the offset `shift`, so it has not moved.
   expect(503 * ROW_HEIGHT_PX + viewport.shift).toBe(500 * ROW_HEIGHT_PX);
   expect(viewport.needsSync).toBe(false);
-  // Scrolling preserves the drift of three lines.
+});
+
+test("scrolling preserves the drift until syncScrollTop removes it", () => {
+  const viewport = createViewport({ topLine: 500 });
+  names.splice(100, 0, "a", "b", "c");
+  applyChanges(viewport);
+
   viewport.handleScroll(510 * ROW_HEIGHT_PX);
   expect(viewport.top).toBe(513 * ROW_HEIGHT_PX);
   expect(viewport.shift).toBe(-3 * ROW_HEIGHT_PX);
+
   viewport.syncScrollTop();
   expect(viewport.scrollTop).toBe(513 * ROW_HEIGHT_PX);
   expect(viewport.shift).toBe(0);
@@ -62,7 +68,7 @@ test("the viewport stays in place when its first lines are deleted while others 
   const viewport = createViewport({ topLine: 500 });
   names = ["a", "b", ...names].filter((name) => name !== "n000500" && name !== "n000501");
   applyChanges(viewport);
-  // The first surviving anchor is still on line 502, because two lines were inserted and two were deleted above it.
+  // The viewport follows "n000502", which keeps its line: two lines were inserted and two were deleted above it.
   expect(names[502]).toBe("n000502");
   expect(viewport.top).toBe(500 * ROW_HEIGHT_PX);
 });

@@ -1,6 +1,4 @@
 // Tests the Data tab of the znode pane, which asks the server to decode data that the browser cannot.
-//
-// In the fake tree, `add` sets up a znode silently, while `create` also notifies the page.
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { html, render } from "lit";
 import { FakeTree } from "../../../gallery/fake_tree";
@@ -10,6 +8,19 @@ const GZIP_HEADER = "\x1f\x8b\x08";
 /** Returns bytes that start with gzip's magic number. They need not be valid, because the server is fake. */
 const fakeGzip = (rest: string): Uint8Array => Uint8Array.from(GZIP_HEADER + rest, (char) => char.charCodeAt(0));
 
+/** The fake server's response to a request to decode data. Tests override the fields that they check. */
+const DECODED = {
+  decoder: "json",
+  layers: [{ name: "json", label: "JSON" }],
+  language: "json",
+  text: "{}",
+  hex: null,
+  truncated: true,
+  warning: "",
+  choices: [],
+};
+const CBOR_DECODER = { name: "cbor", label: "CBOR", plugin: false, problem: "" };
+
 describe("DataTab", () => {
   let tree: FakeTree;
   let page: ZnodeFixture;
@@ -17,46 +28,26 @@ describe("DataTab", () => {
   let path: string;
   /** The requests to decode data. `as` is the name of the decoder. */
   let requests: { pathname: string; body: { as: string; data?: { value: string } } | null }[];
-  /** Builds the response to those requests. `layers` are the formats found, and `choices` are suggested decoders. */
-  let respond: () => object;
+  let decodeResponse: object;
+  let serverDecoders: object[];
 
   beforeEach(() => {
     localStorage.clear();
     tree = new FakeTree(Date.now, 1);
     tree.add("/config");
     requests = [];
-    respond = () => ({
-      decoder: "json",
-      layers: [
-        { name: "gzip", label: "gzip" },
-        { name: "json", label: "JSON" },
-      ],
-      language: "json",
-      text: '{\n  "a": 1\n}',
-      hex: null,
-      truncated: true,
-      warning: "Trailing bytes after the gzip data.",
-      choices: [
-        { name: "gzip", label: "gzip" },
-        { name: "raw", label: "bytes" },
-      ],
-    });
+    decodeResponse = DECODED;
+    serverDecoders = [CBOR_DECODER];
     page = new ZnodeFixture(tree);
     path = "/config/a";
     page.server.handlers.push(({ pathname, body }) => {
-      // The other decoders that the server has. One with a `problem` cannot be used.
-      if (pathname === "/api/decoders")
-        return {
-          decoders: [
-            { name: "cbor", label: "CBOR", plugin: false, problem: "" },
-            { name: "acme", label: "Acme", plugin: true, problem: "It broke." },
-          ],
-        };
+      if (pathname === "/api/decoders") return { decoders: serverDecoders };
       requests.push({ pathname, body: body as (typeof requests)[number]["body"] });
-      return respond();
+      return decodeResponse;
     });
   });
 
+  /** Advances the fake clock, and renders the pane every 50 ms. */
   async function advance(ms = 600): Promise<void> {
     for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 50) {
       render(html`<zs-znode-pane .path=${path}></zs-znode-pane>`, page.root);
@@ -75,6 +66,15 @@ describe("DataTab", () => {
   }
 
   test("shows the server's decoding with its layers and warning", async () => {
+    decodeResponse = {
+      ...DECODED,
+      layers: [
+        { name: "gzip", label: "gzip" },
+        { name: "json", label: "JSON" },
+      ],
+      text: '{\n  "a": 1\n}',
+      warning: "Trailing bytes after the gzip data.",
+    };
     tree.add("/config/a", {}, fakeGzip("gz"));
     await advance();
     // The data is the three bytes of the gzip header, and "gz".
@@ -93,7 +93,7 @@ describe("DataTab", () => {
   });
 
   test("falls back to hex if the response is malformed", async () => {
-    respond = () => ({ problem: 1 });
+    decodeResponse = { problem: 1 };
     tree.add("/config/a", {}, fakeGzip("gz"));
     await advance();
     expect(codeText()).toContain("1f 8b 08 67 7a");
@@ -101,6 +101,12 @@ describe("DataTab", () => {
   });
 
   test("lists 'auto', the suggested decoders and then the others, and disables those with a problem", async () => {
+    const suggestedDecoders = [
+      { name: "gzip", label: "gzip" },
+      { name: "raw", label: "bytes" },
+    ];
+    decodeResponse = { ...DECODED, choices: suggestedDecoders };
+    serverDecoders = [CBOR_DECODER, { name: "acme", label: "Acme", plugin: true, problem: "It broke." }];
     tree.add("/config/a", {}, fakeGzip("gz"));
     await advance();
     const { options } = page.find<HTMLSelectElement>(".znode-select");
@@ -108,7 +114,7 @@ describe("DataTab", () => {
     expect(choices).toEqual(["auto", "gzip", "raw", "cbor", "(disabled)"]);
   });
 
-  test("applies the chosen decoder to siblings and later values, with rate-limited requests", async () => {
+  test("applies the chosen decoder to siblings", async () => {
     tree.add("/config/a", {}, fakeGzip("gz"));
     tree.add("/config/b", {}, fakeGzip("xx"));
     await advance();
@@ -119,11 +125,18 @@ describe("DataTab", () => {
     path = "/config/b";
     await advance();
     expect(requests.at(-1)?.body?.as).toBe("cbor");
+  });
 
-    // The data changes 20 times. Requests are at least 400 ms apart, so there are at most five in these 1.6 s.
+  test("limits the request rate while the data changes, and ends with the latest value", async () => {
+    tree.add("/config/a", {}, fakeGzip("gz"));
+    await advance();
+    await chooseDecoder("cbor");
+
+    // Unlike `add`, `create` notifies the page, so the data changes 20 times.
+    // Requests are at least 400 ms apart, so there are at most five in these 1.6 s.
     const earlierRequestCount = requests.length;
     for (let index = 0; index < 20; index += 1) {
-      tree.create("/config/b", {}, fakeGzip(String(index)));
+      tree.create("/config/a", {}, fakeGzip(String(index)));
       await advance(50);
     }
     await advance(600);

@@ -1,22 +1,31 @@
 // Tests the behavior that all znode dialogs share.
-//
-// The action "delete-recursively" requires a znode with children, and "delete" requires one without.
-// `subtreeCount` answers the dialogs' requests for the size of a subtree, and `page.forest` is the fake znode tree.
 import { describe, expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
-import { mountAsOperator, subtreeCount, target, ZnodeFixture } from "./fixture";
+import type { ZnodeActionId } from "../../../src/live/view";
+import { mountAsOperator, subtreeCount as serveSubtreeSize, target, ZnodeFixture } from "./fixture";
 import { waitFor } from "../../support/clock";
+
+/** Adds a znode to the fake tree, and opens the dialog of an action on it. */
+async function openDialog(
+  page: ZnodeFixture,
+  action: ZnodeActionId,
+  path: string,
+  { data }: { data?: string } = {},
+): Promise<void> {
+  page.forest.add(path, {}, data);
+  // A recursive delete is only available for a znode with children, and a plain delete for one without.
+  await page.runAction(action, target(path, { children: action === "delete-recursively" ? 2 : 0 }));
+}
 
 it.each(["delete", "delete-recursively"] as const)(
   "the %s dialog warns about ACLs that cannot be restored",
-  async (id) => {
+  async (action) => {
     const page = await mountAsOperator(
       // Three ACLs cannot be read in full. `truncated` means that the check stopped at its limit of 2,000 znodes.
       ({ pathname }) => (pathname === "/api/subtree/acls" ? { hidden: 3, truncated: true } : undefined),
-      subtreeCount,
+      serveSubtreeSize,
     );
-    page.forest.add("/app");
-    await page.runAction(id, target("/app", { children: id === "delete-recursively" ? 2 : 0 }));
+    await openDialog(page, action, "/app");
     await waitFor(() =>
       expect(page.text()).toContain("Among the first 2,000 znodes, the ACLs of 3 znodes cannot be restored"),
     );
@@ -35,9 +44,8 @@ describe("closing", () => {
 
   describe.each(["create", "acl"] as const)("the %s dialog with unsaved input", (action) => {
     async function enterInputAndCancel(): Promise<ZnodeFixture> {
-      const page = await mountAsOperator(serveAcl, subtreeCount);
-      page.forest.add("/app");
-      await page.runAction(action, target("/app", { children: 9 }));
+      const page = await mountAsOperator(serveAcl, serveSubtreeSize);
+      await openDialog(page, action, "/app");
       await enterInput[action]!(page);
       await page.click("Cancel");
       return page;
@@ -68,9 +76,8 @@ describe("closing", () => {
   it.each(["create", "acl", "delete-recursively", "delete"] as const)(
     "closes the %s dialog at once if it has no input",
     async (action) => {
-      const page = await mountAsOperator(serveAcl, subtreeCount);
-      page.forest.add("/app");
-      await page.runAction(action, target("/app", { children: action === "delete" ? 0 : 9 }));
+      const page = await mountAsOperator(serveAcl, serveSubtreeSize);
+      await openDialog(page, action, "/app");
       await page.click("Cancel");
       expect(page.dialog).toBeNull();
     },
@@ -84,7 +91,7 @@ describe("hostile paths", () => {
   it.each(["create", "delete", "delete-recursively", "acl"] as const)(
     "are escaped in the %s dialog",
     async (action) => {
-      const page = await mountAsOperator(subtreeCount, ({ pathname }) =>
+      const page = await mountAsOperator(serveSubtreeSize, ({ pathname }) =>
         pathname === "/api/acl"
           ? {
               acl: [
@@ -96,8 +103,7 @@ describe("hostile paths", () => {
           : undefined,
       );
       page.forest.add("/h");
-      page.forest.add(path, {}, path);
-      await page.runAction(action, target(path, { children: action === "delete-recursively" ? 1 : 0 }));
+      await openDialog(page, action, path, { data: path });
       expect(page.text()).toContain("<img src=x onerror=alert(1)>");
       expect(page.text()).not.toContain("\u202e");
       expect(page.root.querySelectorAll("img, script")).toHaveLength(0);

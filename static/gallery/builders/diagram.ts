@@ -1,0 +1,19 @@
+import type { Diagram, Node } from "../../src/live/protocol";
+import { ELECTION_PATH } from "./znode_paths";
+
+/** Returns the diagram of a leader election. Its leader and successor are the nodes with the lowest `position`. */
+export function buildDiagram(nodes: Node[], overrides: Partial<Diagram> = {}): Diagram {
+  const [leader, successor] = nodes.filter((node) => node.position).sort((a, b) => a.position! - b.position!);
+  return {
+    nodes: Object.fromEntries(nodes.map((node) => [node.id, node])),
+    group: ELECTION_PATH,
+    layout: "course", // The name of the demo lab's election recipe.
+    leader: leader?.id ?? "",
+    next: successor?.id ?? "",
+    slots: nodes.reduce((max, node) => Math.max(max, node.slot + 1), 0),
+    // The shortest and the longest time, in ms, from killing a node until its znodes are deleted.
+    expiry_low: 2700,
+    expiry_high: 6000,
+    ...overrides,
+  };
+}

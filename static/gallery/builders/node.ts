@@ -1,0 +1,40 @@
+import type { Node } from "../../src/live/protocol";
+import { type Overrides, withOverrides } from "../overrides";
+import { NOW } from "./clock";
+import { candidatePath, ELECTION_PATH, registrationPath } from "./znode_paths";
+
+/**
+ * Returns a healthy node: a client process that is a candidate in the demo lab's leader election.
+ *
+ * `slot` is its position in the diagram. Slot 0 is named "node-1", slot 1 "node-2", and so on. `overrides.number` is
+ * the sequence number of its znodes.
+ */
+export function node(slot: number, overrides: Overrides<Node> = {}): Node {
+  const name = overrides.name ?? `node-${slot + 1}`;
+  const sequenceNumber = overrides.number ?? slot;
+  const defaults: Node = {
+    id: `node-${slot + 1}`,
+    name,
+    slot,
+    numeral: String(slot + 1), // The short label in the diagram.
+    state: "alive",
+    since: NOW - 240_000,
+    // The terms with `slot` only make the values differ between nodes.
+    joined_at: NOW - 240_000 + slot * 800,
+    session: `0x20003a7c5e${(slot + 16).toString(16).padStart(4, "0")}`,
+    timeout: 4000,
+    requested_timeout: 3000,
+    // The nodes are spread over servers 1 to 3.
+    server: String((slot % 3) + 1),
+    last_seen_at: NOW - 400 - slot * 90,
+    group: ELECTION_PATH,
+    znode: candidatePath(sequenceNumber),
+    number: sequenceNumber,
+    connection: "connected",
+    ephemerals: [candidatePath(sequenceNumber), registrationPath(sequenceNumber)],
+    pid: 4100 + slot,
+    lab: true,
+    actions: ["stop", "kill", "pause"],
+  };
+  return withOverrides(defaults, overrides);
+}

@@ -1,0 +1,65 @@
+// Imitates the backend's znode search for the gallery and the tests.
+//
+// The query has the search text (`q`), its `mode` ("regex", or else a glob), where to look (`in`: "data", or else the
+// path) and a `limit` on the number of hits.
+import type { Hit, Search } from "../src/live/protocol";
+import type { StoredZnode } from "./fake_znode";
+
+/** How much of each znode's data this fake searches. */
+const SEARCHED_DATA_BYTES = 200;
+/** How much of each znode's data the results claim was searched. */
+const REPORTED_DATA_BYTES = 1024;
+
+/** Returns the results after `progress` (0 to 1) of the znodes have been searched. */
+export function searchZnodes(
+  znodes: { path: string; znode: StoredZnode }[],
+  query: URLSearchParams,
+  { progress }: { progress: number },
+): Search {
+  const searchText = query.get("q") ?? "";
+  const pattern = query.get("mode") === "regex" ? new RegExp(searchText) : globToRegex(searchText);
+  const inData = query.get("in") === "data";
+  const limit = Number(query.get("limit"));
+  const searched = Math.round(znodes.length * progress);
+  const hits: Record<string, Hit> = {};
+  let matchCount = 0;
+  for (const { path, znode } of znodes.slice(0, searched)) {
+    const text = inData ? new TextDecoder().decode(znode.data.subarray(0, SEARCHED_DATA_BYTES)) : path;
+    const match = pattern.exec(text);
+    if (!match) continue;
+    if (matchCount < limit)
+      hits[matchCount] = {
+        path,
+        kind: znode.row.kind,
+        start: match.index,
+        end: match.index + match[0].length,
+        ...(inData ? { text } : {}),
+      };
+    matchCount += 1;
+  }
+  const isDone = progress === 1;
+  return {
+    hits,
+    searched,
+    total: znodes.length,
+    ...(isDone ? { done: true } : {}),
+    ...(isDone && matchCount > limit ? { truncated: true } : {}),
+    ...(inData ? { preview: REPORTED_DATA_BYTES } : {}),
+  };
+}
+
+export function hasInvalidRegex(query: URLSearchParams): boolean {
+  if (query.get("mode") !== "regex") return false;
+  try {
+    RegExp(query.get("q") ?? "");
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+/** Converts a glob to a regular expression: "*" matches within one path segment, and "?" matches one character. */
+function globToRegex(glob: string): RegExp {
+  const escapedGlob = glob.replace(/[^\p{L}\p{N}*?]/gu, "\\$&");
+  return new RegExp(escapedGlob.replace(/\*/g, "[^/]*").replace(/\?/g, "."));
+}

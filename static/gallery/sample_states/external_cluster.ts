@@ -1,0 +1,76 @@
+import { buildDiagram } from "../builders/diagram";
+import { ensemble } from "../builders/ensemble";
+import { node } from "../builders/node";
+import { rankCandidates } from "../builders/rank_candidates";
+import { server } from "../builders/server";
+import { status } from "../builders/status";
+import { quietTimeline } from "../builders/timeline";
+import type { SampleParts } from "../builders/view";
+import { pad } from "../builders/znode_paths";
+
+const LOCK_PATH = "/app/lock";
+/** kazoo's two recipes create the same znodes, so they cannot be told apart. */
+const LOCK_RECIPE = "kazoo Lock or Election";
+
+/** A real cluster, not the lab. Three clients compete for a lock, and server 3 refuses monitoring commands. */
+export function externalCluster(): SampleParts {
+  const names = ["10.0.3.17:8080", "10.0.3.18:8080", "10.0.3.21:8080"];
+  const nodes = rankCandidates(
+    names.map((name, i) =>
+      node(i, {
+        id: `s${i}`,
+        name,
+        number: 104 + i, // The sequence number of the client's znode.
+        lab: false,
+        actions: [],
+        pid: 0,
+        server: "",
+        group: LOCK_PATH,
+        znode: `${LOCK_PATH}/3f2a9c1d5e6b47f08a1c2d3e4f5a6b7c__lock__${pad(104 + i)}`,
+      }),
+    ),
+  );
+  return {
+    diagram: buildDiagram(nodes, { group: LOCK_PATH, layout: LOCK_RECIPE }),
+    timeline: quietTimeline(nodes),
+    status: status({ lab: false, cluster: "zk1:2181" }),
+    // The detected applications. `layout` names the recipe that each one uses.
+    groups: {
+      groups: {
+        [LOCK_PATH]: {
+          path: LOCK_PATH,
+          kind: "lock",
+          layout: LOCK_RECIPE,
+          members: [],
+          certain: false,
+          line: true, // Members are ranked by sequence number.
+        },
+        "/services/orders": {
+          path: "/services/orders",
+          kind: "registry",
+          layout: "Curator ServiceDiscovery",
+          members: [],
+        },
+        "/workers": { path: "/workers", kind: "membership", layout: "Party", members: [] },
+      },
+    },
+    ensemble: ensemble(
+      [
+        server(1, { actions: [], process: "" }),
+        server(2, { role: "leading", actions: [], process: "" }),
+        server(3, {
+          role: "unknown",
+          reason: "srvr is not allowed: add it to 4lw.commands.whitelist",
+          actions: [],
+          process: "",
+        }),
+      ],
+      {
+        missing:
+          "Sessions without ephemeral znodes are missing, and expiry times are unknown: connection refused. Set" +
+          " admin.enableServer=true and make admin.serverPort reachable from Zooscope. To list only the missing" +
+          " sessions, add cons to 4lw.commands.whitelist.",
+      },
+    ),
+  };
+}

@@ -1,0 +1,83 @@
+import type { Node } from "../../src/live/protocol";
+import { NOW } from "../builders/clock";
+import { buildDiagram } from "../builders/diagram";
+import { node } from "../builders/node";
+import { rankCandidates } from "../builders/rank_candidates";
+import type { SampleParts } from "../builders/view";
+import { candidatePath } from "../builders/znode_paths";
+import { failoverSummary } from "./failover_summary";
+import { failoverTimeline } from "./failover_timeline";
+import {
+  DETECTION_MS,
+  ELECTED_AT,
+  ELECTION_MS,
+  EXPIRED_AT,
+  JOINED_AT,
+  KILLED_AT,
+  PAUSED_AT,
+  WATCH_FIRED_AT,
+  ZNODE_DELETED_AT,
+} from "./failover_times";
+
+/** node-2 was the leader and was killed 11 s ago. Its session expired after 4.2 s, and node-5 took over. */
+export function failover(): SampleParts {
+  const nodes = failoverNodes();
+  return {
+    diagram: buildDiagram(nodes, {
+      failover: {
+        at: ELECTED_AT,
+        before: "node-2",
+        after: "node-5",
+        detection_ms: DETECTION_MS,
+        election_ms: ELECTION_MS,
+      },
+    }),
+    timeline: failoverTimeline(nodes),
+    summary: failoverSummary(),
+    selection: { kind: "node", id: "node-4" },
+  };
+}
+
+/** The node in slot 0 is node-1, and so on. `number` is the sequence number of its znode, which sets its rank. */
+function failoverNodes(): Node[] {
+  return rankCandidates([
+    // node-1 has just joined.
+    node(0, { number: 9, joined_at: JOINED_AT, since: JOINED_AT, server: "1" }),
+    // node-2 is the old leader.
+    {
+      ...node(1, { number: 3 }),
+      state: "dead",
+      cause: "kill -9",
+      ended_at: KILLED_AT,
+      since: EXPIRED_AT,
+      detection_ms: DETECTION_MS,
+      server: "",
+      connection: "",
+      actions: ["dismiss"],
+    },
+    node(2, { number: 8, server: "1" }),
+    node(3, { number: 6, server: "2" }),
+    // node-5 is the new leader.
+    node(4, {
+      number: 4,
+      server: "3",
+      leads_since: ZNODE_DELETED_AT,
+      elected_at: ELECTED_AT,
+      // Its watch on the old leader's znode.
+      fired: { on: "node-2", path: candidatePath(3), at: WATCH_FIRED_AT },
+    }),
+    // node-6 is paused.
+    node(5, {
+      number: 5,
+      server: "2",
+      state: "paused",
+      since: PAUSED_AT,
+      expires_at: NOW + 1_900,
+      expiry: "server", // The server reported `expires_at`, so it is not an estimate.
+      last_seen_at: PAUSED_AT,
+      connection: "connected",
+      actions: ["resume", "kill"],
+    }),
+    node(6, { number: 7, server: "3" }),
+  ]);
+}

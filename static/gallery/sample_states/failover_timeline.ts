@@ -1,0 +1,156 @@
+// The timeline of the failover sample. An event's `cause` is the ID of an earlier event, and `delta` is the delay in ms
+// that is displayed with it.
+import type { Node, Span, Timeline, TimelineEvent } from "../../src/live/protocol";
+import { backgroundWrites } from "../builders/background_writes";
+import { NOW } from "../builders/clock";
+import { buildTimeline, TIMELINE_START } from "../builders/timeline";
+import { candidatePath, registrationPath } from "../builders/znode_paths";
+import {
+  DETECTION_MS,
+  ELECTED_AT,
+  EXPIRED_AT,
+  JOINED_AT,
+  KILLED_AT,
+  LAST_ACKNOWLEDGED_AT,
+  PAUSED_AT,
+  WATCH_FIRED_AT,
+  ZNODE_DELETED_AT,
+} from "./failover_times";
+
+const zxid = (n: number): string => `0x500001a${n.toString(16).padStart(2, "0")}`;
+
+export function failoverTimeline(nodes: Node[]): Timeline {
+  const events = [
+    // The background writes stop shortly before the failover.
+    ...backgroundWrites(TIMELINE_START, KILLED_AT - 700),
+    ...expiryEvents(),
+    ...electionEvents(),
+    ...laterEvents(),
+  ];
+  return buildTimeline(nodes, events, nodeSpans());
+}
+
+/** The leader, node-2, is killed. Its session expires, and one transaction deletes its two znodes. */
+function expiryEvents(): TimelineEvent[] {
+  return [
+    { id: "m1", lane: "node-2", at: KILLED_AT, kind: "killed", label: "killed" },
+    {
+      id: "m2",
+      lane: "ensemble",
+      at: EXPIRED_AT,
+      kind: "expired",
+      label: "session expired",
+      zxid: zxid(0x26),
+      delta: DETECTION_MS,
+      cause: "m1",
+    },
+    {
+      id: "m3",
+      lane: "znodes",
+      at: ZNODE_DELETED_AT,
+      kind: "deleted",
+      label: "c_…3 deleted",
+      zxid: zxid(0x26),
+      delta: 2,
+      cause: "m2",
+      path: candidatePath(3),
+    },
+    {
+      id: "m3b",
+      lane: "znodes",
+      at: ZNODE_DELETED_AT + 0.4,
+      kind: "deleted",
+      label: "n_…3 deleted",
+      zxid: zxid(0x26),
+      delta: 2,
+      cause: "m2",
+      path: registrationPath(3),
+    },
+  ];
+}
+
+/** node-5 takes over and leaves the registry of workers. The other nodes acknowledge it as their leader. */
+function electionEvents(): TimelineEvent[] {
+  return [
+    {
+      id: "m4",
+      lane: "node-5",
+      at: WATCH_FIRED_AT,
+      kind: "watch",
+      label: "watch fired",
+      delta: 4,
+      cause: "m3",
+      path: candidatePath(3),
+    },
+    { id: "m5", lane: "node-5", at: ELECTED_AT, kind: "leads", label: "leads", delta: 8, cause: "m4" },
+    {
+      id: "m6",
+      lane: "znodes",
+      at: EXPIRED_AT + 17,
+      kind: "deleted",
+      label: "n_…4 deleted",
+      zxid: zxid(0x27),
+      delta: 3,
+      cause: "m5",
+      path: registrationPath(4),
+    },
+    {
+      id: "m7",
+      lane: "node-3",
+      at: EXPIRED_AT + 19,
+      kind: "acknowledged",
+      label: "acknowledged",
+      delta: 19,
+      cause: "m5",
+    },
+    {
+      id: "m8",
+      lane: "node-4",
+      at: EXPIRED_AT + 21,
+      kind: "acknowledged",
+      label: "acknowledged",
+      delta: 21,
+      cause: "m5",
+    },
+    { id: "m9", lane: "node-6", at: EXPIRED_AT + 24, kind: "acknowledged", label: "acknowledged", delta: 24 },
+    { id: "m10", lane: "node-7", at: LAST_ACKNOWLEDGED_AT, kind: "acknowledged", label: "acknowledged", delta: 26 },
+  ];
+}
+
+/** node-1 joins the election, and node-6 is paused. */
+function laterEvents(): TimelineEvent[] {
+  return [
+    { id: "m11", lane: "node-1", at: JOINED_AT, kind: "session", label: "session created" },
+    {
+      id: "m12",
+      lane: "node-1",
+      at: JOINED_AT + 9,
+      kind: "created",
+      label: "znode",
+      zxid: zxid(0x2c),
+      delta: 9,
+      cause: "m11",
+      path: candidatePath(9),
+    },
+    { id: "m13", lane: "node-6", at: PAUSED_AT, kind: "paused", label: "paused" },
+  ];
+}
+
+/** Returns the periods that each node spent in one state. A span without an `end` is ongoing. */
+function nodeSpans(): Span[] {
+  return [
+    { id: "a1", lane: "node-1", start: JOINED_AT, kind: "alive" },
+    { id: "a2", lane: "node-2", start: NOW - 239_000, end: KILLED_AT, kind: "leading" },
+    { id: "a2s", lane: "node-2", start: KILLED_AT, end: EXPIRED_AT, kind: "unresponsive" },
+    ...["node-3", "node-4", "node-7"].map((id): Span => ({
+      id: `a-${id}`,
+      lane: id,
+      start: NOW - 238_000,
+      kind: "alive",
+    })),
+    { id: "a5", lane: "node-5", start: NOW - 236_000, end: ELECTED_AT, kind: "alive" },
+    { id: "a5l", lane: "node-5", start: ELECTED_AT, kind: "leading" },
+    { id: "a6", lane: "node-6", start: NOW - 236_000, end: PAUSED_AT, kind: "alive" },
+    { id: "a6p", lane: "node-6", start: PAUSED_AT, kind: "paused" },
+  ];
+}

@@ -1,0 +1,74 @@
+// Fills the application's optional features with sample data. Comments that start with "&" describe query parameters.
+import type { Workload } from "../src/live/protocol";
+import type { ViewState } from "../src/live/view";
+import { classroom } from "./classroom";
+import { feedHealth, HEALTH_SAMPLES } from "./health";
+import { INVITE_URL } from "./invite_url";
+import { NOW, workload } from "./samples";
+import { SCENARIOS } from "./scenarios";
+
+/** Returns the view with the features that `query` requests, and puts their data into the view's store. */
+export function addOptionalFeatures(initialView: ViewState, query: URLSearchParams, redraw: () => void): ViewState {
+  let view = initialView;
+  if (query.has("health")) view = addHealth(view, query);
+  if (query.has("scenario")) view = addScenario(view, query);
+  if (query.has("phones")) view = addClassroom(view, query);
+  if (query.has("workload")) view = addWorkload(view, query, redraw);
+  return view;
+}
+
+/** &health=healthy|scanning|failing fills the Health page, the banner and the findings in the inspector. */
+function addHealth(view: ViewState, query: URLSearchParams): ViewState {
+  feedHealth(view.store, HEALTH_SAMPLES[query.get("health") as keyof typeof HEALTH_SAMPLES]);
+  return withPermissions(view, "health.scan", "health.security", "health.silence");
+}
+
+/** &scenario=running shows a run of a scenario (a scripted experiment), on the lab page and next to the diagram. */
+function addScenario(view: ViewState, query: URLSearchParams): ViewState {
+  const buildScenarios = SCENARIOS[query.get("scenario") ?? ""];
+  if (!buildScenarios) return view;
+  view.store.subscribe("scenario", () => {});
+  view.store.handleFrame({ type: "snapshot", topic: "scenario", epoch: 1, seq: 1, data: { ...buildScenarios() } });
+  return withPermissions(view, "scenario.run");
+}
+
+/**
+ * &page=classroom&phones=200 shows a class of 200 students. These parameters can be added:
+ *
+ * - &asked=open|closed|answered adds a question.
+ * - &own=maple names the user's own phone.
+ * - &lecturer makes the user the lecturer.
+ * - &follow shows that the lecturer is presenting.
+ */
+function addClassroom(view: ViewState, query: URLSearchParams): ViewState {
+  const isLecturer = query.has("lecturer");
+  const isPresenting = query.has("follow");
+  return {
+    ...view,
+    classroom: classroom(NOW, Number(query.get("phones")), query.get("asked")),
+    participation: { phone: query.get("own") ?? "", question: "", answer: "", address: INVITE_URL },
+    following: { isLeading: isLecturer && isPresenting, isFollowing: false, url: isPresenting ? "/classroom" : "" },
+    permissions: new Set(isLecturer ? ["scenario.run"] : []),
+    status: { ...view.status!, lab: true },
+  };
+}
+
+/** &workload shows a running workload, &workload=wrong one that fails its check, and &workload=done a finished one. */
+function addWorkload(view: ViewState, query: URLSearchParams, redraw: () => void): ViewState {
+  const data = buildWorkload(view, query.get("workload") ?? "");
+  view.store.subscribe("workload", redraw);
+  // The delay lets the fake tree respond to its subscriptions first.
+  setTimeout(() => view.store.handleFrame({ type: "snapshot", topic: "workload", epoch: 1, seq: 9, data }), 50);
+  return { ...withPermissions(view, "workload.run"), status: { ...view.status!, lab: true } };
+}
+
+function buildWorkload(view: ViewState, variant: string): Workload {
+  if (variant === "") return workload(view.diagram);
+  if (variant === "wrong")
+    return workload(view.diagram, { violation_count: 1, violations: [{ task: 741, kind: "twice", at: NOW }] });
+  return workload(null, { state: "done", created: 5_000, done: 5_000, checked: 5_000, waiting: 0, rate: 0 });
+}
+
+function withPermissions(view: ViewState, ...permissions: string[]): ViewState {
+  return { ...view, permissions: new Set([...view.permissions, ...permissions]) };
+}

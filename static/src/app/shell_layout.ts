@@ -1,0 +1,58 @@
+// Decides which parts of the frame are shown on the current page.
+import { showsApplicationList, showsApplicationPage } from "../features/overview";
+import type { PageName, ViewState } from "../live/view";
+
+/**
+ * A layout has the name of its page, except that the overview page has three:
+ * - "overview": the diagram.
+ * - "production": the list of the applications that use the ensemble.
+ * - "application": one of those applications.
+ */
+type Layout = PageName | "production" | "application";
+
+export function getLayout(view: ViewState): Layout {
+  if (showsApplicationPage(view)) return "application";
+  return view.page === "overview" && showsApplicationList(view) ? "production" : view.page;
+}
+
+export function isDiagramLayout(view: ViewState): boolean {
+  return getLayout(view) === "overview";
+}
+
+export function isApplicationListLayout(view: ViewState): boolean {
+  return getLayout(view) === "production";
+}
+
+/** Whether the inspector has something to show: a selected item, or an application that was opened from the list. */
+export function isInspecting(view: ViewState): boolean {
+  const hasSelection = view.selection !== null && view.page !== "classroom";
+  const hasOpenedApplication = isApplicationListLayout(view) && view.group !== "";
+  return hasSelection || hasOpenedApplication;
+}
+
+export function showsInspector(view: ViewState): boolean {
+  if (view.presentationMode || view.page === "classroom") return false;
+  // The list of applications opens the inspector only on demand.
+  return !isApplicationListLayout(view) || isInspecting(view);
+}
+
+export function showsTree(view: ViewState): boolean {
+  return !view.presentationMode && !isApplicationListLayout(view);
+}
+
+/** The banner for critical problems is omitted where the page already names them. */
+export function showsCriticalBanner(view: ViewState): boolean {
+  // The list of applications has its own status banner, unless it shows ZooKeeper's files instead of a live cluster.
+  const hasStatusBanner = isApplicationListLayout(view) && !view.status?.data_directory;
+  return view.page !== "health" && !hasStatusBanner;
+}
+
+/**
+ * The time bar holds the controls for time travel, so it needs a recorded history. It is always shown during playback.
+ * In the live view, it is hidden on the screens that are meant for a projector.
+ */
+export function showsTimeBar({ recording, playback, presentationMode, page }: ViewState): boolean {
+  if (recording === null) return false;
+  const isForProjector = presentationMode || page === "classroom";
+  return playback !== null || !isForProjector;
+}

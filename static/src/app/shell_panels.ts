@@ -1,0 +1,72 @@
+// The content of the shell's panels. shell.ts imports the custom elements that are used here.
+//
+// `lab` renders the parts that only the teaching cluster has: a lecturer's scripted scenarios, questions to the class
+// and injected faults. It is null for a production cluster.
+import { html, nothing, type TemplateResult } from "lit";
+import { showsApplicationPage } from "../features/overview";
+import type { ViewState } from "../live/view";
+import { lab } from "./lab_loader";
+import { getPage } from "./pages";
+import { isApplicationListLayout, isDiagramLayout } from "./shell_layout";
+
+/** Renders the bar with which a lecturer presents this page and students follow it. */
+export function renderFollowBar(view: ViewState): unknown {
+  const isLecturersProjector = view.presentationMode && view.following.isLeading;
+  const isHidden = view.page === "classroom" || isLecturersProjector;
+  return isHidden ? nothing : lab?.renderFollowBar(view);
+}
+
+/** Renders the znode tree. On the znodes page, it is the main content, so the heading and banners go above it. */
+export function renderTreeColumn(view: ViewState): TemplateResult {
+  const header =
+    view.page === "znodes"
+      ? html`${renderHiddenHeading(view)}
+          <div class="tree-connection-banner"><zs-connection-banner></zs-connection-banner></div>
+          ${lab?.renderQuestionPanel(view, { isCompact: true })}${lab?.renderScenarioBar(view)}`
+      : nothing;
+  const isSummaryVisible = view.page === "overview" && !lab?.isQuestionOpen(view);
+  return html`${header}<zs-tree-panel .isSummaryVisible=${isSummaryVisible}></zs-tree-panel>`;
+}
+
+/** Renders the sentence about the latest events. An open question to the class takes its place. */
+export function renderSummary(view: ViewState): unknown {
+  if (!isDiagramLayout(view)) return nothing;
+  const summary = lab?.isQuestionOpen(view) ? nothing : html`<zs-summary></zs-summary>`;
+  const question = lab?.renderQuestionPanel(view, { isCompact: true });
+  return html`${renderHiddenHeading(view)}${summary}${question}${lab?.renderScenarioBar(view)}`;
+}
+
+export function renderFaults(view: ViewState): unknown {
+  return view.page === "overview" && !view.presentationMode ? lab?.renderFaultBanner(view) : nothing;
+}
+
+export function renderDiagram(view: ViewState): unknown {
+  if (!isDiagramLayout(view)) return nothing;
+  // A scenario can show tables of results in place of the diagram.
+  return lab?.renderFeaturedTables(view) ?? html`<zs-diagram></zs-diagram>`;
+}
+
+export function renderTimeline(view: ViewState): unknown {
+  if (!isDiagramLayout(view)) return nothing;
+  const isMissingFromRecording = view.playback !== null && !view.timeline;
+  return isMissingFromRecording ? nothing : html`<zs-timeline></zs-timeline>`;
+}
+
+/** Renders a page other than the diagram and the tree, with the running scenario and the open question. */
+export function renderPage(view: ViewState): unknown {
+  if (showsApplicationPage(view)) return html`<zs-application-page></zs-application-page>`;
+  if (isApplicationListLayout(view)) return html`<zs-production-overview></zs-production-overview>`;
+  const page = getPage(view.page);
+  if (!page.render) return nothing;
+  if (page.needsServers && view.status?.data_directory)
+    return html`<h1 class="title">${page.title}</h1>
+      <p class="explanation">This page needs running servers, so it is not available for a data directory.</p>`;
+  // A scenario can pause until the lecturer continues it, so its question and controls are shown on other pages too.
+  const question = view.page === "classroom" ? nothing : lab?.renderQuestionPanel(view, { isCompact: true });
+  return html`${page.labOnly ? nothing : lab?.renderScenarioBar(view)}${page.render()}${question}`;
+}
+
+/** Renders a heading for screen readers, because the overview and the tree have no visible title. */
+function renderHiddenHeading(view: ViewState): TemplateResult {
+  return html`<h1 class="visually-hidden">${getPage(view.page).title}</h1>`;
+}

@@ -1,0 +1,117 @@
+import { CodeEditor, type LocatedIssue } from "./code_editor";
+import { convertSyntax, type EditableValue } from "./editable_value";
+import type { OpenedValue } from "./open_value";
+import type { Syntax } from "./syntax";
+import type { TextLayout } from "./text_layout";
+
+/**
+ * Holds the value that is being edited, and detects whether the user has changed it.
+ *
+ * A value is a znode's data as text, plus what is needed to turn it back into bytes: its `layout` (details such as line
+ * endings, or null for hex) and its `encodings` (such as gzip).
+ */
+export class EditBuffer {
+  /** Has the current text and syntax. Null until `open` is called. */
+  codeEditor: CodeEditor | null = null;
+  /** Has the current layout and encodings. Its text and syntax remain as they were on opening. */
+  openedValue: OpenedValue | null = null;
+  /** The value without the user's edits. Edits are detected by comparing with it. */
+  baseValue: EditableValue | null = null;
+  /** Whether saving reapplies the encodings that were removed for editing. */
+  keepsEncodings = true;
+
+  /** Creates the code editor in `container`. */
+  open(
+    container: HTMLElement,
+    value: OpenedValue,
+    listeners: { onChange: () => void; onValidate: (issues: readonly LocatedIssue[]) => void },
+  ): void {
+    const { text, syntax, layout } = value;
+    this.openedValue = value;
+    this.baseValue = value;
+    this.codeEditor = new CodeEditor(container, { text, syntax, eol: layout?.eol ?? "\n", ...listeners });
+  }
+
+  /** Removes the code editor, so that `open` can be called again. */
+  reset(): void {
+    this.codeEditor?.destroy();
+    this.codeEditor = null;
+    this.keepsEncodings = true;
+  }
+
+  /** The value with the user's edits. */
+  get editedValue(): EditableValue | null {
+    const { codeEditor, openedValue } = this;
+    if (!codeEditor || !openedValue) return null;
+    const encodings = this.keepsEncodings ? openedValue.encodings : [];
+    return { text: codeEditor.text, syntax: codeEditor.syntax, layout: openedValue.layout, encodings };
+  }
+
+  get hasChanges(): boolean {
+    const { editedValue, openedValue, baseValue } = this;
+    if (!editedValue || !openedValue) return false;
+    const removesEncodings = openedValue.encodings.length > 0 && !this.keepsEncodings;
+    return !baseValue || !hasSameContent(editedValue, baseValue) || removesEncodings;
+  }
+
+  setBaseValue(value: EditableValue | null): void {
+    this.baseValue = value;
+    this.convertBaseValue();
+  }
+
+  /** Shows the same bytes in another syntax. Returns false if they cannot be converted. */
+  trySetSyntax(syntax: Syntax): boolean {
+    const { codeEditor, openedValue, editedValue } = this;
+    if (!codeEditor || !openedValue || !editedValue) return false;
+    const converted = convertSyntax(editedValue, syntax);
+    if (!converted) return false;
+    this.openedValue = { ...openedValue, layout: converted.layout };
+    if (converted.text === editedValue.text) codeEditor.setSyntax(syntax);
+    else codeEditor.reset(converted.text, syntax, converted.layout?.eol ?? "\n");
+    this.convertBaseValue();
+    return true;
+  }
+
+  /** Chooses whether JSON that is indented for editing is saved on one line. */
+  setSavesOnOneLine(isEnabled: boolean): void {
+    // `originalLine` is the JSON as it was stored. Its spacing is reused when the lines are joined.
+    const originalLine = this.baseValue?.layout?.originalLine ?? "";
+    this.updateLayout({ savesOnOneLine: isEnabled, originalLine: isEnabled ? originalLine : "" });
+  }
+
+  replaceValue({ text, syntax, layout, encodings }: EditableValue): void {
+    const { codeEditor, openedValue } = this;
+    if (!codeEditor || !openedValue) return;
+    // Remember encodings that the user has turned off, so that they can be turned on again.
+    const areEncodingsTurnedOff = !this.keepsEncodings && encodings.length === 0;
+    const newEncodings = areEncodingsTurnedOff ? openedValue.encodings : encodings;
+    this.openedValue = { ...openedValue, layout, encodings: newEncodings };
+    const eol = layout?.eol ?? "\n";
+    // Undo would not restore the syntax or the line ending, so a change to either clears the undo history.
+    if (syntax !== codeEditor.syntax || eol !== codeEditor.eol) codeEditor.reset(text, syntax, eol);
+    else if (text !== codeEditor.text) codeEditor.replace(text);
+  }
+
+  updateLayout(changes: Partial<TextLayout>): void {
+    const { openedValue } = this;
+    if (openedValue?.layout) this.openedValue = { ...openedValue, layout: { ...openedValue.layout, ...changes } };
+  }
+
+  /** Converts `baseValue` to the current syntax if possible, so that switching the syntax is not an edit. */
+  private convertBaseValue(): void {
+    const { baseValue, codeEditor } = this;
+    if (!baseValue || !codeEditor) return;
+    const converted = convertSyntax(baseValue, codeEditor.syntax);
+    if (converted) this.baseValue = { ...baseValue, ...converted, syntax: codeEditor.syntax };
+  }
+}
+
+/** Whether two values have the same text, the same syntax and the same way of saving on one line. */
+function hasSameContent(a: EditableValue, b: EditableValue): boolean {
+  return (
+    a.text === b.text &&
+    a.syntax === b.syntax &&
+    a.layout?.savesOnOneLine === b.layout?.savesOnOneLine &&
+    a.layout?.originalLine === b.layout?.originalLine
+  );
+}

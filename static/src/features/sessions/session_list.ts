@@ -1,0 +1,120 @@
+import { html, nothing, type TemplateResult } from "lit";
+import { formatCount } from "../../format/numbers";
+import type { Problem, Sessions } from "../../live/protocol";
+import { SESSION_ROWS, sessionsTopic, type SessionSubset } from "../../live/session_topics";
+import type { AppComponent } from "../../ui/app_component";
+import { icon } from "../../ui/icons";
+import { TopicController } from "../../ui/topic_controller";
+import { renderMissingDataNotice } from "./fragments";
+import { buildSessionRows, type SessionRow } from "./session_rows";
+import { renderSessionsTable } from "./sessions_table";
+import type { SessionListParams } from "./list_params";
+
+const EMPTY_MESSAGES: Record<SessionSubset, string> = {
+  all: "No sessions found.",
+  owning: "No session owns a visible ephemeral znode.",
+  members: "No session is a member of a detected group.",
+  unconnected: "All sessions are connected.",
+};
+
+/** Loads and renders one page of sessions. The backend sorts, filters and paginates them. */
+export class SessionList {
+  /** The last result, which stays on screen while another query loads. */
+  private result: { topic: string; sessions: Sessions; rows: SessionRow[] } | null = null;
+  private readonly subscription: { readonly problem: Problem | null };
+
+  constructor(
+    private readonly host: AppComponent,
+    private readonly params: SessionListParams,
+    private readonly onShowWrites: (sessionId: string) => void,
+  ) {
+    this.subscription = new TopicController(host, () => sessionsTopic(params.query), {
+      onValue: (sessions) => sessions && this.handleSessions(sessions),
+    });
+  }
+
+  get sessions(): Sessions | undefined {
+    return this.result?.sessions;
+  }
+
+  get problem(): Problem | null {
+    return this.subscription.problem;
+  }
+
+  private handleSessions(sessions: Sessions): void {
+    const { result } = this;
+    const { query } = this.params;
+    const topic = sessionsTopic(query);
+    // The row of an ended session stays for a few seconds, but only while the query is unchanged.
+    const isSameQuery = result?.topic === topic;
+    const previousRows = (result?.rows ?? []).filter(({ ended }) => isSameQuery || !ended);
+    this.result = { topic, sessions, rows: buildSessionRows(sessions, previousRows) };
+    const isPastLastPage = query.offset > 0 && query.offset >= sessions.matching;
+    if (isPastLastPage) this.params.goToPage(Math.ceil(sessions.matching / SESSION_ROWS));
+  }
+
+  render(): unknown {
+    if (!this.result) return nothing;
+    const { sessions, rows } = this.result;
+    const content = rows.length
+      ? this.renderTable(sessions, rows)
+      : html`<p class="sessions-empty">${this.getEmptyMessage(sessions)}</p>`;
+    const limitations = this.host.view.status?.data_directory ? nothing : renderLimitations(sessions);
+    return html`${limitations} ${content} ${this.renderPagination(sessions)}`;
+  }
+
+  private renderTable(sessions: Sessions, rows: readonly SessionRow[]): TemplateResult {
+    return renderSessionsTable({
+      view: this.host.view,
+      rows,
+      query: this.params.query,
+      hasLeader: sessions.has_leader !== false,
+      expandedId: this.params.expandedId.value,
+      renderDetails: ({ session }) =>
+        html`<zs-session-details
+          .session=${session}
+          .onShowWrites=${() => this.onShowWrites(session.id)}
+        ></zs-session-details>`,
+      onToggle: (id) => (this.params.expandedId.value = id === this.params.expandedId.value ? "" : id),
+      onSort: (order) =>
+        this.params.sortBy(order, { reverse: order === this.params.query.order && !this.params.query.reverse }),
+    });
+  }
+
+  private getEmptyMessage(sessions: Sessions): string {
+    const { filter, show } = this.params.query;
+    if (sessions.total === 0) return EMPTY_MESSAGES.all;
+    if (filter) return "No session matches.";
+    const { connections: allListConnections } = sessions;
+    if (show === "unconnected" && allListConnections === false)
+      return "Unknown: not every server lists its connections.";
+    return EMPTY_MESSAGES[show];
+  }
+
+  private renderPagination({ offset, matching, order: idsOnPage }: Sessions): unknown {
+    if (matching <= SESSION_ROWS && offset === 0) return nothing;
+    const end = offset + idsOnPage.length;
+    const moveBy = (pages: number) => () => this.params.goToPage(this.params.currentPage + pages);
+    return html`<nav class="sessions-pagination" aria-label="Pagination">
+      <button type="button" class="btn-quiet" ?disabled=${offset === 0} @click=${moveBy(-1)}>
+        ${icon("i-left")}Previous
+      </button>
+      <span>${formatCount(offset + 1)}–${formatCount(end)} of ${formatCount(matching)}</span>
+      <button type="button" class="btn-quiet" ?disabled=${end >= matching} @click=${moveBy(1)}>
+        Next${icon("i-right")}
+      </button>
+    </nav>`;
+  }
+}
+
+/** Explains what the servers do not report, and which setting would change that. */
+function renderLimitations(sessions: Sessions): unknown {
+  const { has_leader: hasLeader, connections: allListConnections, countdowns: leaderReportsExpiry } = sessions;
+  const notes = [];
+  if (hasLeader === false) notes.push("The ensemble has no leader. Until it has one, no session expires.");
+  if (allListConnections === false)
+    notes.push("Some servers do not list their connections. Sessions without ephemeral znodes may be missing.");
+  if (leaderReportsExpiry === false && hasLeader !== false)
+    notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
+  return notes.length ? renderMissingDataNotice(notes.join(" "), sessions.missing) : nothing;
+}

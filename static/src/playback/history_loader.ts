@@ -1,0 +1,127 @@
+import type { TopicStore } from "../live/store";
+import type { Recording } from "./recording";
+import type { Segment } from "./segment";
+import { sleep } from "./sleep";
+
+/** During playback, the loader waits this long after each topic. */
+const PLAYBACK_LOAD_INTERVAL_MS = 400;
+
+/** After a jump, the previous values stay on screen for this long while the new ones load. */
+const STALE_VALUE_GRACE_MS = 300;
+
+const TRANSIENT_ERROR_CODES = new Set(["unknown", "failed", "not-live", "not-recorded"]);
+const RETRY_DELAY_MS = 3_000;
+
+/**
+ * The server can rebuild these topics from the change history. Any other topic that is missing from the recording is
+ * available only in the live view.
+ */
+const HISTORY_TOPICS = /^(children|znode|changes)\?/;
+/** The result for a topic that is available only in the live view. */
+const LIVE_ONLY_RESULT = {
+  value: null,
+  problem: {
+    code: "unrecorded",
+    message: "Not available during time travel.",
+    hint: "End time travel to see it.",
+  },
+};
+
+interface PlayerState {
+  /** The displayed time, or null in the live view. */
+  readonly at: number | null;
+  readonly playing: boolean;
+}
+
+/**
+ * During time travel, provides the topics (named values in the store) that the recording's segments do not contain,
+ * such as a znode's children. The server rebuilds them from the history of changes, and the loader pins them in the
+ * store in place of the live values.
+ */
+export class HistoryLoader {
+  private isLoading = false;
+  /** Identifies the state of the znode tree. The object is replaced only when a field changes, so `===` compares it. */
+  private treeVersion: { zxid?: unknown; timeline?: unknown } = {};
+  /** The `cacheKey` with which each topic was last loaded, least recently loaded first. */
+  private readonly cacheKeyByTopic = new Map<string, unknown>();
+  private staleValueTimer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(
+    private readonly store: TopicStore,
+    private readonly recording: Recording,
+    private readonly player: PlayerState,
+    /** Whether the displayed segment contains a topic, which then needs no loading. */
+    private readonly isInSegment: (topic: string) => boolean,
+  ) {}
+
+  /** Checks whether the znode tree has changed at the newly displayed time. */
+  updateTreeVersion(segment: Segment, at: number): void {
+    const zxid = segment.value("status", at)?.["zxid"];
+    // The recorded zxid lags behind events, so a new list of recent events also counts as a change.
+    const timeline = segment.value("timeline", at);
+    if (zxid !== this.treeVersion.zxid || timeline !== this.treeVersion.timeline) this.treeVersion = { zxid, timeline };
+  }
+
+  /** Loads the pending topics one at a time, because history queries can be slow. */
+  async loadPendingTopics(): Promise<void> {
+    if (this.isLoading) return;
+    this.isLoading = true;
+    const { player } = this;
+    while (player.at !== null) {
+      const [topic] = this.pendingTopics;
+      if (topic === undefined) break;
+      const requestedAt = player.at;
+      const { cacheKey } = this;
+      const { value, problem } = HISTORY_TOPICS.test(topic)
+        ? await this.recording.topic(topic, requestedAt)
+        : LIVE_ONLY_RESULT;
+      // During playback, the time always advances while a topic loads, so a slightly late value must be accepted.
+      const isStillRelevant = player.at === requestedAt || player.playing;
+      if (isStillRelevant) {
+        // Deleting first moves the topic to the end of the map's order.
+        this.cacheKeyByTopic.delete(topic);
+        this.cacheKeyByTopic.set(topic, cacheKey);
+        this.store.pin(topic, value, problem, { isJump: !player.playing });
+        if (problem && TRANSIENT_ERROR_CODES.has(problem.code)) setTimeout(this.retryTopic, RETRY_DELAY_MS, topic);
+      }
+      if (player.playing) await sleep(PLAYBACK_LOAD_INTERVAL_MS);
+    }
+    this.isLoading = false;
+  }
+
+  /** Clears the topics that are still pending shortly after a jump, so that they do not show another time's values. */
+  clearStaleValuesSoon(): void {
+    clearTimeout(this.staleValueTimer);
+    this.staleValueTimer = setTimeout(() => {
+      for (const topic of this.pendingTopics) this.store.pin(topic, null, null, { isJump: true });
+    }, STALE_VALUE_GRACE_MS);
+  }
+
+  reset(): void {
+    this.cacheKeyByTopic.clear();
+    clearTimeout(this.staleValueTimer);
+  }
+
+  /**
+   * Topics are reloaded whenever this value changes. While paused, that is on every seek. While playing, it is only
+   * when the tree has changed.
+   */
+  private get cacheKey(): unknown {
+    return this.player.playing ? this.treeVersion : this.player.at;
+  }
+
+  /** The topics that must be loaded or reloaded, least recently loaded first. */
+  private get pendingTopics(): string[] {
+    const isCurrent = (topic: string): boolean =>
+      this.cacheKeyByTopic.has(topic) && this.cacheKeyByTopic.get(topic) === this.cacheKey;
+    const topics = this.store.topics.filter((topic) => !this.isInSegment(topic) && !isCurrent(topic));
+    // A topic that was never loaded has the index -1, so it comes first.
+    const loadOrder = [...this.cacheKeyByTopic.keys()];
+    return topics.sort((a, b) => loadOrder.indexOf(a) - loadOrder.indexOf(b));
+  }
+
+  private readonly retryTopic = (topic: string): void => {
+    this.cacheKeyByTopic.delete(topic);
+    if (this.player.at !== null) void this.loadPendingTopics();
+  };
+}

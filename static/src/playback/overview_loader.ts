@@ -1,0 +1,91 @@
+import type { Overview } from "../api/endpoints";
+import type { ViewState } from "../live/view";
+import type { Recording } from "./recording";
+import { chooseStepMs, type TimeWindow } from "./time_scale";
+
+const MAX_BUCKETS = 240;
+const MIN_REFRESH_INTERVAL_MS = 20_000;
+const HOVER_REFRESH_INTERVAL_MS = 2_000;
+/** The time that it can take for a new event to be recorded and to appear in the overview. */
+const EVENT_DELAY_MS = 8_000;
+
+/**
+ * Loads the overview of the recording that the time bar draws, and keeps it up to date. An overview covers a time
+ * range, and consists of a histogram of znode changes (one bar per bucket of time) and a mark for each event.
+ */
+export class OverviewLoader {
+  /** Null until it is loaded, or if recording is disabled. */
+  overview: Overview | null = null;
+  /** The last completed request. A request with the same `key` would only refresh its result. */
+  lastRequest: (TimeWindow & { key: string; sentAt: number }) | null = null;
+  isRecordingDisabled = false;
+  /** Whether the pointer is over the time bar. */
+  isHovered = false;
+  private isLoading = false;
+  /** The IDs of the recent chains of events, joined into one string. When it changes, a new event has occurred. */
+  private eventChainIds = "";
+  /** When `eventChainIds` last changed. */
+  private lastEventAt = 0;
+  /**
+   * Whether Zooscope is still reading the history from a ZooKeeper data directory. When it finishes, the overview is
+   * requested again.
+   */
+  private isHistoryLoading = false;
+
+  constructor(
+    private readonly recording: Recording,
+    private readonly onChange: () => void,
+  ) {}
+
+  /** Notes the changes that make the overview outdated: a new event, or the end of reading the history. */
+  trackChanges(view: ViewState): void {
+    // The `summary` topic groups related events into chains, and lists their IDs in `order`.
+    const eventChainIds = view.summary?.order.join() ?? "";
+    if (eventChainIds !== this.eventChainIds) {
+      this.eventChainIds = eventChainIds;
+      this.lastEventAt = view.serverNow;
+    }
+    this.isHistoryLoading = Boolean(view.status?.data_directory?.loading);
+  }
+
+  /** Loads the overview of the time range `window`, unless the current one is still up to date. */
+  async load(window: TimeWindow, now: number): Promise<void> {
+    if (this.isRecordingDisabled || this.isLoading) return;
+    const bucketMs = chooseStepMs(window, MAX_BUCKETS);
+    // Widen the range to whole buckets.
+    const from = Math.floor(window.from / bucketMs) * bucketMs;
+    const to = Math.ceil(window.to / bucketMs) * bucketMs;
+    const includesNow = to >= now;
+    // A window that includes the present moves constantly, so its start does not count as a change of position.
+    const position = includesNow ? "" : from;
+    // A different key forces a reload, for example when the history has finished loading.
+    const key = `${bucketMs} ${position} ${this.isHistoryLoading}`;
+    if (this.lastRequest?.key === key) {
+      // The past does not change, so only a window that includes the present needs refreshing.
+      const { sentAt } = this.lastRequest;
+      const isRefreshDue = includesNow && now - sentAt >= this.getRefreshIntervalMs(sentAt, bucketMs);
+      if (!isRefreshDue) return;
+    }
+    this.isLoading = true;
+    const bucketCount = Math.round((to - from) / bucketMs);
+    const { value: overview } = await this.recording.overview(from, to, bucketCount);
+    this.isLoading = false;
+    this.isRecordingDisabled = overview?.enabled === false;
+    this.lastRequest = { from, to, key, sentAt: now };
+    if (this.isRecordingDisabled) this.overview = null;
+    else if (overview) this.overview = overview;
+    this.onChange();
+  }
+
+  /**
+   * Returns how often to reload the overview. Every open page polls, so the default is slow: ten times per bucket,
+   * which is about as often as the last bar changes visibly. Polling is faster while the pointer is over the bar, and
+   * while a recent event may still be missing.
+   */
+  private getRefreshIntervalMs(lastSentAt: number, bucketMs: number): number {
+    if (this.isHovered) return HOVER_REFRESH_INTERVAL_MS;
+    const mayLackLastEvent = lastSentAt < this.lastEventAt + EVENT_DELAY_MS;
+    if (mayLackLastEvent) return EVENT_DELAY_MS / 2;
+    return Math.max(MIN_REFRESH_INTERVAL_MS, bucketMs / 10);
+  }
+}

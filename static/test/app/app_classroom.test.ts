@@ -1,0 +1,65 @@
+// In a class, students can follow the lecturer's view, which is shared as a URL. In that URL, "at=TIME" is a point in
+// the recording, and "play=START_TIME,SPEED" means that the lecturer has been playing from there since START_TIME.
+import { expect, it, vi } from "vitest";
+import { waitFor } from "../support/clock";
+import { diagramOf, loadRecording, OPERATOR_PERMISSIONS, startApp } from "./app_fixture";
+
+const HOUR_MS = 3_600_000;
+
+it("hides the next leader while students vote on a question, so as not to reveal the answer", () => {
+  const { app, backend } = startApp();
+  backend.sendHello({ role: "operator", permissions: OPERATOR_PERMISSIONS, lab: true });
+  backend.sendSnapshot("diagram", { ...diagramOf("node-1", "node-2"), next: "node-2" }, { seq: 2 });
+  const question = { id: "q", text: "Who is the next leader?", options: { a: "node-2" } };
+  backend.sendSnapshot("classroom", { admission: "open", question: { ...question, open: true } });
+  expect(app.view().diagram!.next).toBe("");
+  backend.sendSnapshot("classroom", { admission: "open", question }, { seq: 2 });
+  expect(app.view().diagram!.next).toBe("node-2");
+});
+
+it("follows the lecturer's playback and stops with it", async () => {
+  const { app, backend } = startApp();
+  backend.sendHello({ role: "viewer", permissions: [], lab: true });
+  await loadRecording(app);
+  app.dispatch({ type: "follow-class", on: true });
+  const at = Date.now() - HOUR_MS;
+  // The lecturer started to play from `at` 10 s ago, at 10x speed.
+  const elapsedMs = 10_000;
+  const speed = 10;
+  const lecturerTime = at + elapsedMs * speed;
+  backend.sendSnapshot("classroom", {
+    admission: "open",
+    follow_url: `/?at=${at}&play=${Date.now() - elapsedMs},${speed}`,
+  });
+  await waitFor(() => expect(app.view()).toMatchObject({ playback: { playing: true } }));
+  // The follower joins at the lecturer's time and keeps playing. The two margins are arbitrary.
+  await waitFor(() => expect(app.view().now).toBeGreaterThan(lecturerTime + 300));
+  expect(app.view().now).toBeLessThan(lecturerTime + 100_000);
+  // The lecturer pauses at `at`.
+  backend.sendSnapshot("classroom", { admission: "open", follow_url: `/?at=${at}` }, { seq: 2 });
+  await waitFor(() => expect(app.view()).toMatchObject({ now: at, playback: { playing: false } }));
+});
+
+it("shares the lecturer's URL with the students once when playback starts and once when it stops", async () => {
+  const { app, backend, services } = startApp();
+  const sharedUrls: string[] = [];
+  vi.spyOn(services.api, "runClassroomAction").mockImplementation((_, body) => {
+    sharedUrls.push((body as { url: string }).url);
+    return new Promise(() => {});
+  });
+  backend.sendHello({ lab: true });
+  await loadRecording(app);
+  const at = Date.now() - HOUR_MS;
+  app.dispatch({ type: "lead-class", on: true });
+  app.dispatch({ type: "seek", at });
+  await waitFor(() => expect(sharedUrls).toEqual(["/", `/?at=${at}`]));
+  // The seek left the playback paused. Play for at least 500 ms.
+  app.dispatch({ type: "toggle-pause" });
+  await waitFor(() => expect(sharedUrls.at(-1)).toMatch(/^\/\?at=\d+&play=\d+,1$/));
+  await waitFor(() => expect(app.view().now).toBeGreaterThan(at + 500));
+  // Pause again.
+  app.dispatch({ type: "toggle-pause" });
+  await waitFor(() => expect(sharedUrls.at(-1)).toBe(`/?at=${Math.ceil(app.view().now)}`));
+  // One URL each for leading, seeking, playing and pausing.
+  expect(sharedUrls).toHaveLength(4);
+});

@@ -1,0 +1,118 @@
+// A group is a set of clients that coordinate through one znode, such as an election. The diagram shows the main
+// group, which is /election in these tests, unless the user opens another.
+import { beforeEach, describe, expect, it } from "vitest";
+import type { App } from "../../src/app/app";
+import { diagramOf, type FakeBackend, OPERATOR_PERMISSIONS, startApp } from "./app_fixture";
+
+/** Builds the value of the "groups" topic, with an election at each path. */
+function groupsAt(...paths: string[]) {
+  const election = { kind: "election", layout: "course", members: [], leader: "" };
+  return { groups: Object.fromEntries(paths.map((path) => [path, { ...election, path }])) };
+}
+
+describe("the open group", () => {
+  it("determines which diagram the app subscribes to", () => {
+    const { app, backend } = startApp();
+    app.dispatch({ type: "open-group", path: "/app/lock" });
+    expect(backend.topicRequests.slice(-2)).toEqual(["unsubscribe diagram", "subscribe diagram?group=%2Fapp%2Flock"]);
+    expect(app.view().diagram).toBeNull();
+  });
+
+  it("falls back to the main group when it is deleted", () => {
+    const { app, backend, services } = startApp();
+    backend.sendSnapshot("groups", groupsAt("/election", "/election_herd"));
+    app.dispatch({ type: "open-group", path: "/election_herd" });
+    expect(backend.topicRequests.at(-1)).toBe("subscribe diagram?group=%2Felection_herd");
+    backend.sendSnapshot("diagram?group=%2Felection_herd", { ...diagramOf(), group: "/election_herd" });
+    backend.sendSnapshot("groups", groupsAt("/election"), { seq: 2 });
+    expect(backend.topicRequests.at(-1)).toBe("subscribe diagram");
+    expect(services.toasts.items.at(-1)).toMatchObject({ title: "/election_herd no longer exists." });
+    backend.sendSnapshot("diagram", diagramOf("node-1", "node-2"), { seq: 2 });
+    expect(app.view().diagram?.group).toBe("/election");
+    expect(location.search).toBe("");
+  });
+
+  it("is replaced by the main group when a scenario starts, and can be reopened during the scenario", () => {
+    const { app, backend } = startApp();
+    const scenario = { name: "kill-leader", title: "Kill the leader", user: "ann", state: "running" };
+    const sendScenario = ({ startedAt, seq }: { startedAt: number; seq: number }) =>
+      backend.sendSnapshot(
+        "scenario",
+        { available: {}, order: [], current: { ...scenario, started_at: startedAt } },
+        { seq },
+      );
+    const openGroupRequest = "subscribe diagram?group=%2Fstudents%2Felection";
+    backend.sendHello({ role: "operator", permissions: OPERATOR_PERMISSIONS, lab: true });
+    backend.sendSnapshot("groups", groupsAt("/election", "/students/election"));
+    app.dispatch({ type: "open-group", path: "/students/election" });
+    sendScenario({ startedAt: 100, seq: 1 });
+    expect(backend.topicRequests.at(-1), "a scenario that was already running must not switch the group").toBe(
+      openGroupRequest,
+    );
+    // A later start time means that a new scenario has started.
+    sendScenario({ startedAt: 200, seq: 2 });
+    expect(backend.topicRequests.at(-1)).toBe("subscribe diagram");
+    expect(location.search).toBe("");
+    app.dispatch({ type: "open-group", path: "/students/election" });
+    sendScenario({ startedAt: 200, seq: 3 });
+    expect(backend.topicRequests.at(-1)).toBe(openGroupRequest);
+  });
+
+  it("is written to the URL and restored from it", () => {
+    const { app, backend } = startApp();
+    backend.sendSnapshot("groups", groupsAt("/election", "/service_registry"));
+    app.dispatch({ type: "open-group", path: "/service_registry" });
+    expect(location.search).toBe("?group=%2Fservice_registry");
+    app.dispatch({ type: "select", selection: { kind: "server", id: "1" } });
+    expect(location.search).toBe("?group=%2Fservice_registry&server=1");
+    app.openRoute({ page: "overview", selection: null });
+    expect(backend.topicRequests.at(-1)).toBe("subscribe diagram");
+    app.openRoute({ page: "overview", selection: null, group: "/service_registry" });
+    expect(backend.topicRequests.at(-1)).toBe("subscribe diagram?group=%2Fservice_registry");
+  });
+});
+
+describe("the application list", () => {
+  // Outside the lab, the overview lists the groups as applications, and a node's ID is its session ID.
+  const kafka = {
+    path: "/kafka",
+    kind: "election",
+    layout: "Kafka",
+    members: [{ path: "/kafka/brokers/ids/1", session: "0x1" }],
+  };
+  let app: App;
+  let backend: FakeBackend;
+  beforeEach(() => {
+    ({ app, backend } = startApp());
+    backend.sendSnapshot(
+      "status",
+      { state: "live", since: Date.now() - 1_000, cluster: "production", epoch: 1 },
+      { seq: 2 },
+    );
+    backend.sendSnapshot("groups", {
+      groups: { "/kafka": kafka },
+      leader_history: { "/hbase": [{ leader: "hm1", since: 1, session: "0x2" }] },
+    });
+  });
+
+  it("opens the application of a selected node; Escape closes first the node and then the application", () => {
+    app.dispatch({ type: "select", selection: { kind: "node", id: "0x1" } });
+    expect(location.search).toBe("?group=%2Fkafka&node=0x1");
+    app.dispatch({ type: "escape" });
+    expect(app.view()).toMatchObject({ group: "/kafka", selection: null });
+    app.dispatch({ type: "escape" });
+    expect(location.search).toBe("");
+  });
+
+  it("replaces an inspected znode with an opened application", () => {
+    app.dispatch({ type: "select", selection: { kind: "znode", path: "/config" } });
+    app.dispatch({ type: "open-group", path: "/kafka" });
+    expect(app.view()).toMatchObject({ group: "/kafka", selection: null });
+  });
+
+  it("returns to the list through the overview link", () => {
+    app.dispatch({ type: "open-group", path: "/kafka" });
+    app.dispatch({ type: "navigate", page: "overview" });
+    expect(app.view().group).toBe("");
+  });
+});

@@ -1,0 +1,77 @@
+// Tests how `App` keeps the page, the selection and presentation mode.
+// `startApp` opens the overview of a live lab with two client processes, node-1 and node-2.
+import { beforeEach, describe, expect, it } from "vitest";
+import { App, type AppOptions } from "../../src/app/app";
+import { diagramOf, startApp } from "./app_fixture";
+
+describe("the selection", () => {
+  it("keeps the selection in the URL", () => {
+    const { app } = startApp();
+    app.dispatch({ type: "select", selection: { kind: "node", id: "node-2" } });
+    expect(location.search).toBe("?node=node-2");
+    app.dispatch({ type: "navigate", page: "znodes" });
+    expect(location.pathname + location.search).toBe("/znodes");
+    app.dispatch({ type: "navigate", page: "overview" });
+    expect(app.view().selection).toEqual({ kind: "node", id: "node-2" });
+    app.dispatch({ type: "escape" });
+    expect(location.search).toBe("");
+  });
+
+  it("restores a page's selection unless it was closed", () => {
+    const { app } = startApp();
+    // The overview and the lab page can show a selected node, but the znodes page cannot.
+    const node = { kind: "node", id: "node-1" } as const;
+    app.dispatch({ type: "select", selection: node });
+    app.dispatch({ type: "navigate", page: "znodes" });
+    expect(app.view().selection).toBeNull();
+    app.dispatch({ type: "navigate", page: "lab" });
+    expect(app.view().selection).toEqual(node);
+    app.dispatch({ type: "escape" });
+    app.dispatch({ type: "navigate", page: "overview" });
+    expect(app.view().selection).toBeNull();
+  });
+
+  it("drops a removed node from the selection when navigating", () => {
+    const { app, backend } = startApp();
+    app.dispatch({ type: "select", selection: { kind: "node", id: "node-2" } });
+    app.dispatch({ type: "navigate", page: "lab" });
+    expect(app.view().selection).toEqual({ kind: "node", id: "node-2" });
+    backend.sendSnapshot("diagram", diagramOf("node-1"), { seq: 2 });
+    app.dispatch({ type: "navigate", page: "overview" });
+    expect(app.view().selection).toBeNull();
+    expect(location.search).toBe("");
+  });
+});
+
+describe("presentation mode", () => {
+  beforeEach(() => sessionStorage.clear());
+
+  /** Simulates a reload in the same tab. */
+  const reloadApp = (options: AppOptions): App => {
+    const reloadedApp = new App(options);
+    reloadedApp.start();
+    return reloadedApp;
+  };
+
+  it("keeps the mode across a reload until it is turned off", () => {
+    const { app, options } = startApp();
+    app.dispatch({ type: "toggle-presentation" });
+    expect(reloadApp(options).view().presentationMode).toBe(true);
+    app.dispatch({ type: "toggle-presentation" });
+    expect(reloadApp(options).view().presentationMode).toBe(false);
+    // Navigating to another page also turns the mode off.
+    app.dispatch({ type: "toggle-presentation" });
+    app.dispatch({ type: "navigate", page: "znodes" });
+    expect(reloadApp(options).view().presentationMode).toBe(false);
+  });
+
+  it("clears the selection on Escape, and then leaves the mode", () => {
+    const { app } = startApp();
+    app.dispatch({ type: "toggle-presentation" });
+    app.dispatch({ type: "select", selection: { kind: "node", id: "node-1" } });
+    app.dispatch({ type: "escape" });
+    expect(app.view()).toMatchObject({ presentationMode: true, selection: null });
+    app.dispatch({ type: "escape" });
+    expect(app.view().presentationMode).toBe(false);
+  });
+});

@@ -1,0 +1,60 @@
+// Tests when `App` calls `onChange`, which makes the page render.
+import { expect, it, vi } from "vitest";
+import { HEARTBEAT_TIMEOUT_MS } from "../../src/live/connection_status";
+import type { ViewState } from "../../src/live/view";
+import { startApp } from "./app_fixture";
+
+/** Starts an app. `getReportedView` returns the view as of the last `onChange` call, the same object until the next. */
+function startTrackingApp() {
+  let reportedView: ViewState;
+  let recordView = () => {};
+  const { app, backend } = startApp({ onChange: () => recordView() });
+  recordView = () => void (reportedView = app.view());
+  recordView();
+  return { app, backend, getReportedView: () => reportedView };
+}
+
+it("reports stale data when heartbeats stop, and live data when they resume", () => {
+  const { backend, getReportedView } = startTrackingApp();
+  // A heartbeat that arrives before the timeout restarts it.
+  vi.advanceTimersByTime(HEARTBEAT_TIMEOUT_MS - 1_000);
+  const lastHeartbeatAt = Date.now();
+  backend.sendHeartbeat();
+  vi.advanceTimersByTime(HEARTBEAT_TIMEOUT_MS);
+  expect(getReportedView().connection.state).toBe("LIVE");
+  // The app checks for missing heartbeats shortly after the timeout.
+  vi.advanceTimersByTime(100);
+  expect(getReportedView()).toMatchObject({ connection: { state: "STALE" }, now: lastHeartbeatAt });
+  backend.sendHeartbeat();
+  expect(getReportedView().connection.state).toBe("LIVE");
+});
+
+it("reports a new summary at once on the overview, and within a second on other pages", () => {
+  const { app, backend, getReportedView } = startTrackingApp();
+  backend.sendSnapshot("summary", { entries: {}, order: [] });
+  expect(getReportedView().summary).not.toBeNull();
+  app.dispatch({ type: "navigate", page: "znodes" });
+  const view = getReportedView();
+  backend.sendSnapshot("summary", { entries: {}, order: [] }, { seq: 2 });
+  expect(getReportedView()).toBe(view);
+  vi.advanceTimersByTime(1_000);
+  expect(getReportedView()).not.toBe(view);
+});
+
+it("reports a heartbeat only if its content has changed", () => {
+  const { backend, getReportedView } = startTrackingApp();
+  backend.sendHeartbeat({ viewers: 4 });
+  const view = getReportedView();
+  backend.sendHeartbeat({ viewers: 4 });
+  expect(getReportedView()).toBe(view);
+  backend.sendHeartbeat({ viewers: 5 });
+  expect(getReportedView().viewers).toBe(5);
+});
+
+it("reports a new zxid within a second", () => {
+  const { backend, getReportedView } = startTrackingApp();
+  for (const seq of [2, 3])
+    backend.sendSnapshot("status", { state: "live", since: 0, cluster: "demo", zxid: `0x${seq}` }, { seq });
+  vi.advanceTimersByTime(1_000);
+  expect(getReportedView().status?.zxid).toBe("0x3");
+});

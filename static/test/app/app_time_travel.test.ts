@@ -1,0 +1,100 @@
+// During time travel, the app displays a past state, either paused or played back from the recording.
+// `startApp` opens the overview of a live lab with two client processes, node-1 and node-2.
+import { expect, it } from "vitest";
+import { getClockIntervalMs } from "../../src/features/overview/clock_interval";
+import { permissionsFromNames } from "../../src/live/permissions";
+import { waitFor } from "../support/clock";
+import { diagramOf, loadRecording, startApp } from "./app_fixture";
+
+const HOUR_MS = 3_600_000;
+
+it("pauses without a recording and shows the latest values on resume", () => {
+  const { app, backend, store } = startApp();
+  // The pause freezes the diagram with its two nodes, although one of them is then removed.
+  app.dispatch({ type: "toggle-pause" });
+  const { now } = app.view();
+  backend.sendSnapshot("diagram", diagramOf("node-1"), { seq: 2 });
+  backend.sendSnapshot("workload", { state: "creating" });
+  expect(Object.keys(app.view().diagram?.nodes ?? {})).toHaveLength(2);
+  expect(app.view()).toMatchObject({ now, frozen: true, playback: { playing: false } });
+  // The workload had no value when the page was paused, so its first value is displayed.
+  expect(store.value("workload")).toEqual({ state: "creating" });
+  expect(getClockIntervalMs(app.view()), "the diagram's clock must stop").toBe(0);
+  app.dispatch({ type: "toggle-pause" });
+  expect(Object.keys(app.view().diagram?.nodes ?? {})).toHaveLength(1);
+  expect(app.view().playback).toBeNull();
+});
+
+it("disables actions during time travel but still reports the live status", () => {
+  const { app, backend, services } = startApp();
+  services.permissions.paths = permissionsFromNames(["znode.set", "znode.create"]);
+  app.dispatch({ type: "toggle-pause" });
+  backend.sendSnapshot("status", { state: "no-quorum", since: Date.now(), cluster: "demo", epoch: 1 }, { seq: 2 });
+  // `connection` is the status at the time of the pause.
+  expect(app.view()).toMatchObject({
+    connection: { state: "LIVE" },
+    playback: { liveStatus: { state: "NO QUORUM" } },
+  });
+  expect(app.view().permissions.size).toBe(0);
+  expect(services.znodeActions.available(["/config"])).toEqual([]);
+  app.dispatch({ type: "run-action", method: "node.pause", id: "node-2" });
+  expect(backend.restRequests).toEqual([]);
+  app.dispatch({ type: "escape" });
+  expect(app.view()).toMatchObject({ playback: null, connection: { state: "NO QUORUM" } });
+  expect(services.znodeActions.available(["/config"])).not.toEqual([]);
+});
+
+it("writes the displayed time to the URL and reads it back", async () => {
+  const { app } = startApp();
+  await loadRecording(app);
+  const at = Date.now() - HOUR_MS;
+  app.dispatch({ type: "seek", at });
+  await waitFor(() => expect(location.search).toBe(`?at=${at}`));
+  app.dispatch({ type: "navigate", page: "znodes" });
+  expect(location.search).toBe(`?at=${at}`);
+  app.dispatch({ type: "go-live" });
+  expect(location.search).toBe("");
+  app.openRoute({ page: "overview", selection: null, at });
+  expect(location.search).toBe(`?at=${at}`);
+  await waitFor(() => expect(app.view().now).toBe(at));
+  expect(location.search).toBe(`?at=${at}`);
+});
+
+it("queues rapid steps to previous events", async () => {
+  const hoursAgo = (hours: number) => Date.now() - hours * HOUR_MS;
+  const recordedEvents = [19, 12, 8, 2].map((hours) => ({
+    at: hoursAgo(hours),
+    kind: "leader" as const,
+    message: "A new leader",
+    group: "/election",
+  }));
+  const { app } = startApp({ recordedEvents });
+  for (let i = 0; i < 3; i += 1) app.dispatch({ type: "step-event", direction: -1 });
+  const thirdLastEventAt = hoursAgo(12);
+  await waitFor(() => expect(Math.abs(app.view().now - thirdLastEventAt)).toBeLessThan(60_000));
+});
+
+it("shows the main group at a time before the open group existed", async () => {
+  const at = Date.now() - HOUR_MS;
+  // The recording has a diagram only for the main group, /election, and none for /class.
+  const data = JSON.parse(JSON.stringify({ ...diagramOf("node-1"), group: "/election" }));
+  const { app } = startApp({ recordedFrames: [{ at: at - 1_000, topic: "diagram", data }] });
+  app.dispatch({ type: "open-group", path: "/class" });
+  app.dispatch({ type: "seek", at });
+  await waitFor(() => expect(app.view().diagram?.group).toBe("/election"));
+  expect(app.view().group).toBe("/class");
+});
+
+it("explains an invalid or future time and shows the live view", async () => {
+  const { app, services } = startApp();
+  app.openRoute({ page: "overview", selection: null, at: NaN });
+  expect(services.toasts.items.at(-1)?.title).toBe("The URL has an invalid timestamp.");
+  expect(app.view().playback).toBeNull();
+  app.openRoute({ page: "overview", selection: null, at: Date.now() + HOUR_MS });
+  await waitFor(() => expect(services.toasts.items.at(-1)?.title).toContain("is in the future."));
+  expect(app.view().playback).toBeNull();
+  expect(location.search).toBe("");
+  expect(services.toasts.items, "the second notice must replace the first").toHaveLength(1);
+  app.dispatch({ type: "go-live" });
+  expect(services.toasts.items, "returning to the live view must dismiss the notice").toEqual([]);
+});

@@ -1,0 +1,116 @@
+// In the classroom, each student's phone has a ZooKeeper session and takes part in a leader election. A bare number in
+// the summary, as in "fern crashed 1.", is a step number, which the diagram also shows on that phone.
+import { describe, expect, it } from "vitest";
+import { NOW } from "../../../gallery/samples";
+import { describeLatestEvent } from "../../../src/features/classroom/latest_event";
+import type { Classroom, Departure, Phone } from "../../../src/live/protocol";
+
+function summarize(classroom: Classroom, now = NOW): string {
+  return describeLatestEvent(classroom, now)
+    .parts.map((part) => part.text)
+    .join("");
+}
+
+/** Returns a phone that is in the election. Its `number` is the sequence number of its znode. */
+function connectedPhone(sequenceNumber: number): Phone {
+  return { state: "in", since: NOW - 60_000, number: sequenceNumber };
+}
+
+describe("after the leader has crashed", () => {
+  const expiredAt = NOW - 3_000;
+  const fernDeparture: Departure = {
+    name: "fern",
+    number: 0,
+    reason: "crashed",
+    was_leader: true,
+    silent_since: expiredAt - 4_100,
+    at: expiredAt,
+    notified: ["otter"],
+    remaining_count: 3,
+  };
+  const phones: Record<string, Phone> = {
+    fern: { state: "gone", since: expiredAt, number: 0, reason: "crashed" },
+    otter: connectedPhone(1),
+    maple: connectedPhone(2),
+    heron: connectedPhone(3),
+  };
+  const classroom: Classroom = { admission: "open", timeout: 4_000, phones, leader: "otter", last: fernDeparture };
+
+  it("describes the departure, the session expiry and the notified phone", () => {
+    expect(summarize(classroom)).toBe(
+      "fern crashed 1. Its session expired 4.1 s later and its znode was deleted. otter was notified and took" +
+        " over 2. The other 2 were not notified.",
+    );
+    expect([...describeLatestEvent(classroom, NOW).steps]).toEqual([
+      ["fern", 1],
+      ["otter", 2],
+    ]);
+  });
+
+  it("drops the step numbers when the departed phone leaves the diagram, after 10 s", () => {
+    const later = NOW + 10_000;
+    expect(summarize(classroom, later).split(".")[0]).toBe("fern crashed");
+    expect(describeLatestEvent(classroom, later).steps.size).toBe(0);
+  });
+
+  it("gives no step number to a phone that has rejoined", () => {
+    const afterRejoin = { ...classroom, phones: { ...phones, fern: connectedPhone(4) } };
+    expect(describeLatestEvent(afterRejoin, NOW).steps.has("fern")).toBe(false);
+    expect(summarize(afterRejoin)).toMatch(/fern has rejoined and is 4th in line\.$/);
+  });
+
+  it("describes the new leader if it becomes unresponsive too", () => {
+    const otter: Phone = { state: "unresponsive", since: NOW, number: 1, reason: "crashed" };
+    expect(summarize({ ...classroom, phones: { ...phones, otter } })).toBe(
+      "otter crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone " +
+        "can take over.",
+    );
+  });
+
+  it("aggregates a wave, which is a series of departures in quick succession", () => {
+    const slowWave = { departed_count: 61, notified_count: 30, since: NOW - 2_100, until: NOW };
+    expect(summarize({ ...classroom, wave: slowWave })).toBe(
+      "61 phones left within 2.1 s. 30 others lost their predecessors and were notified. otter leads 1.",
+    );
+    const instantWave = { departed_count: 5, notified_count: 1, since: NOW, until: NOW };
+    expect(summarize({ ...classroom, wave: instantWave })).toContain(
+      "5 phones left at about the same time. 1 other lost its predecessor and was notified.",
+    );
+  });
+});
+
+it("reports the end of a class until the next one starts", () => {
+  // Ending a class dismisses all of its phones at once.
+  const dismissal = {
+    last: { name: "fern", number: 0, at: NOW, reason: "dismissed" },
+    wave: { departed_count: 7, notified_count: 0, since: NOW, until: NOW, reason: "dismissed" },
+  } as const;
+  const ended: Classroom = { ...dismissal, admission: "closed" };
+  expect(summarize(ended)).toBe("The class is over. All sessions were closed.");
+  const reopened: Classroom = { ...dismissal, admission: "open" };
+  expect(summarize(reopened)).toContain("Scan the code");
+  const joined: Classroom = { ...reopened, phones: { otter: connectedPhone(0) }, leader: "otter" };
+  expect(summarize(joined)).toContain("otter leads, because");
+});
+
+it("says when the session of a sleeping phone expires", () => {
+  const fern: Phone = { state: "unresponsive", since: NOW, number: 1, reason: "asleep" };
+  expect(summarize({ admission: "open", timeout: 4_000, phones: { fern }, leader: "fern" })).toContain(
+    "Its session expires about 4 s after its last heartbeat.",
+  );
+});
+
+it("mentions watches only once all are set", () => {
+  const phones = { fern: connectedPhone(0), otter: connectedPhone(1), maple: connectedPhone(2) };
+  expect(summarize({ admission: "open", phones, leader: "fern" })).toBe(
+    "fern leads, because its znode has the lowest sequence number.",
+  );
+  const watchingPhones = {
+    ...phones,
+    otter: { ...phones.otter, watches: "fern" },
+    maple: { ...phones.maple, watches: "otter" },
+  };
+  expect(summarize({ admission: "open", phones: watchingPhones, leader: "fern" })).toContain(
+    "Each of the other 2 phones watches its predecessor.",
+  );
+});

@@ -1,0 +1,76 @@
+// Tests how a student's phone joins the classroom's leader election and reacts to updates of the class.
+import { expect, it, vi } from "vitest";
+import { PhoneSession } from "../../../src/features/classroom/phone_session";
+import type { Classroom, Phone } from "../../../src/live/protocol";
+import { waitFor } from "../../support/clock";
+
+/** Returns an open class that lists the session's own phone, "maple". */
+const withOwnPhone = (overrides: Partial<Phone>): Classroom => ({
+  admission: "open",
+  phones: { maple: { state: "in", since: 0, number: 17, ...overrides } },
+});
+const OPEN_CLASSROOM = withOwnPhone({});
+/** After a restart, the class is open but no longer lists any phone. */
+const RESTARTED_CLASSROOM: Classroom = { admission: "open" };
+
+const createSession = () => {
+  const options = {
+    // The backend accepts the join request, and names the phone "maple".
+    post: vi.fn(async () => ({ ok: true as const, problem: null, value: { name: "maple" }, auditId: null })),
+    onChange: vi.fn(),
+    onWatchFired: vi.fn(),
+    // Skip all delays.
+    schedule: (callback: () => void) => callback(),
+  };
+  return { options, session: new PhoneSession(options) };
+};
+
+/** A session joins automatically when it first sees an open class. */
+const createJoinedSession = async () => {
+  const { options, session } = createSession();
+  session.update(OPEN_CLASSROOM);
+  await waitFor(() => expect(session.name).toBe("maple"));
+  return { options, session };
+};
+
+it("reports each fired watch once", async () => {
+  const { options, session } = await createJoinedSession();
+  session.update(OPEN_CLASSROOM);
+  expect(options.onWatchFired).not.toHaveBeenCalled();
+  // `fired_at` is when the phone's watch fired. It is the same in both updates, so they describe the same notification.
+  session.update(withOwnPhone({ fired_at: 5 }));
+  session.update(withOwnPhone({ fired_at: 5, watches: "fern" }));
+  expect(options.onWatchFired).toHaveBeenCalledTimes(1);
+});
+
+it("sends a second join request after the class restarts", async () => {
+  const { options, session } = await createJoinedSession();
+  session.update(OPEN_CLASSROOM);
+  session.update(RESTARTED_CLASSROOM);
+  expect(options.post.mock.calls).toEqual([["/api/phones"], ["/api/phones"]]);
+});
+
+it("clears the error and joins when an unreachable class is available again", async () => {
+  const { options, session } = createSession();
+  options.post.mockResolvedValueOnce({
+    ok: false,
+    problem: { code: "no-lab", message: "The class is unreachable. Nothing was changed." },
+    value: {},
+    auditId: null,
+  } as never);
+  await session.run("join");
+  expect(session.problem?.code).toBe("no-lab");
+  // An empty `admission` means that the class is still unavailable.
+  session.update({ admission: "" });
+  expect(session.problem).not.toBeNull();
+  session.update(OPEN_CLASSROOM);
+  expect(session.problem).toBeNull();
+  await waitFor(() => expect(session.name).toBe("maple"));
+});
+
+it("does not rejoin after leaving", async () => {
+  const { options, session } = await createJoinedSession();
+  session.update(withOwnPhone({ state: "gone", reason: "left" }));
+  session.update(RESTARTED_CLASSROOM);
+  expect(options.post).toHaveBeenCalledTimes(1);
+});

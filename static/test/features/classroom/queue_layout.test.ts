@@ -1,0 +1,39 @@
+// The queue shows the students' phones in the order of their znodes in a leader election. The phones at the front are
+// "featured", which means drawn in detail. The others are dots in a grid.
+import { describe, expect, it } from "vitest";
+import { NOW } from "../../../gallery/samples";
+import { fitDotGrid, splitQueue } from "../../../src/features/classroom/queue_layout";
+import type { Classroom, Phone } from "../../../src/live/protocol";
+
+describe("splitQueue", () => {
+  const featuredSlots = 3;
+  const phones: Record<string, Phone> = {
+    fern: { state: "gone", since: NOW, number: 0 },
+    otter: { state: "in", since: NOW, number: 1 },
+    maple: { state: "in", since: NOW, number: 2 },
+    heron: { state: "in", since: NOW, number: 3 },
+    birch: { state: "in", since: NOW, number: 4 },
+  };
+  const classroom: Classroom = { admission: "open", phones };
+
+  it("features the first phones, including one that has just departed", () => {
+    const { featured, others } = splitQueue(classroom, NOW, featuredSlots);
+    expect(featured).toEqual(["fern", "otter", "maple"]);
+    expect(others).toEqual(["heron", "birch"]);
+  });
+
+  it("drops a departed phone after 10 s", () => {
+    const { featured, others } = splitQueue(classroom, NOW + 10_000, featuredSlots);
+    expect(featured).toEqual(["otter", "maple", "heron"]);
+    expect(others).toEqual(["birch"]);
+  });
+});
+
+it("fits any number of dots into the grid", () => {
+  for (const dots of [1, 32, 192, 350]) {
+    const [width, height] = [1130, 190];
+    const { columns, spacing } = fitDotGrid(dots, width, height);
+    expect(columns * spacing).toBeLessThanOrEqual(width);
+    expect(Math.ceil(dots / columns) * spacing).toBeLessThanOrEqual(height);
+  }
+});

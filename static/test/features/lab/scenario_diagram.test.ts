@@ -1,0 +1,51 @@
+// Tests what a running scenario (a scripted experiment in the demo lab) shows in the diagram, or in place of it.
+import { expect, it } from "vitest";
+import { loadLab } from "../../../src/app/lab_loader";
+import { renderClassroom } from "../../../src/features/classroom/projector_view";
+import { renderFeaturedTables } from "../../../src/features/classroom/scenario_table";
+import { renderDiagram } from "../../../src/features/overview/diagram_panel";
+import type { Write } from "../../../src/live/protocol";
+import type { ViewState } from "../../../src/live/view";
+import { createView, renderToElement, step, text, withKillLeaderRun } from "./scenario_helpers";
+
+await loadLab();
+
+function createViewWithTable({ shown }: { shown: boolean }): ViewState {
+  const table = {
+    title: "Events by watch type and operation",
+    columns: ["watch", "create", "set"],
+    rows: [["getData", "(cannot be set)", "changed"]],
+    step: 0,
+    shown,
+  };
+  const steps = [step("Compare the watch types", "running")];
+  return createView(withKillLeaderRun({ state: "running", steps, tables: [table] }));
+}
+
+it("features a table in place of the diagram only if the run marks it as shown", () => {
+  expect(renderFeaturedTables(createViewWithTable({ shown: false }))).toBeNull();
+  const root = renderToElement(createViewWithTable({ shown: true }), renderFeaturedTables);
+  expect([...root.querySelectorAll("tbody :is(th, td)")].map(text)).toEqual(["getData", "(cannot be set)", "changed"]);
+});
+
+it("describes the current step on the projector while a table is featured", () => {
+  const view = createViewWithTable({ shown: true });
+  const root = renderToElement({ ...view, classroom: { admission: "open" } }, renderClassroom);
+  expect(text(root.querySelector(".projector-summary"))).toBe("Compare the watch types");
+});
+
+it("draws accepted and rejected storage writes in the diagram", () => {
+  // In the fencing scenario, a storage service refuses writes with an outdated token. It replaces the servers in the
+  // diagram.
+  const writes: Write[] = [
+    { node: "node-2", token: "0x10000000f", verdict: "refused" },
+    { node: "node-3", token: "0x100000010", verdict: "accepted" },
+  ];
+  const root = renderToElement(createView(withKillLeaderRun({ state: "running", writes })), renderDiagram);
+  expect([...root.querySelectorAll(".storage-write")].map(text)).toEqual([
+    "node-2 token 0x10000000f refused",
+    "node-3 token 0x100000010 accepted",
+  ]);
+  expect(root.querySelectorAll(".storage-write .line")).toHaveLength(2);
+  expect(root.querySelector(".server-box")).toBeNull();
+});

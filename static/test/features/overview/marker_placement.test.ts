@@ -1,0 +1,57 @@
+// A marker is a numbered circle in the diagram. `placeMarkers` picks its center from a list of candidates, best first.
+import { expect, it } from "vitest";
+import type { Point } from "../../../src/features/overview/geometry";
+import { type Obstacles, placeMarkers } from "../../../src/features/overview/marker_placement";
+import type { Mark } from "../../../src/live/protocol";
+
+const createStep = (n: number): Mark => ({ n, at: 0, on: "node", ref: "" });
+
+it("omits a marker rather than covering text or another marker", () => {
+  const obstacles: Obstacles = {
+    boxes: [{ left: 0, right: 40, top: 0, bottom: 20 }],
+    circles: [],
+    lines: [],
+    bounds: { left: -50, right: 300, top: -50, bottom: 50 },
+  };
+  const request = (n: number, candidates: Point[]) => ({
+    step: createStep(n),
+    radius: 8,
+    candidates,
+    lineId: "",
+  });
+  const placed = placeMarkers(
+    [
+      // The only candidate is inside the text box.
+      request(1, [{ x: 20, y: 10 }]),
+      // At x = 44, a marker with radius 8 would overlap the box, which ends at x = 40.
+      request(2, [
+        { x: 44, y: 10 },
+        { x: 60, y: 10 },
+      ]),
+      // The only candidate overlaps marker 2.
+      request(3, [{ x: 62, y: 10 }]),
+    ],
+    obstacles,
+  );
+  expect(placed.map(({ step, center }) => ({ n: step.n, x: center.x }))).toEqual([{ n: 2, x: 60 }]);
+});
+
+it("places a marker on a line other than its own only if there is no other position", () => {
+  const obstacles: Obstacles = {
+    boxes: [],
+    circles: [],
+    lines: [
+      { id: "own", points: [{ x: 10, y: 0 }] },
+      { id: "other", points: [{ x: 40, y: 0 }] },
+    ],
+    bounds: { left: 0, right: 300, top: -50, bottom: 50 },
+  };
+  const onOtherLine = { x: 40, y: 0 };
+  const onOwnLine = { x: 10, y: 0 };
+  const onNoLine = { x: 90, y: 0 };
+  // `lineId` names the line that the marker is about, which it may cover.
+  const chooseX = (candidates: Point[]) =>
+    placeMarkers([{ step: createStep(1), radius: 8, candidates, lineId: "own" }], obstacles)[0]!.center.x;
+  expect(chooseX([onOtherLine, onOwnLine, onNoLine])).toBe(onOwnLine.x);
+  expect(chooseX([onOtherLine])).toBe(onOtherLine.x);
+});

@@ -1,0 +1,110 @@
+// Tests the predictions that a user sees before killing a server. `forecastQuorum` predicts the effect on the quorum.
+// `server(1)` is a running follower with the ID 1.
+import { describe, expect, it } from "vitest";
+import { ensemble, server } from "../../../gallery/samples";
+import { type Action, findAction } from "../../../src/features/overview/actions";
+import { forecastQuorum } from "../../../src/features/overview/quorum_forecast";
+import { getConfirmationParagraphs } from "../../../src/features/overview/server_confirmation";
+import { describeServerAction } from "../../../src/features/overview/server_consequences";
+
+const KILL = findAction("server.kill") as Action;
+
+describe("servers with one vote each", () => {
+  const threeServers = ensemble([server(1), server(2, { role: "leading" }), server(3)]);
+
+  it("forecasts the remaining fault tolerance", () => {
+    expect(forecastQuorum(server(3), threeServers)).toEqual({
+      remainingVoters: 2,
+      lost: false,
+      message: "Killing server 3 leaves 2 of 3 servers. There is still a quorum, and it can lose no more.",
+    });
+    expect(describeServerAction(KILL, server(3), threeServers)).toBe(
+      "Leaves 2 of 3. There is still a quorum, and it can lose no more.",
+    );
+  });
+
+  it("warns that the quorum would be lost", () => {
+    const degraded = ensemble([
+      server(1),
+      server(2, { role: "leading" }),
+      server(3, { role: "down", actions: ["start"] }),
+    ]);
+    const forecast = forecastQuorum(server(1), degraded);
+    expect(forecast.lost).toBe(true);
+    expect(forecast.message).toContain("would lose the quorum: 1 of 3 is left, and 2 are needed");
+    expect(describeServerAction(KILL, server(1), degraded)).toBe("Leaves 1 of 3. The quorum is lost.");
+  });
+
+  it("warns that killing a standalone server stops the service", () => {
+    const standalone = ensemble([server(1, { role: "standalone" })]);
+    expect(forecastQuorum(server(1, { role: "standalone" }), standalone).message).toContain(
+      "none of 1 are left, and 1 is needed",
+    );
+  });
+
+  it("reports that five servers tolerate another failure", () => {
+    const five = ensemble([1, 2, 3, 4, 5].map((n) => server(n, n === 1 ? { role: "leading" } : {})));
+    expect(forecastQuorum(server(4), five).message).toBe(
+      "Killing server 4 leaves 4 of 5 servers. There is still a quorum, and it can lose 1 more.",
+    );
+  });
+
+  it("does not lose the quorum if an observer is killed", () => {
+    expect(forecastQuorum(server(3, { voter: false, role: "observing" }), threeServers).lost).toBe(false);
+  });
+
+  it("does not lose a vote if the killed server was still looking for a leader", () => {
+    const looking = server(1, { role: "looking" });
+    const degraded = ensemble([looking, server(2, { role: "leading" }), server(3)]);
+    // Only servers 2 and 3 are serving, both before and after the kill.
+    expect(forecastQuorum(looking, degraded)).toMatchObject({ remainingVoters: 2, lost: false });
+  });
+
+  it("explains that killing the leader starts an election", () => {
+    const leader = server(2, { role: "leading", connections: 2 });
+    expect(getConfirmationParagraphs("server.kill", leader, threeServers)).toEqual([
+      "Killing server 2 leaves 2 of 3 servers. There is still a quorum, and it can lose no more.",
+      "It leads the ensemble. Clients have to wait until a new leader is elected. " +
+        "All connections are interrupted, but sessions stay alive.",
+    ]);
+  });
+});
+
+describe("servers with weighted votes", () => {
+  // Server 1 has 3 of the 5 votes, so there is no quorum without it.
+  const weighted = ensemble(
+    [server(1, { quorum_critical: true, weight: 3 }), server(2, { role: "leading" }), server(3)],
+    {
+      quorum: {
+        size: 5,
+        required: 3,
+        up: 5,
+        fault_tolerance: 0,
+        has_quorum: true,
+        message: "needs 3 of 5 votes, can lose none",
+        unit: "votes",
+      },
+    },
+  );
+  const serverById = (id: string) => weighted.servers[id]!;
+
+  it("uses the backend's quorum_critical flag instead of counting servers", () => {
+    expect(forecastQuorum(serverById("1"), weighted)).toMatchObject({ remainingVoters: null, lost: true });
+    expect(forecastQuorum(serverById("1"), weighted).message).toContain("would lose the quorum");
+    expect(forecastQuorum(serverById("3"), weighted)).toMatchObject({ remainingVoters: null, lost: false });
+    expect(describeServerAction(KILL, serverById("3"), weighted)).toBe("There is still a quorum.");
+    expect(describeServerAction(KILL, serverById("1"), weighted)).toBe("The quorum is lost.");
+  });
+
+  it("reports a lost or uncertain quorum", () => {
+    const lost = {
+      ...weighted,
+      quorum: { ...weighted.quorum, has_quorum: false, message: "needs 3 of 5 votes, has 2" },
+    };
+    expect(forecastQuorum(serverById("2"), lost).message).toBe(
+      "There is no quorum now: the ensemble needs 3 of 5 votes, has 2.",
+    );
+    const uncertain = { ...weighted, quorum: { ...lost.quorum, uncertain: true } };
+    expect(forecastQuorum(serverById("2"), uncertain).message).toMatch(/^It is not known whether there is a quorum: /);
+  });
+});
