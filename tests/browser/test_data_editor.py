@@ -29,7 +29,7 @@ def open_editor(page: Page, path: str, button_label: str = "Edit") -> Locator:
     """Open the editor and return its dialog. A Content-Security-Policy violation logs an error and fails the test."""
     page.open(znode_url(path))
     page.find(".inspector .znode-edit", button_label).click()
-    dialog = page.find("dialog.edit")
+    dialog = page.find("[data-kind=editor]")
     expect(dialog.locator(".cm-content").first).to_be_focused(timeout=15_000 * TIMEOUT_SCALE)
     return dialog
 
@@ -223,7 +223,7 @@ def test_revert_restores_earlier_value(operator: Page, client: KazooClient) -> N
     expect(changes.locator("[data-kind=data] [data-sign='-']")).to_have_text('  "pool": 20,')
     expect(changes.locator("[data-kind=data] [data-sign='+']")).to_have_text('  "pool": 200,')
     changes.get_by_role("button", name="Revert").click()
-    dialog = operator.find("dialog.edit")
+    dialog = operator.find("[data-kind=editor]")
     expect(dialog).to_contain_text("Earlier value (unsaved)")
     expect(dialog.locator(".cm-merge-b .cm-changedLine")).to_have_text('  "pool": 20,')
     button(dialog, "Save").click()

@@ -188,7 +188,7 @@ def test_concurrent_edits_are_merged(operator: Page, client: KazooClient) -> Non
     operator.open(znode_url(path))
     user = StepCounter(operator)
     user.click(operator.find(".inspector .znode-edit"))
-    dialog = operator.find("dialog.edit")
+    dialog = operator.find("[data-kind=editor]")
     expect(dialog.locator(".cm-line")).to_have_count(6)
     user.click(dialog.locator(".cm-line", has_text="timeout"))
     user.press("End")

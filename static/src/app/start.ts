@@ -19,7 +19,7 @@ import "../ui/styles/base.css";
 export interface DataSource {
   socket(events: SocketEvents): Pick<LiveSocket, "send" | "start" | "state">;
   clock: Pick<ServerClock, "addSample" | "offset">;
-  /** Opens the data editor, and resolves when it closes. A recording file has no editor. */
+  /** Loads and opens the data editor. A recording file has no editor. */
   edit?(services: Services, path: string, value?: Uint8Array): Promise<void>;
   /** Renders a diff of two znode values. The renderer is part of the editor, so a recording file lacks it too. */
   renderSideBySideDiff?: DiffRenderer;
@@ -56,8 +56,7 @@ export function start(root: HTMLElement, source: DataSource): void {
   });
   const { api, editor } = services;
   const { edit } = source;
-  // Render again when the editor closes, because the Data tab shows whether it left an unsaved draft.
-  if (edit) editor.open = (path, value) => void edit(services, path, value).then(scheduleRender);
+  if (edit) editor.open = (path, value) => void edit(services, path, value);
   editor.renderSideBySideDiff = source.renderSideBySideDiff ?? null;
   const app: App = new App({
     services,

@@ -4,11 +4,13 @@ import type { DialogContent } from "./dialog_manager";
 /**
  * The content of a modal dialog. Open it with `services.dialogs.open(new ExampleDialog(...))`.
  *
- * Its heading must have the id `dialog-title`. The element is disconnected when the dialog closes or is replaced.
+ * The element is disconnected when the dialog closes or is replaced.
  */
 export abstract class Dialog extends AppComponent implements DialogContent {
   /** Selects the dialog's styles: `.dialog[data-kind="create"]`. */
   abstract readonly kind: string;
+  /** The id that the dialog's heading must have. An overlay needs its own, because two dialogs are in the document. */
+  readonly titleId: string = "dialog-title";
 
   constructor() {
     super();
@@ -21,12 +23,16 @@ export abstract class Dialog extends AppComponent implements DialogContent {
   }
 
   /** Closes the dialog, unless another one has already replaced it. */
-  readonly close = (): void => {
-    if (this.services.dialogs.current === this) this.services.dialogs.close();
-  };
+  readonly close = (): void => this.services.dialogs.close(this);
+
+  /** Handles Escape, or the back gesture on a phone. Override this to replace the "Close without saving?" prompt. */
+  handleCloseRequest(): void {
+    this.services.dialogs.requestClose();
+  }
 
   /** Moves the focus to the dialog if a render has removed the focused element, such as a submitted form's button. */
   private keepFocusInside(): void {
+    if (this.services.dialogs.topmost !== this) return;
     const element = this.closest("dialog");
     if (element?.open && !element.contains(document.activeElement)) element.focus({ preventScroll: true });
   }

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, query } from "lit/decorators.js";
+import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../format/names";
 import { AppComponent } from "./app_component";
 import type { DialogContent } from "./dialog_manager";
@@ -8,16 +9,17 @@ import { toastList } from "./toasts";
 import "./dialog.css";
 
 /**
- * Displays the open dialog in a native modal `<dialog>`.
+ * Displays the open dialogs in native modal `<dialog>` elements: a permanent one that the regular dialogs share, and
+ * one for each overlay.
  *
- * This component also displays the toasts. While a dialog is open, they move inside it, because a modal dialog makes
+ * This component also displays the toasts. They move inside the topmost dialog, because a modal dialog makes
  * everything outside of it inert.
  */
 @customElement("zs-dialog-host")
 export class DialogHost extends AppComponent {
-  @query("dialog") private element!: HTMLDialogElement;
-  /** The dialog for which the element was last opened. It lags behind `dialogs.current` until `syncElement` runs. */
-  private displayed: DialogContent | null = null;
+  @query("dialog") private regularElement!: HTMLDialogElement;
+  /** The dialog for which each element was opened. This lags behind the manager until `syncTopmost` runs. */
+  private readonly displayed = new Map<HTMLDialogElement, DialogContent>();
 
   constructor() {
     super();
@@ -25,30 +27,47 @@ export class DialogHost extends AppComponent {
     this.observe(() => this.services.toasts);
   }
 
+  /** Closes the elements of closed overlays before rendering removes them, so that the browser restores the focus. */
+  protected override willUpdate(): void {
+    const { overlays } = this.services.dialogs;
+    for (const [element, dialog] of this.displayed)
+      if (element !== this.regularElement && !overlays.includes(dialog)) this.closeElement(element);
+  }
+
   protected override render(): TemplateResult {
-    const { current, isConfirmingClose, dismissClosePrompt } = this.services.dialogs;
-    const toasts = toastList(this.services.toasts);
-    return html`<div class="toasts" role="status">${current ? nothing : toasts}</div>
-      <dialog
-        class="dialog"
-        data-kind=${current?.kind ?? nothing}
-        aria-labelledby="dialog-title"
-        tabindex="-1"
-        @keydown=${this.handleKeyDown}
-        @cancel=${this.handleCancel}
-        @close=${this.handleClose}
-        @click=${this.handleClick}
-        @input=${dismissClosePrompt}
-        @change=${dismissClosePrompt}
-      >
-        ${current ? this.renderClusterName() : nothing}${current}
-        ${isConfirmingClose ? this.renderCloseConfirmation() : nothing}
-        ${current ? html`<div class="toasts" role="status">${toasts}</div>` : nothing}
-      </dialog>`;
+    const { current, overlays, topmost } = this.services.dialogs;
+    const overlayElements = repeat(
+      overlays,
+      (overlay) => overlay,
+      (overlay) => this.renderElement(overlay),
+    );
+    return html`<div class="toasts" role="status">${topmost ? nothing : toastList(this.services.toasts)}</div>
+      ${this.renderElement(current)} ${overlayElements}`;
   }
 
   protected override updated(): void {
-    void this.syncElement();
+    void this.syncTopmost();
+  }
+
+  private renderElement(dialog: DialogContent | null): TemplateResult {
+    const { topmost, isConfirmingClose, dismissClosePrompt } = this.services.dialogs;
+    const isTopmost = dialog !== null && dialog === topmost;
+    return html`<dialog
+      class="dialog"
+      data-kind=${dialog?.kind ?? nothing}
+      aria-labelledby=${dialog?.titleId ?? nothing}
+      tabindex="-1"
+      @keydown=${this.handleKeyDown}
+      @cancel=${this.handleCancel}
+      @close=${this.handleClose}
+      @click=${this.handleClick}
+      @input=${dismissClosePrompt}
+      @change=${dismissClosePrompt}
+    >
+      ${dialog ? this.renderClusterName() : nothing}${dialog}
+      ${isTopmost && isConfirmingClose ? this.renderCloseConfirmation() : nothing}
+      ${isTopmost ? html`<div class="toasts" role="status">${toastList(this.services.toasts)}</div>` : nothing}
+    </dialog>`;
   }
 
   /** Names the cluster if there are several, so that nobody changes the wrong one. */
@@ -64,25 +83,24 @@ export class DialogHost extends AppComponent {
   private renderCloseConfirmation(): TemplateResult {
     return html`<div class="note discard-prompt" data-tone="unknown" role="alert">
       ${icon("i-warn")}<span><b>Close without saving?</b> Your changes will be lost.</span>
-      <button type="button" class="btn-quiet" @click=${this.services.dialogs.close}>Close <kbd>Esc</kbd></button>
+      <button type="button" class="btn-quiet" @click=${this.services.dialogs.requestClose}>Close <kbd>Esc</kbd></button>
     </div>`;
   }
 
-  /** Opens or closes the `<dialog>` element to match the dialog manager, and keeps the focus inside the element. */
-  private async syncElement(): Promise<void> {
-    const { element } = this;
-    const { current } = this.services.dialogs;
+  /**
+   * Opens the element of the topmost dialog, and keeps the focus inside it. The elements underneath catch up when they
+   * are uncovered, because browsers stack dialogs, and restore the focus, in the order in which they were opened.
+   */
+  private async syncTopmost(): Promise<void> {
+    const { topmost } = this.services.dialogs;
+    if (!topmost) return this.closeElement(this.regularElement);
     // The content must exist before `showModal` looks for the autofocus element.
-    if (current) await current.updateComplete;
-    const changedWhileWaiting = current !== this.services.dialogs.current;
-    if (changedWhileWaiting || !this.isConnected) return;
-    const isReplacement = current !== this.displayed;
-    this.displayed = current;
-    // Close the element instead of removing it, so that the browser restores the previous focus.
-    if (!current) {
-      if (element.open) element.close();
-      return;
-    }
+    await topmost.updateComplete;
+    const element = topmost.closest("dialog");
+    const changedWhileWaiting = topmost !== this.services.dialogs.topmost;
+    if (changedWhileWaiting || !element?.isConnected) return;
+    const isReplacement = topmost !== this.displayed.get(element);
+    this.displayed.set(element, topmost);
     if (!element.open) element.showModal();
     else if (isReplacement) {
       element.scrollTop = 0;
@@ -90,6 +108,11 @@ export class DialogHost extends AppComponent {
     }
     // A render may have removed the focused element.
     if (!element.contains(document.activeElement)) element.focus({ preventScroll: true });
+  }
+
+  private closeElement(element: HTMLDialogElement): void {
+    this.displayed.delete(element);
+    if (element.open) element.close();
   }
 
   /**
@@ -103,22 +126,22 @@ export class DialogHost extends AppComponent {
   /** Handles a close request: Escape, or the back gesture on a phone. */
   private handleCancel(event: Event): void {
     event.preventDefault();
-    this.services.dialogs.requestClose();
+    this.services.dialogs.topmost?.handleCloseRequest();
   }
 
   /**
    * Tells the manager that the browser has closed the element. The `close` event arrives asynchronously, so it is
    * ignored if another dialog has opened in the meantime.
    */
-  private handleClose(): void {
-    const { dialogs } = this.services;
-    const hasAnotherOpened = this.element.open || dialogs.current !== this.displayed;
-    if (!hasAnotherOpened) dialogs.close();
+  private handleClose({ target }: Event): void {
+    const element = target as HTMLDialogElement;
+    const dialog = this.displayed.get(element);
+    if (dialog && !element.open) this.services.dialogs.close(dialog);
   }
 
-  /** A click on the backdrop closes a dialog that has no fields. */
+  /** A click on the backdrop closes a regular dialog that has no fields. It never closes an overlay. */
   private handleClick({ target }: MouseEvent): void {
-    const isOnBackdrop = target === this.element;
-    if (isOnBackdrop && !this.element.querySelector("input, textarea, select")) this.services.dialogs.close();
+    const element = this.regularElement;
+    if (target === element && !element.querySelector("input, textarea, select")) this.services.dialogs.close();
   }
 }

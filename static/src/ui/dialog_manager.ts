@@ -7,25 +7,49 @@ import { Observable } from "./observable";
  */
 export interface DialogContent extends LitElement {
   readonly kind: string;
+  readonly titleId: string;
   readonly isDirty: boolean;
+  handleCloseRequest(): void;
 }
 
-/** Tracks the open dialog, which `DialogHost` displays. Only one dialog is open at a time. */
+/**
+ * Tracks the open dialogs, which `DialogHost` displays.
+ *
+ * There is at most one regular dialog, `current`. Overlays, such as the data editor, are stacked on top of it. `open`
+ * and `close` never affect an overlay, so a request that completes late cannot discard the overlay's input.
+ */
 export class DialogManager extends Observable {
   current: DialogContent | null = null;
-  /** Whether the user is being asked to confirm discarding their input. */
+  /** Ordered from bottom to top. */
+  overlays: readonly DialogContent[] = [];
+  /** Whether the user is being asked to confirm discarding their input in the topmost dialog. */
   isConfirmingClose = false;
 
-  /** Opens a dialog, replacing the current one. */
-  open(dialog: DialogContent): void {
-    this.setCurrent(dialog);
+  /** The only dialog that the user can interact with. */
+  get topmost(): DialogContent | null {
+    return this.overlays.at(-1) ?? this.current;
   }
 
-  readonly close = (): void => this.setCurrent(null);
+  /** Opens a regular dialog, replacing the current one. It stays underneath any overlays. */
+  open(dialog: DialogContent): void {
+    this.setDialogs(dialog, this.overlays);
+  }
 
-  /** Closes the dialog at the user's request. If it has unsaved input, only the second request closes it. */
+  /** Opens a dialog on top of the open ones, which keep their state. */
+  openOverlay(dialog: DialogContent): void {
+    this.setDialogs(this.current, [...this.overlays, dialog]);
+  }
+
+  /** Closes a dialog, by default the regular one. Does nothing if that dialog is not open. */
+  close(dialog = this.current): void {
+    const otherOverlays = this.overlays.filter((overlay) => overlay !== dialog);
+    if (dialog === this.current) this.setDialogs(null, this.overlays);
+    else if (otherOverlays.length < this.overlays.length) this.setDialogs(this.current, otherOverlays);
+  }
+
+  /** Closes the topmost dialog at the user's request. If it has unsaved input, only the second request closes it. */
   readonly requestClose = (): void => {
-    if (this.isConfirmingClose || !this.current?.isDirty) return this.close();
+    if (this.isConfirmingClose || !this.topmost?.isDirty) return this.close(this.topmost);
     this.isConfirmingClose = true;
     this.notify();
   };
@@ -37,8 +61,9 @@ export class DialogManager extends Observable {
     this.notify();
   };
 
-  private setCurrent(dialog: DialogContent | null): void {
-    this.current = dialog;
+  private setDialogs(current: DialogContent | null, overlays: readonly DialogContent[]): void {
+    this.current = current;
+    this.overlays = overlays;
     this.isConfirmingClose = false;
     this.notify();
   }

@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, query } from "lit/decorators.js";
 import { ClockController } from "../../ui/clock_controller";
-import { Component } from "../../ui/component";
+import { Dialog } from "../../ui/dialog";
 import type { Services } from "../../ui/services";
 import { createDiffView, type DiffView } from "./diff_view";
 import { EditorController } from "./editor_controller";
@@ -12,25 +12,24 @@ import type { Review } from "./review";
 import "./editor.css";
 
 /**
- * The dialog for editing the data of a znode. It opens when it is added to the document, and removes itself when it
- * closes. Before saving, it shows a review: a diff between the current data and the edited data.
- *
- * It has its own `<dialog>` instead of extending `Dialog`, because it can open on top of another dialog.
+ * The dialog for editing the data of a znode. Before saving, it shows a review: a diff between the current data and the
+ * edited data. Open it as an overlay, so that other dialogs cannot replace it.
  */
 @customElement("zs-editor-dialog")
-export class EditorDialog extends Component {
+export class EditorDialog extends Dialog {
+  readonly kind = "editor";
+  override readonly titleId = "edit-title";
   readonly editor: EditorController;
-  @query("dialog") private dialog!: HTMLDialogElement;
+  @query(".edit-body") private body!: HTMLElement;
   @query(".edit-diff") private diffContainer!: HTMLElement;
   private displayedReview: Review | null = null;
   private diffView: DiffView | null = null;
 
   constructor(
-    readonly services: Services,
+    services: Services,
     path: string,
     /** An old value to revert to. If it is given, the dialog starts with a review of that value. */
     earlierData?: Uint8Array,
-    private readonly onClose: () => void = () => {},
   ) {
     super();
     this.editor = new EditorController(this, services, path, earlierData);
@@ -41,31 +40,24 @@ export class EditorDialog extends Component {
   override connectedCallback(): void {
     super.connectedCallback();
     window.addEventListener("beforeunload", this.handleBeforeUnload);
+    // The `<dialog>` itself can have the focus, so listen there. It is removed together with this element.
+    this.closest("dialog")?.addEventListener("keydown", this.handleKeyDown);
   }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback();
     window.removeEventListener("beforeunload", this.handleBeforeUnload);
     this.diffView?.destroy();
-    this.onClose();
   }
 
-  /** Closes the `<dialog>`, which restores the previous focus. Its `close` event then removes this element. */
-  close(): void {
-    this.dialog.close();
+  override handleCloseRequest(): void {
+    this.editor.cancel();
   }
 
   protected override render(): TemplateResult {
     const { editor } = this;
     const { review, openedValue, session } = editor;
-    return html`<dialog
-      class="edit"
-      aria-labelledby="edit-title"
-      @keydown=${this.handleKeyDown}
-      @cancel=${this.handleCancel}
-      @close=${() => this.remove()}
-    >
-      ${renderEditorHeader(editor)} ${renderEditorNotices(editor)}
+    return html`${renderEditorHeader(editor)} ${renderEditorNotices(editor)}
       <div class="edit-body">
         ${openedValue || session.problem ? nothing : html`<p class="edit-loading">Loading…</p>`}
         <div class="edit-pane" ?hidden=${review !== null}>${editor.container}</div>
@@ -74,12 +66,7 @@ export class EditorDialog extends Component {
           <div class="edit-host edit-diff"></div>
         </div>
       </div>
-      <footer class="edit-foot">${renderEditorFooter(editor)}</footer>
-    </dialog>`;
-  }
-
-  protected override firstUpdated(): void {
-    this.dialog.showModal();
+      <footer class="edit-foot">${renderEditorFooter(editor)}</footer>`;
   }
 
   protected override updated(): void {
@@ -104,7 +91,7 @@ export class EditorDialog extends Component {
 
   private createDiffView(review: Review): DiffView {
     return createDiffView(this.diffContainer, review, {
-      widthPx: this.dialog.clientWidth,
+      widthPx: this.body.clientWidth,
       // `incomingLines` are the lines that were merged from another client's concurrent change. They are equal on both
       // sides of the diff, so collapsing unchanged lines would hide them.
       collapseUnchanged: !review.incomingLines.length,
@@ -114,20 +101,11 @@ export class EditorDialog extends Component {
   }
 
   private readonly handleKeyDown = (event: KeyboardEvent): void => {
-    if (event.isComposing) return;
-    if (event.key === "s" && (event.ctrlKey || event.metaKey) && !event.altKey) {
-      // Holding the shortcut must not confirm a review that the user has not read.
-      if (!event.repeat) void this.editor.handleSaveShortcut();
-      event.preventDefault();
-    } else if (event.key === "Escape" && !event.defaultPrevented) {
-      // Handle Escape here, because on a second press browsers close the dialog even if `cancel` is prevented.
-      this.handleCancel(event);
-    }
-  };
-
-  private readonly handleCancel = (event: Event): void => {
+    const isSaveShortcut = event.key === "s" && (event.ctrlKey || event.metaKey) && !event.altKey;
+    if (!isSaveShortcut || event.isComposing) return;
     event.preventDefault();
-    this.editor.cancel();
+    // Holding the shortcut must not confirm a review that the user has not read.
+    if (!event.repeat) void this.editor.handleSaveShortcut();
   };
 
   private readonly handleBeforeUnload = (event: BeforeUnloadEvent): void => {

@@ -4,7 +4,7 @@ import { EditorDialog } from "./editor_dialog";
 
 export { renderSideBySideDiff } from "./side_by_side";
 
-/** Opens the editor, and resolves when it closes. To revert the znode, pass an earlier value as `earlierData`. */
-export function openEditor(services: Services, path: string, earlierData?: Uint8Array): Promise<void> {
-  return new Promise((resolve) => document.body.append(new EditorDialog(services, path, earlierData, resolve)));
+/** Opens the editor. To revert the znode, pass an earlier value as `earlierData`. */
+export function openEditor(services: Services, path: string, earlierData?: Uint8Array): void {
+  services.dialogs.openOverlay(new EditorDialog(services, path, earlierData));
 }

@@ -46,12 +46,15 @@ beforeEach(async () => {
   await openEditor();
   page.server.requests.length = 0;
 });
-afterEach(() => dialog.remove());
+afterEach(async () => {
+  dialog.close();
+  await page.settle();
+});
 
 /** Opens the editor for /a. `earlierData` is a value from the history that the user wants to revert to. */
 async function openEditor(earlierData?: Uint8Array): Promise<void> {
   dialog = new EditorDialog(page.services, "/a", earlierData);
-  document.body.append(dialog);
+  page.services.dialogs.openOverlay(dialog);
   await waitFor(() => expect(dialog.editor.codeEditor).not.toBeNull());
   await page.settle();
 }
@@ -62,7 +65,7 @@ const typeAtEnd = (text: string): void =>
   editorView().dispatch({ changes: { from: editorView().state.doc.length, insert: text }, userEvent: "input.type" });
 async function press(key: string, init: KeyboardEventInit = {}): Promise<void> {
   const event = new KeyboardEvent("keydown", { key, bubbles: true, cancelable: true, ...init });
-  dialog.querySelector("dialog")!.dispatchEvent(event);
+  dialog.closest("dialog")!.dispatchEvent(event);
   await page.settle();
 }
 const dialogText = (): string => (dialog.textContent ?? "").replace(/\s+/g, " ");
@@ -124,7 +127,7 @@ it("saves the edits that were made after leaving an earlier review", async () =>
 it("closes the review when the draft is discarded", async () => {
   typeAtEnd("x");
   // The unsaved edit is kept as a draft, which the next editor restores.
-  dialog.remove();
+  dialog.close();
   await openEditor();
   await pressSave();
   await waitFor(() => expect(dialogText()).toContain("Current: version 0"));
@@ -209,7 +212,7 @@ it("reports that the znode was deleted and re-created", async () => {
 });
 
 async function openEarlierValue(): Promise<void> {
-  dialog.remove();
+  dialog.close();
   await openEditor(new TextEncoder().encode("earlier"));
 }
 
@@ -230,4 +233,13 @@ it("asks before closing if the earlier value was edited", async () => {
   typeAtEnd("!");
   await press("Escape");
   expect(dialogText()).toContain("Close without saving?");
+});
+
+it("keeps a draft if the browser closes the dialog", async () => {
+  typeAtEnd("x");
+  dialog.closest("dialog")!.close();
+  await page.settle();
+  expect(page.services.dialogs.topmost).toBeNull();
+  await openEditor();
+  expect(dialog.editor.text).toBe("firstx");
 });
