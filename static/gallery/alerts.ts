@@ -1,4 +1,4 @@
-// Sample alerts. An alert's condition has held `since` some time, and the alert fires after the delay in its rule.
+// Sample alerts. In an alert, `since` is when its condition became true, and `fired_at` is when the rule's delay ended.
 import type { Alerts } from "../src/live/protocol";
 import type { TopicStore } from "../src/live/store";
 import { NOW } from "./samples";
@@ -23,18 +23,18 @@ const RULES: NonNullable<Alerts["rules"]> = {
   },
 };
 
-const resolvedAlert = (
-  message: string,
-  { ageMs, durationMs }: { ageMs: number; durationMs: number },
-  severity: "warning" | "critical" = "warning",
-) => ({
-  rule: "server-down",
-  severity,
-  since: NOW - ageMs - 5000,
-  fired_at: NOW - ageMs,
-  ended_at: NOW - ageMs + durationMs,
-  message,
-});
+interface ResolvedAlertOptions {
+  message: string;
+  severity: "warning" | "critical";
+  firedAt: number;
+  durationMs: number;
+}
+
+/** Builds an alert that has ended. It always has the rule "server-down" and that rule's delay of 5 s. */
+function resolvedAlert({ message, severity, firedAt, durationMs }: ResolvedAlertOptions) {
+  const since = firedAt - 5_000;
+  return { rule: "server-down", severity, since, fired_at: firedAt, ended_at: firedAt + durationMs, message };
+}
 
 /** Two alert states. In "quiet", nothing is wrong. In "firing", two servers are down and the quorum is lost. */
 export const ALERTS: Record<string, Alerts> = {
@@ -47,7 +47,7 @@ export const ALERTS: Record<string, Alerts> = {
       "few workers": { ...RULES["few workers"]!, state: "unknown" },
       lag: { ...RULES["lag"]!, state: "pending" },
     },
-    // The keys are "RULE:SUBJECT".
+    // The keys are "RULE:SUBJECT". The subject is a server ID or a path, or empty for the whole ensemble.
     firing: {
       "no-quorum:": {
         rule: "no-quorum",
@@ -71,7 +71,7 @@ export const ALERTS: Record<string, Alerts> = {
         fired_at: NOW - 44_000,
         subject: "3",
         message: "Server 3 is down: its process was killed.",
-        unknown: true,
+        unknown: true, // The alert keeps firing, although there is no current data to confirm it.
       },
       "few workers:/service_registry": {
         rule: "few workers",
@@ -84,16 +84,24 @@ export const ALERTS: Record<string, Alerts> = {
       },
     },
     resolved: {
-      "1": resolvedAlert("Server 2 is down: connection refused.", { ageMs: 7_200_000, durationMs: 12_000 }),
-      "2": resolvedAlert("Server 1 is 1,203 transactions behind the leader, more than 1,000.", {
-        ageMs: 3_000_000,
+      "1": resolvedAlert({
+        message: "Server 2 is down: connection refused.",
+        severity: "warning",
+        firedAt: NOW - 7_200_000,
+        durationMs: 12_000,
+      }),
+      "2": resolvedAlert({
+        message: "Server 1 is 1,203 transactions behind the leader, more than 1,000.",
+        severity: "warning",
+        firedAt: NOW - 3_000_000,
         durationMs: 4_000,
       }),
-      "3": resolvedAlert(
-        "The ensemble has no quorum: it needs 2 of 3, has 1.",
-        { ageMs: 300_000, durationMs: 61_000 },
-        "critical",
-      ),
+      "3": resolvedAlert({
+        message: "The ensemble has no quorum: it needs 2 of 3, has 1.",
+        severity: "critical",
+        firedAt: NOW - 300_000,
+        durationMs: 61_000,
+      }),
     },
     webhook: { state: "failing", queued: 3, since: NOW - 40_000, reason: "connection refused" },
   },
@@ -101,6 +109,7 @@ export const ALERTS: Record<string, Alerts> = {
 
 /** Publishes the alerts, as if the backend had sent them. */
 export function feedAlerts(store: TopicStore, alerts: Alerts): void {
+  // The store ignores frames for a topic that it is not subscribed to.
   store.subscribe("alerts", () => {});
   store.handleFrame({ type: "snapshot", topic: "alerts", epoch: 1, seq: 1, data: { ...alerts } });
 }

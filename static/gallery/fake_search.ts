@@ -5,10 +5,10 @@
 import type { Hit, Search } from "../src/live/protocol";
 import type { StoredZnode } from "./fake_znode";
 
-/** How much of each znode's data this fake searches. */
+/** This fake searches only the start of each znode's data, and returns that text in the hit. */
 const SEARCHED_DATA_BYTES = 200;
-/** How much of each znode's data the results claim was searched. */
-const REPORTED_DATA_BYTES = 1024;
+/** A sample value for the result's `preview` field, in which the backend reports how many bytes it searches. */
+const SAMPLE_PREVIEW_BYTES = 1024;
 
 /** Returns the results after `progress` (0 to 1) of the znodes have been searched. */
 export function searchZnodes(
@@ -21,6 +21,7 @@ export function searchZnodes(
   const inData = query.get("in") === "data";
   const limit = Number(query.get("limit"));
   const searched = Math.round(znodes.length * progress);
+  // The keys are the positions in the result list: 0, 1, 2 and so on.
   const hits: Record<string, Hit> = {};
   let matchCount = 0;
   for (const { path, znode } of znodes.slice(0, searched)) {
@@ -44,7 +45,7 @@ export function searchZnodes(
     total: znodes.length,
     ...(isDone ? { done: true } : {}),
     ...(isDone && matchCount > limit ? { truncated: true } : {}),
-    ...(inData ? { preview: REPORTED_DATA_BYTES } : {}),
+    ...(inData ? { preview: SAMPLE_PREVIEW_BYTES } : {}),
   };
 }
 

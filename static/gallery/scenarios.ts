@@ -1,65 +1,11 @@
 // Sample scenario runs in every state. A scenario is a scripted experiment in the demo lab, and a run is one execution
 // of it. A run consists of steps, and each step can have checks, which compare an actual value with an expected one.
-import type { Check, ScenarioRun, Scenario, Scenarios, Step } from "../src/live/protocol";
+import type { Check, ScenarioRun, Scenarios, Step } from "../src/live/protocol";
 import { NOW } from "./samples";
-
-const DEFINITIONS: readonly { name: string; title: string; description: string; blockedReason?: string }[] = [
-  {
-    name: "single-point",
-    title: "Single point of failure",
-    description: "The only server is killed and restarted. What happens to the clients, their sessions and the data?",
-    blockedReason:
-      "Requires one server and at least 2 nodes, but this lab has 3 servers. Run it from a terminal to get " +
-      "a separate lab.",
-  },
-  {
-    name: "quorum",
-    title: "Quorum and consensus",
-    description:
-      "Servers are killed one at a time in ensembles of three, four and five. How many failures can each " +
-      "tolerate before it cannot reach consensus on a write?",
-  },
-  {
-    name: "kill-leader",
-    title: "Kill the leader",
-    description:
-      "One leader stops gracefully and closes its session. The next one is killed and cannot. How long does " +
-      "each failover take, and how many clients are notified?",
-  },
-  {
-    name: "herd-chain",
-    title: "The herd effect",
-    description:
-      "In a chain, each node watches its predecessor. In a herd, every node watches the leader. Both leaders " +
-      "are killed. How many nodes wake up?",
-  },
-  {
-    name: "zombie",
-    title: "Split brain and fencing tokens",
-    description:
-      "The leader is paused until another node takes over, then resumes as a zombie. Both now believe that they" +
-      " lead. What happens to the zombie's next write?",
-  },
-];
-
-const availableScenarios = (overrides: Partial<Scenario> = {}): Record<string, Scenario> =>
-  Object.fromEntries(
-    DEFINITIONS.map(({ name, title, description, blockedReason }) => [
-      name,
-      {
-        name,
-        title,
-        description,
-        requirements: "any number of servers",
-        ...(blockedReason
-          ? { blocked_reason: blockedReason, commands: ["zooscope demo --servers 1", `zooscope scenario ${name}`] }
-          : {}),
-        ...overrides,
-      },
-    ]),
-  );
+import { buildScenarioCatalog } from "./scenario_catalog";
 
 const STARTED_AT = NOW - 9_400;
+const ENDED_AT = STARTED_AT + 5_240;
 
 interface StepOptions {
   /** When the step started, relative to the start of the run. */
@@ -95,8 +41,8 @@ const check = (description: string, { stepIndex, actual, expected = actual, pass
   step: stepIndex,
 });
 
-// A complete run of "Kill the leader" consists of STEPS (indexes 0 to 2), WAIT_STEP (index 3) and RESET_STEP.
-const STEPS: Step[] = [
+// A complete run of "Kill the leader" consists of FIRST_STEPS (indexes 0 to 2), WAIT_STEP (index 3) and RESET_STEP.
+const FIRST_STEPS: Step[] = [
   step("Identify the leader", {
     offsetMs: 0,
     durationMs: 1,
@@ -113,17 +59,6 @@ const STEPS: Step[] = [
     result: "node-2 was killed. Its session expires only after 4 s without a heartbeat, so node-3 has to wait.",
   }),
 ];
-const FIRST_CHECKS: Check[] = [
-  check("Leader after the graceful stop", { stepIndex: 1, actual: "node-2" }),
-  check("Failover time after the graceful stop", { stepIndex: 1, actual: "10 ms", expected: "under 500 ms" }),
-  check("Clients notified after the graceful stop", { stepIndex: 1, actual: "1" }),
-  check("Leader until the session expires", { stepIndex: 2, actual: "node-2" }),
-];
-const LAST_CHECKS: Check[] = [
-  check("Leader after the kill", { stepIndex: 3, actual: "node-3" }),
-  check("Time from the kill to the watch event", { stepIndex: 3, actual: "4.3 s", expected: "2.7 to 5.5 s" }),
-  check("Clients notified after the kill", { stepIndex: 3, actual: "1" }),
-];
 const WAIT_STEP = step("Wait for its session to expire", {
   offsetMs: 98,
   durationMs: 4_330,
@@ -135,6 +70,18 @@ const RESET_STEP = step("Reset the lab", {
   result: "Servers, nodes and znodes are back in their initial state.",
 });
 
+const CHECKS_BEFORE_EXPIRY: Check[] = [
+  check("Leader after the graceful stop", { stepIndex: 1, actual: "node-2" }),
+  check("Failover time after the graceful stop", { stepIndex: 1, actual: "10 ms", expected: "under 500 ms" }),
+  check("Clients notified after the graceful stop", { stepIndex: 1, actual: "1" }),
+  check("Leader until the session expires", { stepIndex: 2, actual: "node-2" }),
+];
+const CHECKS_AFTER_EXPIRY: Check[] = [
+  check("Leader after the kill", { stepIndex: 3, actual: "node-3" }),
+  check("Time from the kill to the watch event", { stepIndex: 3, actual: "4.3 s", expected: "2.7 to 5.5 s" }),
+  check("Clients notified after the kill", { stepIndex: 3, actual: "1" }),
+];
+
 const finishedRun = (overrides: Partial<ScenarioRun>): ScenarioRun => ({
   run: "r1",
   name: "kill-leader",
@@ -142,9 +89,9 @@ const finishedRun = (overrides: Partial<ScenarioRun>): ScenarioRun => ({
   state: "passed",
   user: "ann",
   started_at: STARTED_AT,
-  steps: [...STEPS, WAIT_STEP, RESET_STEP],
-  checks: [...FIRST_CHECKS, ...LAST_CHECKS],
-  ended_at: STARTED_AT + 5_240,
+  steps: [...FIRST_STEPS, WAIT_STEP, RESET_STEP],
+  checks: [...CHECKS_BEFORE_EXPIRY, ...CHECKS_AFTER_EXPIRY],
+  ended_at: ENDED_AT,
   message: "7 checks passed.",
   ...overrides,
 });
@@ -154,6 +101,7 @@ const activeRun = (overrides: Partial<ScenarioRun>): ScenarioRun => {
   return { ...rest, ...overrides };
 };
 
+/** Builds a history that contains one run. */
 const pastRuns = (state: "passed" | "failed" | "canceled", message: string) => [
   {
     run: "r1",
@@ -162,77 +110,73 @@ const pastRuns = (state: "passed" | "failed" | "canceled", message: string) => [
     state,
     user: "ann",
     started_at: STARTED_AT,
-    ended_at: STARTED_AT + 5_240,
+    ended_at: ENDED_AT,
     message,
   },
 ];
-const scenarios = (overrides: Partial<Scenarios>): Scenarios => ({
-  available: availableScenarios(),
-  order: DEFINITIONS.map(({ name }) => name),
-  ...overrides,
-});
+const withCatalog = (runs: Partial<Scenarios>): Scenarios => ({ ...buildScenarioCatalog(), ...runs });
 
 const FAILURE_MESSAGE = "Check failed: Clients notified after the kill: expected 1, got 2.";
 
-export const SCENARIOS: Record<string, () => Scenarios> = {
-  none: () => scenarios({}),
+/** The samples by name. Most are named after the state of their current run. */
+export const SCENARIO_SAMPLES: Record<string, () => Scenarios> = {
+  none: () => buildScenarioCatalog(),
   running: () =>
-    scenarios({
+    withCatalog({
       current: activeRun({
         state: "running",
-        steps: [...STEPS, step("Wait for its session to expire", { offsetMs: 98, state: "running" })],
-        checks: FIRST_CHECKS,
+        steps: [...FIRST_STEPS, step("Wait for its session to expire", { offsetMs: 98, state: "running" })],
+        checks: CHECKS_BEFORE_EXPIRY,
       }),
-      available: availableScenarios(),
     }),
   // The run has finished, and keeps the lab in its end state until the automatic reset at `until`.
   holding: () =>
-    scenarios({
+    withCatalog({
       current: activeRun({
         state: "holding",
-        steps: [...STEPS, WAIT_STEP],
+        steps: [...FIRST_STEPS, WAIT_STEP],
         message: "7 checks passed.",
         until: NOW + 582_000,
       }),
     }),
   resetting: () =>
-    scenarios({
+    withCatalog({
       current: activeRun({
         state: "resetting",
-        steps: [...STEPS, WAIT_STEP, step("Reset the lab", { offsetMs: 4_430, state: "running" })],
+        steps: [...FIRST_STEPS, WAIT_STEP, step("Reset the lab", { offsetMs: 4_430, state: "running" })],
       }),
     }),
-  passed: () => scenarios({ current: finishedRun({}), past: pastRuns("passed", "7 checks passed.") }),
+  passed: () => withCatalog({ current: finishedRun({}), past: pastRuns("passed", "7 checks passed.") }),
   failed: () =>
-    scenarios({
+    withCatalog({
       current: finishedRun({
         state: "failed",
         message: FAILURE_MESSAGE,
         checks: [
-          ...FIRST_CHECKS,
-          ...LAST_CHECKS.slice(0, 2),
+          ...CHECKS_BEFORE_EXPIRY,
+          ...CHECKS_AFTER_EXPIRY.slice(0, 2),
           check("Clients notified after the kill", { stepIndex: 3, actual: "2", expected: "1", passed: false }),
         ],
       }),
       past: pastRuns("failed", FAILURE_MESSAGE),
     }),
   canceled: () =>
-    scenarios({
+    withCatalog({
       current: finishedRun({
         state: "canceled",
         message: "The scenario was canceled.",
         steps: [
-          ...STEPS,
+          ...FIRST_STEPS,
           step("Wait for its session to expire", { offsetMs: 98, durationMs: 1_200, state: "failed" }),
           RESET_STEP,
         ],
-        checks: FIRST_CHECKS,
+        checks: CHECKS_BEFORE_EXPIRY,
       }),
       past: pastRuns("canceled", "The scenario was canceled."),
     }),
   // A run whose result includes a table.
   table: () =>
-    scenarios({
+    withCatalog({
       current: finishedRun({
         name: "herd-chain",
         title: "The herd effect",

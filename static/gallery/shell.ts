@@ -1,7 +1,7 @@
 // Renders the whole application from sample data, without a backend, so that its design can be reviewed.
 //
-// Query parameters choose what is shown. Comments that start with "&" describe them, here and in shell_features.ts
-// and shell_interactions.ts.
+// Query parameters choose what is shown. Comments that start with "&" describe them, here and in the other shell_*.ts
+// files.
 // Example: ?sample=failover&theme=dark&dialog=keys&page=znodes&presentation
 import "../src/ui/styles/buttons.css";
 import "../src/ui/styles/base.css";
@@ -18,22 +18,17 @@ import { Shell } from "../src/app/shell";
 import { TimeBarModel } from "../src/playback/time_bar_model";
 import { Router } from "../src/app/router";
 import { createServices, provideServices } from "../src/app/services";
-import type { Command, Selection, ViewState } from "../src/live/view";
+import type { Command } from "../src/live/command";
+import type { Selection } from "../src/live/location";
+import type { ViewState } from "../src/live/view";
 import { focusTreeSearch } from "../src/features/tree";
 import { currentTargets } from "../src/features/znodes";
-import { previewExpiry } from "./expiry_preview";
-import { querySessions } from "./session_query";
-import { sampleSessions } from "./sessions";
-import { watchesHandler } from "./watches";
-import { createSampleTree } from "./sample_tree";
 import { reconfigPreviewHandler } from "./reconfig_preview";
 import { ZNODE_PERMISSIONS } from "./fake_api";
-import { createSampleApi } from "./sample_api";
 import { sampleRecording } from "./recording";
 import { NOW, sample, SAMPLES } from "./samples";
-import { ALERTS, feedAlerts } from "./alerts";
-import { type ChartSample, feedCharts } from "./charts";
 import { INVITE_URL } from "./invite_url";
+import { createSampleBackend } from "./shell_backend";
 import { addOptionalFeatures } from "./shell_features";
 import { replayInteractions, replayWriteInteractions } from "./shell_interactions";
 
@@ -44,44 +39,13 @@ const { dataset } = document.documentElement;
 dataset["theme"] = query.get("theme") ?? "light";
 
 const root = document.getElementById("app") as HTMLElement;
-const sampleView = sample(query.get("sample") ?? Object.keys(SAMPLES)[0] ?? "", {
-  width: innerWidth,
-  height: innerHeight,
-});
+// &sample=failover chooses the state of the cluster. The default is the first sample.
+const sampleName = query.get("sample") ?? Object.keys(SAMPLES)[0] ?? "";
+const sampleView = sample(sampleName, { width: innerWidth, height: innerHeight });
 const page = PAGES.find(({ name }) => name === query.get("page"))?.name ?? "overview";
 
-// The fake backend.
-const tree = createSampleTree(() => NOW);
-// &sessions=40 sets the number of sessions, and &no-admin-server simulates a cluster without AdminServer.
-const hasAdminServer = !query.has("no-admin-server");
-const sessions = sampleSessions(Number(query.get("sessions") ?? 3), { hasAdminServer });
-tree.getOtherTopic = (name, params) => {
-  if (name === "sessions") return querySessions(sessions, params, { hasAdminServer });
-  if (name === "session") return previewExpiry(sessions, params.get("id") ?? "");
-  return null;
-};
-// A store holds topics, the values that components subscribe to. These three pages need the sample's store. The other
-// pages use the store of the fake znode tree.
-const store = page === "servers" || page === "alerts" || page === "lab" ? sampleView.store : tree.store;
-// &plots=full|gaps|young|empty|problem|average&servers=7&alerts=quiet|firing&span=24h fills the charts and alerts.
-if (query.has("plots")) {
-  feedCharts(store, Number(query.get("servers") ?? 3), query.get("plots") as ChartSample);
-  feedAlerts(store, ALERTS[query.get("alerts") ?? "quiet"]!);
-}
-// &refuse=CODE makes every write fail with that problem code.
-const api = createSampleApi(query.get("refuse"));
-api.handlers.unshift(watchesHandler);
-const services = createServices({
-  store,
-  query: new Router(window, () => {}),
-  fetch: api.fetch,
-  readClock: () => ({ now: view.now, serverNow: view.serverNow }),
-  dispatch,
-  onChange: () => requestAnimationFrame(draw),
-});
-const { toasts, dialogs, znodeActions, znodeSelection } = services;
+const { store, api } = createSampleBackend(query, page, sampleView.store);
 
-// The page.
 // &group=/kafka opens an application.
 // &clusters=production,staging fills the cluster switcher. The first is the current cluster.
 const clusterNames = query.get("clusters")?.split(",") ?? [];
@@ -101,9 +65,22 @@ let view: ViewState = {
     isCurrent: index === 0,
   })),
 };
+/** The tabs of the inspector, the panel that shows the selected znode, server or client. */
 let tabs = updateTabs(NO_TABS, view.selection);
 
+const services = createServices({
+  store,
+  query: new Router(window, () => {}),
+  fetch: api.fetch,
+  readClock: () => ({ now: view.now, serverNow: view.serverNow }),
+  dispatch,
+  onChange: scheduleDraw,
+});
+const { toasts, dialogs, znodeActions, znodeSelection } = services;
+
 const publishView = provideServices(root, services);
+
+// The time bar lets the user travel through a recording of past states.
 const recording = sampleRecording(NOW);
 const timeBar = new TimeBarModel(
   recording,
@@ -111,18 +88,19 @@ const timeBar = new TimeBarModel(
     store,
     recording,
     getServerNow: () => NOW,
-    onChange: () => requestAnimationFrame(draw),
+    onChange: scheduleDraw,
     onReachedLive: () => {},
     onError: () => {},
   }),
-  () => requestAnimationFrame(draw),
+  scheduleDraw,
 );
 
 const shell = new Shell(timeBar);
 
-view = addOptionalFeatures(view, query, () => requestAnimationFrame(draw));
+view = addOptionalFeatures(view, query, scheduleDraw);
 replayInteractions(query, dispatch, toasts);
 draw();
+// &may grants the permissions to change znodes and the ensemble.
 if (query.has("may")) void enableWrites();
 
 listenForShortcuts(() => view);
@@ -131,9 +109,13 @@ window.addEventListener("resize", () => {
   draw();
 });
 
+function scheduleDraw(): void {
+  requestAnimationFrame(draw);
+}
+
 function draw(): void {
   // Time travel becomes available once the time bar has loaded its overview of the recording.
-  view = { ...view, recording: timeBar.overview && recording };
+  view = { ...view, recording: timeBar.overview ? recording : null };
   shell.tabs = tabs;
   publishView(view);
   if (!shell.isConnected) root.append(shell);
@@ -191,7 +173,7 @@ function dispatch(command: Command): void {
         dialogs.open(new ConfirmDialog(command, () => showUnknownOutcome(command.method, command.id)));
       break;
   }
-  requestAnimationFrame(draw);
+  scheduleDraw();
 }
 
 function select(selection: Selection): void {
@@ -216,7 +198,6 @@ function showUnknownOutcome(method: string, id: string): void {
   );
 }
 
-/** &may grants the permissions to change znodes and the ensemble. */
 async function enableWrites(): Promise<void> {
   await services.permissions.load(ZNODE_PERMISSIONS);
   const ensemblePermissions = ["ensemble.reconfig", "server.add", "server.remove", "server.wipe"];
@@ -227,5 +208,5 @@ async function enableWrites(): Promise<void> {
   };
   api.handlers.unshift(reconfigPreviewHandler(query.get("refuse") ?? ""));
   replayWriteInteractions(query, view, services);
-  requestAnimationFrame(draw);
+  scheduleDraw();
 }

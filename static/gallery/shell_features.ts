@@ -5,7 +5,9 @@ import { classroom } from "./classroom";
 import { feedHealth, HEALTH_SAMPLES } from "./health";
 import { INVITE_URL } from "./invite_url";
 import { NOW, workload } from "./samples";
-import { SCENARIOS } from "./scenarios";
+import { SCENARIO_SAMPLES } from "./scenarios";
+
+const WORKLOAD_DELAY_MS = 50;
 
 /** Returns the view with the features that `query` requests, and puts their data into the view's store. */
 export function addOptionalFeatures(initialView: ViewState, query: URLSearchParams, redraw: () => void): ViewState {
@@ -25,8 +27,10 @@ function addHealth(view: ViewState, query: URLSearchParams): ViewState {
 
 /** &scenario=running shows a run of a scenario (a scripted experiment), on the lab page and next to the diagram. */
 function addScenario(view: ViewState, query: URLSearchParams): ViewState {
-  const buildScenarios = SCENARIOS[query.get("scenario") ?? ""];
+  const sampleName = query.get("scenario") ?? "";
+  const buildScenarios = SCENARIO_SAMPLES[sampleName];
   if (!buildScenarios) return view;
+  // The store ignores the data of a topic that has no subscriber.
   view.store.subscribe("scenario", () => {});
   view.store.handleFrame({ type: "snapshot", topic: "scenario", epoch: 1, seq: 1, data: { ...buildScenarios() } });
   return withPermissions(view, "scenario.run");
@@ -36,16 +40,18 @@ function addScenario(view: ViewState, query: URLSearchParams): ViewState {
  * &page=classroom&phones=200 shows a class of 200 students. These parameters can be added:
  *
  * - &asked=open|closed|answered adds a question.
- * - &own=maple names the user's own phone.
+ * - &own=maple sets the nickname of the user's own phone.
  * - &lecturer makes the user the lecturer.
  * - &follow shows that the lecturer is presenting.
  */
 function addClassroom(view: ViewState, query: URLSearchParams): ViewState {
   const isLecturer = query.has("lecturer");
   const isPresenting = query.has("follow");
+  const studentCount = Number(query.get("phones"));
+  const questionState = query.get("asked");
   return {
     ...view,
-    classroom: classroom(NOW, Number(query.get("phones")), query.get("asked")),
+    classroom: classroom(NOW, studentCount, questionState),
     participation: { phone: query.get("own") ?? "", question: "", answer: "", address: INVITE_URL },
     following: { isLeading: isLecturer && isPresenting, isFollowing: false, url: isPresenting ? "/classroom" : "" },
     permissions: new Set(isLecturer ? ["scenario.run"] : []),
@@ -53,20 +59,36 @@ function addClassroom(view: ViewState, query: URLSearchParams): ViewState {
   };
 }
 
-/** &workload shows a running workload, &workload=wrong one that fails its check, and &workload=done a finished one. */
+/**
+ * &workload shows a running workload, in which the lab's clients process a queue of tasks. With &workload=wrong, one
+ * task has violated the workload's correctness check. With &workload=done, all tasks are finished.
+ */
 function addWorkload(view: ViewState, query: URLSearchParams, redraw: () => void): ViewState {
   const data = buildWorkload(view, query.get("workload") ?? "");
   view.store.subscribe("workload", redraw);
-  // The delay lets the fake tree respond to its subscriptions first.
-  setTimeout(() => view.store.handleFrame({ type: "snapshot", topic: "workload", epoch: 1, seq: 9, data }), 50);
+  // The gallery's fake backend responds to subscriptions after a delay. Wait, so that this snapshot arrives last.
+  setTimeout(
+    () => view.store.handleFrame({ type: "snapshot", topic: "workload", epoch: 1, seq: 9, data }),
+    WORKLOAD_DELAY_MS,
+  );
   return { ...withPermissions(view, "workload.run"), status: { ...view.status!, lab: true } };
 }
 
 function buildWorkload(view: ViewState, variant: string): Workload {
   if (variant === "") return workload(view.diagram);
-  if (variant === "wrong")
+  if (variant === "wrong") {
     return workload(view.diagram, { violation_count: 1, violations: [{ task: 741, kind: "twice", at: NOW }] });
-  return workload(null, { state: "done", created: 5_000, done: 5_000, checked: 5_000, waiting: 0, rate: 0 });
+  }
+  // The workers are taken from the diagram, and a finished workload has none.
+  const tasks = 5_000;
+  return workload(/* diagram */ null, {
+    state: "done",
+    created: tasks,
+    done: tasks,
+    checked: tasks,
+    waiting: 0,
+    rate: 0,
+  });
 }
 
 function withPermissions(view: ViewState, ...permissions: string[]): ViewState {

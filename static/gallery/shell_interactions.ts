@@ -1,9 +1,15 @@
-// Shows the states that a user would reach by clicking. Comments that start with "&" describe query parameters.
+// Lets the URL of a gallery page open the states that a user would reach by clicking. Comments that start with "&"
+// describe its query parameters.
 import type { ActionMethod } from "../src/api/actions";
 import { ReconfigDialog } from "../src/features/ensemble";
 import { JobDialog } from "../src/features/jobs";
-import type { Selection, ViewState, ZnodeActionId } from "../src/live/view";
+import type { ZnodeActionId } from "../src/live/command";
+import type { Selection } from "../src/live/location";
+import type { ViewState } from "../src/live/view";
 import type { Services } from "../src/ui/services";
+
+/** The sample znode to act on if the URL names none. */
+const DEFAULT_TARGET = { path: "/config", childCount: 5 };
 
 export function replayInteractions(
   query: URLSearchParams,
@@ -16,7 +22,7 @@ export function replayInteractions(
   // &dialog=keys|share opens that dialog.
   const dialogName = query.get("dialog");
   if (dialogName === "keys" || dialogName === "share") dispatch({ type: "open-dialog", name: dialogName });
-  // &act=server.kill+1 opens the confirmation dialog for an action, given as its method and its target.
+  // &act=server.kill+1 asks to confirm the method "server.kill" for server 1. In a query string, "+" encodes a space.
   const [method, targetId = ""] = (query.get("act") ?? "").split(" ");
   if (method) dispatch({ type: "run-action", method: method as ActionMethod, id: targetId });
   // &toast shows an error notification.
@@ -35,33 +41,38 @@ function parseSelection(id: string): Selection {
   return /^\d/.test(id) ? { kind: "server", id } : { kind: "node", id };
 }
 
-/**
- * Shows the states that need write permissions, which &may grants:
- *
- * - &action=create&on=/a,/b opens the dialog of that action for those znodes.
- * - &action=menu|reconfig|tray opens the context menu, the reconfiguration dialog or the list of jobs.
- * - &x=300 sets the horizontal position of the context menu.
- * - &job=1 opens the dialog of the job at that index.
- */
+/** Opens the menus and dialogs that need write permissions. The URL must also grant those, with &may. */
 export function replayWriteInteractions(query: URLSearchParams, view: ViewState, services: Services): void {
   const { dialogs, jobs, znodeActions, znodeSelection } = services;
-  const paths = (query.get("on") ?? "/config").split(",");
-  const isMultiSelection = paths.length > 1;
-  if (isMultiSelection)
+  // &on=/a,/b names the znodes to act on. If there are several, they are also selected in the tree.
+  const paths = (query.get("on") ?? DEFAULT_TARGET.path).split(",");
+  if (paths.length > 1) {
     for (const path of paths) znodeSelection.toggle({ path, version: 0, czxid: "0x1", children: 0 });
-
-  const action = query.get("action");
+  }
   const targets = paths.map((path) => ({
     path,
-    children: path === "/config" ? 5 : 0,
+    children: path === DEFAULT_TARGET.path ? DEFAULT_TARGET.childCount : 0,
     ephemeral: false,
     unreadable: false,
   }));
-  if (action === "menu") znodeActions.openMenu(view, targets, { x: Number(query.get("x") ?? 300), y: 320 }, null);
-  else if (action === "reconfig") dialogs.open(new ReconfigDialog());
-  else if (action === "tray") jobs.setTrayOpen(true);
-  else if (action) znodeActions.run(action as ZnodeActionId, targets, view);
 
+  const action = query.get("action");
+  if (action === "menu") {
+    // &action=menu&x=300 opens the context menu of the znodes at that horizontal position.
+    const position = { x: Number(query.get("x") ?? 300), y: 320 };
+    const openerButton = null;
+    znodeActions.openMenu(view, targets, position, openerButton);
+  } else if (action === "reconfig") {
+    dialogs.open(new ReconfigDialog());
+  } else if (action === "tray") {
+    // The tray lists the background jobs.
+    jobs.setTrayOpen(true);
+  } else if (action) {
+    // Any other value, such as &action=create, opens the dialog of that action for the znodes.
+    znodeActions.run(action as ZnodeActionId, targets, view);
+  }
+
+  // &job=1 opens the dialog of the job at that index.
   const job = query.has("job") ? jobs.all[Number(query.get("job"))] : undefined;
   if (job) dialogs.open(new JobDialog(job.id, { isNew: false }));
 }

@@ -4,9 +4,14 @@ import { failover } from "./failover";
 import { lostData } from "./lost_data";
 import { noQuorum } from "./no_quorum";
 
-/** Samples of the states of the connection other than "LIVE". Most still show data, that of the failover sample. */
+/**
+ * Samples of the states of the connection other than "LIVE". Most still show data, that of the failover sample.
+ *
+ * The `stale` flag is independent of the state "STALE". It is true if the page receives no updates from the backend.
+ */
 export const CONNECTION_SAMPLES: Record<string, () => SampleParts> = {
   noquorum: noQuorum,
+  // The backend still sends updates, and reports that its own copy of the data is stale.
   stale: () => ({
     ...failover(),
     connection: {
@@ -16,6 +21,7 @@ export const CONNECTION_SAMPLES: Record<string, () => SampleParts> = {
       stale: false,
     },
   }),
+  // The ensemble has lost its data.
   wiped: lostData,
   "catching-up": () => ({
     ...failover(),

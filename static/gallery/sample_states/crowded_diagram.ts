@@ -12,29 +12,39 @@ import { FIRST_SEQUENCE_NUMBER } from "./healthy_election";
 
 /** The positions of the dead nodes in the diagram. */
 const DEAD_SLOTS = [3, 8];
-/** The time at which the last node, the newcomer, was started. */
-const STARTED_AT = NOW - 3_000;
 
-/** Enough nodes to fill two rows. Two are dead, the last has just joined, and Zooscope has just reconnected. */
+const KILLED: Overrides<Node> = {
+  state: "dead",
+  cause: "kill -9",
+  ended_at: NOW - 90_000,
+  since: NOW - 86_000,
+  server: "",
+  connection: "",
+  actions: ["dismiss"],
+};
+
+// The newcomer, which is the last node, starts, creates its znode and watches its predecessor.
+const STARTED_AT = NOW - 3_000;
+const CREATED_AT = STARTED_AT + 22;
+const WATCHING_AT = STARTED_AT + 25;
+// Then Zooscope reconnects to the ensemble.
+const RECONNECTED_AT = STARTED_AT + 30;
+
+/**
+ * Returns a leader election with enough nodes (client processes) to fill two rows of the diagram. Two are dead, the
+ * last has just joined, and Zooscope has just reconnected.
+ */
 export function crowdedDiagram(nodeCount: number): SampleParts {
   const newcomerSlot = nodeCount - 1;
   const newcomerId = `node-${nodeCount}`;
   const newcomerPath = candidatePath(FIRST_SEQUENCE_NUMBER + newcomerSlot);
-  const killed: Overrides<Node> = {
-    state: "dead",
-    cause: "kill -9",
-    ended_at: NOW - 90_000,
-    since: NOW - 86_000,
-    server: "",
-    connection: "",
-    actions: ["dismiss"],
-  };
   const nodes = rankCandidates(
     Array.from({ length: nodeCount }, (_, slot) => {
-      const number = FIRST_SEQUENCE_NUMBER + slot;
-      if (DEAD_SLOTS.includes(slot)) return node(slot, { number, ...killed });
-      if (slot === newcomerSlot) return node(slot, { number, joined_at: STARTED_AT, since: STARTED_AT });
-      return node(slot, { number });
+      const sequenceNumber = FIRST_SEQUENCE_NUMBER + slot;
+      if (DEAD_SLOTS.includes(slot)) return node(slot, { number: sequenceNumber, ...KILLED });
+      if (slot === newcomerSlot)
+        return node(slot, { number: sequenceNumber, joined_at: STARTED_AT, since: STARTED_AT });
+      return node(slot, { number: sequenceNumber });
     }),
   );
   return {
@@ -44,38 +54,49 @@ export function crowdedDiagram(nodeCount: number): SampleParts {
   };
 }
 
+/** Returns the timeline's events. `lane` is the row that shows an event, and `delta` is the ms since its `cause`. */
 function newcomerEvents(newcomerId: string, newcomerPath: string): TimelineEvent[] {
   return [
     { id: "j1", lane: newcomerId, at: STARTED_AT, kind: "started", label: "process started" },
     {
       id: "j2",
       lane: newcomerId,
-      at: STARTED_AT + 22,
+      at: CREATED_AT,
       kind: "created",
       label: "c_ created",
       path: newcomerPath,
     },
-    { id: "j3", lane: newcomerId, at: STARTED_AT + 25, kind: "other", label: "watches", delta: 3, cause: "j2" },
-    { id: "j4", lane: "ensemble", at: STARTED_AT + 30, kind: "reconnected", label: "reconnected" },
+    {
+      id: "j3",
+      lane: newcomerId,
+      at: WATCHING_AT,
+      kind: "other",
+      label: "watches",
+      delta: WATCHING_AT - CREATED_AT,
+      cause: "j2",
+    },
+    { id: "j4", lane: "ensemble", at: RECONNECTED_AT, kind: "reconnected", label: "reconnected" },
   ];
 }
 
-/** Returns a summary of one sentence. Its `marks` are the numbered steps in the diagram, most with a timeline event. */
+/** Returns the sentence that describes these events in numbered steps. */
 function newcomerSummary(newcomerId: string, newcomerPath: string): Summary {
+  // A mark shows the step number `n` in the diagram, on the node, znode or server that `ref` names.
+  // `event` is the ID of the step's timeline event, if it has one.
   const marks: Mark[] = [
     { n: 1, at: STARTED_AT, on: "node", ref: newcomerId, event: "j1", label: "started" },
     {
       n: 2,
-      at: STARTED_AT + 22,
+      at: CREATED_AT,
       on: "znode",
       ref: newcomerPath,
       event: "j2",
       path: newcomerPath,
       label: "joined",
     },
-    { n: 3, at: STARTED_AT + 25, on: "node", ref: newcomerId, event: "j3", label: "watches" },
-    { n: 4, at: STARTED_AT + 30, on: "server", ref: "1", event: "j4", label: "reconnected" },
-    { n: 5, at: STARTED_AT + 30, on: "znode", ref: "/lab", path: "/lab", label: "changes" },
+    { n: 3, at: WATCHING_AT, on: "node", ref: newcomerId, event: "j3", label: "watches" },
+    { n: 4, at: RECONNECTED_AT, on: "server", ref: "1", event: "j4", label: "reconnected" },
+    { n: 5, at: RECONNECTED_AT, on: "znode", ref: "/lab", path: "/lab", label: "changes" },
   ];
   const entry: SummaryEntry = {
     id: "c1",

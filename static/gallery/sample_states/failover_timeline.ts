@@ -1,5 +1,5 @@
-// The timeline of the failover sample. An event's `cause` is the ID of an earlier event, and `delta` is the delay in ms
-// that is displayed with it.
+// The timeline of the failover sample. An event's `cause` is the ID of an earlier event. `delta` is the delay in ms
+// that is displayed with the event, and is measured from its cause unless a comment says otherwise.
 import type { Node, Span, Timeline, TimelineEvent } from "../../src/live/protocol";
 import { backgroundWrites } from "../builders/background_writes";
 import { NOW } from "../builders/clock";
@@ -17,7 +17,13 @@ import {
   ZNODE_DELETED_AT,
 } from "./failover_times";
 
-const zxid = (n: number): string => `0x500001a${n.toString(16).padStart(2, "0")}`;
+/** The sequence numbers of each node's znodes: "c_…" in the election, and "n_…" in the registry of workers. */
+const OLD_LEADER_NUMBER = 3;
+const NEW_LEADER_NUMBER = 4;
+const JOINING_NODE_NUMBER = 9;
+
+/** Returns a zxid that ends in the given byte. */
+const zxid = (lastByte: number): string => `0x500001a${lastByte.toString(16).padStart(2, "0")}`;
 
 export function failoverTimeline(nodes: Node[]): Timeline {
   const events = [
@@ -53,7 +59,7 @@ function expiryEvents(): TimelineEvent[] {
       zxid: zxid(0x26),
       delta: 2,
       cause: "m2",
-      path: candidatePath(3),
+      path: candidatePath(OLD_LEADER_NUMBER),
     },
     {
       id: "m3b",
@@ -64,7 +70,7 @@ function expiryEvents(): TimelineEvent[] {
       zxid: zxid(0x26),
       delta: 2,
       cause: "m2",
-      path: registrationPath(3),
+      path: registrationPath(OLD_LEADER_NUMBER),
     },
   ];
 }
@@ -80,20 +86,21 @@ function electionEvents(): TimelineEvent[] {
       label: "watch fired",
       delta: 4,
       cause: "m3",
-      path: candidatePath(3),
+      path: candidatePath(OLD_LEADER_NUMBER),
     },
     { id: "m5", lane: "node-5", at: ELECTED_AT, kind: "leads", label: "leads", delta: 8, cause: "m4" },
     {
       id: "m6",
       lane: "znodes",
-      at: EXPIRED_AT + 17,
+      at: ELECTED_AT + 3,
       kind: "deleted",
       label: "n_…4 deleted",
       zxid: zxid(0x27),
       delta: 3,
       cause: "m5",
-      path: registrationPath(4),
+      path: registrationPath(NEW_LEADER_NUMBER),
     },
+    // The `delta` of an acknowledgment is measured from the session's expiry.
     {
       id: "m7",
       lane: "node-3",
@@ -130,7 +137,7 @@ function laterEvents(): TimelineEvent[] {
       zxid: zxid(0x2c),
       delta: 9,
       cause: "m11",
-      path: candidatePath(9),
+      path: candidatePath(JOINING_NODE_NUMBER),
     },
     { id: "m13", lane: "node-6", at: PAUSED_AT, kind: "paused", label: "paused" },
   ];

@@ -9,13 +9,16 @@ import type { SampleParts } from "../builders/view";
 
 /** Partitioned and slow network links of nodes and servers, with the matching timeline events. */
 export function faultyLinks(): SampleParts {
+  // Each node is a client process in a leader election. `number` is the sequence number of its znode, so node-1 leads.
+  const [node1, node2, node3, node4, node5] = [3, 4, 5, 6, 7].map((number, slot) => node(slot, { number }));
   const nodes = rankCandidates([
-    node(0, { number: 3 }),
-    { ...node(1, { number: 4 }), link: "partitioned", connection: "suspended" },
-    { ...node(2, { number: 5 }), link: "one-way partition" },
-    { ...node(3, { number: 6 }), link: "slow" },
-    { ...node(4, { number: 7 }), link: "partial partition" },
+    node1!,
+    { ...node2!, link: "partitioned", connection: "suspended" },
+    { ...node3!, link: "one-way partition" },
+    { ...node4!, link: "slow" },
+    { ...node5!, link: "partial partition" },
   ]);
+  // A `lane` is a row of the timeline. The kind "cut" marks the start of any link fault, including a slow link.
   const events: TimelineEvent[] = [
     { id: "k1", lane: "node-2", at: NOW - 3_000, kind: "cut", label: "partitioned" },
     { id: "k2", lane: "node-2", at: NOW - 1_300, kind: "suspended", label: "connection lost" },

@@ -1,4 +1,4 @@
-import type { Summary, SummaryEntry } from "../../src/live/protocol";
+import type { Node, Summary, SummaryEntry, Timeline } from "../../src/live/protocol";
 import { NOW } from "../builders/clock";
 import { buildDiagram } from "../builders/diagram";
 import { node } from "../builders/node";
@@ -7,11 +7,17 @@ import { nodePart, numeralPart, textPart } from "../builders/summary_parts";
 import { quietTimeline } from "../builders/timeline";
 import type { SampleParts } from "../builders/view";
 
+const LEADER_ID = "node-1";
+const LEADER_JOINED_AT = NOW - 240_000;
 const PAUSED_AT = NOW - 2_100;
 const SESSION_TIMEOUT_MS = 4_000;
 
-/** The leader, node-1, is paused. `expiry` says whether the server reported the session's expiry time. */
+/**
+ * An election among five client processes (nodes) whose leader is paused. `expiry` says whether the expiry time of the
+ * leader's session was reported by the server or estimated.
+ */
 export function pausedLeader(expiry: "server" | "estimated"): SampleParts {
+  // `node(0)` builds node-1, which leads because its znode has the lowest sequence number.
   const leader = node(0, {
     state: "paused",
     since: PAUSED_AT,
@@ -20,32 +26,35 @@ export function pausedLeader(expiry: "server" | "estimated"): SampleParts {
     actions: ["resume", "kill"],
   });
   const nodes = rankCandidates([leader, node(1), node(2), node(3), node(4)]);
-
-  const timeline = quietTimeline(nodes, [{ id: "p1", lane: "node-1", at: PAUSED_AT, kind: "paused", label: "paused" }]);
-  // Replace the leader's ongoing span with one that ends at the pause, and continue with a paused span.
-  timeline.spans["s-node-1"] = {
-    id: "s-node-1",
-    lane: "node-1",
-    start: NOW - 240_000,
-    end: PAUSED_AT,
-    kind: "leading",
-  };
-  timeline.spans["p"] = { id: "p", lane: "node-1", start: PAUSED_AT, kind: "paused" };
-  return { diagram: buildDiagram(nodes), timeline, summary: pausedSummary("node-1") };
+  return { diagram: buildDiagram(nodes), timeline: pausedTimeline(nodes), summary: pausedSummary() };
 }
 
-function pausedSummary(nodeId: string): Summary {
+/** The timeline has one lane (row) per node. A span is a period that the node spends in one state. */
+function pausedTimeline(nodes: Node[]): Timeline {
+  const lane = LEADER_ID;
+  const timeline = quietTimeline(nodes, [{ id: "p1", lane, at: PAUSED_AT, kind: "paused", label: "paused" }]);
+  // `quietTimeline` gives each node one ongoing span. Overwrite the leader's, so that it ends at the pause.
+  const leadingId = `s-${LEADER_ID}`;
+  timeline.spans[leadingId] = { id: leadingId, lane, start: LEADER_JOINED_AT, end: PAUSED_AT, kind: "leading" };
+  const pausedId = "p";
+  timeline.spans[pausedId] = { id: pausedId, lane, start: PAUSED_AT, kind: "paused" };
+  return timeline;
+}
+
+/** The summary describes the pause in words. The step number in its text also marks the leader in the diagram. */
+function pausedSummary(): Summary {
+  const stepNumber = 1;
   const entry: SummaryEntry = {
     id: "c1",
     at: PAUSED_AT,
     open: true, // The chain of events has not ended yet.
     parts: [
-      nodePart(nodeId),
+      nodePart(LEADER_ID),
       textPart(" was paused "),
-      numeralPart(1),
+      numeralPart(stepNumber),
       textPart(". Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes its znodes."),
     ],
-    marks: [{ n: 1, at: PAUSED_AT, on: "node", ref: nodeId, label: "paused" }],
+    marks: [{ n: stepNumber, at: PAUSED_AT, on: "node", ref: LEADER_ID, label: "paused" }],
   };
-  return { entries: { c1: entry }, order: ["c1"] };
+  return { entries: { [entry.id]: entry }, order: [entry.id] };
 }

@@ -27,11 +27,14 @@ export class ActionRunner {
     const { method } = request;
     const view = this.getView();
     const action = findAction(method);
-    if (!action || !view.permissions.has(action.permission ?? method)) return;
-    const warning = getPartitionWarning(request, view);
-    const losesQuorum = warning !== "" || pauseLosesQuorum(request, view);
-    const needsConfirmation = action.needsConfirmation && !continuesRollingRestart(request);
-    if (losesQuorum || needsConfirmation) this.confirm({ ...request, warning });
+    if (!action) return;
+    const requiredPermission = action.permission ?? method;
+    if (!view.permissions.has(requiredPermission)) return;
+    const partitionWarning = getPartitionWarning(request, view);
+    // Cutting a link or pausing a server is confirmed only if the ensemble would lose its quorum.
+    const losesQuorum = partitionWarning !== "" || pauseLosesQuorum(request, view);
+    const alwaysConfirms = action.needsConfirmation && !controlsRunningRestart(request);
+    if (losesQuorum || alwaysConfirms) this.confirm({ ...request, warning: partitionWarning });
     else void this.send(request);
   }
 
@@ -72,15 +75,17 @@ export class ActionRunner {
   }
 }
 
-/** The request that starts a rolling restart has no body. Later requests, such as the one to cancel it, have one. */
-function continuesRollingRestart({ method, body }: ActionRequest<ActionMethod>): boolean {
+/** Whether the request controls (for example, cancels) a rolling restart. The request that starts one has no body. */
+function controlsRunningRestart({ method, body }: ActionRequest<ActionMethod>): boolean {
   return method === ROLLING_RESTART.method && body !== undefined;
 }
 
 /** Whether a request that was rejected to protect the quorum can be sent again with `force`. */
 function canForce({ method, body }: ActionRequest<ActionMethod>): boolean {
+  // ZooKeeper itself rejects a new configuration that has no quorum, so a removal cannot be forced.
+  if (method === "server.remove") return false;
   const wasForced = body && "force" in body;
-  return method !== "server.remove" && !wasForced;
+  return !wasForced;
 }
 
 /** Returns a warning if the request cuts a link and the resulting partition would leave no quorum. Otherwise, "". */
@@ -88,6 +93,7 @@ function getPartitionWarning({ method, body }: ActionRequest<ActionMethod>, view
   return method === "link.cut" && lab ? lab.getQuorumWarning(view.lab, body as PartitionRequest) : "";
 }
 
+/** Whether the request pauses a server that the quorum needs. */
 function pauseLosesQuorum(request: ActionRequest<ActionMethod>, view: ViewState): boolean {
   return request.method === "server.pause" && getConfirmation(request, view)?.losesQuorum === true;
 }

@@ -1,21 +1,20 @@
-import { showsApplicationList, getSummaryAt, withGroupSummary } from "../features/overview";
-import { focusTreeSearch } from "../features/tree";
+import { showsApplicationList } from "../features/overview";
 import { ExpireDialog } from "../features/sessions";
-import { type ActionTarget, currentTargets } from "../features/znodes";
-import { ConnectionMonitor, listClusters } from "../live/connection_monitor";
-import { type SocketState, statusFromTopic } from "../live/connection_status";
-import type { Diagram, Hello, Summary, Timeline } from "../live/protocol";
+import { ConnectionMonitor } from "../live/connection_monitor";
+import type { SocketState } from "../live/connection_status";
+import type { Hello } from "../live/protocol";
 import type { ServerClock } from "../live/server_clock";
-import type { Command, ViewState, ZnodeActionId } from "../live/view";
+import type { Command } from "../live/command";
+import type { ViewState } from "../live/view";
 import { SPEEDS } from "../playback/player";
 import type { Recording } from "../playback/recording";
 import { TimeTravel } from "../playback/time_travel";
-import { BREAKPOINTS } from "../ui/breakpoints";
 import type { ClockReading } from "../ui/clock";
 import type { Services } from "../ui/services";
 import type { ThemeSwitcher } from "../ui/theme";
 import { ActionRunner } from "./action_runner";
 import { closeTopmost } from "./close_topmost";
+import { focusSearch } from "./focus_search";
 import { GroupSubscription } from "./group_subscription";
 import type { LabController } from "./lab";
 import { lab, loadLab } from "./lab_loader";
@@ -23,7 +22,10 @@ import { Navigation } from "./navigation";
 import { renderOnTopicChanges } from "./render_on_topic_changes";
 import type { Router } from "./router";
 import type { Route } from "./route";
+import { showRouteTime } from "./route_time";
 import { ShortcutsDialog } from "./shortcuts_dialog";
+import { buildViewState } from "./view_state";
+import { getZnodeTargets } from "./znode_targets";
 
 export interface AppOptions {
   services: Services;
@@ -57,9 +59,6 @@ const NAVIGATION_COMMANDS = new Set<Command["type"]>([
 
 /** A group is a znode whose children represent an application's processes. This path selects the default group. */
 const MAIN_GROUP = "";
-const NO_PERMISSIONS: ReadonlySet<string> = new Set();
-/** The classroom state of a user who is not in a class. */
-const NOT_PARTICIPATING = { phone: "", question: "", answer: "", address: "" };
 
 /**
  * The page's central controller. It routes commands to the parts of the page, and combines their state into the view
@@ -70,15 +69,15 @@ export class App {
   readonly navigation: Navigation;
   /** Shows recorded past states instead of the live one. */
   readonly timeTravel: TimeTravel;
-  private readonly actionRunner: ActionRunner;
   /**
    * Controls the demo lab and the classroom, in which students' pages can follow (mirror) the lecturer's. It is null
    * until the `lab` module has been loaded on demand.
    */
-  private labController: LabController | null = null;
+  labController: LabController | null = null;
   /** Whether to follow the lecturer once the lab code has loaded. After that, `labController` holds this state. */
-  private followOnLoad = false;
-  private permissions = NO_PERMISSIONS;
+  followOnLoad = false;
+  permissions: ReadonlySet<string> = new Set();
+  private readonly actionRunner: ActionRunner;
   private unsubscribeFromSecurity: (() => void) | null = null;
   private lastAppliedRoute: Route | null = null;
 
@@ -91,6 +90,7 @@ export class App {
       clock,
       getSocketState,
       onHello: (hello) => this.handleHello(hello),
+      // The bridge is the backend process that connects to ZooKeeper.
       onBridgeRecovered: toasts.dismissTransient,
       onChange,
     });
@@ -130,65 +130,16 @@ export class App {
     this.applyRoute(route);
   }
 
+  /** `now` is the displayed time, and `serverNow` is the current time on the server. */
   readClock(): ClockReading {
     const { serverNow } = this.connection;
     const liveNow = this.connection.getDataTime(serverNow);
+    // `player.at` is null in the live view.
     return { now: this.timeTravel.player.at ?? liveNow, serverNow };
   }
 
   view(): ViewState {
-    const { services, recording, label = "" } = this.options;
-    const { store } = services;
-    const { hello, heartbeat, status: liveStatus } = this.connection;
-    const { group, page, selection, eventChainId, presentationMode } = this.navigation;
-    const { player, isLive } = this.timeTravel;
-    const status = store.value("status");
-    // `withGroupSummary` narrows the summary of events to the open group.
-    const view: ViewState = withGroupSummary({
-      status,
-      ensemble: store.value("ensemble"),
-      groups: store.value("groups"),
-      // If the open group did not exist yet at the displayed time, the main group is shown.
-      diagram: group.value("diagram") ?? player.recordedValue<Diagram>("diagram"),
-      timeline: group.value("timeline") ?? player.recordedValue<Timeline>("timeline"),
-      summary: this.getSummary(),
-      lab: store.value("lab"),
-      classroom: store.value("classroom"),
-      participation: this.labController?.participation ?? NOT_PARTICIPATING,
-      following: this.labController?.following ?? { isLeading: false, isFollowing: this.followOnLoad, url: "" },
-      ...this.readClock(),
-      // During time travel, `connection` is the status at the displayed time, and `playback.liveStatus` is the current
-      // one. A recording file has no current status.
-      connection: isLive ? liveStatus : statusFromTopic(status),
-      playback: isLive ? null : { playing: player.playing, liveStatus: this.isRecordingFile ? null : liveStatus },
-      // The displayed time stands still if the live data is stale or the playback is paused.
-      frozen: isLive ? liveStatus.stale : !player.playing,
-      recording: this.hasRecording ? recording : null,
-      group: group.path,
-      eventChainId,
-      selection,
-      page,
-      presentationMode,
-      store,
-      clusters: listClusters(hello, heartbeat),
-      label,
-      permissions: isLive ? this.permissions : NO_PERMISSIONS,
-      role: hello?.role || this.options.role,
-      user: hello?.user ?? "",
-      readOnly: hello?.read_only ?? false,
-      viewers: heartbeat?.viewers ?? 0,
-      // A bridge is a backend process that connects to ZooKeeper.
-      unreachableBridges: isLive ? (heartbeat?.bridges_down ?? []) : [],
-      runningActions: services.api.busy,
-      width: innerWidth,
-      height: innerHeight,
-      pathPermissions: services.permissions.paths,
-      availableZnodeActions: this.getAvailableZnodeActions(),
-      hasEditor: services.editor.open !== null,
-      dispatch: this.dispatch,
-    });
-    // While the class votes on a question, hide anything that would reveal the answer.
-    return lab ? lab.hideAnswers(view) : view;
+    return buildViewState(this, this.options);
   }
 
   readonly dispatch = (command: Command): void => {
@@ -200,12 +151,12 @@ export class App {
     this.options.onChange();
   };
 
-  private get isRecordingFile(): boolean {
+  get isRecordingFile(): boolean {
     return this.options.recordingStartAt !== undefined;
   }
 
-  private get hasRecording(): boolean {
-    // The time bar's `overview` lists what has been recorded.
+  /** Whether a recording exists to travel in. The time bar's `overview` lists what has been recorded. */
+  get hasRecording(): boolean {
     return this.timeTravel.timeBar.overview !== null;
   }
 
@@ -250,13 +201,17 @@ export class App {
       case "dismiss-nodes":
         return void this.actionRunner.dismissNodes(command.ids);
       case "znode-action":
-        return this.options.services.znodeActions.run(command.action, this.getZnodeTargets(), this.view());
+        return this.options.services.znodeActions.run(
+          command.action,
+          getZnodeTargets(this.options.services, navigation),
+          this.view(),
+        );
       case "expire-session":
         return this.options.services.dialogs.open(new ExpireDialog(command.sessionId));
       case "toggle-theme":
         return this.options.theme.toggle();
       case "focus-search":
-        return this.focusSearch();
+        return focusSearch(this.view());
       case "escape":
         return closeTopmost(this.options.services, navigation, {
           canGoLive: !timeTravel.isLive && !this.isRecordingFile,
@@ -265,6 +220,7 @@ export class App {
       case "open-dialog":
         return this.openDialog(command);
       default:
+        // The remaining commands belong to the lab and the classroom.
         return this.labController?.handleCommand(command);
     }
   }
@@ -278,6 +234,7 @@ export class App {
     if (hello.lab) this.startLab().catch(this.reportLoadError);
   }
 
+  /** Subscribes to the "security" topic only while the user is allowed to read it. */
   private updateSecuritySubscription(): void {
     const { services, onChange } = this.options;
     if (this.permissions.has("health.security")) {
@@ -288,6 +245,7 @@ export class App {
     }
   }
 
+  /** Loads the lab code if necessary, and creates `labController` once. */
   private async startLab(): Promise<void> {
     const { LabController } = lab ?? (await loadLab());
     if (this.labController) return;
@@ -314,33 +272,12 @@ export class App {
 
   private applyRoute(route: Route): void {
     this.lastAppliedRoute = route;
-    this.applyRouteTime(route);
+    showRouteTime(route, this.timeTravel, {
+      serverNow: this.connection.serverNow,
+      defaultAt: this.options.recordingStartAt,
+      isRouteCurrent: () => this.lastAppliedRoute === route,
+    });
     this.navigation.applyRoute(route);
-  }
-
-  /** Shows the route's point in time. Without one, shows the live view, or the start of a recording file. */
-  private applyRouteTime(route: Route): void {
-    const { player } = this.timeTravel;
-    const { play } = route;
-    if (player.playing) player.stop();
-    // A route from the lecturer has `play` if a playback is running. That playback was at `route.at` when the server's
-    // clock read `play.since`, and has advanced since then.
-    const playedMs = play ? (this.connection.serverNow - play.since) * play.speed : 0;
-    const at = route.at === undefined ? this.options.recordingStartAt : route.at + playedMs;
-    // The router reports an invalid time in the URL as NaN.
-    if (Number.isNaN(at)) {
-      this.timeTravel.showNotice(
-        "The URL has an invalid timestamp.",
-        "Showing the live view. “at=” takes milliseconds since 1970.",
-      );
-    } else if (at !== undefined) {
-      void this.timeTravel.seek(at).then(() => {
-        // Another route may have been applied during the seek.
-        if (play && this.lastAppliedRoute === route) player.play(play.speed);
-      });
-    } else if (!this.timeTravel.isLive) {
-      player.goLive();
-    }
   }
 
   private readonly updateUrl = (): void => {
@@ -354,34 +291,6 @@ export class App {
     const hint = "Check that Zooscope is running, and reload the page.";
     this.options.services.toasts.add("problem", "Part of the page could not be loaded.", hint);
   };
-
-  private getSummary(): Summary | null {
-    const { store } = this.options.services;
-    const { at } = this.timeTravel.player;
-    if (at === null) return store.value("summary");
-    // During time travel, `value` is the recorded value of a topic, and `latest` is the live one.
-    return getSummaryAt(at, store.value("summary"), store.latest("summary"), store.latest("scenario")?.current);
-  }
-
-  private getZnodeTargets(): ActionTarget[] {
-    const { store, znodeSelection } = this.options.services;
-    return currentTargets({ selection: this.navigation.selection, store }, znodeSelection);
-  }
-
-  private getAvailableZnodeActions(): ZnodeActionId[] {
-    const paths = this.getZnodeTargets().map(({ path }) => path);
-    return paths.length ? this.options.services.znodeActions.available(paths).map(({ id }) => id) : [];
-  }
-
-  private focusSearch(): void {
-    const { page, presentationMode } = this.navigation;
-    const hasTree = page === "znodes" || (page === "overview" && !showsApplicationList(this.view()));
-    const isTreeVisible = hasTree && !presentationMode && !matchMedia(BREAKPOINTS["up-to-tablet"]).matches;
-    // Focus synchronously if possible, because the next key press is meant for the field.
-    if (isTreeVisible) return focusTreeSearch();
-    this.dispatch({ type: "navigate", page: "znodes" });
-    requestAnimationFrame(focusTreeSearch);
-  }
 
   private closeDeletedGroup(): void {
     const { path, isDeleted } = this.navigation.group;

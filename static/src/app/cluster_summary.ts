@@ -6,7 +6,7 @@ import { type TemplateResult, html, nothing } from "lit-html";
 import { formatApplicationSummary } from "../features/applications";
 import { showsApplicationList, countVoters, formatGroupKind } from "../features/overview";
 import { escapeInvisible } from "../format/names";
-import { renderTruncatedName } from "../format/truncated_names";
+import { renderTruncatedName } from "../format/render_truncated";
 import { pluralize } from "../format/numbers";
 import type { Group } from "../live/protocol";
 import type { ViewState } from "../live/view";

@@ -1,4 +1,4 @@
-import type { Selection } from "../live/view";
+import type { Selection } from "../live/location";
 
 /**
  * The two tabs of the inspector, which is the side panel with the details of the selection. Each tab keeps the last

@@ -1,5 +1,6 @@
 import { showsApplicationList } from "../features/overview";
-import type { PageName, Selection, ViewState } from "../live/view";
+import type { PageName, Selection } from "../live/location";
+import type { ViewState } from "../live/view";
 import { BREAKPOINTS } from "../ui/breakpoints";
 import type { GroupSubscription } from "./group_subscription";
 import { NO_TABS, type InspectorTabs, updateTabs } from "./inspector_tabs";
@@ -8,13 +9,14 @@ import type { Route } from "./route";
 /** Presentation mode is kept in session storage, so that it survives a reload but does not affect other tabs. */
 const PRESENTATION_STORAGE_KEY = "zooscope.presentation";
 
-/** The empty path stands for the group that the backend shows by default. No application is open then. */
+/** The group path while the user has not opened a group. The backend then chooses which one to show. */
 const DEFAULT_GROUP = "";
 
 /**
- * What the user is looking at: the page, the selection and the open group, such as the candidates of an election.
+ * What the user is looking at: the page, the selection and the open group.
  *
- * Outside the demo lab, the overview lists the groups as "applications". Opening an application opens its group.
+ * A group is a znode whose children form an election, a lock or a list of members. The UI calls it an "application".
+ * In the demo lab, the overview always shows the diagram of one group. Elsewhere, it starts with a list of them.
  */
 export class Navigation {
   page: PageName = "overview";
@@ -35,7 +37,8 @@ export class Navigation {
 
   get route(): Route {
     const { page, selection, group } = this;
-    return { page, selection, ...(page === "overview" && group.path ? { group: group.path } : {}) };
+    const hasGroupInUrl = page === "overview" && group.path !== DEFAULT_GROUP;
+    return hasGroupInUrl ? { page, selection, group: group.path } : { page, selection };
   }
 
   /** Whether one application is open in place of the application list. */
@@ -43,6 +46,7 @@ export class Navigation {
     return this.page === "overview" && this.group.path !== DEFAULT_GROUP && showsApplicationList(this.getView());
   }
 
+  /** Shows the state that a URL describes. */
   applyRoute({ page, selection, group = DEFAULT_GROUP }: Route): void {
     this.setPage(page);
     // Only the overview's URL names the group.
@@ -96,6 +100,7 @@ export class Navigation {
   switchGroup(path: string): void {
     this.group.switchTo(path);
     this.eventChainId = null;
+    // `select` also calls `onChange`.
     if (this.selection?.kind === "node") this.select(null);
     else this.onChange();
   }
@@ -120,6 +125,7 @@ export class Navigation {
 
   private setPage(page: PageName): void {
     this.page = page;
+    // The group's timeline is loaded only while it is visible.
     this.group.setTimelineVisible(page === "overview");
   }
 
@@ -129,15 +135,18 @@ export class Navigation {
     if (page === "health") return null;
     // On a phone, the inspector is a sheet that would cover the new page.
     if (matchMedia(BREAKPOINTS["up-to-phone"]).matches) return null;
-    const lastNodeOrServer = this.tabs.diagram;
-    return lastNodeOrServer ?? this.selection;
+    // Other pages prefer the last node or server to a selected znode.
+    const { diagram: nodeOrServerTab } = this.tabs;
+    return nodeOrServerTab ?? this.selection;
   }
 
+  /** Clears the selection and the inspector's tab if they refer to a node that is no longer in the diagram. */
   private forgetRemovedNodes(): void {
-    const { diagram } = this.getView();
-    const isRemoved = (item: Selection): boolean =>
-      item?.kind === "node" && diagram !== null && !diagram.nodes[item.id];
-    if (isRemoved(this.tabs.diagram)) this.tabs = { ...this.tabs, diagram: null };
+    const nodes = this.getView().diagram?.nodes;
+    if (!nodes) return;
+    const isRemoved = (item: Selection): boolean => item?.kind === "node" && !nodes[item.id];
+    const { diagram: nodeOrServerTab } = this.tabs;
+    if (isRemoved(nodeOrServerTab)) this.tabs = { ...this.tabs, diagram: null };
     if (isRemoved(this.selection)) this.selection = null;
   }
 

@@ -2,7 +2,8 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { getHealthBadge } from "../features/health";
 import { overviewHooks } from "../features/overview";
-import type { PageName, ViewState } from "../live/view";
+import type { PageName } from "../live/location";
+import type { ViewState } from "../live/view";
 import { icon } from "../ui/icons";
 import { onPlainClick } from "../ui/on_plain_click";
 import { getAvailablePages, type Page } from "./pages";

@@ -4,7 +4,8 @@ import { loadServersPage } from "../features/ensemble";
 import { loadHealthPage } from "../features/health";
 import { lab } from "./lab_loader";
 import { loadSessionsPage } from "../features/sessions";
-import type { PageName, ViewState } from "../live/view";
+import type { PageName } from "../live/location";
+import type { ViewState } from "../live/view";
 
 export interface Page {
   name: PageName;

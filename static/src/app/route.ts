@@ -1,6 +1,6 @@
 import { clusterUrl, stripClusterBasePath } from "../api/urls";
 import { getPage, PAGES } from "./pages";
-import type { PageName, Selection } from "../live/view";
+import type { PageName, Selection } from "../live/location";
 
 /** The part of the app's state that is stored in the URL. */
 export interface Route {

@@ -1,6 +1,7 @@
 // Decides which parts of the frame are shown on the current page.
 import { showsApplicationList, showsApplicationPage } from "../features/overview";
-import type { PageName, ViewState } from "../live/view";
+import type { PageName } from "../live/location";
+import type { ViewState } from "../live/view";
 
 /**
  * A layout has the name of its page, except that the overview page has three:

@@ -1,6 +1,7 @@
 // The keyboard shortcuts: the command that each key runs, and how the shortcuts dialog lists it.
 import { getSummaryPosition, getNextEntryId, showsApplicationList } from "../features/overview";
-import type { Command, ViewState, ZnodeActionId } from "../live/view";
+import type { Command, ZnodeActionId } from "../live/command";
+import type { ViewState } from "../live/view";
 import { lab } from "./lab_loader";
 import { getAvailablePages } from "./pages";
 
@@ -72,13 +73,11 @@ export function getShortcutSections(view: ViewState): ShortcutSection[] {
   const pageShortcuts = getAvailablePages(view).map((page) =>
     bind(page.key, page.description, () => ({ type: "navigate", page: page.name })),
   );
-  const sections = [{ title: "", shortcuts: [...GLOBAL_SHORTCUTS, ...pageShortcuts] }];
-  const addSection = (title: string, shortcuts: readonly Shortcut[]) =>
-    sections.push({ title, shortcuts: [...shortcuts] });
-  if (view.recording) addSection("In the time bar", TIME_BAR_SHORTCUTS);
+  const sections: ShortcutSection[] = [{ title: "", shortcuts: [...GLOBAL_SHORTCUTS, ...pageShortcuts] }];
+  if (view.recording) sections.push({ title: "In the time bar", shortcuts: TIME_BAR_SHORTCUTS });
   if (view.pathPermissions.canDoMoreThanRead) {
-    addSection("For the selected znode", ZNODE_SHORTCUTS);
-    addSection("In the tree", TREE_SHORTCUTS);
+    sections.push({ title: "For the selected znode", shortcuts: ZNODE_SHORTCUTS });
+    sections.push({ title: "In the tree", shortcuts: TREE_SHORTCUTS });
   }
   return sections.map(({ title, shortcuts }) => ({
     title,
@@ -117,10 +116,12 @@ function showPreviousEntry(view: ViewState): Command | null {
 
 function showNextEntry(view: ViewState): Command | null {
   const hasNextEntry = Boolean(getSummaryPosition(view)?.nextId);
-  return hasNextEntry ? { type: "show-event-chain", id: getNextEntryId(view) } : null;
+  if (!hasNextEntry) return null;
+  // `getNextEntryId` returns null if the next entry is the latest one, so that the summary follows new entries again.
+  return { type: "show-event-chain", id: getNextEntryId(view) };
 }
 
-/** Resets the demo lab's scenario if it has finished and still holds its end state. */
+/** Resets a finished scenario (a scripted experiment in the demo lab) whose end state is still on display. */
 function resetScenario(view: ViewState): Command | null {
   const run = lab?.getHeldRun(view);
   return run ? { type: "run-action", method: "scenario.reset", id: run.name } : null;

@@ -1,15 +1,20 @@
 // Parses the names of sequential znodes, to which ZooKeeper appends a counter, as in "lock-0000000042".
 
-/** A "-" that is a minus sign. After a letter or digit, it is a separator instead: "lock-0000000003" ends in 3. */
-const MINUS_SIGN = "(?<![\\p{L}\\p{N}])-";
-/** ZooKeeper's counter becomes negative when it overflows. It then ranges from -2147483648 to -000000001. */
-const NEGATIVE_NUMBER = `${MINUS_SIGN}(?:[12]\\d{9}|\\d{9})`;
-/** The first 3 digits of a 13-digit timestamp in ms. Applications such as HBase end their names with one. */
+// ZooKeeper formats the counter with "%010d", so a positive number has ten digits. Applications such as HBase end
+// their names with a 13-digit timestamp, such as 1797639612040, whose last ten digits must not count as a counter.
+/** The first three digits of such a timestamp: 150 to 199, with no digit before them. */
 const TIMESTAMP_START = "(?<!\\d)1[5-9]\\d";
-/** Ten digits that are not the end of a timestamp. */
 const POSITIVE_NUMBER = `(?<!${TIMESTAMP_START})\\d{10}`;
-/** Matches the sequence number at the end of a name. ZooKeeper formats it with "%010d". */
-const SEQUENCE_SUFFIX = new RegExp(`${NEGATIVE_NUMBER}$|${POSITIVE_NUMBER}$`, "u");
+
+// The counter is a 32-bit integer, and becomes negative when it overflows.
+/** A "-" that does not follow a letter or digit. In "lock-0000000003", the "-" is a separator, and the number is 3. */
+const MINUS_SIGN = "(?<![\\p{L}\\p{N}])-";
+/** -2147483648 to -1000000000. */
+const LONG_NEGATIVE_NUMBER = `${MINUS_SIGN}[12]\\d{9}`;
+/** -999999999 to -000000001. The sign takes one of the ten places. */
+const PADDED_NEGATIVE_NUMBER = `${MINUS_SIGN}\\d{9}`;
+
+const SEQUENCE_SUFFIX = new RegExp(`(?:${LONG_NEGATIVE_NUMBER}|${PADDED_NEGATIVE_NUMBER}|${POSITIVE_NUMBER})$`, "u");
 
 /** A sequential name in three parts: "lock-0000000042" is "lock-", "00000000" and "42". */
 export interface SequentialName {

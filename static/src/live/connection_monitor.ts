@@ -2,12 +2,12 @@
 //
 // The bridge is the backend process that talks to ZooKeeper. Each connection starts with a "hello" frame. Heartbeat
 // frames then report the bridge's state, and the other frames carry the values of topics to which the page subscribes.
-import { getConnectionStatus, HEARTBEAT_TIMEOUT_MS, type SocketState, STATE_LABELS } from "./connection_status";
+import { getConnectionStatus, HEARTBEAT_TIMEOUT_MS, type SocketState } from "./connection_status";
 import type { Heartbeat, Hello } from "./protocol";
 import type { ServerFrame } from "./socket";
 import type { ServerClock } from "./server_clock";
 import type { TopicStore } from "./store";
-import type { ClusterSummary, ConnectionStatus } from "./view";
+import type { ConnectionStatus } from "./view";
 
 /** Slightly longer than the heartbeat timeout, so that the data counts as stale when the timer fires. */
 const SILENCE_CHECK_INTERVAL_MS = HEARTBEAT_TIMEOUT_MS + 50;
@@ -18,6 +18,7 @@ export interface ConnectionMonitorOptions {
   getSocketState: () => SocketState;
   onHello: (hello: Hello) => void;
   onBridgeRecovered: () => void;
+  /** Reports that the page must render again. */
   onChange: () => void;
 }
 
@@ -28,18 +29,16 @@ export class ConnectionMonitor {
   /** When the data was last current, on the bridge's clock, or 0 if it never was. */
   private lastCurrentAt = 0;
   private silenceTimer: ReturnType<typeof setInterval> | undefined;
-  /** The `fingerprint` at the last call of `onChange`. */
+  /** A summary of the state at the last call of `onChange`, for detecting changes. */
   private reportedFingerprint = "";
 
   constructor(private readonly options: ConnectionMonitorOptions) {}
 
-  /**
-   * The current time on the bridge's clock, in ms. If Zooscope shows the files of a ZooKeeper data directory instead of
-   * a live cluster, the time stops at their last transaction.
-   */
+  /** The time that the page treats as the present, in ms on the bridge's clock. */
   get serverNow(): number {
+    // `data_directory` is set if the page shows the files of a ZooKeeper data directory instead of a live cluster.
     const lastTransactionAt = this.options.store.latest("status")?.data_directory?.at;
-    // While Zooscope is unreachable, the time advances anyway, so that the page can show how long the outage lasts.
+    // Files do not change, so the time stands still. During an outage it must run, to show how long the outage lasts.
     if (lastTransactionAt && !this.status.stale) return lastTransactionAt;
     return Date.now() + this.options.clock.offset;
   }
@@ -72,8 +71,9 @@ export class ConnectionMonitor {
       return serverNow;
     }
     const wasEverCurrent = this.lastCurrentAt !== 0;
+    if (!wasEverCurrent) return serverNow;
     // An outage is detected with a delay, so `lastCurrentAt` can be later than the start of the outage.
-    return wasEverCurrent ? Math.min(this.lastCurrentAt, staleSince) : serverNow;
+    return Math.min(this.lastCurrentAt, staleSince);
   }
 
   handleOpen(): void {
@@ -121,10 +121,11 @@ export class ConnectionMonitor {
       onBridgeRecovered();
     }
     if (!this.status.stale) this.lastCurrentAt = this.serverNow;
-    // Always report a late heartbeat. When the computer wakes from sleep, the page can render the stale state before
-    // the silence timer has reported it. The recovery would then leave the fingerprint unchanged and go unreported.
-    const isFirstOrLate = !previous || receivedAt - previous.received > HEARTBEAT_TIMEOUT_MS;
-    if (isFirstOrLate) this.report();
+    const isFirst = previous === null;
+    const isLate = previous !== null && receivedAt - previous.received > HEARTBEAT_TIMEOUT_MS;
+    // A late heartbeat ends a stale period. The page may have rendered that period without any report, for example when
+    // the computer woke from sleep, so it must render again even if the fingerprint is the same.
+    if (isFirst || isLate) this.report();
     else this.reportIfChanged();
   }
 
@@ -153,17 +154,4 @@ export class ConnectionMonitor {
     this.reportedFingerprint = this.fingerprint;
     this.options.onChange();
   }
-}
-
-const CLUSTER_STATE_LABELS = { ...STATE_LABELS, critical: "CRITICAL" } as const;
-
-/** Lists all clusters with their states. The list is empty if there is only one cluster. */
-export function listClusters(hello: Hello | null, heartbeat: Heartbeat | null): ClusterSummary[] {
-  return (hello?.clusters ?? []).map(({ name, title, label }) => ({
-    name,
-    title,
-    label: label ?? "",
-    state: CLUSTER_STATE_LABELS[heartbeat?.states?.[name] ?? "connecting"],
-    isCurrent: name === hello?.name,
-  }));
 }

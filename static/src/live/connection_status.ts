@@ -3,9 +3,9 @@
 // Data passes from ZooKeeper through the bridge process and the web server to the browser. The socket's state covers
 // the last hop. Heartbeats report whether the web server can reach the bridge. The `status` topic, a value that the
 // bridge keeps up to date, reports whether the bridge can reach ZooKeeper.
+import { statusFromTopic } from "./cluster_status";
 import type { Heartbeat, Status } from "./protocol";
 import type { ConnectionStatus } from "./view";
-import { formatCount } from "../format/numbers";
 
 /** Without a heartbeat for this long, the data counts as stale. */
 export const HEARTBEAT_TIMEOUT_MS = 3_000;
@@ -25,21 +25,6 @@ const BRIDGE_MESSAGES = {
   unresponsive: "The bridge process, which monitors ZooKeeper, is not responding.",
   up: "",
 } as const;
-
-/**
- * Explains why no current data arrives. Returns "" if the connection is healthy, and during the first connection
- * attempt. An open socket counts as lost if its frames have stopped, because browsers do not detect a lost network.
- */
-export function describeConnectionLoss(
-  socket: SocketState,
-  lastFrameAt: number,
-  now: number,
-  bridge: Heartbeat["bridge"] = "up",
-): string {
-  if (socket.kind === "open")
-    return now - lastFrameAt > HEARTBEAT_TIMEOUT_MS ? "Zooscope is not sending data." : BRIDGE_MESSAGES[bridge];
-  return socket.kind === "connecting" && !socket.isReconnect ? "" : socket.reason;
-}
 
 export interface ConnectionInputs {
   socket: SocketState;
@@ -104,73 +89,20 @@ function checkTopics(inputs: ConnectionInputs): ConnectionStatus | null {
   return null;
 }
 
-/** Returns the status according to the `status` topic alone. */
-export function statusFromTopic(status: Status | null): ConnectionStatus {
-  if (!status) return { state: "CONNECTING", since: 0, reason: "Waiting for data.", stale: true };
-  const connection = {
-    state: STATE_LABELS[status.state],
-    since: status.since,
-    reason: describeStatus(status),
-    stale: false,
-  };
-  return status.problem && connection.state === "LIVE"
-    ? { ...connection, state: "LIVE", hasWarning: true }
-    : connection;
-}
-
-/** The UI label for each cluster state. */
-export const STATE_LABELS = {
-  connecting: "CONNECTING",
-  live: "LIVE",
-  "catching-up": "CATCHING UP",
-  stale: "STALE",
-  "read-only": "READ-ONLY",
-  "no-quorum": "NO QUORUM",
-  "data-directory": "DATA DIRECTORY",
-  down: "BRIDGE DOWN",
-} as const;
-
-/** Describes how Zooscope learns of changes (from log files, the transaction stream or watches), and any limits. */
-export function describeChangeSource({ transactions, data_directory: directory }: Status): {
-  name: string;
-  detail: string;
-} {
-  if (directory) {
-    const detail = directory.loading ? "They are still loading." : "Every logged change is listed with its session.";
-    return { name: "Transaction logs", detail };
-  }
-  return transactions
-    ? { name: "Transaction stream", detail: "Zooscope receives every transaction from the leader." }
-    : {
-        name: "Watch mode",
-        detail: "Watches do not identify the writer, and rapid writes are coalesced into the last value.",
-      };
-}
-
-/** Explains the state. While the tree is loading, `status.read` is the number of znodes read so far. */
-function describeStatus(status: Status): string {
-  if (status.problem) return [status.problem.message, status.problem.hint].filter(Boolean).join(" ");
-  switch (status.state) {
-    case "data-directory":
-      return "The data comes from snapshots and transaction logs, not from a server.";
-    case "connecting":
-      if (status.data_directory) return "Reading the data directory.";
-      return status.read
-        ? `Loading the tree: ${formatCount(status.read)} znodes so far.`
-        : "Connecting to the ensemble.";
-    case "catching-up":
-      return status.read
-        ? `Reloading the tree after a burst of changes: ${formatCount(status.read)} znodes so far.`
-        : "Changes are arriving faster than Zooscope can process them.";
-    case "stale":
-      return "Zooscope has lost its connection to the ensemble.";
-    case "read-only":
-      return "Connected to a server without a quorum. It rejects writes, and reads may be stale.";
-    case "no-quorum":
-      return "Too few servers are up. Writes fail and sessions do not expire.";
-    case "live": {
-      const { name, detail } = describeChangeSource(status);
-      return `${name}. ${detail}`;
-    }
-  }
+/**
+ * A simpler check for pages that need only a message. Explains why no current data arrives, or returns "" if there is
+ * no problem to report.
+ */
+export function describeConnectionLoss(
+  socket: SocketState,
+  lastFrameAt: number,
+  now: number,
+  bridge: Heartbeat["bridge"] = "up",
+): string {
+  const isFirstAttempt = socket.kind === "connecting" && !socket.isReconnect;
+  if (isFirstAttempt) return "";
+  if (socket.kind !== "open") return socket.reason;
+  // Browsers do not detect a lost network, so an open socket counts as lost if its frames have stopped.
+  if (now - lastFrameAt > HEARTBEAT_TIMEOUT_MS) return "Zooscope is not sending data.";
+  return BRIDGE_MESSAGES[bridge];
 }

@@ -23,7 +23,7 @@ export const SESSION_SUBSETS = ["all", "owning", "members", "unconnected"] as co
 export type SessionSubset = (typeof SESSION_SUBSETS)[number];
 
 /** The number of rows that are shown at a time. */
-export const SESSION_ROWS = 50;
+export const SESSIONS_PER_PAGE = 50;
 
 export interface SessionsQuery {
   offset: number;
@@ -35,7 +35,7 @@ export interface SessionsQuery {
 
 /** Returns the key for one page of the session list. */
 export function sessionsTopic({ offset, order, reverse, filter, show }: SessionsQuery): TopicKey<"sessions"> {
-  let query = `offset=${offset}&limit=${SESSION_ROWS}`;
+  let query = `offset=${offset}&limit=${SESSIONS_PER_PAGE}`;
   if (order !== "name") query += `&order=${order}`;
   if (reverse) query += "&reverse=yes";
   if (filter) query += `&filter=${encode(filter)}`;

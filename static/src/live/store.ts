@@ -4,13 +4,20 @@
 // with the whole value, and then "delta" frames with merge patches.
 import { changesOnlyGauges } from "./gauge_fields";
 import type { Delta, Problem, Snapshot, ErrorFrame } from "./protocol";
+import {
+  callListeners,
+  createEntry,
+  displayedValue,
+  type Listener,
+  notifyOfLatestValue,
+  pinLatestValue,
+  type TopicEntry,
+} from "./topic_entry";
 import type { TopicKey, TopicValue } from "./topics";
 import { type JsonObject, isObject, applyPatch } from "./merge_patch";
 
 /** Receives a topic's value, or null if it has none. */
 export type TopicListener<Key extends TopicKey> = (value: TopicValue<Key> | null) => void;
-
-type Listener = (value: unknown) => void;
 
 /** Read-only access to topics. */
 export interface TopicSource {
@@ -22,27 +29,13 @@ export interface LiveTopics extends TopicSource {
   value<Key extends TopicKey>(topic: Key): TopicValue<Key> | null;
 }
 
+/** "listeners" receive the displayed value of a topic, and "liveListeners" receive the latest one. */
+type ListenerSetName = "listeners" | "liveListeners";
+
 export type SendRequest = (op: "subscribe" | "unsubscribe", topic: string) => void;
 
 /** The delay before subscribing again after the server has ended a subscription because there were too many. */
 const RESUBSCRIBE_DELAY_MS = 30_000;
-
-/** The state of one subscribed topic. */
-interface Entry {
-  /** The latest value from the server. */
-  value: JsonObject | null;
-  /** The value to display while the store is frozen, or the reason why there is none. */
-  pinned: { value: JsonObject | null; problem: Problem | null } | undefined;
-  /** The version of `value`. A delta applies only if it has the same `epoch` and the sequence number `seq + 1`. */
-  epoch: number;
-  seq: number;
-  /** While a snapshot is pending, the value is outdated and deltas are ignored. */
-  awaitingSnapshot: boolean;
-  problem: Problem | null;
-  listeners: Set<Listener>;
-  /** Listeners that receive the latest value even while the store is frozen. */
-  liveListeners: Set<Listener>;
-}
 
 /**
  * Holds the values of the subscribed topics, and keeps them current by applying the server's snapshots and deltas. For
@@ -50,11 +43,11 @@ interface Entry {
  * latest ones.
  */
 export class TopicStore {
-  private readonly entries = new Map<string, Entry>();
+  private readonly entries = new Map<string, TopicEntry>();
   /** True while paused or time traveling, when `value` can differ from `latest`. */
   frozen = false;
   private isConnected = false;
-  /** The callback that was passed to `freeze`, if any. */
+  /** During time travel, looks up the recorded value of a newly subscribed topic, and passes it to `pin`. */
   private pinRecordedValue: ((topic: string) => void) | null = null;
 
   constructor(private readonly sendRequest: SendRequest) {}
@@ -76,7 +69,7 @@ export class TopicStore {
   private addListener<Key extends TopicKey>(
     topic: Key,
     listener: TopicListener<Key>,
-    listenerSet: "listeners" | "liveListeners",
+    listenerSet: ListenerSetName,
   ): () => void {
     const entry = this.entries.get(topic) ?? this.addEntry(topic);
     const isLive = listenerSet === "liveListeners";
@@ -85,29 +78,23 @@ export class TopicStore {
     // A new wrapper for each subscription lets the same function be in the set twice.
     const wrapper: Listener = (value) => listener(value as TopicValue<Key> | null);
     entry[listenerSet].add(wrapper);
-    const value = isLive ? entry.value : displayedValue(entry);
+    const value = isLive ? entry.latest : displayedValue(entry);
     if (value) wrapper(value);
-    return () => {
-      const current = this.entries.get(topic);
-      if (!current?.[listenerSet].has(wrapper)) return; // Already unsubscribed.
-      current[listenerSet].delete(wrapper);
-      if (current.listeners.size || current.liveListeners.size) return;
-      this.entries.delete(topic);
-      if (this.isConnected) this.sendRequest("unsubscribe", topic);
-    };
+    return () => this.removeListener(topic, wrapper, listenerSet);
   }
 
-  private addEntry(topic: string): Entry {
-    const entry: Entry = {
-      value: null,
-      pinned: undefined,
-      epoch: 0,
-      seq: 0,
-      awaitingSnapshot: true,
-      problem: null,
-      listeners: new Set(),
-      liveListeners: new Set(),
-    };
+  /** Removes a listener, and unsubscribes from the server if it was the topic's last. */
+  private removeListener(topic: string, listener: Listener, listenerSet: ListenerSetName): void {
+    const entry = this.entries.get(topic);
+    if (!entry?.[listenerSet].has(listener)) return; // Already removed.
+    entry[listenerSet].delete(listener);
+    if (entry.listeners.size || entry.liveListeners.size) return;
+    this.entries.delete(topic);
+    if (this.isConnected) this.sendRequest("unsubscribe", topic);
+  }
+
+  private addEntry(topic: string): TopicEntry {
+    const entry = createEntry();
     this.entries.set(topic, entry);
     if (this.isConnected) this.sendRequest("subscribe", topic);
     return entry;
@@ -121,7 +108,7 @@ export class TopicStore {
 
   /** Returns the latest value, even while the store is frozen. */
   latest<Key extends TopicKey>(topic: Key): TopicValue<Key> | null {
-    return (this.entries.get(topic)?.value ?? null) as TopicValue<Key> | null;
+    return (this.entries.get(topic)?.latest ?? null) as TopicValue<Key> | null;
   }
 
   /** Returns the error that explains a missing value. */
@@ -144,7 +131,7 @@ export class TopicStore {
   /** Whether any value predates the current connection or the last restart of the backend. */
   get outdated(): boolean {
     return [...this.entries.values()].some(
-      (entry) => entry.value !== null && entry.awaitingSnapshot && entry.problem === null,
+      (entry) => entry.latest !== null && entry.awaitingSnapshot && entry.problem === null,
     );
   }
 
@@ -176,60 +163,60 @@ export class TopicStore {
     else this.applyDelta(entry, frame);
   }
 
-  private applySnapshot(entry: Entry, { data, epoch, seq }: Snapshot): void {
+  private applySnapshot(entry: TopicEntry, { data, epoch, seq }: Snapshot): void {
     if (!isObject(data)) return;
-    entry.value = data;
+    entry.latest = data;
     entry.epoch = epoch;
     entry.seq = seq;
     entry.awaitingSnapshot = false;
     entry.problem = null;
-    this.notifyListeners(entry);
+    notifyOfLatestValue(entry, this.frozen);
   }
 
-  private applyDelta(entry: Entry, { topic, patch, epoch, seq }: Delta): void {
+  private applyDelta(entry: TopicEntry, { topic, patch, epoch, seq }: Delta): void {
     if (entry.awaitingSnapshot) return;
     const isNextInSequence = epoch === entry.epoch && seq === entry.seq + 1;
-    if (!isNextInSequence || !entry.value || !isObject(patch)) {
+    if (!isNextInSequence || !entry.latest || !isObject(patch)) {
       // Subscribing again makes the server send a new snapshot.
       entry.awaitingSnapshot = true;
       this.sendRequest("subscribe", topic);
       return;
     }
-    entry.value = applyPatch(entry.value, patch);
+    entry.latest = applyPatch(entry.latest, patch);
     entry.seq = seq;
     // Gauges change constantly, so their new values wait for the next render instead of causing one.
-    if (!changesOnlyGauges(patch)) this.notifyListeners(entry);
+    if (!changesOnlyGauges(patch)) notifyOfLatestValue(entry, this.frozen);
   }
 
-  private applyError(topic: string, entry: Entry, problem: Problem): void {
+  private applyError(topic: string, entry: TopicEntry, problem: Problem): void {
     entry.problem = problem;
     // The subscription continues after an error with the code "failed". Every other error ends it.
     if (problem.code !== "failed") this.handleUnsubscribed(topic, entry);
-    this.notifyListeners(entry);
+    notifyOfLatestValue(entry, this.frozen);
   }
 
   /** Handles a subscription that the server has ended. If the subscription limit was the cause, retries later. */
-  private handleUnsubscribed(topic: string, entry: Entry): void {
-    entry.value = null;
+  private handleUnsubscribed(topic: string, entry: TopicEntry): void {
+    entry.latest = null;
     entry.awaitingSnapshot = true;
     if (entry.problem?.code !== "too-many") return;
     setTimeout(() => {
-      if (this.isConnected && entry.problem && this.entries.get(topic) === entry) this.sendRequest("subscribe", topic);
+      const isStillWanted = this.entries.get(topic) === entry;
+      if (this.isConnected && entry.problem && isStillWanted) this.sendRequest("subscribe", topic);
     }, RESUBSCRIBE_DELAY_MS);
   }
 
   /**
-   * Keeps displaying the current values until `pin` replaces them. Frames still update the latest values.
-   *
-   * Time travel passes `pinRecordedValue`, which must call `pin` for each topic that is subscribed to later. A plain
-   * pause has no recorded values, so a topic without a value is pinned to the first one that arrives.
+   * Keeps displaying the current values until `pin` replaces them. Frames still update the latest values. Time travel
+   * passes `pinRecordedValue`, and a plain pause does not.
    */
   freeze(pinRecordedValue: ((topic: string) => void) | null = null): void {
     this.frozen = true;
     this.pinRecordedValue = pinRecordedValue;
+    const isTimeTravel = pinRecordedValue !== null;
     for (const entry of this.entries.values()) {
-      const waitsForFirstValue = !entry.value && !pinRecordedValue;
-      if (!waitsForFirstValue) pinLatestValue(entry);
+      // During a pause, a topic that is still loading stays unpinned, so that it can display its first value.
+      if (isTimeTravel || entry.latest) pinLatestValue(entry);
     }
   }
 
@@ -246,39 +233,14 @@ export class TopicStore {
     callListeners(entry.listeners, value, isJump);
   }
 
-  /** Displays the latest values again and notifies all listeners. With `isJump`, they first receive null. */
+  /** Displays the latest values again and notifies the listeners. With `isJump`, they first receive null. */
   unfreeze({ isJump = false } = {}): void {
     this.frozen = false;
     this.pinRecordedValue = null;
     for (const entry of this.entries.values()) {
       entry.pinned = undefined;
-      if (isJump || entry.value || entry.problem) callListeners(entry.listeners, entry.value, isJump);
+      const hasLoaded = entry.latest || entry.problem;
+      if (isJump || hasLoaded) callListeners(entry.listeners, entry.latest, isJump);
     }
   }
-
-  private notifyListeners(entry: Entry): void {
-    callListeners(entry.liveListeners, entry.value);
-    if (this.frozen) {
-      // The displayed value must not change, but a topic that has none yet is pinned to the first one that arrives.
-      if (entry.pinned) return;
-      pinLatestValue(entry);
-    }
-    callListeners(entry.listeners, entry.value);
-  }
-}
-
-function callListeners(listeners: ReadonlySet<Listener>, value: JsonObject | null, isJump = false): void {
-  // Iterate over a copy, because a listener may subscribe or unsubscribe.
-  for (const listener of Array.from(listeners)) {
-    if (isJump && value) listener(null);
-    listener(value);
-  }
-}
-
-function pinLatestValue(entry: Entry): void {
-  entry.pinned = { value: entry.value, problem: entry.problem };
-}
-
-function displayedValue(entry: Entry): JsonObject | null {
-  return entry.pinned ? entry.pinned.value : entry.value;
 }

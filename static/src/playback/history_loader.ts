@@ -3,10 +3,10 @@ import type { Recording } from "./recording";
 import type { Segment } from "./segment";
 import { sleep } from "./sleep";
 
-/** During playback, the loader waits this long after each topic. */
+/** During playback, the loader waits this long after each topic, to limit the rate of history queries. */
 const PLAYBACK_LOAD_INTERVAL_MS = 400;
 
-/** After a jump, the previous values stay on screen for this long while the new ones load. */
+/** After a seek, the previous values stay on screen for this long while the new ones load. */
 const STALE_VALUE_GRACE_MS = 300;
 
 const TRANSIENT_ERROR_CODES = new Set(["unknown", "failed", "not-live", "not-recorded"]);
@@ -27,6 +27,16 @@ const LIVE_ONLY_RESULT = {
   },
 };
 
+/** Identifies the state of the znode tree. The object is replaced only when a field changes, so `===` compares it. */
+interface TreeVersion {
+  zxid?: unknown;
+  /** The recorded list of recent events. */
+  timeline?: unknown;
+}
+
+/** What a loaded value is valid for: one version of the tree while playing, or one exact time while paused. */
+type Validity = TreeVersion | PlayerState["at"];
+
 interface PlayerState {
   /** The displayed time, or null in the live view. */
   readonly at: number | null;
@@ -40,10 +50,9 @@ interface PlayerState {
  */
 export class HistoryLoader {
   private isLoading = false;
-  /** Identifies the state of the znode tree. The object is replaced only when a field changes, so `===` compares it. */
-  private treeVersion: { zxid?: unknown; timeline?: unknown } = {};
-  /** The `cacheKey` with which each topic was last loaded, least recently loaded first. */
-  private readonly cacheKeyByTopic = new Map<string, unknown>();
+  private treeVersion: TreeVersion = {};
+  /** The loaded topics, least recently loaded first. */
+  private readonly validityByTopic = new Map<string, Validity>();
   private staleValueTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
@@ -54,7 +63,7 @@ export class HistoryLoader {
     private readonly isInSegment: (topic: string) => boolean,
   ) {}
 
-  /** Checks whether the znode tree has changed at the newly displayed time. */
+  /** Replaces `treeVersion` if the znode tree is different at the newly displayed time. */
   updateTreeVersion(segment: Segment, at: number): void {
     const zxid = segment.value("status", at)?.["zxid"];
     // The recorded zxid lags behind events, so a new list of recent events also counts as a change.
@@ -71,7 +80,7 @@ export class HistoryLoader {
       const [topic] = this.pendingTopics;
       if (topic === undefined) break;
       const requestedAt = player.at;
-      const { cacheKey } = this;
+      const validity = this.currentValidity;
       const { value, problem } = HISTORY_TOPICS.test(topic)
         ? await this.recording.topic(topic, requestedAt)
         : LIVE_ONLY_RESULT;
@@ -79,8 +88,8 @@ export class HistoryLoader {
       const isStillRelevant = player.at === requestedAt || player.playing;
       if (isStillRelevant) {
         // Deleting first moves the topic to the end of the map's order.
-        this.cacheKeyByTopic.delete(topic);
-        this.cacheKeyByTopic.set(topic, cacheKey);
+        this.validityByTopic.delete(topic);
+        this.validityByTopic.set(topic, validity);
         this.store.pin(topic, value, problem, { isJump: !player.playing });
         if (problem && TRANSIENT_ERROR_CODES.has(problem.code)) setTimeout(this.retryTopic, RETRY_DELAY_MS, topic);
       }
@@ -89,7 +98,7 @@ export class HistoryLoader {
     this.isLoading = false;
   }
 
-  /** Clears the topics that are still pending shortly after a jump, so that they do not show another time's values. */
+  /** Clears the topics that are still pending shortly after a seek, so that they do not show another time's values. */
   clearStaleValuesSoon(): void {
     clearTimeout(this.staleValueTimer);
     this.staleValueTimer = setTimeout(() => {
@@ -98,30 +107,26 @@ export class HistoryLoader {
   }
 
   reset(): void {
-    this.cacheKeyByTopic.clear();
+    this.validityByTopic.clear();
     clearTimeout(this.staleValueTimer);
   }
 
-  /**
-   * Topics are reloaded whenever this value changes. While paused, that is on every seek. While playing, it is only
-   * when the tree has changed.
-   */
-  private get cacheKey(): unknown {
+  /** Topics are reloaded whenever this changes: on every seek while paused, and with the tree while playing. */
+  private get currentValidity(): Validity {
     return this.player.playing ? this.treeVersion : this.player.at;
   }
 
   /** The topics that must be loaded or reloaded, least recently loaded first. */
   private get pendingTopics(): string[] {
-    const isCurrent = (topic: string): boolean =>
-      this.cacheKeyByTopic.has(topic) && this.cacheKeyByTopic.get(topic) === this.cacheKey;
+    const isCurrent = (topic: string): boolean => this.validityByTopic.get(topic) === this.currentValidity;
     const topics = this.store.topics.filter((topic) => !this.isInSegment(topic) && !isCurrent(topic));
     // A topic that was never loaded has the index -1, so it comes first.
-    const loadOrder = [...this.cacheKeyByTopic.keys()];
+    const loadOrder = [...this.validityByTopic.keys()];
     return topics.sort((a, b) => loadOrder.indexOf(a) - loadOrder.indexOf(b));
   }
 
   private readonly retryTopic = (topic: string): void => {
-    this.cacheKeyByTopic.delete(topic);
+    this.validityByTopic.delete(topic);
     if (this.player.at !== null) void this.loadPendingTopics();
   };
 }

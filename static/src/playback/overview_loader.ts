@@ -4,10 +4,18 @@ import type { Recording } from "./recording";
 import { chooseStepMs, type TimeWindow } from "./time_scale";
 
 const MAX_BUCKETS = 240;
-const MIN_REFRESH_INTERVAL_MS = 20_000;
+const REFRESHES_PER_BUCKET = 10;
+const MIN_DEFAULT_REFRESH_INTERVAL_MS = 20_000;
 const HOVER_REFRESH_INTERVAL_MS = 2_000;
 /** The time that it can take for a new event to be recorded and to appear in the overview. */
 const EVENT_DELAY_MS = 8_000;
+const PENDING_EVENT_REFRESH_INTERVAL_MS = EVENT_DELAY_MS / 2;
+
+interface OverviewRequest extends TimeWindow {
+  /** Requests with the same key ask for the same overview, so a later one only refreshes it. */
+  key: string;
+  sentAt: number;
+}
 
 /**
  * Loads the overview of the recording that the time bar draws, and keeps it up to date. An overview covers a time
@@ -16,8 +24,8 @@ const EVENT_DELAY_MS = 8_000;
 export class OverviewLoader {
   /** Null until it is loaded, or if recording is disabled. */
   overview: Overview | null = null;
-  /** The last completed request. A request with the same `key` would only refresh its result. */
-  lastRequest: (TimeWindow & { key: string; sentAt: number }) | null = null;
+  /** The last request that has completed. */
+  lastRequest: OverviewRequest | null = null;
   isRecordingDisabled = false;
   /** Whether the pointer is over the time bar. */
   isHovered = false;
@@ -26,10 +34,7 @@ export class OverviewLoader {
   private eventChainIds = "";
   /** When `eventChainIds` last changed. */
   private lastEventAt = 0;
-  /**
-   * Whether Zooscope is still reading the history from a ZooKeeper data directory. When it finishes, the overview is
-   * requested again.
-   */
+  /** Whether Zooscope is still reading the history from a ZooKeeper data directory. */
   private isHistoryLoading = false;
 
   constructor(
@@ -56,16 +61,15 @@ export class OverviewLoader {
     const from = Math.floor(window.from / bucketMs) * bucketMs;
     const to = Math.ceil(window.to / bucketMs) * bucketMs;
     const includesNow = to >= now;
-    // A window that includes the present moves constantly, so its start does not count as a change of position.
-    const position = includesNow ? "" : from;
-    // A different key forces a reload, for example when the history has finished loading.
-    const key = `${bucketMs} ${position} ${this.isHistoryLoading}`;
+    const key = this.getRequestKey(bucketMs, includesNow ? "present" : from);
     if (this.lastRequest?.key === key) {
       // The past does not change, so only a window that includes the present needs refreshing.
+      if (!includesNow) return;
       const { sentAt } = this.lastRequest;
-      const isRefreshDue = includesNow && now - sentAt >= this.getRefreshIntervalMs(sentAt, bucketMs);
+      const isRefreshDue = now - sentAt >= this.getRefreshIntervalMs(sentAt, bucketMs);
       if (!isRefreshDue) return;
     }
+
     this.isLoading = true;
     const bucketCount = Math.round((to - from) / bucketMs);
     const { value: overview } = await this.recording.overview(from, to, bucketCount);
@@ -78,14 +82,18 @@ export class OverviewLoader {
   }
 
   /**
-   * Returns how often to reload the overview. Every open page polls, so the default is slow: ten times per bucket,
-   * which is about as often as the last bar changes visibly. Polling is faster while the pointer is over the bar, and
-   * while a recent event may still be missing.
+   * The key changes when the overview must be reloaded at once: the user has zoomed or panned, or the history
+   * has finished loading. `position` is the start of the window, or "present" for a window that moves with the clock.
    */
+  private getRequestKey(bucketMs: number, position: number | "present"): string {
+    return `${bucketMs} ${position} ${this.isHistoryLoading}`;
+  }
+
   private getRefreshIntervalMs(lastSentAt: number, bucketMs: number): number {
     if (this.isHovered) return HOVER_REFRESH_INTERVAL_MS;
     const mayLackLastEvent = lastSentAt < this.lastEventAt + EVENT_DELAY_MS;
-    if (mayLackLastEvent) return EVENT_DELAY_MS / 2;
-    return Math.max(MIN_REFRESH_INTERVAL_MS, bucketMs / 10);
+    if (mayLackLastEvent) return PENDING_EVENT_REFRESH_INTERVAL_MS;
+    // Every open page polls, so the default is slow: about as often as the last bar changes visibly.
+    return Math.max(MIN_DEFAULT_REFRESH_INTERVAL_MS, bucketMs / REFRESHES_PER_BUCKET);
   }
 }

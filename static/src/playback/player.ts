@@ -23,9 +23,12 @@ const RECORDING_LAG_TIMEOUT_MS = 10_000;
 /** The next segment is loaded this long, in real time, before playback reaches it. */
 const PREFETCH_WINDOW_MS = 5_000;
 
+/** The store keeps an error ("problem") next to each value. Recorded values have none. */
+const NO_PROBLEM = null;
+
 interface SeekTarget {
   at: number;
-  /** Whether to show the first frame that includes the event at `at`, instead of `at` itself. */
+  /** An event can be recorded slightly late. If true, show the first frame that includes the event at `at`. */
   afterEvent: boolean;
 }
 
@@ -63,8 +66,8 @@ export class Player {
   playing = false;
   speed = 1;
   private readonly segments: SegmentCache;
-  /** Provides the topics that the segments do not contain. */
-  private readonly history: HistoryLoader;
+  /** Fetches and pins the topics that the segments do not contain, such as a znode's children. */
+  private readonly historyLoader: HistoryLoader;
   private currentSegment: Segment | null = null;
   /** Set while `processSeeks` runs. Concurrent seeks share it. */
   private seekPromise: Promise<void> | null = null;
@@ -74,7 +77,7 @@ export class Player {
   constructor(private readonly options: PlayerOptions) {
     this.segments = new SegmentCache(options.recording, options.onError);
     const isInSegment = (topic: string): boolean => this.currentSegment?.has(topic) ?? false;
-    this.history = new HistoryLoader(options.store, options.recording, this, isInSegment);
+    this.historyLoader = new HistoryLoader(options.store, options.recording, this, isInSegment);
   }
 
   /** Pauses or resumes. */
@@ -90,8 +93,23 @@ export class Player {
     this.playing = false;
     if (this.at === null) {
       this.at = now;
-      this.options.store.freeze(hasRecording ? (topic) => void this.handleNewTopic(topic) : null);
+      const onNewTopic = hasRecording ? (topic: string) => void this.handleNewTopic(topic) : null;
+      this.options.store.freeze(onNewTopic);
     }
+    this.options.onChange();
+  }
+
+  /** Plays the recording from the displayed time. */
+  play(speed = this.speed): void {
+    this.speed = speed;
+    if (this.playing || this.at === null) return;
+    this.playing = true;
+    void this.playLoop();
+  }
+
+  /** Stops playing and stays at the displayed time. */
+  stop(): void {
+    this.playing = false;
     this.options.onChange();
   }
 
@@ -110,7 +128,7 @@ export class Player {
     this.eventAt = null;
     this.currentSegment = null;
     this.playing = false;
-    this.history.reset();
+    this.historyLoader.reset();
     this.options.onChange();
   }
 
@@ -125,30 +143,32 @@ export class Player {
     return (this.seekPromise ??= this.processSeeks());
   }
 
+  /** Returns a topic's value at the displayed time, even if it has no subscribers. */
+  recordedValue<T>(topic: string): T | null {
+    return this.at === null ? null : ((this.currentSegment?.value(topic, this.at) ?? null) as T | null);
+  }
+
+  /** Loads and shows `seekTarget`. Repeats if the user has sought another time in the meantime. */
   private async processSeeks(): Promise<void> {
     // Yield first, so that `seekTo` has stored `seekPromise` before this method clears it.
     await Promise.resolve();
-    // The user may seek again or go live while a segment is loading.
     while (this.seekTarget) {
-      const { seekTarget } = this;
-      const segment = await this.loadWhenRecorded(seekTarget);
-      if (this.at === null) break;
-      if (this.seekTarget === seekTarget) this.seekTarget = null;
-      if (segment) {
-        const displayAt = seekTarget.afterEvent ? segment.getEventDisplayTime(seekTarget.at) : seekTarget.at;
-        this.show(segment, displayAt, { isJump: true });
-        this.eventAt = seekTarget.afterEvent ? seekTarget.at : null;
-      } else if (!this.currentSegment) {
-        // Loading failed, and there is no earlier point in the recording to stay at.
-        this.goLive();
-      }
+      const target = this.seekTarget;
+      const segment = await this.loadWhenRecorded(target);
+      const hasGoneLive = this.at === null;
+      if (hasGoneLive) break;
+      const isLatestTarget = this.seekTarget === target;
+      if (isLatestTarget) this.seekTarget = null;
+      if (segment) this.showSeekTarget(segment, target);
+      // Loading failed. Stay at the current point in the recording, or go live if there is none.
+      else if (!this.currentSegment) this.goLive();
     }
     this.seekPromise = null;
   }
 
-  /** Returns a topic's value at the displayed time, even if it has no subscribers. */
-  recordedValue<T>(topic: string): T | null {
-    return this.at === null ? null : ((this.currentSegment?.value(topic, this.at) ?? null) as T | null);
+  private showSeekTarget(segment: Segment, { at, afterEvent }: SeekTarget): void {
+    this.show(segment, afterEvent ? segment.getEventDisplayTime(at) : at, { isJump: true });
+    this.eventAt = afterEvent ? at : null;
   }
 
   /** Loads the segment for a time. On a busy machine the recording lags by some seconds, so this waits for it. */
@@ -167,18 +187,7 @@ export class Player {
     }
   }
 
-  play(speed = this.speed): void {
-    this.speed = speed;
-    if (this.playing || this.at === null) return;
-    this.playing = true;
-    void this.playLoop();
-  }
-
-  stop(): void {
-    this.playing = false;
-    this.options.onChange();
-  }
-
+  /** Advances the displayed time on every frame, until playback is stopped or reaches the present. */
   private async playLoop(): Promise<void> {
     const loopId = Symbol();
     this.playLoopId = loopId;
@@ -215,19 +224,24 @@ export class Player {
     this.at = displayedAt;
     this.eventAt = null;
     this.currentSegment = segment;
-    this.history.updateTreeVersion(segment, displayedAt);
-    for (const topic of this.options.store.topics)
-      if (segment.has(topic)) this.options.store.pin(topic, segment.value(topic, displayedAt), null, { isJump });
-    if (isJump) this.history.clearStaleValuesSoon();
-    void this.history.loadPendingTopics();
+    // During playback, the loader fetches its topics again only when the znode tree has changed.
+    this.historyLoader.updateTreeVersion(segment, displayedAt);
+
+    const { store } = this.options;
+    for (const topic of store.topics)
+      if (segment.has(topic)) store.pin(topic, segment.value(topic, displayedAt), NO_PROBLEM, { isJump });
+
+    // The other topics are fetched. After a jump, their old values must not stay on screen if that takes long.
+    if (isJump) this.historyLoader.clearStaleValuesSoon();
+    void this.historyLoader.loadPendingTopics();
     this.options.onChange();
   }
 
   /** Provides the value of a topic that got its first subscriber during time travel. */
   private readonly handleNewTopic = async (topic: string): Promise<void> => {
     const { store } = this.options;
-    // Show no value and no problem until the past value is known.
-    store.pin(topic, null, null, { isJump: true });
+    // Hide the live value until the past value is known.
+    store.pin(topic, null, NO_PROBLEM, { isJump: true });
     // A page that is only paused has no segment yet. Load one, unless a seek is already doing so.
     if (!this.currentSegment && !this.seekTarget) {
       const { at } = this;
@@ -237,7 +251,7 @@ export class Player {
     }
     if (this.at === null || !this.currentSegment) return;
     if (this.currentSegment.has(topic))
-      store.pin(topic, this.currentSegment.value(topic, this.at), null, { isJump: true });
-    else void this.history.loadPendingTopics();
+      store.pin(topic, this.currentSegment.value(topic, this.at), NO_PROBLEM, { isJump: true });
+    else void this.historyLoader.loadPendingTopics();
   };
 }

@@ -14,26 +14,25 @@ const DAY_MS = 86_400_000;
 export function formatExactTime(at: number, now: number): string {
   if (isSameDay(at, now)) return formatTimeOfDay(at);
   if (isSameDay(at, now - DAY_MS)) return `yesterday ${formatTimeOfDay(at)}`;
-  const [day] = formatPointInTime(at, now).split(","); // "3 Mar, 03:12" or "3 Mar 2025"
+  // `formatPointInTime` returns "3 Mar, 03:12", or "3 Mar 2025" for another year. Keep only the date.
+  const [day] = formatPointInTime(at, now).split(",");
   return `${day} ${formatTimeOfDay(at)}`;
 }
 
 /** Like `formatExactTime`, but omits the day when playing a recording file, where "yesterday" has no meaning. */
 export function formatDisplayedTime(at: number, { playback, serverNow }: ViewState): string {
-  // A recording file has no live connection.
+  // `playback` is set during time travel. It includes the live status, unless the page is a saved recording.
   const isRecordingFile = playback !== null && playback.liveStatus === null;
   return isRecordingFile ? formatTimeOfDay(at) : formatExactTime(at, serverNow);
 }
 
-/**
- * Formats the time of a recorded change, such as "03:12:09". A change that was made during a gap in the recording has
- * no exact time, so it is formatted as "between 03:12:09 and 03:14:02". `from` is the start of that gap.
- */
+/** Formats when a recorded change was made: "03:12:09", or "between 03:12:09 and 03:14:02" if only a range is known. */
 export function formatChangeTime({ kind, at, from }: Pick<PastChange, "kind" | "at" | "from">, now: number): string {
-  // An entry of the kind "gap" is not a change. It stands for the gap itself, and is listed at the time `at`.
-  return from && kind !== "gap"
-    ? `between ${formatPointInTime(from, now)} and ${formatPointInTime(at, now)}`
-    : formatPointInTime(at, now);
+  // The list of changes also has an entry for each gap in the recording. Such an entry is listed at a single time.
+  if (kind === "gap") return formatPointInTime(at, now);
+  // A change has `from` only if it was made during a gap, which started at that time.
+  if (from) return `between ${formatPointInTime(from, now)} and ${formatPointInTime(at, now)}`;
+  return formatPointInTime(at, now);
 }
 
 /**
@@ -56,9 +55,8 @@ export function liveOnlyNotice(view: ViewState): TemplateResult {
 /**
  * Renders the time of an event as a time travel link, or as plain text if there is no recording.
  *
- * The recording consists of updates ("frames"), and an event can appear in them slightly after it happened. By default,
- * the link goes to the first frame that includes the event. With `exact`, it goes to `at` itself. Use `exact` for a
- * change to a znode, because the znode may have changed again by the next frame.
+ * An event can be recorded slightly late, so the link goes to the first recorded state that includes it. With `exact`,
+ * it goes to `at` itself. That suits a change to a znode, which may have changed again a moment later.
  */
 export function timeTravelLink(
   view: ViewState,
@@ -69,9 +67,10 @@ export function timeTravelLink(
   if (!view.recording) return label;
   const seek = (event: Event): void => {
     event.stopPropagation();
-    // Rounding a fractional millisecond down would go to just before the change.
-    if (exact) view.dispatch({ type: "seek", at: Math.ceil(at), after: false });
-    else view.dispatch({ type: "seek", at, after: true });
+    // Round an exact time up, because rounding down would go to just before the change.
+    const targetAt = exact ? Math.ceil(at) : at;
+    const seeksAfterEvent = !exact;
+    view.dispatch({ type: "seek", at: targetAt, after: seeksAfterEvent });
   };
   // Whitespace inside the button would separate it from the punctuation that follows.
   // prettier-ignore

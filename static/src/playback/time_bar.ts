@@ -12,6 +12,10 @@ import type { TimeBarModel } from "./time_bar_model";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "./time_scale";
 import "./time_track";
 import "./time_bar.css";
+import "./time_track.css";
+import "./time_controls.css";
+import "./time_bar_responsive.css";
+import "./time_travel_tint.css";
 
 const ZOOM_LEVELS = [
   { label: "All", tooltip: "Show the entire recording", durationMs: Infinity },
@@ -20,12 +24,7 @@ const ZOOM_LEVELS = [
   { label: "Min", tooltip: "Show one minute", durationMs: MINUTE_MS },
 ];
 
-/**
- * The time travel controls at the bottom of every page. Time travel shows the recorded state of an earlier time.
- *
- * `view.playback` is set during time travel. Its `liveStatus` is null if a saved recording file is being played, in
- * which case there is no present to return to.
- */
+/** The controls at the bottom of every page for time travel, which shows the recorded state of an earlier time. */
 @customElement("zs-time-bar")
 export class TimeBar extends AppComponent {
   @property({ attribute: false }) model!: TimeBarModel;
@@ -37,11 +36,21 @@ export class TimeBar extends AppComponent {
 
   constructor() {
     super();
+    // Renders the bar every second, so that it moves with the current time.
     new ClockController(this);
   }
 
+  private get isTimeTraveling(): boolean {
+    return Boolean(this.view.playback);
+  }
+
+  /** False if a saved recording file is being played, because there is then no live cluster to return to. */
+  private get canReturnToPresent(): boolean {
+    return Boolean(this.view.playback?.liveStatus);
+  }
+
   protected override willUpdate(): void {
-    this.model.update(this.view, !this.collapsed);
+    this.model.update(this.view, /* isVisible */ !this.collapsed);
   }
 
   protected override render(): unknown {
@@ -58,17 +67,19 @@ export class TimeBar extends AppComponent {
           ${label}
         </button>`,
     );
+    const controls = this.isTimeTraveling ? this.renderPlaybackControls() : this.renderLiveControls();
     return html`<div class="time-bar">
       ${this.renderTimeField()}
       <div class="time-spans" role="group" aria-label="Time range">${zoomButtons}</div>
       <zs-time-track .model=${model}></zs-time-track>
-      <div class="time-controls">${this.view.playback ? this.renderPlaybackControls() : this.renderLiveControls()}</div>
+      <div class="time-controls">${controls}</div>
     </div>`;
   }
 
+  /** Renders the field for jumping to a time. Focusing it stops playback, and leaving it discards the typed text. */
   private renderTimeField(): TemplateResult {
-    const { playback, now, serverNow } = this.view;
-    const value = playback ? formatDisplayedTime(now, this.view) : "";
+    const { now: displayedAt, serverNow } = this.view;
+    const displayedTime = this.isTimeTraveling ? formatDisplayedTime(displayedAt, this.view) : "";
     return html`<form class="time-field" @submit=${this.handleSubmit}>
       <input
         aria-label="Go to a time"
@@ -76,12 +87,12 @@ export class TimeBar extends AppComponent {
         data-tooltip="For example 03:12, or yesterday 03:12"
         autocomplete="off"
         spellcheck="false"
-        .value=${value}
+        .value=${displayedTime}
         @focus=${() => this.model.player.stop()}
         @input=${({ target }: Event) => (target as HTMLInputElement).setCustomValidity("")}
-        @blur=${({ target }: Event) => ((target as HTMLInputElement).value = value)}
+        @blur=${({ target }: Event) => ((target as HTMLInputElement).value = displayedTime)}
       />
-      ${playback?.liveStatus ? html`<small>${formatTimeAgo(serverNow - now)}</small>` : nothing}
+      ${this.canReturnToPresent ? html`<small>${formatTimeAgo(serverNow - displayedAt)}</small>` : nothing}
     </form>`;
   }
 
@@ -94,11 +105,11 @@ export class TimeBar extends AppComponent {
 
   private renderPlaybackControls(): TemplateResult {
     const { player } = this.model;
-    const { dispatch, playback } = this.view;
+    const { dispatch } = this.view;
     const playButton = player.playing
       ? iconButton("i-pause", "Pause", "Pause (space)", () => dispatch({ type: "toggle-pause" }))
       : iconButton("i-play", "Play", "Play (space)", () => player.play());
-    // The files of a ZooKeeper data directory have no present, only a latest state.
+    // If the data comes from ZooKeeper's snapshot and log files, there is no present, only a latest state.
     const liveLabel = this.view.status?.data_directory ? "Latest" : "Now";
     const liveButton = html`<button
       type="button"
@@ -114,7 +125,7 @@ export class TimeBar extends AppComponent {
       <button type="button" class="btn-quiet time-speed" data-tooltip="Playback speed" @click=${this.cycleSpeed}>
         ${player.speed}×
       </button>
-      ${this.renderSaveButton()} ${playback?.liveStatus ? liveButton : nothing}
+      ${this.renderSaveButton()} ${this.canReturnToPresent ? liveButton : nothing}
     `;
   }
 

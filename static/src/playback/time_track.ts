@@ -19,6 +19,7 @@ import {
   round,
   type TrackLayout,
 } from "./time_track_drawing";
+import { handleTrackKey } from "./time_track_keys";
 
 const REGULAR_LAYOUT: TrackLayout = { height: 46, baseline: 30, maxBarHeight: 18, tickLabelY: 43 };
 const COMPACT_LAYOUT: TrackLayout = { height: 32, baseline: 17, maxBarHeight: 9, tickLabelY: 30 };
@@ -31,14 +32,8 @@ const MIN_TICK_SPACING_PX = 90;
 const TICK_MARGIN_PX = 24;
 const MARKER_SNAP_DISTANCE_PX = 7;
 const DRAG_THRESHOLD_PX = 3;
-// Zooming multiplies the visible duration by a factor.
-const ZOOM_IN_FACTOR = 0.5;
-const ZOOM_OUT_FACTOR = 2;
+/** Each pixel of wheel movement multiplies the visible duration by this factor. */
 const ZOOM_PER_WHEEL_PIXEL = 1.002;
-/** Shift with an arrow key moves the handle by this fraction of the visible time range. */
-const SMALL_STEP_FRACTION = 1 / 120;
-/** Page Up and Page Down move the handle by this fraction of the visible time range. */
-const PAGE_STEP_FRACTION = 0.1;
 
 /** The time under the pointer, and the nearest event marker within the snap distance. */
 interface PointerTarget {
@@ -54,6 +49,7 @@ export class TimeTrack extends AppComponent {
 
   constructor() {
     super();
+    // Render again as time passes, because the visible range depends on the present.
     new ClockController(this);
   }
 
@@ -62,6 +58,7 @@ export class TimeTrack extends AppComponent {
   }
 
   protected override render(): unknown {
+    // The overview is the backend's summary of the recording: change counts, events and gaps.
     const { overview } = this.model;
     if (!overview) return nothing;
     const layout = matchMedia(COMPACT_MEDIA_QUERY).matches ? COMPACT_LAYOUT : REGULAR_LAYOUT;
@@ -75,17 +72,22 @@ export class TimeTrack extends AppComponent {
 
   private renderSvg(overview: Overview, width: number, layout: TrackLayout): TemplateResult {
     const { visibleRange, hover, view } = this;
-    // The handle is at the selected time. In the live view, `handleAt` is null and no handle is drawn.
-    const { handleAt } = this.model;
     const { parts: changesPerBucket, marks: markers, gaps: unrecordedPeriods } = overview;
     const toX = (at: number): number => ((at - visibleRange.from) / (visibleRange.to - visibleRange.from)) * width;
     const isVisible = (at: number): boolean => visibleRange.from <= at && at <= visibleRange.to;
-    // The buckets divide the range that was last requested from the backend, which can differ from the visible one.
-    const { from, to } = this.model.overviewLoader.lastRequest ?? visibleRange;
-    const getBucketX = (index: number): number => toX(from + ((to - from) * index) / changesPerBucket.length);
+
+    // The histogram's buckets divide the range that was last requested, which can differ from the visible one.
+    const histogramRange = this.model.overviewLoader.lastRequest ?? visibleRange;
+    const histogramMs = histogramRange.to - histogramRange.from;
+    const getBucketX = (index: number): number =>
+      toX(histogramRange.from + (histogramMs * index) / changesPerBucket.length);
+
     const ticks = getTicks(visibleRange, width / MIN_TICK_SPACING_PX)
       .filter(({ at }) => toX(at) > TICK_MARGIN_PX && toX(at) < width - TICK_MARGIN_PX)
       .map(({ at, label }) => svg`<text x=${round(toX(at))} y=${layout.tickLabelY}>${label}</text>`);
+
+    // The handle is at the selected time. In the live view, `handleAt` is null and no handle is drawn.
+    const { handleAt } = this.model;
     const handleX = handleAt === null ? width : toX(handleAt);
     const isHandleVisible = handleAt !== null && isVisible(handleAt);
     return html`<svg
@@ -100,7 +102,7 @@ export class TimeTrack extends AppComponent {
       aria-valuemax=${Math.round(visibleRange.to)}
       aria-valuenow=${Math.round(handleAt ?? view.serverNow)}
       aria-valuetext=${handleAt === null ? "now" : formatDisplayedTime(handleAt, view)}
-      @keydown=${(event: KeyboardEvent) => this.handleKeyDown(event)}
+      @keydown=${(event: KeyboardEvent) => handleTrackKey(event, this.model, this.view)}
       @pointerdown=${(event: PointerEvent) => this.startDrag(event, width)}
       @pointermove=${(event: PointerEvent) => this.setHover(this.getPointerTarget(event, width))}
       @pointerleave=${() => this.setHover(null)}
@@ -130,6 +132,7 @@ export class TimeTrack extends AppComponent {
 
   private setHover(hover: PointerTarget | null): void {
     this.hover = hover;
+    // The overview is refreshed more often while the user points at it.
     this.model.overviewLoader.isHovered = hover !== null;
   }
 
@@ -154,6 +157,7 @@ export class TimeTrack extends AppComponent {
     if (down.button !== 0) return; // Only the primary button (0) drags.
     // Capture the time range now, so that the scale stays fixed for the whole drag.
     const { visibleRange, view } = this;
+    // During the drag, the player previews each time. Only the release dispatches a command to the app.
     const { player } = this.model;
     const track = down.currentTarget as SVGElement;
     const { at: startAt, marker: snappedMarker } = this.getPointerTarget(down, width, visibleRange);
@@ -167,6 +171,7 @@ export class TimeTrack extends AppComponent {
       listeners.abort();
       const { at } = this.getPointerTarget(up, width, visibleRange);
       const isAtRightEdge = at === visibleRange.to;
+      // The right edge is in the past if the user has zoomed in on an earlier range.
       const isAtPresent = isAtRightEdge && at >= view.serverNow;
       if (snappedMarker && !hasMoved) view.dispatch({ type: "seek", at: snappedMarker.at, after: true });
       else if (isAtPresent) view.dispatch({ type: "go-live" });
@@ -183,30 +188,5 @@ export class TimeTrack extends AppComponent {
   private handleWheel(event: WheelEvent, width: number): void {
     event.preventDefault();
     this.model.zoom(this.view, ZOOM_PER_WHEEL_PIXEL ** event.deltaY, this.getPointerTarget(event, width).at);
-  }
-
-  private handleKeyDown(event: KeyboardEvent): void {
-    const { view, model, visibleRange } = this;
-    const position = model.handleAt ?? view.serverNow;
-    const seekBy = (fraction: number): void =>
-      view.dispatch({ type: "seek", at: position + (visibleRange.to - visibleRange.from) * fraction });
-    const step = (direction: -1 | 1): void =>
-      event.shiftKey ? seekBy(direction * SMALL_STEP_FRACTION) : view.dispatch({ type: "step-event", direction });
-    const handlers: Record<string, () => void> = {
-      ArrowLeft: () => step(-1),
-      ArrowRight: () => step(1),
-      PageUp: () => seekBy(-PAGE_STEP_FRACTION),
-      PageDown: () => seekBy(PAGE_STEP_FRACTION),
-      Home: () => view.dispatch({ type: "seek", at: model.overview!.first }),
-      End: () => view.dispatch({ type: "go-live" }),
-      "+": () => model.zoom(view, ZOOM_IN_FACTOR, position),
-      "-": () => model.zoom(view, ZOOM_OUT_FACTOR, position),
-      " ": () => view.dispatch({ type: "toggle-pause" }),
-    };
-    const handler = handlers[event.key];
-    if (!handler || event.ctrlKey || event.metaKey || event.altKey) return;
-    event.preventDefault();
-    event.stopPropagation();
-    handler();
   }
 }

@@ -9,7 +9,7 @@ import type { DialogContent } from "./dialog_manager";
 export abstract class Dialog extends AppComponent implements DialogContent {
   /** Selects the dialog's styles: `.dialog[data-kind="create"]`. */
   abstract readonly kind: string;
-  /** The id that the dialog's heading must have. An overlay needs its own, because two dialogs are in the document. */
+  /** The id that the dialog's heading must have. A dialog that opens on top of another needs a different one. */
   readonly titleId: string = "dialog-title";
 
   constructor() {

@@ -9,8 +9,10 @@ import { toastList } from "./toasts";
 import "./dialog.css";
 
 /**
- * Displays the open dialogs in native modal `<dialog>` elements: a permanent one that the regular dialogs share, and
- * one for each overlay.
+ * Wraps each open dialog, which is a component, in a native modal `<dialog>` element.
+ *
+ * Regular dialogs replace each other, so they share one permanent element. An overlay, such as the data editor, is a
+ * dialog that is stacked on top of the open ones, so each overlay gets an element of its own.
  *
  * This component also displays the toasts. They move inside the topmost dialog, because a modal dialog makes
  * everything outside of it inert.
@@ -18,8 +20,8 @@ import "./dialog.css";
 @customElement("zs-dialog-host")
 export class DialogHost extends AppComponent {
   @query("dialog") private regularElement!: HTMLDialogElement;
-  /** The dialog for which each element was opened. This lags behind the manager until `syncTopmost` runs. */
-  private readonly displayed = new Map<HTMLDialogElement, DialogContent>();
+  /** The dialog that each open element shows. This lags behind `services.dialogs` until `showTopmost` has run. */
+  private readonly dialogsByElement = new Map<HTMLDialogElement, DialogContent>();
 
   constructor() {
     super();
@@ -30,7 +32,7 @@ export class DialogHost extends AppComponent {
   /** Closes the elements of closed overlays before rendering removes them, so that the browser restores the focus. */
   protected override willUpdate(): void {
     const { overlays } = this.services.dialogs;
-    for (const [element, dialog] of this.displayed)
+    for (const [element, dialog] of this.dialogsByElement)
       if (element !== this.regularElement && !overlays.includes(dialog)) this.closeElement(element);
   }
 
@@ -46,7 +48,7 @@ export class DialogHost extends AppComponent {
   }
 
   protected override updated(): void {
-    void this.syncTopmost();
+    void this.showTopmost();
   }
 
   private renderElement(dialog: DialogContent | null): TemplateResult {
@@ -88,10 +90,12 @@ export class DialogHost extends AppComponent {
   }
 
   /**
-   * Opens the element of the topmost dialog, and keeps the focus inside it. The elements underneath catch up when they
-   * are uncovered, because browsers stack dialogs, and restore the focus, in the order in which they were opened.
+   * Opens the element of the topmost dialog, and keeps the focus inside it.
+   *
+   * If a regular dialog is opened underneath an overlay, its element stays closed until the overlay is gone. Browsers
+   * stack elements in the order in which they were opened, so it would otherwise cover the overlay.
    */
-  private async syncTopmost(): Promise<void> {
+  private async showTopmost(): Promise<void> {
     const { topmost } = this.services.dialogs;
     if (!topmost) return this.closeElement(this.regularElement);
     // The content must exist before `showModal` looks for the autofocus element.
@@ -99,10 +103,11 @@ export class DialogHost extends AppComponent {
     const element = topmost.closest("dialog");
     const changedWhileWaiting = topmost !== this.services.dialogs.topmost;
     if (changedWhileWaiting || !element?.isConnected) return;
-    const isReplacement = topmost !== this.displayed.get(element);
-    this.displayed.set(element, topmost);
+    const isReplacement = topmost !== this.dialogsByElement.get(element);
+    this.dialogsByElement.set(element, topmost);
     if (!element.open) element.showModal();
     else if (isReplacement) {
+      // The element is already open, but with a new dialog in it, so reset the scroll position and the focus.
       element.scrollTop = 0;
       element.querySelector<HTMLElement>("[autofocus]")?.focus();
     }
@@ -111,7 +116,7 @@ export class DialogHost extends AppComponent {
   }
 
   private closeElement(element: HTMLDialogElement): void {
-    this.displayed.delete(element);
+    this.dialogsByElement.delete(element);
     if (element.open) element.close();
   }
 
@@ -130,18 +135,19 @@ export class DialogHost extends AppComponent {
   }
 
   /**
-   * Tells the manager that the browser has closed the element. The `close` event arrives asynchronously, so it is
-   * ignored if another dialog has opened in the meantime.
+   * Tells `services.dialogs` that the browser has closed the element. The `close` event arrives asynchronously, so it
+   * is ignored if another dialog has opened in the meantime.
    */
   private handleClose({ target }: Event): void {
     const element = target as HTMLDialogElement;
-    const dialog = this.displayed.get(element);
+    const dialog = this.dialogsByElement.get(element);
     if (dialog && !element.open) this.services.dialogs.close(dialog);
   }
 
   /** A click on the backdrop closes a regular dialog that has no fields. It never closes an overlay. */
   private handleClick({ target }: MouseEvent): void {
     const element = this.regularElement;
+    // The backdrop is a pseudo-element, so a click on it targets the `<dialog>` itself.
     if (target === element && !element.querySelector("input, textarea, select")) this.services.dialogs.close();
   }
 }

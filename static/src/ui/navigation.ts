@@ -1,5 +1,5 @@
 import type { SearchMatch } from "../format/lines";
-import type { Command } from "../live/view";
+import type { Command } from "../live/command";
 import { Observable } from "./observable";
 
 /** In milliseconds since the epoch. */

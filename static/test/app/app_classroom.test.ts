@@ -9,12 +9,15 @@ const HOUR_MS = 3_600_000;
 it("hides the next leader while students vote on a question, so as not to reveal the answer", () => {
   const { app, backend } = startApp();
   backend.sendHello({ role: "operator", permissions: OPERATOR_PERMISSIONS, lab: true });
-  backend.sendSnapshot("diagram", { ...diagramOf("node-1", "node-2"), next: "node-2" }, { seq: 2 });
+  const nextLeader = "node-2";
+  backend.sendSnapshot("diagram", { ...diagramOf("node-1", "node-2"), next: nextLeader }, { seq: 2 });
   const question = { id: "q", text: "Who is the next leader?", options: { a: "node-2" } };
+  // The vote starts.
   backend.sendSnapshot("classroom", { admission: "open", question: { ...question, open: true } });
   expect(app.view().diagram!.next).toBe("");
-  backend.sendSnapshot("classroom", { admission: "open", question }, { seq: 2 });
-  expect(app.view().diagram!.next).toBe("node-2");
+  // The vote ends.
+  backend.sendSnapshot("classroom", { admission: "open", question: { ...question, open: false } }, { seq: 2 });
+  expect(app.view().diagram!.next).toBe(nextLeader);
 });
 
 it("follows the lecturer's playback and stops with it", async () => {
@@ -32,9 +35,11 @@ it("follows the lecturer's playback and stops with it", async () => {
     follow_url: `/?at=${at}&play=${Date.now() - elapsedMs},${speed}`,
   });
   await waitFor(() => expect(app.view()).toMatchObject({ playback: { playing: true } }));
-  // The follower joins at the lecturer's time and keeps playing. The two margins are arbitrary.
-  await waitFor(() => expect(app.view().now).toBeGreaterThan(lecturerTime + 300));
-  expect(app.view().now).toBeLessThan(lecturerTime + 100_000);
+  // The student joins at the lecturer's time and plays on from there, without jumping far ahead.
+  const minProgressMs = 300;
+  const maxProgressMs = 100_000;
+  await waitFor(() => expect(app.view().now).toBeGreaterThan(lecturerTime + minProgressMs));
+  expect(app.view().now).toBeLessThan(lecturerTime + maxProgressMs);
   // The lecturer pauses at `at`.
   backend.sendSnapshot("classroom", { admission: "open", follow_url: `/?at=${at}` }, { seq: 2 });
   await waitFor(() => expect(app.view()).toMatchObject({ now: at, playback: { playing: false } }));
@@ -45,19 +50,20 @@ it("shares the lecturer's URL with the students once when playback starts and on
   const sharedUrls: string[] = [];
   vi.spyOn(services.api, "runClassroomAction").mockImplementation((_, body) => {
     sharedUrls.push((body as { url: string }).url);
-    return new Promise(() => {});
+    return new Promise(() => {}); // The test needs no response.
   });
   backend.sendHello({ lab: true });
   await loadRecording(app);
   const at = Date.now() - HOUR_MS;
+  // Taking the lead shares the live view, "/". The seek then shares its time.
   app.dispatch({ type: "lead-class", on: true });
   app.dispatch({ type: "seek", at });
   await waitFor(() => expect(sharedUrls).toEqual(["/", `/?at=${at}`]));
-  // The seek left the playback paused. Play for at least 500 ms.
+  // The seek left the playback paused. Play at 1x speed for at least 500 ms.
   app.dispatch({ type: "toggle-pause" });
   await waitFor(() => expect(sharedUrls.at(-1)).toMatch(/^\/\?at=\d+&play=\d+,1$/));
   await waitFor(() => expect(app.view().now).toBeGreaterThan(at + 500));
-  // Pause again.
+  // Pause again. The URL has the time at which playback stopped, rounded up to a whole ms.
   app.dispatch({ type: "toggle-pause" });
   await waitFor(() => expect(sharedUrls.at(-1)).toBe(`/?at=${Math.ceil(app.view().now)}`));
   // One URL each for leading, seeking, playing and pausing.

@@ -10,12 +10,13 @@ function groupsAt(...paths: string[]) {
   return { groups: Object.fromEntries(paths.map((path) => [path, { ...election, path }])) };
 }
 
+// The topic "diagram" is that of the main group. For any other group, it is "diagram?group=PATH".
 describe("the open group", () => {
   it("determines which diagram the app subscribes to", () => {
     const { app, backend } = startApp();
     app.dispatch({ type: "open-group", path: "/app/lock" });
     expect(backend.topicRequests.slice(-2)).toEqual(["unsubscribe diagram", "subscribe diagram?group=%2Fapp%2Flock"]);
-    expect(app.view().diagram).toBeNull();
+    expect(app.view().diagram, "the new diagram has not arrived yet").toBeNull();
   });
 
   it("falls back to the main group when it is deleted", () => {
@@ -24,38 +25,16 @@ describe("the open group", () => {
     app.dispatch({ type: "open-group", path: "/election_herd" });
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram?group=%2Felection_herd");
     backend.sendSnapshot("diagram?group=%2Felection_herd", { ...diagramOf(), group: "/election_herd" });
+
+    // The open group disappears from the list of groups.
     backend.sendSnapshot("groups", groupsAt("/election"), { seq: 2 });
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram");
     expect(services.toasts.items.at(-1)).toMatchObject({ title: "/election_herd no longer exists." });
-    backend.sendSnapshot("diagram", diagramOf("node-1", "node-2"), { seq: 2 });
+
+    const mainGroupDiagram = { ...diagramOf("node-1", "node-2"), group: "/election" };
+    backend.sendSnapshot("diagram", mainGroupDiagram, { seq: 2 });
     expect(app.view().diagram?.group).toBe("/election");
     expect(location.search).toBe("");
-  });
-
-  it("is replaced by the main group when a scenario starts, and can be reopened during the scenario", () => {
-    const { app, backend } = startApp();
-    const scenario = { name: "kill-leader", title: "Kill the leader", user: "ann", state: "running" };
-    const sendScenario = ({ startedAt, seq }: { startedAt: number; seq: number }) =>
-      backend.sendSnapshot(
-        "scenario",
-        { available: {}, order: [], current: { ...scenario, started_at: startedAt } },
-        { seq },
-      );
-    const openGroupRequest = "subscribe diagram?group=%2Fstudents%2Felection";
-    backend.sendHello({ role: "operator", permissions: OPERATOR_PERMISSIONS, lab: true });
-    backend.sendSnapshot("groups", groupsAt("/election", "/students/election"));
-    app.dispatch({ type: "open-group", path: "/students/election" });
-    sendScenario({ startedAt: 100, seq: 1 });
-    expect(backend.topicRequests.at(-1), "a scenario that was already running must not switch the group").toBe(
-      openGroupRequest,
-    );
-    // A later start time means that a new scenario has started.
-    sendScenario({ startedAt: 200, seq: 2 });
-    expect(backend.topicRequests.at(-1)).toBe("subscribe diagram");
-    expect(location.search).toBe("");
-    app.dispatch({ type: "open-group", path: "/students/election" });
-    sendScenario({ startedAt: 200, seq: 3 });
-    expect(backend.topicRequests.at(-1)).toBe(openGroupRequest);
   });
 
   it("is written to the URL and restored from it", () => {
@@ -65,10 +44,57 @@ describe("the open group", () => {
     expect(location.search).toBe("?group=%2Fservice_registry");
     app.dispatch({ type: "select", selection: { kind: "server", id: "1" } });
     expect(location.search).toBe("?group=%2Fservice_registry&server=1");
+    // The router calls `openRoute` when the URL changes, such as on Back and Forward.
     app.openRoute({ page: "overview", selection: null });
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram");
     app.openRoute({ page: "overview", selection: null, group: "/service_registry" });
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram?group=%2Fservice_registry");
+  });
+});
+
+// A scenario is a scripted experiment in the demo lab.
+describe("the open group during a scenario", () => {
+  const SUBSCRIBE_MAIN_GROUP = "subscribe diagram";
+  const SUBSCRIBE_STUDENTS_GROUP = "subscribe diagram?group=%2Fstudents%2Felection";
+  let app: App;
+  let backend: FakeBackend;
+
+  /** Reports a running scenario. The app recognizes a new run by a different start time. */
+  function sendScenario({ startedAt }: { startedAt: number }): void {
+    const current = {
+      name: "kill-leader",
+      title: "Kill the leader",
+      user: "ann",
+      state: "running",
+      started_at: startedAt,
+    };
+    backend.sendSnapshot("scenario", { available: {}, order: [], current });
+  }
+
+  beforeEach(() => {
+    ({ app, backend } = startApp());
+    backend.sendHello({ role: "operator", permissions: OPERATOR_PERMISSIONS, lab: true });
+    backend.sendSnapshot("groups", groupsAt("/election", "/students/election"));
+    app.dispatch({ type: "open-group", path: "/students/election" });
+    // This first report describes a scenario that was already running when the page loaded.
+    sendScenario({ startedAt: 100 });
+  });
+
+  it("stays open if the scenario was already running", () => {
+    expect(backend.topicRequests.at(-1)).toBe(SUBSCRIBE_STUDENTS_GROUP);
+  });
+
+  it("is replaced by the main group when a new scenario starts", () => {
+    sendScenario({ startedAt: 200 });
+    expect(backend.topicRequests.at(-1)).toBe(SUBSCRIBE_MAIN_GROUP);
+    expect(location.search).toBe("");
+  });
+
+  it("can be reopened, and then stays open when the same scenario is reported again", () => {
+    sendScenario({ startedAt: 200 });
+    app.dispatch({ type: "open-group", path: "/students/election" });
+    sendScenario({ startedAt: 200 });
+    expect(backend.topicRequests.at(-1)).toBe(SUBSCRIBE_STUDENTS_GROUP);
   });
 });
 
@@ -84,13 +110,12 @@ describe("the application list", () => {
   let backend: FakeBackend;
   beforeEach(() => {
     ({ app, backend } = startApp());
-    backend.sendSnapshot(
-      "status",
-      { state: "live", since: Date.now() - 1_000, cluster: "production", epoch: 1 },
-      { seq: 2 },
-    );
+    // Unlike the initial status, this one has no `lab` flag.
+    const productionStatus = { state: "live", since: Date.now() - 1_000, cluster: "production", epoch: 1 };
+    backend.sendSnapshot("status", productionStatus, { seq: 2 });
     backend.sendSnapshot("groups", {
       groups: { "/kafka": kafka },
+      // Another session once led another application, which selecting 0x1 must not open.
       leader_history: { "/hbase": [{ leader: "hm1", since: 1, session: "0x2" }] },
     });
   });

@@ -1,16 +1,16 @@
 // Tests when `App` calls `onChange`, which makes the page render.
 import { expect, it, vi } from "vitest";
 import { HEARTBEAT_TIMEOUT_MS } from "../../src/live/connection_status";
-import type { ViewState } from "../../src/live/view";
 import { startApp } from "./app_fixture";
 
-/** Starts an app. `getReportedView` returns the view as of the last `onChange` call, the same object until the next. */
+/** Starts a connected app on the overview page. `getReportedView` returns the view as of the last `onChange` call. */
 function startTrackingApp() {
-  let reportedView: ViewState;
-  let recordView = () => {};
-  const { app, backend } = startApp({ onChange: () => recordView() });
-  recordView = () => void (reportedView = app.view());
-  recordView();
+  const onChange = vi.fn<() => void>();
+  const { app, backend } = startApp({ onChange });
+  let reportedView = app.view();
+  onChange.mockImplementation(() => {
+    reportedView = app.view();
+  });
   return { app, backend, getReportedView: () => reportedView };
 }
 
@@ -22,7 +22,7 @@ it("reports stale data when heartbeats stop, and live data when they resume", ()
   backend.sendHeartbeat();
   vi.advanceTimersByTime(HEARTBEAT_TIMEOUT_MS);
   expect(getReportedView().connection.state).toBe("LIVE");
-  // The app checks for missing heartbeats shortly after the timeout.
+  // The app checks for missing heartbeats 50 ms after the timeout. The view's clock then stops at the last heartbeat.
   vi.advanceTimersByTime(100);
   expect(getReportedView()).toMatchObject({ connection: { state: "STALE" }, now: lastHeartbeatAt });
   backend.sendHeartbeat();
@@ -36,6 +36,7 @@ it("reports a new summary at once on the overview, and within a second on other 
   app.dispatch({ type: "navigate", page: "znodes" });
   const view = getReportedView();
   backend.sendSnapshot("summary", { entries: {}, order: [] }, { seq: 2 });
+  // Each report has a new view object, so the same object means that nothing was reported.
   expect(getReportedView()).toBe(view);
   vi.advanceTimersByTime(1_000);
   expect(getReportedView()).not.toBe(view);
@@ -53,8 +54,9 @@ it("reports a heartbeat only if its content has changed", () => {
 
 it("reports a new zxid within a second", () => {
   const { backend, getReportedView } = startTrackingApp();
-  for (const seq of [2, 3])
-    backend.sendSnapshot("status", { state: "live", since: 0, cluster: "demo", zxid: `0x${seq}` }, { seq });
+  const status = { state: "live", since: 0, cluster: "demo" };
+  backend.sendSnapshot("status", { ...status, zxid: "0x2" }, { seq: 2 });
+  backend.sendSnapshot("status", { ...status, zxid: "0x3" }, { seq: 3 });
   vi.advanceTimersByTime(1_000);
   expect(getReportedView().status?.zxid).toBe("0x3");
 });

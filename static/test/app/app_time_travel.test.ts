@@ -1,6 +1,7 @@
 // During time travel, the app displays a past state, either paused or played back from the recording.
 // `startApp` opens the overview of a live lab with two client processes, node-1 and node-2.
 import { expect, it } from "vitest";
+import type { App } from "../../src/app/app";
 import { getClockIntervalMs } from "../../src/features/overview/clock_interval";
 import { permissionsFromNames } from "../../src/live/permissions";
 import { waitFor } from "../support/clock";
@@ -8,39 +9,55 @@ import { diagramOf, loadRecording, startApp } from "./app_fixture";
 
 const HOUR_MS = 3_600_000;
 
+function getDisplayedNodeIds(app: App): string[] {
+  return Object.keys(app.view().diagram?.nodes ?? {});
+}
+
 it("pauses without a recording and shows the latest values on resume", () => {
-  const { app, backend, store } = startApp();
-  // The pause freezes the diagram with its two nodes, although one of them is then removed.
+  const { app, backend } = startApp();
   app.dispatch({ type: "toggle-pause" });
-  const { now } = app.view();
+  const pausedAt = app.view().now;
+  // node-2 is removed during the pause. `seq: 2` marks the second value of the diagram.
   backend.sendSnapshot("diagram", diagramOf("node-1"), { seq: 2 });
-  backend.sendSnapshot("workload", { state: "creating" });
-  expect(Object.keys(app.view().diagram?.nodes ?? {})).toHaveLength(2);
-  expect(app.view()).toMatchObject({ now, frozen: true, playback: { playing: false } });
-  // The workload had no value when the page was paused, so its first value is displayed.
-  expect(store.value("workload")).toEqual({ state: "creating" });
+  expect(getDisplayedNodeIds(app)).toEqual(["node-1", "node-2"]);
+  expect(app.view()).toMatchObject({ now: pausedAt, frozen: true, playback: { playing: false } });
   expect(getClockIntervalMs(app.view()), "the diagram's clock must stop").toBe(0);
+
   app.dispatch({ type: "toggle-pause" });
-  expect(Object.keys(app.view().diagram?.nodes ?? {})).toHaveLength(1);
+  expect(getDisplayedNodeIds(app)).toEqual(["node-1"]);
   expect(app.view().playback).toBeNull();
 });
 
-it("disables actions during time travel but still reports the live status", () => {
-  const { app, backend, services } = startApp();
-  services.permissions.paths = permissionsFromNames(["znode.set", "znode.create"]);
+it("shows the first value of a topic even if it arrives during a pause", () => {
+  const { app, backend, store } = startApp();
+  app.dispatch({ type: "toggle-pause" });
+  backend.sendSnapshot("workload", { state: "creating" });
+  expect(store.value("workload")).toEqual({ state: "creating" });
+});
+
+it("keeps the connection state from the time of the pause, and reports the live one separately", () => {
+  const { app, backend } = startApp();
   app.dispatch({ type: "toggle-pause" });
   backend.sendSnapshot("status", { state: "no-quorum", since: Date.now(), cluster: "demo", epoch: 1 }, { seq: 2 });
-  // `connection` is the status at the time of the pause.
   expect(app.view()).toMatchObject({
     connection: { state: "LIVE" },
     playback: { liveStatus: { state: "NO QUORUM" } },
   });
+
+  app.dispatch({ type: "escape" }); // The Escape key returns to the live view.
+  expect(app.view()).toMatchObject({ playback: null, connection: { state: "NO QUORUM" } });
+});
+
+it("disables actions during time travel", () => {
+  const { app, backend, services } = startApp();
+  services.permissions.paths = permissionsFromNames(["znode.set", "znode.create"]);
+  app.dispatch({ type: "toggle-pause" });
   expect(app.view().permissions.size).toBe(0);
   expect(services.znodeActions.available(["/config"])).toEqual([]);
   app.dispatch({ type: "run-action", method: "node.pause", id: "node-2" });
   expect(backend.restRequests).toEqual([]);
+
   app.dispatch({ type: "escape" });
-  expect(app.view()).toMatchObject({ playback: null, connection: { state: "NO QUORUM" } });
   expect(services.znodeActions.available(["/config"])).not.toEqual([]);
 });
 
@@ -76,13 +93,14 @@ it("queues rapid steps to previous events", async () => {
 
 it("shows the main group at a time before the open group existed", async () => {
   const at = Date.now() - HOUR_MS;
-  // The recording has a diagram only for the main group, /election, and none for /class.
+  // A group is the znode of an election. The recording has a diagram for the main one, /election, but not for /class.
+  // The round trip through JSON converts the diagram to the type of recorded data.
   const data = JSON.parse(JSON.stringify({ ...diagramOf("node-1"), group: "/election" }));
   const { app } = startApp({ recordedFrames: [{ at: at - 1_000, topic: "diagram", data }] });
   app.dispatch({ type: "open-group", path: "/class" });
   app.dispatch({ type: "seek", at });
   await waitFor(() => expect(app.view().diagram?.group).toBe("/election"));
-  expect(app.view().group).toBe("/class");
+  expect(app.view().group, "the user's choice must be kept").toBe("/class");
 });
 
 it("explains an invalid or future time and shows the live view", async () => {

@@ -1,14 +1,11 @@
-// Tests the support for several clusters. The "twelve" sample only fills in the rest of the view.
+// Tests how the page shows which of several clusters is the current one, and lets the user switch to another.
 import { render } from "lit";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { sample } from "../../gallery/samples";
-import { clusterUrl, otherClusterUrl, stripClusterBasePath } from "../../src/api/urls";
-import { ApiClient } from "../../src/api/client";
 import { QuestionDialog } from "../../src/features/classroom/question_dialog";
 import { mountDialog } from "../support/mount";
-import { listClusters } from "../../src/live/connection_monitor";
+import { listClusters } from "../../src/live/list_clusters";
 import { renderClusterSwitcher } from "../../src/app/cluster_switcher";
-import { parseRoute, formatRoute } from "../../src/app/route";
 import type { Heartbeat, Hello } from "../../src/live/protocol";
 
 /** The first frame of a WebSocket connection. It lists all clusters, and `name` is the current one. */
@@ -26,6 +23,8 @@ const hello: Hello = {
 };
 /** A periodic frame with the state of each cluster. "old" has no state yet, so it counts as connecting. */
 const heartbeat: Heartbeat = { type: "heartbeat", at: 0, states: { prod: "live", "test-1": "no-quorum" } };
+
+/** Renders the switcher. The "twelve" sample only fills in the rest of the view. */
 const renderSwitcher = (clusters = listClusters(hello, heartbeat), page: "overview" | "znodes" = "overview") => {
   const root = document.createElement("div");
   document.body.replaceChildren(root);
@@ -46,8 +45,10 @@ describe("the cluster switcher", () => {
 
   it("has no menu for a single cluster", () => {
     // The list of clusters is empty if there is only one.
-    expect(renderSwitcher([]).querySelector("details, a")).toBeNull();
-    expect(renderSwitcher([]).querySelector(".cluster b")?.textContent).toBe(sample("twelve").status?.cluster);
+    const switcher = renderSwitcher([]);
+    expect(switcher.querySelector("details, a")).toBeNull();
+    const clusterTitle = sample("twelve").status?.cluster;
+    expect(switcher.querySelector(".cluster b")?.textContent).toBe(clusterTitle);
   });
 
   it("links to the same page of each cluster and shows its state", () => {
@@ -56,7 +57,7 @@ describe("the cluster switcher", () => {
       "/c/prod/znodes",
       "/c/test-1/znodes",
       "/c/old/znodes",
-      "/clusters",
+      "/clusters", // The last link leads to the list of all clusters.
     ]);
     expect(links.map((link) => link.getAttribute("aria-current"))).toEqual(["true", null, null, null]);
     // The title is escaped, so its tags appear as text. The state follows in a separate element.
@@ -69,86 +70,35 @@ describe("the cluster switcher", () => {
       "Other clusters: <b>Test</b> NO QUORUM, Old CONNECTING",
     );
   });
-
-  it("closes on Escape or when the focus leaves it", () => {
-    const details = renderSwitcher().querySelector("details") as HTMLDetailsElement;
-    details.open = true;
-    details
-      .querySelector("a")
-      ?.dispatchEvent(new KeyboardEvent("keydown", { key: "Escape", bubbles: true, cancelable: true }));
-    expect(details.open).toBe(false);
-    expect(document.activeElement).toBe(details.querySelector("summary"));
-    details.open = true;
-    details
-      .querySelector("a")
-      ?.dispatchEvent(new FocusEvent("focusout", { relatedTarget: details.querySelector("summary"), bubbles: true }));
-    // The focus moved within the switcher, so the switcher stays open.
-    expect(details.open).toBe(true);
-    details
-      .querySelector("a")
-      ?.dispatchEvent(new FocusEvent("focusout", { relatedTarget: document.body, bubbles: true }));
-    expect(details.open).toBe(false);
-  });
 });
 
-describe("cluster URLs", () => {
-  beforeEach(() => {
-    const root = document.createElement("div");
-    root.id = "app";
-    // The server passes the current cluster's URL prefix in this attribute.
-    root.dataset["base"] = "/c/prod";
-    document.body.replaceChildren(root);
-  });
-  afterEach(() => document.body.replaceChildren());
+describe("the open menu of the cluster switcher", () => {
+  function openMenu() {
+    const menu = renderSwitcher().querySelector("details")!;
+    menu.open = true;
+    return { menu, toggle: menu.querySelector("summary"), link: menu.querySelector("a")! };
+  }
 
-  it("are under the cluster's prefix", () => {
-    expect(clusterUrl("/api/me")).toBe("/c/prod/api/me");
-    expect([
-      stripClusterBasePath("/c/prod/znodes"),
-      stripClusterBasePath("/c/prod/"),
-      stripClusterBasePath("/znodes"),
-      stripClusterBasePath("/c/production/znodes"),
-    ]).toEqual(["/znodes", "/", "/znodes", "/c/production/znodes"]);
+  it("closes on Escape, and returns the focus to its toggle", () => {
+    const { menu, toggle, link } = openMenu();
+    link.dispatchEvent(new KeyboardEvent("keydown", { key: "Escape", bubbles: true, cancelable: true }));
+    expect(menu.open).toBe(false);
+    expect(document.activeElement).toBe(toggle);
   });
 
-  it("include the site's base path, and are also recognized without it", () => {
-    // A reverse proxy serves the site under /zoo. A user who bypasses the proxy with a tunnel has URLs without /zoo.
-    document.documentElement.dataset["home"] = "/zoo";
-    document.querySelector<HTMLElement>("#app")!.dataset["base"] = "/zoo/c/prod";
-    expect([clusterUrl("/api/me"), otherClusterUrl("old", "/znodes")]).toEqual([
-      "/zoo/c/prod/api/me",
-      "/zoo/c/old/znodes",
-    ]);
-    expect([
-      stripClusterBasePath("/zoo/c/prod/znodes"),
-      stripClusterBasePath("/c/prod/znodes"),
-      stripClusterBasePath("/zoo/znodes"),
-    ]).toEqual(["/znodes", "/znodes", "/zoo/znodes"]);
-    delete document.documentElement.dataset["home"];
-  });
-
-  it("are used by the router", () => {
-    const route = { page: "znodes", selection: { kind: "znode", path: "/a" } } as const;
-    expect(formatRoute(route)).toBe("/c/prod/znodes?znode=%2Fa");
-    expect(parseRoute(new URL(formatRoute(route), "http://zoo.test"))).toEqual(route);
-    expect(formatRoute({ page: "overview", selection: null })).toBe("/c/prod/");
-  });
-
-  it("are used for requests", async () => {
-    const requestedUrls: string[] = [];
-    const fetcher = (url: string) => {
-      requestedUrls.push(url);
-      return Promise.resolve(new Response("{}"));
-    };
-    const onBusyChange = () => {};
-    await new ApiClient(onBusyChange, fetcher as typeof fetch).run("node.kill", "node-1");
-    expect(requestedUrls).toEqual(["/c/prod/api/nodes/node-1/kill"]);
+  it("stays open while the focus moves within it, and closes when the focus leaves it", () => {
+    const { menu, toggle, link } = openMenu();
+    link.dispatchEvent(new FocusEvent("focusout", { relatedTarget: toggle, bubbles: true }));
+    expect(menu.open).toBe(true);
+    link.dispatchEvent(new FocusEvent("focusout", { relatedTarget: document.body, bubbles: true }));
+    expect(menu.open).toBe(false);
   });
 });
 
 describe("a dialog", () => {
   it("names the cluster only if there are several", async () => {
     const view = { clusters: listClusters(hello, heartbeat), label: "production" };
+    // Every dialog does this. The question dialog is only an example.
     const page = await mountDialog(new QuestionDialog(), { view });
     // The cluster's title and its label are adjacent elements.
     expect(page.text(".dialog-cluster")).toBe("Production" + "production");

@@ -2,7 +2,8 @@ import { html, render } from "lit";
 import { expect, it } from "vitest";
 import { sample } from "../../gallery/samples";
 import { renderConnectionBanner } from "../../src/app/connection_banner";
-import type { Command, ViewState } from "../../src/live/view";
+import type { Command } from "../../src/live/command";
+import type { ViewState } from "../../src/live/view";
 
 const root = document.body.appendChild(document.createElement("div"));
 

@@ -4,6 +4,13 @@ import { getCommandForKey, getShortcutSections } from "../../src/app/shortcuts";
 import { permissionsFromNames } from "../../src/live/permissions";
 import { startApp } from "./app_fixture";
 
+/** Returns the titles of the sections in the shortcuts dialog that list a key. */
+function findSectionsListing(key: string, app: App): string[] {
+  return getShortcutSections(app.view())
+    .filter(({ shortcuts }) => shortcuts.some(({ keys }) => keys[0] === key))
+    .map(({ title }) => title);
+}
+
 describe("keyboard shortcuts", () => {
   it("map keys to commands", () => {
     const { app } = startApp();
@@ -13,41 +20,39 @@ describe("keyboard shortcuts", () => {
     // "[" goes to the previous entry in the summary of events, but there are no entries yet.
     expect(getCommandForKey("[", view)).toBeNull();
     expect(getCommandForKey("?", view)).toEqual({ type: "open-dialog", name: "keys" });
+    // "x" is not a shortcut.
     expect(getCommandForKey("x", view)).toBeNull();
   });
 
-  it("are listed only if the user can use them", () => {
+  it("are listed only if the user has the permission", () => {
+    const addNodeKey = "a";
     const { app, backend } = startApp();
-    const listed = (): string[] =>
-      getShortcutSections(app.view()).flatMap(({ shortcuts }) => shortcuts.map((item) => item.keys[0] ?? ""));
-    // "a" adds a node.
-    expect(listed()).toContain("a");
+    backend.sendHello({ role: "operator", permissions: ["node.add"] });
+    expect(findSectionsListing(addNodeKey, app)).toHaveLength(1);
     backend.sendHello({ role: "viewer", permissions: [] });
-    expect(listed()).not.toContain("a");
-    // These keys change znodes.
-    for (const key of ["n", "e", "m", "F2", "Del", "Insert"]) expect(listed()).not.toContain(key);
+    expect(findSectionsListing(addNodeKey, app)).toEqual([]);
+    const keysThatChangeZnodes = ["n", "e", "m", "F2", "Del", "Insert"];
+    for (const key of keysThatChangeZnodes) expect(findSectionsListing(key, app)).toEqual([]);
   });
 
-  /** Returns the titles of the sections of the shortcut list that include a key. */
-  const getSectionTitles = (app: App, key: string) =>
-    getShortcutSections(app.view())
-      .filter(({ shortcuts }) => shortcuts.some((item) => item.keys[0] === key))
-      .map(({ title }) => title);
-
-  it("do not list letter keys as znode actions in the tree", () => {
+  it("do not list letter keys as znode actions in the tree, where typing jumps to a name", () => {
+    const moveKey = "m";
+    const renameKey = "F2";
+    const jumpToNameKeys = "a…z";
     const { app, services } = startApp();
-    // In the tree, typing letters ("a…z") jumps to a name. So "m" (move) does not work there, but F2 does.
     services.permissions.paths = permissionsFromNames(["znode.set", "subtree.move", "znode.create"]);
-    expect(getSectionTitles(app, "m")).toEqual(["For the selected znode"]);
-    expect(getSectionTitles(app, "F2")).toEqual(["For the selected znode", "In the tree"]);
-    expect(getSectionTitles(app, "a…z")).toEqual(["In the tree"]);
+    expect(findSectionsListing(moveKey, app)).toEqual(["For the selected znode"]);
+    expect(findSectionsListing(renameKey, app)).toEqual(["For the selected znode", "In the tree"]);
+    expect(findSectionsListing(jumpToNameKeys, app)).toEqual(["In the tree"]);
   });
 
   it("list the edit key only once an editor is available", () => {
+    const editKey = "e";
     const { app, services } = startApp();
     services.permissions.paths = permissionsFromNames(["znode.set", "subtree.move", "znode.create"]);
-    expect(getSectionTitles(app, "e")).toEqual([]);
+    expect(findSectionsListing(editKey, app)).toEqual([]);
+    // `editor.open` is null until a data editor is installed.
     services.editor.open = () => {};
-    expect(getSectionTitles(app, "e")).toEqual(["For the selected znode"]);
+    expect(findSectionsListing(editKey, app)).toEqual(["For the selected znode"]);
   });
 });

@@ -2,27 +2,13 @@
 // deltas that patch it. Each delta must have the snapshot's `epoch` and the next sequence number, `seq`.
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { TopicStore } from "../../src/live/store";
-import type { Delta, Snapshot } from "../../src/live/protocol";
+import { delta, snapshot } from "./frames";
 
+/** The requests that the store has sent to the server, such as "subscribe diagram". */
 let requests: string[];
 let store: TopicStore;
 const receivedValues: unknown[] = [];
 const listener = (value: unknown) => void receivedValues.push(value);
-
-const snapshot = (data: object, { seq = 1, epoch = 1, topic = "diagram" } = {}): Snapshot => ({
-  type: "snapshot",
-  topic,
-  epoch,
-  seq,
-  data,
-});
-const delta = (patch: object, { seq, epoch = 1 }: { seq: number; epoch?: number }): Delta => ({
-  type: "delta",
-  topic: "diagram",
-  epoch,
-  seq,
-  patch,
-});
 
 beforeEach(() => {
   requests = [];
@@ -31,6 +17,7 @@ beforeEach(() => {
   store.opened();
 });
 
+// `snapshot` and `delta` build frames for the topic "diagram". By default, they have epoch 1, and a snapshot has seq 1.
 describe("TopicStore", () => {
   it("shares one subscription among listeners and ends it with the last", () => {
     const unsubscribeFirst = store.subscribe("diagram", listener);
@@ -58,10 +45,14 @@ describe("TopicStore", () => {
     store.handleFrame(delta({ nodes: { a: { last_seen_at: 2 } } }, { seq: 2 }));
     expect(receivedValues).toHaveLength(1);
     expect(store.value("diagram")).toEqual({ nodes: { a: { last_seen_at: 2 } } });
-    // Here, "last_seen_at" is the ID of a node rather than a measurement. Adding and removing that node both notify.
-    store.handleFrame(delta({ nodes: { last_seen_at: { slot: 1 } } }, { seq: 3 }));
-    store.handleFrame(delta({ nodes: { last_seen_at: null } }, { seq: 4 }));
-    expect(receivedValues).toHaveLength(3);
+  });
+
+  it("notifies listeners about a node whose ID happens to be the name of such a measurement", () => {
+    store.subscribe("diagram", listener);
+    store.handleFrame(snapshot({ nodes: { a: {} } }));
+    store.handleFrame(delta({ nodes: { last_seen_at: { slot: 1 } } }, { seq: 2 })); // Adds the node.
+    store.handleFrame(delta({ nodes: { last_seen_at: null } }, { seq: 3 })); // Removes it.
+    expect(receivedValues, "each of the three frames must notify").toHaveLength(3);
   });
 
   it("gives a new listener the current value at once", () => {
@@ -100,29 +91,6 @@ describe("TopicStore", () => {
     expect(requests).toEqual([]);
   });
 
-  it("resubscribes on a new connection, and values are not fresh until their snapshots arrive", () => {
-    store.subscribe("diagram", listener);
-    store.subscribe("summary", () => {});
-    store.handleFrame(snapshot({ a: 1 }));
-    expect(store.isFresh("diagram")).toBe(true);
-    store.closed();
-    expect(store.isFresh("diagram")).toBe(false);
-    requests = [];
-    store.opened();
-    expect(requests).toEqual(["subscribe diagram", "subscribe summary"]);
-    expect(store.value("diagram")).toEqual({ a: 1 });
-    expect(store.isFresh("diagram")).toBe(false);
-    store.handleFrame(snapshot({ a: 2 }, { seq: 1, epoch: 5 }));
-    expect(store.isFresh("diagram")).toBe(true);
-  });
-
-  it("sends nothing while disconnected", () => {
-    store.closed();
-    const unsubscribe = store.subscribe("diagram", listener);
-    unsubscribe();
-    expect(requests).toEqual([]);
-  });
-
   it("keeps a topic's error until a snapshot arrives", () => {
     store.subscribe("diagram", listener);
     store.handleFrame({ type: "error", topic: "diagram", problem: { code: "bad-topic", message: "No." } });
@@ -151,104 +119,9 @@ describe("TopicStore", () => {
     expect(store.value("diagram")).toEqual({ a: 3 });
   });
 
-  it("keeps the displayed value while frozen and shows the latest afterward", () => {
-    store.subscribe("diagram", listener);
-    store.handleFrame(snapshot({ a: 1 }));
-    store.freeze();
-    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
-    store.handleFrame(delta({ a: 3 }, { seq: 3 }));
-    expect(store.value("diagram")).toEqual({ a: 1 });
-    expect(store.latest("diagram")).toEqual({ a: 3 });
-    expect(receivedValues).toEqual([{ a: 1 }]);
-    store.unfreeze();
-    expect(store.value("diagram")).toEqual({ a: 3 });
-    expect(receivedValues).toEqual([{ a: 1 }, { a: 3 }]);
-    expect(requests).toEqual(["subscribe diagram"]);
-  });
-
-  it("keeps the first value of a topic that is subscribed to while frozen", () => {
-    store.freeze();
-    store.subscribe("diagram", listener);
-    store.handleFrame(snapshot({ a: 1 }));
-    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
-    expect(store.value("diagram")).toEqual({ a: 1 });
-    expect(receivedValues).toEqual([{ a: 1 }]);
-  });
-
-  // During playback, the store is frozen, and `pin` sets the past value that a topic displays.
-  it("shows pinned values while frozen and gives live listeners the latest", () => {
-    const liveValues: unknown[] = [];
-    store.subscribe("diagram", listener);
-    store.live.subscribe("diagram", (value) => liveValues.push(value));
-    store.handleFrame(snapshot({ a: 3 }));
-    store.freeze();
-    store.pin("diagram", { a: 1 }, /* problem */ null, { isJump: true });
-    store.pin("diagram", { a: 2 }, /* problem */ null, { isJump: false });
-    store.handleFrame(delta({ a: 4 }, { seq: 2 }));
-    expect(store.value("diagram")).toEqual({ a: 2 });
-    store.unfreeze({ isJump: true });
-    expect(receivedValues).toEqual([
-      { a: 3 }, // The snapshot.
-      null, // Null announces a jump in time.
-      { a: 1 }, // The first pinned value.
-      { a: 2 }, // The second pinned value, which is not a jump.
-      null, // Unfreezing is another jump.
-      { a: 4 }, // The latest value.
-    ]);
-    expect(liveValues).toEqual([{ a: 3 }, { a: 4 }]);
-  });
-
-  it("lets the freeze callback pin a value for a topic that is first subscribed to while frozen", () => {
-    store.subscribe("diagram", () => {});
-    const newTopics: string[] = [];
-    store.freeze((topic) => {
-      newTopics.push(topic);
-      store.pin(topic, { of: topic }, /* problem */ null, { isJump: true });
-    });
-    store.subscribe("summary", listener);
-    // A topic with only live listeners needs no pinned value, so it is in neither list below.
-    store.live.subscribe("groups", () => {});
-    expect(newTopics).toEqual(["summary"]);
-    expect(store.topics).toEqual(["diagram", "summary"]);
-    store.unfreeze({ isJump: true });
-    expect(receivedValues).toEqual([
-      { of: "summary" }, // The value that the callback pinned before the listener was added.
-      null, // After unfreezing, "summary" has no value, because no snapshot has arrived.
-    ]);
-  });
-
   it("ignores a snapshot that is not an object", () => {
     store.subscribe("diagram", listener);
     store.handleFrame({ ...snapshot({}), data: [1] });
     expect(store.value("diagram")).toBeNull();
-  });
-
-  it("treats values as outdated after a backend restart until every topic has a new snapshot", () => {
-    store.subscribe("diagram", listener);
-    store.subscribe("status", () => {});
-    store.handleFrame(snapshot({ a: 1 }));
-    store.handleFrame(snapshot({ s: 1 }, { topic: "status" }));
-    expect(store.outdated).toBe(false);
-    store.markOutdated();
-    expect([store.isFresh("diagram"), store.isFresh("status"), store.outdated]).toEqual([false, false, true]);
-    expect(store.value("diagram")).toEqual({ a: 1 });
-    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
-    expect(store.value("diagram")).toEqual({ a: 1 });
-    store.handleFrame(snapshot({ s: 2 }, { topic: "status" }));
-    expect([store.isFresh("status"), store.outdated]).toEqual([true, true]);
-    store.handleFrame(snapshot({ a: 3 }));
-    expect(store.outdated).toBe(false);
-    // After a restart, the server sends new snapshots on its own, so the store must not subscribe again.
-    expect(requests).toEqual(["subscribe diagram", "subscribe status"]);
-  });
-
-  it("does not count ended or empty topics as outdated", () => {
-    store.subscribe("diagram", listener);
-    store.handleFrame(snapshot({ a: 1 }));
-    store.markOutdated();
-    // "groups" has no value yet, and the error ends the subscription to "diagram".
-    store.subscribe("groups", () => {});
-    store.handleFrame({ type: "error", topic: "diagram", problem: { code: "too-many", message: "Too many." } });
-    expect(store.outdated).toBe(false);
   });
 });

@@ -1,8 +1,9 @@
-// Tests the player, which shows the dashboard at a past time ("time travel"). It downloads the recorded topics (named
-// values) "diagram" and "status" in segments, and requests the topics of the znode tree one by one from the history.
+// Tests the player, which shows the dashboard at a past time ("time travel") by replacing the store's topics (named
+// values). The topics "diagram" and "status" come from a recording, which it downloads in segments. It requests the
+// topics of the znode tree one by one from the history.
 //
 // The fake recording has 10-second segments for 0 to 20 s and 60 to 80 s after `START_MS`, with a diagram every 100 ms.
-// The `at` field of a value is its offset from `START_MS`. `player.at` is an absolute time, or null when live.
+// The `at` field of a fake value is its offset from `START_MS`. `player.at` is an absolute time, or null when live.
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { Player } from "../../src/playback/player";
 import { ApiClient } from "../../src/api/client";
@@ -62,11 +63,19 @@ it("shows recorded topics and loads the others from the history", async () => {
   // The last diagram frame before 5,050 is at 5,000.
   expect([player.at, store.value("diagram")]).toEqual([START_MS + 5_050, { at: 5_000 }]);
   await vi.advanceTimersByTimeAsync(1_000);
+  // The fake history responds with the topic and the offset that were requested.
   expect(store.value(TREE_TOPIC)).toEqual({ topic: TREE_TOPIC, at: 5_050 });
-  // This time is in the segment that is already loaded, so it needs no new segment request.
+});
+
+it("seeks within the loaded segment without another request", async () => {
+  await player.seekTo(START_MS + 5_050);
   await player.seekTo(START_MS + 2_000);
   expect(store.value("diagram")).toEqual({ at: 2_000 });
   expect(server.segmentRequests).toEqual([5_050]);
+});
+
+it("restores the live values when it goes live", async () => {
+  await player.seekTo(START_MS + 2_000);
   player.goLive();
   expect(store.value("diagram")).toEqual(LIVE_DIAGRAM);
 });
@@ -81,6 +90,7 @@ it("plays in real time with one request per segment, across a gap and back to li
   await player.seekTo(START_MS + 9_000);
   player.play();
   await vi.advanceTimersByTimeAsync(500);
+  // Playback has advanced from 9,000 to 9,500, and has shown every diagram on the way.
   expect(displayedTimes.slice(-3)).toEqual([9_300, 9_400, 9_500]);
   // 1.5 s at this speed covers 15 s, which reaches the gap at 20 s. Playback skips to the end of the gap.
   player.speed = 10;
@@ -93,7 +103,8 @@ it("plays in real time with one request per segment, across a gap and back to li
   expect(store.value("diagram")).toEqual(LIVE_DIAGRAM);
   // Each segment is requested once, and the gap may need one more request.
   expect(server.segmentRequests.length).toBeLessThanOrEqual(SEGMENT_OFFSETS_MS.length + 1);
-  // The zxid never changes, so the tree is reloaded only a few times, and not for every frame.
+  // The tree is loaded after the seek and when playback starts. The recording's zxid is constant, so frames do not
+  // reload it. The limit leaves room for one more request.
   expect(server.historyRequestCount).toBeLessThanOrEqual(3);
 });
 
@@ -109,18 +120,18 @@ it("loads a topic that is subscribed to during time travel", async () => {
   await player.seekTo(START_MS + 5_000);
   store.subscribe("status", () => {});
   store.subscribe("znode?path=%2Fa", () => {});
-  // "status" is in the loaded segment, so it is available at once. The znode has to come from the history.
-  expect([store.value("status"), store.value("znode?path=%2Fa")]).toEqual([{ zxid: "0x1" }, null]);
+  // Every fake segment contains this status, so it is available at once. The znode has to come from the history.
+  expect(store.value("status")).toEqual({ zxid: "0x1" });
+  expect(store.value("znode?path=%2Fa")).toBeNull();
   await vi.advanceTimersByTimeAsync(10);
   expect(store.value("znode?path=%2Fa")).toMatchObject({ at: 5_000 });
 });
 
-/**
- * Starts loading the segment at an offset, without waiting for it. A paused player loads its segment when the page
- * first subscribes to a new topic, so `newTopic` can be any topic that has no subscriber yet.
- */
-function startLoadingSegment(offsetMs: number, { newTopic }: { newTopic: TopicKey }): void {
+/** Pauses at an offset and starts loading the segment for it, without waiting for the response. */
+function startLoadingSegment(offsetMs: number): void {
   player.pause(START_MS + offsetMs, { hasRecording: true });
+  // Pausing alone loads nothing. The player needs the segment only once a topic gets its first subscriber.
+  const newTopic: TopicKey = `znode?path=%2Fnew-${offsetMs}`;
   store.subscribe(newTopic, () => {});
 }
 
@@ -129,11 +140,11 @@ async function finishLoading(): Promise<void> {
 }
 
 it("discards a segment that arrives after the user has gone live", async () => {
-  startLoadingSegment(5_000, { newTopic: "status" });
+  startLoadingSegment(5_000);
   player.goLive();
   await finishLoading();
   // If the player had kept that segment, it would use it here instead of loading the one for 75 s.
-  startLoadingSegment(75_000, { newTopic: "znode?path=%2Fa" });
+  startLoadingSegment(75_000);
   await finishLoading();
   // `recordedValue` reads from the loaded segment, so it shows which segment the player uses.
   expect(player.recordedValue("diagram")).toEqual({ at: 75_000 });
@@ -143,7 +154,7 @@ it("discards a segment that arrives after a later seek", async () => {
   // Cache the segment for 15 s, so that the seek below finishes before the segment for 5 s arrives.
   await player.seekTo(START_MS + 15_000);
   player.goLive();
-  startLoadingSegment(5_000, { newTopic: "status" });
+  startLoadingSegment(5_000);
   await player.seekTo(START_MS + 15_000);
   await finishLoading();
   expect(player.recordedValue("diagram")).toEqual({ at: 15_000 });

@@ -1,7 +1,7 @@
 // A recording file is a standalone page with embedded data. It answers the page's API requests without a server.
 import { expect, test } from "vitest";
 import { RecordingFile } from "../../src/playback/recording_file";
-import childrenFixture from "./windows.json";
+import serverPagination from "./windows.json";
 
 interface FileContent {
   /** The history of changes to znodes. */
@@ -18,15 +18,19 @@ async function gzipToBase64(value: unknown): Promise<string> {
   return btoa(String.fromCharCode(...bytes));
 }
 
-/** Returns the lines of a file that covers the times from 10 to 30. */
+/**
+ * Returns the lines of a file that covers the times from 10 to 30: the header, the znode tree, one "begin,end,data"
+ * line per segment, and the line "end".
+ */
 async function buildLines({ changes = [], treeFrames = [], segments = [{ begin: 10, end: 30 }] }: FileContent = {}) {
-  const header = { from: 10, to: 30, changes, overview: { gaps: [], marks: [] } };
-  const segmentLines = await Promise.all(
-    segments.map(
-      async ({ begin, end }) => `${begin},${end},${await gzipToBase64({ begin, end, complete: true, frames: [] })}`,
-    ),
-  );
-  return [await gzipToBase64(header), await gzipToBase64({ frames: treeFrames }), ...segmentLines, "end"];
+  const headerLine = await gzipToBase64({ from: 10, to: 30, changes, overview: { gaps: [], marks: [] } });
+  const treeLine = await gzipToBase64({ frames: treeFrames });
+  const segmentLines: string[] = [];
+  for (const { begin, end } of segments) {
+    const data = await gzipToBase64({ begin, end, complete: true, frames: [] });
+    segmentLines.push(`${begin},${end},${data}`);
+  }
+  return [headerLine, treeLine, ...segmentLines, "end"];
 }
 
 async function createFile(content?: FileContent): Promise<RecordingFile> {
@@ -39,14 +43,15 @@ async function request(file: RecordingFile, url: string): Promise<any> {
   return (await file.fetch(`#${url}`)).json();
 }
 
-/** Returns the value that a subscription to `topic` had at a time. */
+/** Returns the recorded value of a topic, which is a key that the page subscribes to, at a time. */
 async function getTopic(file: RecordingFile, topic: string, { at }: { at: number }) {
   return (await request(file, `/api/recording/topic?at=${at}&topic=${encodeURIComponent(topic)}`)).value;
 }
 
 test("paginates children in the same way as the server", async () => {
-  // The backend generates this fixture: all children of /app, and the page that it returns for each of several topics.
-  const { whole: allChildren, windows: serverPagesByTopic } = childrenFixture;
+  // The backend generates this fixture. It has all children of /app, and the backend's response to several topics,
+  // such as "children?path=%2Fapp&order=size".
+  const { whole: allChildren, windows: serverPagesByTopic } = serverPagination;
   const file = await createFile({ treeFrames: [{ at: 10, topic: "children?path=%2Fapp", data: allChildren }] });
   for (const [topic, serverPage] of Object.entries(serverPagesByTopic)) {
     // A recording file always includes the field that lists deleted children, even if it is empty.
@@ -73,19 +78,20 @@ test("serves the next segment for a time between segments, and the last one for 
       { begin: 25, end: 30 },
     ],
   });
-  expect((await request(file, "/api/recording?at=22")).begin).toBe(25);
-  expect((await request(file, "/api/recording?at=99")).begin).toBe(25);
+  const getSegmentAt = (at: number) => request(file, `/api/recording?at=${at}`);
+  expect((await getSegmentAt(22)).begin).toBe(25);
+  expect((await getSegmentAt(99)).begin).toBe(25);
 });
 
 test("counts the writes in each part of a time range", async () => {
   const file = await createFile({
     changes: [
       { at: 5, kind: "data", writes: 2 }, // Before the range.
-      // The first half:
+      // The first half, from 10 to 20:
       { at: 12, kind: "data", writes: 2 },
       { at: 13, kind: "created", writes: 2 },
       { at: 14, kind: "gap", writes: 2 }, // A gap is a period without observations, so it does not count.
-      // The second half:
+      // The second half, from 20 to 30:
       { at: 29, kind: "data", writes: 2 },
     ],
   });

@@ -1,7 +1,7 @@
 // Tests the time bar, the slider with which the user goes to a past time. The bar draws an "overview" of
 // the recording: a histogram of changes (`parts`) and notable events (`marks`).
 import { html } from "lit";
-import { expect, it, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { sampleRecording } from "../../gallery/recording";
 import { NOW, sample } from "../../gallery/samples";
 import type { Overview } from "../../src/api/endpoints";
@@ -65,43 +65,59 @@ it("finds the previous and next event, even outside the visible time range", asy
   expect(await findMessage("after", NOW - 13 * HOUR_MS)).toBe("node-5 was killed");
 });
 
-it("seeks while dragging, and snaps a click to an event", async () => {
-  const marks = [{ at: NOW - 12 * HOUR_MS, message: "", kind: "leader", group: "" }];
-  const { page, model } = await mountTimeBar(recordingWithOverview({ marks }));
-  const seekTo = vi.spyOn(model.player, "seekTo").mockResolvedValue();
-  const track = page.find<SVGElement>(".time-svg");
-  const width = Number(track.getAttribute("width"));
-  track.setPointerCapture = () => {};
-  // The track covers the last 24 hours.
-  const fire = (type: string, { hoursAgo }: { hoursAgo: number }) =>
-    track.dispatchEvent(new PointerEvent(type, { clientX: (1 - hoursAgo / 24) * width }));
-  fire("pointerdown", { hoursAgo: 18 });
-  fire("pointermove", { hoursAgo: 6 });
-  fire("pointerup", { hoursAgo: 6 });
-  fire("pointermove", { hoursAgo: 21 });
-  // The press and the first move each seek the player directly. The move after the release does not.
-  expect(seekTo).toHaveBeenCalledTimes(2);
-  fire("pointerdown", { hoursAgo: 12 });
-  fire("pointerup", { hoursAgo: 12 });
-  // Only a release dispatches a command: one for the drag, and one for the click.
-  expect(page.commands).toEqual([
-    { type: "seek", at: NOW - 6 * HOUR_MS },
+describe("the pointer, on a track that covers 24 hours and has an event 12 hours ago", () => {
+  async function mountTrack() {
+    const marks = [{ at: NOW - 12 * HOUR_MS, message: "", kind: "leader", group: "" }];
+    const { page, model } = await mountTimeBar(recordingWithOverview({ marks }));
+    const seekTo = vi.spyOn(model.player, "seekTo").mockResolvedValue();
+    const track = page.find<SVGElement>(".time-svg");
+    const width = Number(track.getAttribute("width"));
+    track.setPointerCapture = () => {};
+    const fire = (type: string, { hoursAgo }: { hoursAgo: number }) =>
+      track.dispatchEvent(new PointerEvent(type, { clientX: (1 - hoursAgo / 24) * width }));
+    return { page, seekTo, fire };
+  }
+
+  it("seeks the player on a press and during a drag, but not after the release", async () => {
+    const { seekTo, fire } = await mountTrack();
+    fire("pointerdown", { hoursAgo: 18 });
+    expect(seekTo).toHaveBeenCalledTimes(1);
+    fire("pointermove", { hoursAgo: 6 });
+    expect(seekTo).toHaveBeenCalledTimes(2);
+    fire("pointerup", { hoursAgo: 6 });
+    fire("pointermove", { hoursAgo: 21 });
+    expect(seekTo).toHaveBeenCalledTimes(2);
+  });
+
+  it("dispatches one command at the end of a drag, and snaps a later click to the event", async () => {
+    const { page, fire } = await mountTrack();
+    fire("pointerdown", { hoursAgo: 18 });
+    fire("pointermove", { hoursAgo: 6 });
+    fire("pointerup", { hoursAgo: 6 });
+    const dragCommand = { type: "seek", at: NOW - 6 * HOUR_MS };
+    expect(page.commands).toEqual([dragCommand]);
+
+    fire("pointerdown", { hoursAgo: 12 });
+    fire("pointerup", { hoursAgo: 12 });
     // `after` asks for the state just after the event.
-    { type: "seek", at: NOW - 12 * HOUR_MS, after: true },
-  ]);
+    const clickCommand = { type: "seek", at: NOW - 12 * HOUR_MS, after: true };
+    expect(page.commands).toEqual([dragCommand, clickCommand]);
+  });
 });
 
 it("reloads the overview three times after an event, and otherwise once a minute", async () => {
   const recording = sampleRecording(NOW);
   const overview = vi.spyOn(recording, "overview");
-  // This view contains events, which are new to the model at second 0.
+  // The first update, at second 0, shows the model the events of a failover. No further event follows.
   const view = sample("failover");
   const model = createModel(recording);
   const requestSeconds: number[] = [];
+  // Update the model every 4 s for a little over two minutes, and note when it requests the overview.
   for (let second = 0; second < 130; second += 4) {
     overview.mockClear();
     model.update({ ...view, serverNow: NOW + second * 1_000 }, /* isVisible */ true);
     if (overview.mock.calls.length) requestSeconds.push(second);
+    // Let the request finish.
     await advanceClock(0);
   }
   // An event can take 8 s to appear in the recording. During that time, the model polls every 4 s.
@@ -113,6 +129,7 @@ it("reloads the overview three times after an event, and otherwise once a minute
 it("renders nothing and stops polling if recording is disabled", async () => {
   const recording = recordingWithOverview({ enabled: false });
   const { page } = await mountTimeBar(recording);
+  // If the model were still polling, a second request would be overdue after an hour.
   await page.setView({ serverNow: NOW + HOUR_MS });
   expect(page.root.querySelector(".time-bar")).toBeNull();
   expect(recording.overview).toHaveBeenCalledTimes(1);
@@ -128,6 +145,7 @@ it("seeks to a typed time, and explains the format after invalid input", async (
   };
   submit("when it fell");
   expect(page.commands).toEqual([]);
+  // The message gives examples of valid input.
   expect(input.validationMessage).toContain("yesterday 03:12");
   // `NOW` is 10:42 on March 3, 2026.
   submit("10:12");

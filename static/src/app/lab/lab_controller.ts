@@ -2,7 +2,7 @@ import type { ActionBody, ClassroomAction, ClassroomBody } from "../../api/actio
 import { reportOutcome } from "../../api/outcomes";
 import { ClassParticipation, LecturerSync, QuestionDialog, RECENT_RUN_MS } from "../../features/classroom";
 import type { Classroom, Scenarios } from "../../live/protocol";
-import type { Command } from "../../live/view";
+import type { Command } from "../../live/command";
 import type { TimeTravel } from "../../playback/time_travel";
 import type { Services } from "../../ui/services";
 import { ConfirmDialog } from "../confirm_dialog";
@@ -13,6 +13,7 @@ import { SharedPlayback } from "./shared_playback";
 /** Allows for error in the estimate of the backend's clock. */
 const CLOCK_TOLERANCE_MS = 500;
 
+/** The diagram shows one group of clients, such as an election. This path lets the backend choose the group. */
 const DEFAULT_GROUP_PATH = "";
 
 const WORKLOAD_LABELS = { start: "Start the workload", stop: "Stop the workload", clear: "Delete the workload" };
@@ -27,14 +28,17 @@ export interface LabControllerOptions {
   onChange: () => void;
 }
 
-/** Connects the demo lab and the classroom to the page: subscribes to their state and handles their commands. */
+/**
+ * Connects the demo lab and the classroom to the page: subscribes to their state and handles their commands. The lab
+ * runs scenarios, which are scripted experiments. In a class, the students' pages can follow the lecturer's page.
+ */
 export class LabController {
   readonly participation: ClassParticipation;
   /** Publishes the lecturer's URL, or navigates to it if the user is a student who follows the lecturer. */
   readonly following: LecturerSync;
   private readonly sharedPlayback = new SharedPlayback();
   private hideRunTimer: ReturnType<typeof setTimeout> | undefined;
-  /** When a scenario (a scripted experiment) last started to run, or 0 if none has. Undefined until that is known. */
+  /** The start time of the current scenario run, or 0 if there is none. Undefined until the first update arrives. */
   private lastRunStartedAt: number | undefined;
   private hasClass = false;
 
@@ -54,7 +58,7 @@ export class LabController {
     // `store` follows the displayed time, while `store.live` has the current values even during time travel.
     store.live.subscribe("scenario", (scenarios) => this.showGroupOfNewRun(scenarios));
     store.subscribe("classroom", (classroom) => this.loadParticipationOnClassStart(classroom));
-    // Use the live value, so that a follower still follows the lecturer during time travel.
+    // Use the live value, so that a student still follows the lecturer during time travel.
     store.live.subscribe("classroom", (classroom) => this.followLecturer(classroom));
   }
 
@@ -83,12 +87,19 @@ export class LabController {
 
   /** Shares the page's route, which is its URL state, with the students who follow the lecturer. */
   shareRoute(route: Route): void {
+    this.following.setLocalUrl(formatRoute(this.withSharedPlayback(route)));
+  }
+
+  /**
+   * While a recording plays, the displayed time (`route.at`) changes constantly. Replaces it with a starting point and
+   * a speed, from which the students' pages play on by themselves, so that the shared URL rarely changes.
+   */
+  private withSharedPlayback(route: Route): Route {
     const { playing, speed } = this.options.timeTravel.player;
-    // `route.at` is the displayed point in time. It is undefined while the page shows the present.
-    if (!playing || route.at === undefined) return this.following.setLocalUrl(formatRoute(route));
+    if (!playing || route.at === undefined) return route;
     const now = Math.round(this.options.getServerNow());
     this.sharedPlayback.update(route.at, speed, now);
-    this.following.setLocalUrl(formatRoute({ ...route, ...this.sharedPlayback.routeFields }));
+    return { ...route, ...this.sharedPlayback.routeFields };
   }
 
   /** Renders the page. A finished run stays visible for `RECENT_RUN_MS`, so another render is scheduled to hide it. */
@@ -99,11 +110,12 @@ export class LabController {
     onChange();
   }
 
-  /** When a scenario starts, switches the diagram to the default group of znodes, which is then the scenario's own. */
+  /** When a scenario starts, switches the diagram to the default group, which is then the scenario's group. */
   private showGroupOfNewRun(scenarios: Scenarios | null): void {
     if (!scenarios) return;
     const { navigation, timeTravel } = this.options;
     const startedAt = scenarios.current?.started_at ?? 0;
+    // A run in the first update began before the page was loaded, so it does not count as new.
     const isNewRun = this.lastRunStartedAt !== undefined && startedAt > this.lastRunStartedAt;
     const showsOtherGroup = navigation.group.path !== DEFAULT_GROUP_PATH;
     if (isNewRun && showsOtherGroup && timeTravel.isLive) navigation.switchGroup(DEFAULT_GROUP_PATH);
@@ -129,7 +141,8 @@ export class LabController {
     body?: ActionBody<"workload.start">,
   ): Promise<void> {
     const { api, toasts } = this.options.services;
-    const outcome = await api.run(`workload.${action}`, "", body);
+    const outcome = await api.run(`workload.${action}`, /* id */ "", body);
+    // There is no outcome if the same action is already running.
     if (outcome) await reportOutcome(api, toasts, WORKLOAD_LABELS[action], outcome);
   }
 

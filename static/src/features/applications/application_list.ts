@@ -5,7 +5,7 @@ import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
 import { clusterUrl } from "../../api/urls";
 import { escapeInvisible } from "../../format/names";
-import { renderTruncatedName } from "../../format/truncated_names";
+import { renderTruncatedName } from "../../format/render_truncated";
 import { formatCount } from "../../format/numbers";
 import type { Group } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";

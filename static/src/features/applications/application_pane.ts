@@ -5,11 +5,11 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
-import { renderTruncatedName } from "../../format/truncated_names";
+import { renderTruncatedName } from "../../format/render_truncated";
 import { formatCount, pluralize } from "../../format/numbers";
 import { formatAge, formatPointInTime, formatTimeOfDay } from "../../format/times";
 import type { Group, Groups, Leadership, Member } from "../../live/protocol";
-import type { Selection } from "../../live/view";
+import type { Selection } from "../../live/location";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";

@@ -1,6 +1,6 @@
 // Renders the health of an application that uses ZooKeeper, such as Kafka. The protocol calls an application a group.
 import { html, nothing, type TemplateResult } from "lit";
-import { renderTruncatedSentence } from "../../format/truncated_names";
+import { renderTruncatedSentence } from "../../format/render_truncated";
 import type { Group } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { type ApplicationState, areStatesCurrent, getApplicationState } from "./application";

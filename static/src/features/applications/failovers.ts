@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from "lit";
-import { renderTruncatedName } from "../../format/truncated_names";
+import { renderTruncatedName } from "../../format/render_truncated";
 import { formatCount } from "../../format/numbers";
 import { formatDuration, formatPointInTime, formatTimeOfDay } from "../../format/times";
 import type { FailoverTiming, Leadership } from "../../live/protocol";

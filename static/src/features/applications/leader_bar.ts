@@ -2,7 +2,7 @@
 // any if `leader` is "". The current term has no `until`.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
-import { renderTruncatedName } from "../../format/truncated_names";
+import { renderTruncatedName } from "../../format/render_truncated";
 import { formatTimeOfDay } from "../../format/times";
 import type { Leadership } from "../../live/protocol";
 import { styles } from "../../ui/styles_directive";

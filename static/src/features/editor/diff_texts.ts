@@ -2,7 +2,7 @@ import { bytesEqual } from "../../format/bytes";
 import { convertSyntax, type EditableValue, toContentBytes } from "./editable_value";
 import { formatHexLines } from "./hex";
 import type { Syntax } from "./syntax";
-import { normalizeEol, toStoredText } from "./text_layout";
+import { normalizeEol, type TextLayout, toStoredText } from "./text_layout";
 
 export interface DiffTexts {
   left: string;
@@ -11,10 +11,10 @@ export interface DiffTexts {
 }
 
 /**
- * Returns the two sides of a diff: the znode's value (`theirs`) on the left, and the user's (`mine`) on the right. They
- * are compared as text if that shows a difference, and otherwise as hex dumps.
- *
+ * Returns the two sides of a diff: the znode's value (`theirs`) on the left, and the user's (`mine`) on the right.
  * `theirData` and `myData` are the same values as stored in ZooKeeper, with any encodings such as gzip applied.
+ *
+ * The diff uses the most readable form in which the values differ: text, then decoded bytes, then stored bytes.
  */
 export function chooseDiffTexts(
   theirs: EditableValue,
@@ -25,36 +25,45 @@ export function chooseDiffTexts(
   const texts = findDifferingTexts(theirs, mine);
   if (texts) return texts;
 
-  // Prefer the bytes before encoding. If those are equal too, only the encoded bytes can differ.
-  const theirContent = toContentBytes(theirs) ?? new Uint8Array();
-  const myContent = toContentBytes(mine) ?? new Uint8Array();
-  const isSameContent = bytesEqual(theirContent, myContent);
-  return {
-    left: formatHexLines(isSameContent ? theirData : theirContent),
-    right: formatHexLines(isSameContent ? myData : myContent),
-    syntax: "hex",
-  };
+  const theirDecodedBytes = toContentBytes(theirs) ?? new Uint8Array();
+  const myDecodedBytes = toContentBytes(mine) ?? new Uint8Array();
+  if (!bytesEqual(theirDecodedBytes, myDecodedBytes)) return toHexDumps(theirDecodedBytes, myDecodedBytes);
+
+  return toHexDumps(theirData, myData);
+}
+
+function toHexDumps(left: Uint8Array, right: Uint8Array): DiffTexts {
+  return { left: formatHexLines(left), right: formatHexLines(right), syntax: "hex" };
 }
 
 /** Returns null if a value is binary, or if the values look the same as text. */
 function findDifferingTexts(theirs: EditableValue, mine: EditableValue): DiffTexts | null {
-  const convertedTheirs = convertSyntax(theirs, mine.syntax);
-  // Only text has a `layout`, which records details such as its line endings.
-  if (!convertedTheirs?.layout || !mine.layout) return null;
+  // Both sides use the syntax that the user has chosen, such as JSON or plain text.
+  const { syntax } = mine;
+  const left = convertSyntax(theirs, syntax);
+  const right = mine;
+  // Binary values have no `layout`, which records details of text such as its line endings.
+  if (!left?.layout || !right.layout) return null;
+
   const editorTexts = {
-    left: normalizeEol(convertedTheirs.text, convertedTheirs.layout),
-    right: normalizeEol(mine.text, mine.layout),
-    syntax: mine.syntax,
+    left: normalizeEol(left.text, left.layout),
+    right: normalizeEol(right.text, right.layout),
+    syntax,
   };
   if (hasVisibleDifference(editorTexts)) return editorTexts;
 
-  // The saved text differs from the text in the editor if JSON is joined into one line.
+  // The editor indents one-line JSON, so values that look the same there can still differ once they are saved.
   const savedTexts = {
-    left: normalizeEol(toStoredText(convertedTheirs.text, convertedTheirs.layout) ?? "", convertedTheirs.layout),
-    right: normalizeEol(toStoredText(mine.text, mine.layout) ?? "", mine.layout),
-    syntax: mine.syntax,
+    left: toSavedText(left.text, left.layout),
+    right: toSavedText(right.text, right.layout),
+    syntax,
   };
   return hasVisibleDifference(savedTexts) ? savedTexts : null;
+}
+
+/** Undoes the editor's indentation of one-line JSON. Returns "" if that JSON is no longer valid. */
+function toSavedText(editorText: string, layout: TextLayout): string {
+  return normalizeEol(toStoredText(editorText, layout) ?? "", layout);
 }
 
 /** Whether the texts differ in more than their line endings. */

@@ -5,16 +5,17 @@ import type { Syntax } from "./syntax";
 import type { TextLayout } from "./text_layout";
 
 /**
- * Holds the value that is being edited, and detects whether the user has changed it.
- *
- * A value is a znode's data as text, plus what is needed to turn it back into bytes: its `layout` (details such as line
- * endings, or null for hex) and its `encodings` (such as gzip).
+ * Everything about a value except its text and syntax. That includes what is needed to turn the text back into bytes:
+ * `layout` (details such as line endings, or null for hex) and `encodings` (such as gzip).
  */
+export type ValueMetadata = Omit<OpenedValue, "text" | "syntax">;
+
+/** Holds the value (a znode's data as text) that is being edited, and detects whether the user has changed it. */
 export class EditBuffer {
   /** Has the current text and syntax. Null until `open` is called. */
   codeEditor: CodeEditor | null = null;
-  /** Has the current layout and encodings. Its text and syntax remain as they were on opening. */
-  openedValue: OpenedValue | null = null;
+  /** Has the current layout and encodings. Null until `open` is called. */
+  metadata: ValueMetadata | null = null;
   /** The value without the user's edits. Edits are detected by comparing with it. */
   baseValue: EditableValue | null = null;
   /** Whether saving reapplies the encodings that were removed for editing. */
@@ -27,7 +28,7 @@ export class EditBuffer {
     listeners: { onChange: () => void; onValidate: (issues: readonly LocatedIssue[]) => void },
   ): void {
     const { text, syntax, layout } = value;
-    this.openedValue = value;
+    this.metadata = value;
     this.baseValue = value;
     this.codeEditor = new CodeEditor(container, { text, syntax, eol: layout?.eol ?? "\n", ...listeners });
   }
@@ -41,17 +42,19 @@ export class EditBuffer {
 
   /** The value with the user's edits. */
   get editedValue(): EditableValue | null {
-    const { codeEditor, openedValue } = this;
-    if (!codeEditor || !openedValue) return null;
-    const encodings = this.keepsEncodings ? openedValue.encodings : [];
-    return { text: codeEditor.text, syntax: codeEditor.syntax, layout: openedValue.layout, encodings };
+    const { codeEditor, metadata } = this;
+    if (!codeEditor || !metadata) return null;
+    const encodings = this.keepsEncodings ? metadata.encodings : [];
+    return { text: codeEditor.text, syntax: codeEditor.syntax, layout: metadata.layout, encodings };
   }
 
   get hasChanges(): boolean {
-    const { editedValue, openedValue, baseValue } = this;
-    if (!editedValue || !openedValue) return false;
-    const removesEncodings = openedValue.encodings.length > 0 && !this.keepsEncodings;
-    return !baseValue || !hasSameContent(editedValue, baseValue) || removesEncodings;
+    const { editedValue, metadata, baseValue } = this;
+    if (!editedValue || !metadata) return false;
+    // Without a base value to compare with, any content counts as a change.
+    const hasNewContent = !baseValue || !hasSameContent(editedValue, baseValue);
+    const removesEncodings = metadata.encodings.length > 0 && !this.keepsEncodings;
+    return hasNewContent || removesEncodings;
   }
 
   setBaseValue(value: EditableValue | null): void {
@@ -61,11 +64,12 @@ export class EditBuffer {
 
   /** Shows the same bytes in another syntax. Returns false if they cannot be converted. */
   trySetSyntax(syntax: Syntax): boolean {
-    const { codeEditor, openedValue, editedValue } = this;
-    if (!codeEditor || !openedValue || !editedValue) return false;
+    const { codeEditor, metadata, editedValue } = this;
+    if (!codeEditor || !metadata || !editedValue) return false;
     const converted = convertSyntax(editedValue, syntax);
     if (!converted) return false;
-    this.openedValue = { ...openedValue, layout: converted.layout };
+    this.metadata = { ...metadata, layout: converted.layout };
+    // Some conversions, such as to hex, produce different text, which replaces the content of the editor.
     if (converted.text === editedValue.text) codeEditor.setSyntax(syntax);
     else codeEditor.reset(converted.text, syntax, converted.layout?.eol ?? "\n");
     this.convertBaseValue();
@@ -79,13 +83,14 @@ export class EditBuffer {
     this.updateLayout({ savesOnOneLine: isEnabled, originalLine: isEnabled ? originalLine : "" });
   }
 
+  /** Replaces the edited value, for example with an earlier version. `baseValue` stays, so this counts as an edit. */
   replaceValue({ text, syntax, layout, encodings }: EditableValue): void {
-    const { codeEditor, openedValue } = this;
-    if (!codeEditor || !openedValue) return;
+    const { codeEditor, metadata } = this;
+    if (!codeEditor || !metadata) return;
     // Remember encodings that the user has turned off, so that they can be turned on again.
     const areEncodingsTurnedOff = !this.keepsEncodings && encodings.length === 0;
-    const newEncodings = areEncodingsTurnedOff ? openedValue.encodings : encodings;
-    this.openedValue = { ...openedValue, layout, encodings: newEncodings };
+    const newEncodings = areEncodingsTurnedOff ? metadata.encodings : encodings;
+    this.metadata = { ...metadata, layout, encodings: newEncodings };
     const eol = layout?.eol ?? "\n";
     // Undo would not restore the syntax or the line ending, so a change to either clears the undo history.
     if (syntax !== codeEditor.syntax || eol !== codeEditor.eol) codeEditor.reset(text, syntax, eol);
@@ -93,8 +98,8 @@ export class EditBuffer {
   }
 
   updateLayout(changes: Partial<TextLayout>): void {
-    const { openedValue } = this;
-    if (openedValue?.layout) this.openedValue = { ...openedValue, layout: { ...openedValue.layout, ...changes } };
+    const { metadata } = this;
+    if (metadata?.layout) this.metadata = { ...metadata, layout: { ...metadata.layout, ...changes } };
   }
 
   /** Converts `baseValue` to the current syntax if possible, so that switching the syntax is not an edit. */

@@ -2,10 +2,10 @@ import type { ApiClient, Outcome } from "../../api/client";
 import type { Changed } from "../../api/endpoints";
 import { pollVerdict, type Verdict } from "../../api/outcomes";
 import type { Failure } from "../../api/types";
-import { type AclEntry, isMaskedDigest } from "../../format/acl";
-import { bytesEqual, fromBase64, toBase64 } from "../../format/bytes";
-import { REDACTED_MESSAGE } from "../../format/missing_value";
+import type { AclEntry } from "../../format/acl";
+import { bytesEqual, toBase64 } from "../../format/bytes";
 import type { Problem, Znode } from "../../live/protocol";
+import { readForEditing } from "./read_for_editing";
 import { isLaterZxid, parseConflict, toVersionedData, type VersionedData, wasRecreated } from "./versioned_data";
 
 /** A save whose response was lost, and what is known so far about whether it was applied. */
@@ -28,6 +28,7 @@ const NOT_FOUND: Problem = {
  * Loads and saves the data of one znode, and tracks concurrent changes to it.
  *
  * An edit session handles bytes rather than text. It never overwrites a version that the user has not seen.
+ * Versions are compared by `mzxid`, the ID of the last write, because version numbers restart after a re-creation.
  *
  * A write by another client passes through three fields:
  * 1. `remoteChange`, when the subscription reports the write. Only the new version number is known.
@@ -44,6 +45,7 @@ export class EditSession {
   /** A concurrent change whose data has not been loaded yet. */
   remoteChange: { version: number; noticedAtMs: number; isRecreated: boolean } | null = null;
   isDeleted = false;
+  /** Why the last read or save failed. Conflicts, deletions and lost responses have their own fields. */
   problem: Problem | null = null;
   /** Set if the response to a save was lost. */
   unknownSave: UnknownSave | null = null;
@@ -60,7 +62,7 @@ export class EditSession {
     private readonly onChange: () => void,
   ) {}
 
-  /** The version that a save would replace. */
+  /** The newest version whose data has been loaded. A save would replace it. */
   get target(): VersionedData | null {
     return this.conflict ?? this.base;
   }
@@ -203,7 +205,7 @@ export class EditSession {
 
   private handleSaveFailure({ problem, value, auditId }: Failure, data: Uint8Array): void {
     this.phase = "editing";
-    // The code "wrong-version" means that the znode has changed, and "unknown" means that the response was lost.
+    // If the znode has changed, the error response normally includes its current data.
     const conflict = problem?.code === "wrong-version" ? parseConflict(value) : null;
     if (conflict) {
       this.conflict = conflict;
@@ -212,12 +214,20 @@ export class EditSession {
     } else if (problem?.code === "no-znode") {
       this.isDeleted = true;
     } else if (problem?.code === "unknown") {
-      const message = `${problem.message} ${problem.hint ?? ""}`.trim();
-      // Only the audit log can show whether the save was applied, which requires the ID of its entry.
-      this.unknownSave = { message, verdict: auditId === null ? "undetermined" : "pending" };
-      if (auditId !== null) void this.resolveUnknownSave(auditId, data);
+      this.handleLostResponse(problem, auditId, data);
     } else {
       this.problem = problem;
+    }
+  }
+
+  /** The save may or may not have been applied. Only its entry in the audit log, if there is one, can show which. */
+  private handleLostResponse(problem: Problem, auditId: number | null, data: Uint8Array): void {
+    const message = `${problem.message} ${problem.hint ?? ""}`.trim();
+    if (auditId === null) {
+      this.unknownSave = { message, verdict: "undetermined" };
+    } else {
+      this.unknownSave = { message, verdict: "pending" };
+      void this.resolveUnknownSave(auditId, data);
     }
   }
 
@@ -254,24 +264,14 @@ export class EditSession {
 
   /** Fetches the znode's current version. Also remembers its `kind` and `acl`, in case it must be re-created. */
   private async fetchCurrent(): Promise<FetchResult> {
-    const query = { path: this.path, allow_stale: false };
-    const { ok, value, problem } = await this.api.request("GET", "/api/znodes", { query });
-    if (!ok) {
-      this.problem = problem;
+    const result = await readForEditing(this.api, this.path);
+    if (result.status === "deleted") return "deleted";
+    if (result.status === "unreadable") {
+      this.problem = result.problem;
       return "unreadable";
     }
-    const { exists, redacted, unreadable, data, kind, acl } = value;
-    if (!exists) return "deleted";
-    if (redacted) {
-      this.problem = { code: "not-permitted", message: REDACTED_MESSAGE, hint: "" };
-      return "unreadable";
-    }
-    if (unreadable || typeof data !== "string") {
-      this.problem = { code: "acl-denied", message: "The ACL does not allow Zooscope to read this znode.", hint: "" };
-      return "unreadable";
-    }
-    if (kind) this.kind = kind;
-    this.acl = acl && !acl.some(isMaskedDigest) ? acl.map(({ scheme, id, perms }) => ({ scheme, id, perms })) : null;
-    return toVersionedData(value, fromBase64(data));
+    if (result.kind) this.kind = result.kind;
+    this.acl = result.acl;
+    return result.current;
   }
 }

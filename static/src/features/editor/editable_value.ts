@@ -8,8 +8,8 @@ export interface EditableValue {
   text: string;
   syntax: Syntax;
   /**
-   * The text as it was opened, with the details needed to turn `text` back into bytes: the byte order mark (`bom`), the
-   * line endings, and whether it is one-line JSON that is indented only for editing. Null if the syntax is hex.
+   * How the text is stored: its byte order mark (`bom`), its line endings, and whether it is one-line JSON that is
+   * indented only for editing. `layout.text` is the text before the user's edits. Null if the syntax is hex.
    */
   layout: TextLayout | null;
   /**
@@ -38,19 +38,23 @@ export function convertSyntax(value: ValueText, target: Syntax): Pick<EditableVa
     const bytes = toContentBytes(value);
     return bytes && { text: formatHexLines(bytes), layout: null };
   }
-  const savedLayout = toSavedTextLayout(value);
-  if (!savedLayout) return null;
-  const converted = target === "json" ? expandSingleLineJson(savedLayout) : savedLayout;
+  const stored = toStoredForm(value);
+  if (!stored) return null;
+  // The JSON syntax indents one-line JSON for editing. Every other syntax shows the text as it is stored.
+  const converted = target === "json" ? expandSingleLineJson(stored) : stored;
+  // The converted text is the starting point for further edits, so it is both `text` and `layout.text`.
   return { text: converted.text, layout: converted };
 }
 
-/** Returns the text as it would be saved, with its layout. Returns null for hex that does not decode to UTF-8 text. */
-function toSavedTextLayout(value: ValueText): TextLayout | null {
+/** Returns a layout whose `text` is the edited text as it would be stored. Returns null for hex that is not UTF-8. */
+function toStoredForm(value: ValueText): TextLayout | null {
   const { text, syntax, layout } = value;
   if (syntax === "hex" || !layout) {
     const bytes = toContentBytes(value);
     return bytes && decodeText(bytes);
   }
-  // Invalid JSON cannot be joined into one line, so it stays as typed.
-  return { ...layout, text: toStoredText(text, layout) ?? text, savesOnOneLine: false, originalLine: "" };
+  // Join JSON that was indented for editing into one line again. Invalid JSON cannot be joined, so it stays as typed.
+  const storedText = toStoredText(text, layout) ?? text;
+  // The text needs no further joining, so reset the two fields that control it.
+  return { ...layout, text: storedText, savesOnOneLine: false, originalLine: "" };
 }

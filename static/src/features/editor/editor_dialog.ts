@@ -56,10 +56,11 @@ export class EditorDialog extends Dialog {
 
   protected override render(): TemplateResult {
     const { editor } = this;
-    const { review, openedValue, session } = editor;
+    const { review } = editor.saveWorkflow;
+    const { metadata, session } = editor;
     return html`${renderEditorHeader(editor)} ${renderEditorNotices(editor)}
       <div class="edit-body">
-        ${openedValue || session.problem ? nothing : html`<p class="edit-loading">Loading…</p>`}
+        ${metadata || session.problem ? nothing : html`<p class="edit-loading">Loading…</p>`}
         <div class="edit-pane" ?hidden=${review !== null}>${editor.container}</div>
         <div class="edit-pane" ?hidden=${!review || review.isIdentical}>
           ${review ? this.renderDiffLabels(review) : nothing}
@@ -70,7 +71,7 @@ export class EditorDialog extends Dialog {
   }
 
   protected override updated(): void {
-    const { review, overwritesChanges } = this.editor;
+    const { review, overwritesChanges } = this.editor.saveWorkflow;
     if (review === this.displayedReview) return;
     this.displayedReview = review;
     this.diffView?.destroy();
@@ -105,12 +106,12 @@ export class EditorDialog extends Dialog {
     if (!isSaveShortcut || event.isComposing) return;
     event.preventDefault();
     // Holding the shortcut must not confirm a review that the user has not read.
-    if (!event.repeat) void this.editor.handleSaveShortcut();
+    if (!event.repeat) void this.editor.saveWorkflow.handleSaveShortcut();
   };
 
   private readonly handleBeforeUnload = (event: BeforeUnloadEvent): void => {
-    if (!this.editor.isDirty) return;
-    this.editor.saveDraft();
+    if (!this.editor.changes.isDirty) return;
+    this.editor.changes.saveDraft();
     event.preventDefault();
   };
 }

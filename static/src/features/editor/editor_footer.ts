@@ -14,7 +14,9 @@ const ESCAPE_KEY = html`<kbd>Esc</kbd>`;
  * a prompt about unsaved changes or a syntax error.
  */
 export function renderEditorFooter(editor: EditorController): TemplateResult {
-  const { prompt, review, codeEditor } = editor;
+  const { prompt } = editor.footer;
+  const { review } = editor.saveWorkflow;
+  const { codeEditor } = editor;
   if (prompt === "close") return renderClosePrompt(editor);
   if (review) return review.isIdentical ? renderIdentical(editor) : renderReview(editor, review);
   if (prompt === "syntax-error" && codeEditor) return renderSyntaxPrompt(editor, codeEditor);
@@ -22,28 +24,27 @@ export function renderEditorFooter(editor: EditorController): TemplateResult {
 }
 
 function renderEditing(editor: EditorController): TemplateResult {
-  const { session, isDirty } = editor;
+  const { session } = editor;
+  const { isDirty } = editor.changes;
   const isSaving = session.phase === "saving";
   const reviewButton = html`<button
     type="button"
     class="btn-main"
     ?disabled=${isSaving || !isDirty || session.isDeleted}
     aria-busy=${isSaving}
-    @click=${() => void editor.startReview()}
+    @click=${() => void editor.saveWorkflow.startReview()}
   >
     ${isSaving ? "Saving…" : "Review…"} ${SAVE_KEY}
   </button>`;
-  return html`<p class="edit-status" aria-live="polite">${editor.message || renderFirstIssue(editor)}</p>
+  return html`<p class="edit-status" aria-live="polite">${editor.footer.message || renderFirstIssue(editor)}</p>
     <div class="button-row">
       ${renderButton("quiet", html`${isDirty ? "Cancel" : "Close"} ${ESCAPE_KEY}`, () => editor.cancel(), isSaving)}
       ${editor.codeEditor ? reviewButton : nothing}
     </div>`;
 }
 
-function renderFirstIssue({
-  issues: [issue, ...others],
-  codeEditor,
-}: EditorController): TemplateResult | typeof nothing {
+function renderFirstIssue({ footer, codeEditor }: EditorController): TemplateResult | typeof nothing {
+  const [issue, ...others] = footer.issues;
   if (!issue || !codeEditor) return nothing;
   const message = others.length ? `${issue.message} And ${others.length} more.` : issue.message;
   return html`<button type="button" class="edit-issue" @click=${() => codeEditor.select(issue)}>
@@ -56,18 +57,18 @@ function renderClosePrompt(editor: EditorController): TemplateResult {
     <div class="button-row">
       ${renderButton("quiet", "Keep draft", () => editor.close({ keepDraft: true }))}
       ${renderButton("danger", "Discard", () => editor.close())}
-      ${renderButton("main", html`Resume editing ${ESCAPE_KEY}`, () => editor.dismissPrompt())}
+      ${renderButton("main", html`Resume editing ${ESCAPE_KEY}`, () => editor.footer.dismissPrompt())}
     </div>`;
 }
 
 function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor): TemplateResult {
-  const [issue] = editor.issues;
+  const [issue] = editor.footer.issues;
   const { savesOnOneLine } = editor;
   // Invalid hex cannot be converted to bytes, and invalid JSON cannot be joined into one line.
   const canSaveAnyway = codeEditor.syntax !== "hex" && !savesOnOneLine;
-  const saveAnyway = () => void editor.startReview({ ignoreIssues: true });
+  const saveAnyway = () => void editor.saveWorkflow.startReview({ ignoreIssues: true });
   const goToError = (): void => {
-    editor.dismissPrompt();
+    editor.footer.dismissPrompt();
     if (issue) codeEditor.select(issue);
   };
   return html`<p class="edit-status" role="alert">
@@ -93,7 +94,8 @@ function renderIdentical(editor: EditorController): TemplateResult {
  * `isUnmodifiedRevert` means that the user is restoring an earlier value without having edited it.
  */
 function renderReview(editor: EditorController, review: Review): TemplateResult {
-  const { session, isUnmodifiedRevert, overwritesChanges } = editor;
+  const { session, saveWorkflow, isUnmodifiedRevert } = editor;
+  const { overwritesChanges } = saveWorkflow;
   const { version } = review.target;
   const isSaving = session.phase === "saving";
   const quietButton = (label: unknown, onClick: () => void) => renderButton("quiet", label, onClick, isSaving);
@@ -102,14 +104,14 @@ function renderReview(editor: EditorController, review: Review): TemplateResult 
   return html`<p class="edit-status">${session.conflict ? describeMerge(review) : nothing}</p>
     <div class="button-row edit-choices">
       ${isUnmodifiedRevert ? quietButton(html`Cancel ${ESCAPE_KEY}`, () => editor.cancel()) : nothing}
-      ${quietButton(isUnmodifiedRevert ? "Edit" : html`Resume editing ${ESCAPE_KEY}`, () => editor.resumeEditing())}
-      ${session.conflict ? quietButton(`Use version ${version}`, () => editor.useTheirVersion()) : nothing}
+      ${quietButton(isUnmodifiedRevert ? "Edit" : html`Resume editing ${ESCAPE_KEY}`, () => saveWorkflow.resumeEditing())}
+      ${session.conflict ? quietButton(`Use version ${version}`, () => saveWorkflow.useTheirVersion()) : nothing}
       <button
         type="button"
         class=${overwritesChanges ? "btn-danger" : "btn-main"}
         ?disabled=${isSaving}
         aria-busy=${isSaving}
-        @click=${() => void editor.confirmSave()}
+        @click=${() => void saveWorkflow.confirmSave()}
       >
         ${isSaving ? "Saving…" : saveLabel}
       </button>

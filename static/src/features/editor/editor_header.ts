@@ -4,7 +4,7 @@ import { TEXT_DECODER_PREFIX } from "../../api/decoded_data";
 import { renderEscaped } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import { type VersionedData, wasRecreated } from "./versioned_data";
-import type { OpenedValue } from "./open_value";
+import type { ValueMetadata } from "./edit_buffer";
 import type { EditorController } from "./editor_controller";
 import { describeEncodings } from "./encodings";
 import { FORMATTABLE_SYNTAXES } from "./format_text";
@@ -13,26 +13,27 @@ import { describeLayout } from "./text_layout";
 
 /** Renders the title, a summary of the value, and the toolbar. */
 export function renderEditorHeader(editor: EditorController): TemplateResult {
-  const { path, codeEditor, openedValue } = editor;
-  const isReviewing = editor.review !== null;
+  const { path, codeEditor, metadata } = editor;
+  const isReviewing = editor.saveWorkflow.review !== null;
   return html`<header class="edit-head">
     <h2 id="edit-title">${isReviewing ? "Save" : "Edit"} <bdi class="edit-path">${renderEscaped(path)}</bdi></h2>
     <p class="edit-summary">${summarize(editor)}</p>
-    ${codeEditor && openedValue && !isReviewing ? renderToolbar(editor, codeEditor.syntax, openedValue) : nothing}
+    ${codeEditor && metadata && !isReviewing ? renderToolbar(editor, codeEditor.syntax, metadata) : nothing}
   </header>`;
 }
 
 /** Returns a line such as "Version 3 · UTF-8 · 12 bytes". */
 function summarize(editor: EditorController): string {
-  const { session, openedValue } = editor;
+  const { session, metadata } = editor;
   const { base, conflict } = session;
-  if (!base || !openedValue) return "";
+  if (!base || !metadata) return "";
   if (conflict) return summarizeConflict(conflict, base);
-  return [`Version ${base.version}`, ...describeValue(editor, openedValue)].join(" · ");
+  return [`Version ${base.version}`, ...describeValue(editor, metadata)].join(" · ");
 }
 
 /** Lists how the value will be saved. `encodings` are the layers, such as gzip, that were removed for editing. */
-function describeValue({ keepsEncodings, byteLength }: EditorController, { encodings, layout }: OpenedValue): string[] {
+function describeValue({ keepsEncodings, changes }: EditorController, { encodings, layout }: ValueMetadata): string[] {
+  const { byteLength } = changes;
   // `layout` holds the properties of text, such as its line endings. Binary data has none.
   const describeContent = (charset: string) => (layout ? describeLayout(layout, charset) : "bytes");
   const describeSize = (suffix = "") => (byteLength === null ? [] : [pluralize(byteLength, "byte") + suffix]);
@@ -58,29 +59,29 @@ function summarizeConflict(conflict: VersionedData, base: VersionedData): string
   );
 }
 
-function renderToolbar(editor: EditorController, syntax: Syntax, { encodings }: OpenedValue): TemplateResult {
+function renderToolbar(editor: EditorController, syntax: Syntax, { encodings }: ValueMetadata): TemplateResult {
   const isBusy = editor.session.phase !== "editing";
-  const selectSyntax = (event: Event) => editor.setSyntax((event.target as HTMLSelectElement).value as Syntax);
+  const selectSyntax = (event: Event) => editor.toolbar.setSyntax((event.target as HTMLSelectElement).value as Syntax);
   const syntaxOptions = SYNTAXES.map(
     (option) => html`<option value=${option} ?selected=${option === syntax}>${SYNTAX_LABELS[option]}</option>`,
   );
   const formatButton = html`<button
     type="button"
     class="btn-quiet"
-    ?disabled=${isBusy || editor.isFormatting}
-    @click=${() => void editor.format()}
+    ?disabled=${isBusy || editor.toolbar.isFormatting}
+    @click=${() => void editor.toolbar.format()}
   >
     Format
   </button>`;
   const oneLineOption = renderCheckbox("Save on one line", {
     isChecked: editor.savesOnOneLine,
     isDisabled: isBusy,
-    onChange: (isChecked) => editor.setSavesOnOneLine(isChecked),
+    onChange: (isChecked) => editor.toolbar.setSavesOnOneLine(isChecked),
   });
   const encodingOption = renderCheckbox(`Re-encode as ${describeEncodings(encodings)}`, {
     isChecked: editor.keepsEncodings,
     isDisabled: isBusy,
-    onChange: (isChecked) => editor.setKeepsEncodings(isChecked),
+    onChange: (isChecked) => editor.toolbar.setKeepsEncodings(isChecked),
   });
   return html`<div class="edit-tools">
     <label class="edit-syntax">

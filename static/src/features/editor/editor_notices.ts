@@ -18,14 +18,14 @@ const VERDICT_HEADLINES: Record<UnknownSave["verdict"], string> = {
 
 /** Renders the notes above the text: the restored draft, concurrent changes and errors. */
 export function renderEditorNotices(editor: EditorController): TemplateResult {
-  const { session, openedValue } = editor;
+  const { session, changes, metadata } = editor;
   const { problem } = session;
   return html`<div class="edit-notes">
-    ${renderRestoredDraft(editor)} ${openedValue?.notice ? renderNotice("plain", openedValue.notice) : nothing}
+    ${renderRestoredDraft(editor)} ${metadata?.notice ? renderNotice("plain", metadata.notice) : nothing}
     ${session.isDeleted ? renderDeleted(editor) : renderRemoteChange(session)}
     ${problem ? renderNotice("problem", html`<b>${problem.message}</b> ${problem.hint ?? ""}`) : nothing}
     ${renderUnknownSave(session)}
-    ${editor.isDraftStorageFull && editor.isDirty ? renderNotice("plain", STORAGE_FULL_MESSAGE) : nothing}
+    ${changes.isDraftStorageFull && changes.isDirty ? renderNotice("plain", STORAGE_FULL_MESSAGE) : nothing}
     ${renderSizeLimit(editor)}
   </div>`;
 }
@@ -45,14 +45,14 @@ function renderDeleted(editor: EditorController): TemplateResult {
   const aclWarning = editor.session.acl ? "" : " If you re-create it, any client can modify it until you set its ACL.";
   const copyText = async () => {
     const wasCopied = await copyToClipboard(editor.text);
-    editor.showMessage(wasCopied ? "Copied." : "The browser denied access to the clipboard.");
+    editor.footer.showMessage(wasCopied ? "Copied." : "The browser denied access to the clipboard.");
   };
   const canCreate = editor.services.permissions.paths.allows("znode.create", editor.path);
   return renderNotice(
     "problem",
     html`<b>This znode was deleted.</b> Your edits are preserved.${aclWarning}`,
     renderLink("Copy text", copyText),
-    canCreate ? renderLink("Re-create znode", () => editor.recreate()) : nothing,
+    canCreate ? renderLink("Re-create znode", () => editor.saveWorkflow.recreate()) : nothing,
   );
 }
 
@@ -80,9 +80,10 @@ function renderUnknownSave(session: EditSession): TemplateResult | typeof nothin
 
 /** Warns if the value is too large to save. */
 function renderSizeLimit(editor: EditorController): TemplateResult | typeof nothing {
-  const { byteLength, openedValue, keepsEncodings } = editor;
+  const { byteLength } = editor.changes;
+  const { metadata, keepsEncodings } = editor;
   // Text that was decoded for editing, for example from gzip, has an unknown size until it is encoded again on save.
-  const willBeEncoded = keepsEncodings && Boolean(openedValue?.encodings.length);
+  const willBeEncoded = keepsEncodings && Boolean(metadata?.encodings.length);
   if (willBeEncoded) return nothing;
   const isTooLarge = byteLength !== null && byteLength > MAX_DATA_BYTES;
   if (!isTooLarge) return nothing;

@@ -27,29 +27,35 @@ export async function openValue(
 ): Promise<OpenedValue> {
   const encodingLayers = decoded?.layers.slice(0, -1) ?? [];
   const formatLayer = decoded?.layers.at(-1);
-  // `content` is null if an encoding cannot be reproduced.
   const content = await removeEncodings(data, encodingLayers, encodeCharset);
-
-  // First choice: the content as text. An encoded binary format does not qualify, even if it happens to be printable.
-  const isBinaryFormat = formatLayer !== undefined && !TEXT_DECODERS.has(formatLayer.name);
-  const isEncodedBinaryFormat = isBinaryFormat && encodingLayers.length > 0;
-  const contentText = content && decodePrintableText(content.bytes);
-  if (contentText && !isEncodedBinaryFormat) {
-    const syntax = detectSyntax(decoded);
-    const layout = syntax === "json" ? expandSingleLineJson(contentText) : contentText;
-    const notice = readOnlyNotice(formatLayer, "the raw text");
-    return { text: layout.text, syntax, layout, encodings: content.encodings, notice };
-  }
-
-  // Second choice: the still encoded data as text, such as base64.
-  const encodedText = decodePrintableText(data);
-  if (encodedText) {
+  if (!content) {
+    // The editor could not apply one of the encodings again when saving.
     const notice = encodedNotice(encodingLayers);
-    return { text: encodedText.text, syntax: "text", layout: encodedText, encodings: [], notice };
+    return openAsPlainText(data, notice) ?? openAsHex(data, notice);
   }
 
-  // Last resort: the data as hex.
-  const notice = content ? readOnlyNotice(formatLayer, "the raw bytes") : encodedNotice(encodingLayers);
+  // The content of an encoded binary format is never edited as text, even if it happens to be printable.
+  const isEncodedBinaryFormat = encodingLayers.length > 0 && formatLayer && !TEXT_DECODERS.has(formatLayer.name);
+  const contentText = isEncodedBinaryFormat ? null : decodePrintableText(content.bytes);
+  if (!contentText) {
+    // The data may still be text in its encoded form, such as base64.
+    const encodedText = openAsPlainText(data, encodedNotice(encodingLayers));
+    return encodedText ?? openAsHex(data, readOnlyNotice(formatLayer, "the raw bytes"));
+  }
+
+  const syntax = detectSyntax(decoded);
+  const layout = syntax === "json" ? expandSingleLineJson(contentText) : contentText;
+  const notice = readOnlyNotice(formatLayer, "the raw text");
+  return { text: layout.text, syntax, layout, encodings: content.encodings, notice };
+}
+
+/** Opens the data as it is stored, without removing encodings. Returns null unless it is printable text. */
+function openAsPlainText(data: Uint8Array, notice: string): OpenedValue | null {
+  const layout = decodePrintableText(data);
+  return layout && { text: layout.text, syntax: "text", layout, encodings: [], notice };
+}
+
+function openAsHex(data: Uint8Array, notice: string): OpenedValue {
   return { text: formatHexLines(data), syntax: "hex", layout: null, encodings: [], notice };
 }
 
@@ -60,8 +66,9 @@ function decodePrintableText(bytes: Uint8Array): TextLayout | null {
 }
 
 function detectSyntax(decoded: DecodedData | null): Syntax {
-  const language = decoded?.decoder === "url" ? "text" : decoded?.language;
-  return SYNTAXES.find((syntax) => syntax === language) ?? "text";
+  // `language` describes the decoded form, but a URL is edited in its original form.
+  if (decoded?.decoder === "url") return "text";
+  return SYNTAXES.find((syntax) => syntax === decoded?.language) ?? "text";
 }
 
 /**

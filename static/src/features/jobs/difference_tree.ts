@@ -17,7 +17,7 @@ export interface DifferenceRow {
  */
 export function buildDifferenceTree(differences: readonly Difference[]): DifferenceRow[] {
   const rows: DifferenceRow[] = [];
-  // The paths of the rows that enclose the next row, outermost first.
+  // A stack with the paths of the last row and of the rows that it is nested in, outermost first.
   const ancestors: string[] = [];
   const addRow = (difference: Difference | null, path: string): void => {
     const enclosingPath = ancestors.at(-1);
@@ -27,18 +27,23 @@ export function buildDifferenceTree(differences: readonly Difference[]): Differe
   };
   for (const [index, difference] of differences.entries()) {
     const { path } = difference;
-    // Close the rows that do not contain this path.
+    // Keep only the ancestors of this path. The new row is nested in the last of them.
     while (ancestors.length && !isDescendant(path, ancestors.at(-1)!)) ancestors.pop();
     const parent = getRelativeParent(path);
-    const lacksParentRow = parent !== "" && ancestors.at(-1) !== parent;
+    const isTopLevel = parent === "";
+    const hasParentRow = ancestors.at(-1) === parent;
     const nextPath = differences[index + 1]?.path;
-    const isNextInSiblingBranch =
-      nextPath !== undefined && isDescendant(nextPath, parent) && !isDescendant(nextPath, path);
-    // "a/x" followed by "a/y" needs a grouping row "a". Followed by "a/x/1", it does not: that row nests under "a/x".
-    if (lacksParentRow && isNextInSiblingBranch) addRow(null, parent);
+    const needsGroupingRow =
+      !isTopLevel && !hasParentRow && nextPath !== undefined && isAtOrUnderSibling(nextPath, path);
+    if (needsGroupingRow) addRow(null, parent);
     addRow(difference, path);
   }
   return rows;
+}
+
+/** If `path` is "a/x", this is true for "a/y" and "a/y/1", and false for "a/x/1" and "b". */
+function isAtOrUnderSibling(otherPath: string, path: string): boolean {
+  return isDescendant(otherPath, getRelativeParent(path)) && !isDescendant(otherPath, path);
 }
 
 /** Returns "a" for "a/b". The parent of "a" is the root of the subtree, whose relative path is "". */

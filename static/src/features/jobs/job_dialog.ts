@@ -84,7 +84,7 @@ export class JobDialog extends Dialog {
       ${problemNote(job.problem ?? null)} ${renderCounterWarning(job.report, { headline: false })}
       <zs-job-report
         .job=${job}
-        .showZnode=${this.canAccessDestination(job) ? this.showZnode : null}
+        .showZnode=${this.canLinkToDestination(job) ? this.showZnode : null}
         .onRerun=${(jobId: string) => (this.jobId = jobId)}
       ></zs-job-report>
       <div class="button-row">${this.renderButtons(job)}</div>
@@ -106,18 +106,19 @@ export class JobDialog extends Dialog {
   private getFollowUps(job: Job): readonly FollowUp[] {
     const followUps = this.options.getFollowUps?.(job) ?? [];
     const destinationPath = writtenRoot(job);
-    if (destinationPath === null || !this.canAccessDestination(job)) return followUps;
+    if (destinationPath === null || !this.canLinkToDestination(job)) return followUps;
     return [...followUps, { label: "Show in tree", variant: "main", onClick: () => this.showZnode(destinationPath) }];
   }
 
   /**
-   * Whether the user can view the job's destination. `cluster` is set only for a copy to another cluster, which the
-   * user may be allowed to write to but not to view.
+   * Whether to link to the job's destination. `cluster` is set only for a copy to another cluster. Such a destination
+   * is linked only if this user is allowed to copy to that cluster.
    */
-  private canAccessDestination({ parameters: { cluster } }: Job): boolean {
+  private canLinkToDestination({ parameters: { cluster } }: Job): boolean {
     return typeof cluster !== "string" || this.services.permissions.paths.copyTargets.includes(cluster);
   }
 
+  /** Shows a znode that the job has written. For a copy to another cluster, that loads the other cluster's page. */
   private readonly showZnode = (path: string): void => {
     const cluster = this.job?.parameters["cluster"];
     if (typeof cluster === "string") {
@@ -144,20 +145,23 @@ function renderFollowUp({ label, variant, onClick }: FollowUp): TemplateResult {
   return html`<button type="button" class="btn-${variant}" @click=${onClick}>${label}</button>`;
 }
 
+/** Renders the title and what the job works on. The two kinds of diff are recognized by their parameters. */
 function renderHeading(job: Job): TemplateResult {
   const { left, right, from, to, cluster } = job.parameters;
-  const comparesTwoTimes = typeof from === "number";
-  if (comparesTwoTimes) {
+  // A history diff compares one subtree at the times `from` and `to`.
+  const isHistoryDiff = typeof from === "number";
+  if (isHistoryDiff) {
     const [start, end] = [from, Number(to)].map((timeMs) => formatExactTime(timeMs, Date.now()));
     return html`${pathHeading(jobVerb(job), job.path)}
       <p class="dialog-subject">From ${start} to ${end}</p>`;
   }
-  // The right side is either another subtree or an uploaded export file.
-  const comparesTwoSources = typeof left === "string";
-  if (comparesTwoSources) {
+  // Any other diff compares the subtree `left` with the subtree `right`, or else with an uploaded export file.
+  const isSubtreeDiff = typeof left === "string";
+  if (isSubtreeDiff) {
     return html`<h2 id="dialog-title">${jobVerb(job)}</h2>
       <p class="dialog-subject">Left: ${renderZnodePath(left)}</p>
       <p class="dialog-subject">Right: ${typeof right === "string" ? renderZnodePath(right) : "export file"}</p>`;
   }
-  return pathHeading(jobVerb(job), job.path, typeof cluster === "string" ? ` to ${escapeInvisible(cluster)}` : "");
+  const destinationSuffix = typeof cluster === "string" ? ` to ${escapeInvisible(cluster)}` : "";
+  return pathHeading(jobVerb(job), job.path, destinationSuffix);
 }

@@ -12,7 +12,7 @@ import { buildDifferenceTree, type DifferenceRow } from "./difference_tree";
 import { DIFFERENCE_STATUSES, formatDifferenceDetails, formatDifferenceStatus } from "./differences";
 import { isDryRun, isZipUpload, wasApplied } from "./job_summary";
 import "./value_diff";
-import type { WriteNotice } from "./value_diff";
+import type { WriteNotice } from "./overwrite_znode";
 import "./job_report.css";
 
 const INITIAL_ROW_COUNT = 100;
@@ -87,14 +87,13 @@ export class JobReport extends AppComponent {
       ${matches.length > visible.length ? showAllButton : nothing}`;
   }
 
-  private renderRow({ difference, path, depth, name }: DifferenceRow): TemplateResult {
+  private renderRow(row: DifferenceRow): TemplateResult {
+    const { difference, path, depth } = row;
     const { job } = this;
     const indent = styles({ "padding-left": `${Math.min(depth, MAX_INDENT_DEPTH) * INDENT_PX}px` });
-    // A nested row shows its `name`, which is relative to its parent row. A top-level row shows its full path.
-    const shortName = depth > 0 ? name : null;
     // A row without a difference only groups the rows below it under their parent.
     if (!difference) {
-      const label = renderZnodePath(shortName ?? resolvePath(job.path, path));
+      const label = renderRowLabel(row, resolvePath(job.path, path));
       return html`<li style=${indent}><span class="report-sign"></span>${label}</li>`;
     }
     const { status } = difference;
@@ -102,21 +101,19 @@ export class JobReport extends AppComponent {
     return html`<li data-status=${status} style=${indent}>
         <span class="report-sign" aria-hidden="true">${DIFFERENCE_STATUSES[status]?.sign ?? "?"}</span
         ><span class="visually-hidden">${formatDifferenceStatus(status, wasApplied(job))}:</span>
-        ${this.renderPath(difference, shortName)} ${details ? html`<small>${details}</small>` : nothing}
+        ${this.renderLink(row, difference)} ${details ? html`<small>${details}</small>` : nothing}
       </li>
       ${this.expandedPath === path ? this.renderValueDiff(difference) : nothing}`;
   }
 
-  /**
-   * Renders `shortName` or else the full path of a difference. A click expands a comparison of the two values if one is
-   * possible, and otherwise navigates to the znode.
-   */
-  private renderPath(difference: Difference, shortName: string | null): unknown {
+  /** Renders a row's label. A click expands a comparison of the two values if possible, or else opens the znode. */
+  private renderLink(row: DifferenceRow, difference: Difference): unknown {
     const { showZnode, canCompareValues } = this;
     const absolutePath = resolveDifferencePath(this.job, difference);
-    const fullPath = absolutePath ?? `/${difference.path}`;
-    const label = renderZnodePath(shortName || fullPath);
-    if (absolutePath === null || !showZnode) return label;
+    // A znode that exists only in an uploaded file has no path in the cluster, so there is nothing to open.
+    if (absolutePath === null) return renderRowLabel(row, `/${difference.path}`);
+    const label = renderRowLabel(row, absolutePath);
+    if (!showZnode) return label;
     const isExpanded = this.expandedPath === difference.path;
     const handleClick = (): void => {
       if (canCompareValues) this.expandedPath = isExpanded ? null : difference.path;
@@ -140,18 +137,19 @@ export class JobReport extends AppComponent {
     </li>`;
   }
 
-  /**
-   * Whether the page can load both sides of a difference. A diff against a file requires the uploaded file, which is
-   * lost when the page is reloaded.
-   */
+  /** Whether the page can load both sides of a difference. */
   private get canCompareValues(): boolean {
     const { id, kind, parameters } = this.job;
+    const isDiff = kind === "subtree.diff";
     const isZipImportPreview = isZipUpload(this.job) && isDryRun(this.job);
-    if (kind !== "subtree.diff" && !isZipImportPreview) return false;
+    if (!isDiff && !isZipImportPreview) return false;
+
     const comparesTwoSubtrees = typeof parameters["right"] === "string";
     const comparesTwoTimes = typeof parameters["from"] === "number";
-    const hasUploadedFile = this.services.jobs.uploads.has(id);
-    return comparesTwoSubtrees || comparesTwoTimes || hasUploadedFile;
+    if (comparesTwoSubtrees || comparesTwoTimes) return true;
+
+    // The other side is an uploaded file, which the page keeps only until it is reloaded.
+    return this.services.jobs.uploads.has(id);
   }
 
   private readonly addWriteNotice = (notice: WriteNotice): void => {
@@ -178,12 +176,18 @@ export class JobReport extends AppComponent {
     if (this.expandedPath === resolvedPath) this.collapseAndFocusNext();
   }
 
+  /** Closes the comparison, and moves the focus to the next difference so that the user can resolve that one. */
   private collapseAndFocusNext(): void {
     const toggles = [...this.querySelectorAll<HTMLElement>("li > [aria-expanded]")];
     const expandedIndex = toggles.findIndex((toggle) => toggle.getAttribute("aria-expanded") === "true");
     toggles[expandedIndex + 1]?.focus();
     this.expandedPath = null;
   }
+}
+
+/** A top-level row shows its full path. A nested row shows its `name`, which is relative to its parent row. */
+function renderRowLabel({ depth, name }: DifferenceRow, fullPath: string): unknown {
+  return renderZnodePath(depth === 0 ? fullPath : name);
 }
 
 function renderWriteNotice({ message, undo }: WriteNotice): TemplateResult {

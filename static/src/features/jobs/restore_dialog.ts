@@ -31,6 +31,7 @@ const NOT_RECORDED: Problem = {
   hint: "It may not have been recorded yet. Try again in a few seconds.",
 };
 
+const WARNING_TONE = "unknown";
 const NO_ACL_WARNING = "ACLs will not be restored. Any client can modify these znodes until you set their ACLs.";
 
 /**
@@ -54,6 +55,7 @@ export class RestoreDialog extends Dialog {
       // turn the option off if any is missing. Changing the option starts another dry run.
       if (this.writeOptions.values.acl && report?.counts["no-acl"]) return this.writeOptions.set({ acl: false });
       this.form.setProblem(problem);
+      // The user resolves a conflict by choosing, in the options, how to handle existing znodes.
       if (report?.counts["conflict"]) this.areOptionsOpen = true;
     },
   });
@@ -110,7 +112,8 @@ export class RestoreDialog extends Dialog {
     if (this.isParentMissing) return this.renderMissingParent();
     if (this.isLoading) return html`<p role="status">Loading history…</p>`;
     if (!report) return nothing;
-    return html`${renderPlan(report)} ${this.writeOptions.values.acl ? nothing : note("unknown", NO_ACL_WARNING)}`;
+    const restoresAcls = this.writeOptions.values.acl;
+    return html`${renderPlan(report)} ${restoresAcls ? nothing : note(WARNING_TONE, NO_ACL_WARNING)}`;
   }
 
   private renderMissingParent(): TemplateResult {
@@ -120,7 +123,7 @@ export class RestoreDialog extends Dialog {
       this.services.navigation.showZnode(parentPath);
     };
     return note(
-      "unknown",
+      WARNING_TONE,
       html`The parent ${renderZnodePath(parentPath)} does not exist. Restore it first.
         <button type="button" class="link" @click=${showParent}>View its history</button>`,
     );
@@ -128,6 +131,7 @@ export class RestoreDialog extends Dialog {
 
   private async runDryRun(): Promise<{ report: Report | null; problem: Problem | null }> {
     if (!this.changeId) {
+      // Look up the latest deletion. Later dry runs and the restore itself reuse its ID.
       const { ok, value, problem } = await this.services.api.request("GET", "/api/history", {
         query: { path: this.path, kind: "deleted", latest: true, limit: 1 },
       });
@@ -142,6 +146,7 @@ export class RestoreDialog extends Dialog {
   }
 
   private send({ isDryRun }: { isDryRun: boolean }): Promise<Outcome<JobResponse>> {
+    // The job restores the state just `before` the deletion.
     const body = { path: this.path, before: this.changeId, ...this.writeOptions.values, dry_run: isDryRun };
     return this.services.jobs.start("/api/jobs/restore", { body });
   }
@@ -162,9 +167,10 @@ function renderPlan({ counts, differences }: Report): TemplateResult {
     ${conflict > 0 ? note("problem", conflictMessage) : nothing}`;
 }
 
-/** For a skipped znode, `differs` holds the reason. It is empty if the znode was skipped along with its parent. */
 function formatSkipReason({ differs }: Difference): string {
-  const reason = differs?.[0];
-  if (!reason) return "parent skipped";
-  return SKIP_REASONS[reason] ?? "exists with different content";
+  const code = differs?.[0];
+  // A znode that is skipped along with its parent has no code of its own.
+  if (!code) return "parent skipped";
+  // Any other code, such as "data" or "acl", names what differs in an existing znode that the user chose to skip.
+  return SKIP_REASONS[code] ?? "exists with different content";
 }

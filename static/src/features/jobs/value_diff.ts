@@ -3,8 +3,7 @@ import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import type { Difference, Job } from "../../api/endpoints";
-import { aclsEqual, isMaskedDigest } from "../../format/acl";
-import { bytesEqual, toBase64 } from "../../format/bytes";
+import { bytesEqual } from "../../format/bytes";
 import { renderZnodePath } from "../../format/names";
 import { truncateName } from "../../format/truncated_names";
 import type { Problem } from "../../live/protocol";
@@ -12,27 +11,17 @@ import { aclList } from "../../ui/acl_list";
 import { AppComponent } from "../../ui/app_component";
 import { problemNote } from "../../ui/form";
 import type { DiffSide } from "./diff_side";
+import { haveSameAcl } from "./have_same_acl";
 import { isZipUpload } from "./job_summary";
 import { type Comparison, loadComparison } from "./load_comparison";
+import { overwriteZnode, type WriteNotice } from "./overwrite_znode";
 import "./value_diff.css";
-
-/** A confirmation of a write, which the job's report shows above its list of differences. */
-export interface WriteNotice {
-  message: string;
-  undo?: (() => void) | undefined;
-}
 
 type OptionalButton = TemplateResult | typeof nothing;
 
 // These classes give a caption the color of its side. They are shared with the diff in the znode editor.
 const LEFT_CLASS = "is-theirs";
 const RIGHT_CLASS = "is-mine";
-
-const MASKED_ACL_PROBLEM: Problem = {
-  code: "not-permitted",
-  message: "Its ACL contains password digests, which are not sent to the browser.",
-  hint: "Copy the subtree instead to preserve them.",
-};
 
 /** Shows both values of a difference side by side, and lets the user replace one with the other. */
 @customElement("zs-value-diff")
@@ -67,7 +56,7 @@ export class ValueDiff extends AppComponent {
     const { left, right } = this.comparison.value;
     const error = left.error || right.error;
     const message = error || (bytesEqual(left.data, right.data) ? "The data is identical." : "");
-    const aclsDiffer = left.exists && right.exists && !this.haveSameAcl(left, right);
+    const aclsDiffer = left.exists && right.exists && !haveSameAcl(left, right, this.difference);
     // A stale side is only the last known state during an outage, so it must not be used for a write.
     const isReadOnly = Boolean(error) || left.isStale || right.isStale;
     const [leftButton, rightButton] = isReadOnly ? [nothing, nothing] : this.renderButtons(this.comparison.value);
@@ -97,11 +86,12 @@ export class ValueDiff extends AppComponent {
         // Both sides are live znodes, so either can overwrite the other.
         return [this.renderWriteButton({ from: left, to: right }), this.renderWriteButton({ from: right, to: left })];
       case "export-file":
-        // The file (right) can overwrite the live znode (left). It cannot create a missing one, because that takes a
-        // copy job, which cannot read from a file.
-        return [nothing, left.exists ? this.renderWriteButton({ from: right, to: left }) : nothing];
+        // The left side is the live znode, and the right side is from a file. A missing znode would have to be created
+        // by a copy job, which cannot read from a file.
+        if (!left.exists) return [nothing, nothing];
+        return [nothing, this.renderWriteButton({ from: right, to: left })];
       case "two-times":
-        // The live znode can be set back to the earlier value (left).
+        // Both sides are from the znode's history. The live znode can be set back to the earlier one, on the left.
         if (!left.exists) return [nothing, nothing];
         return [comparison.isDeletedNow ? this.renderRestoreButton(left) : this.renderRevertButton(left), nothing];
       case "zip-upload":
@@ -148,47 +138,15 @@ export class ValueDiff extends AppComponent {
 
   /** Makes `to` match `from`, and then reloads both sides. */
   private async write(from: DiffSide, to: DiffSide): Promise<void> {
+    const { services, difference } = this;
     this.isWriting = true;
-    let problem: Problem | null;
-    if (to.exists) {
-      problem = await this.writeData(from, to);
-      problem ??= await this.writeAcl(from, to);
-    } else {
-      problem = await this.services.jobs.run("/api/jobs/copy", { body: { path: from.path, to: to.path } });
-    }
+    const problem = to.exists
+      ? await overwriteZnode({ services, difference, from, to, onWrite: (notice) => this.onWrite(notice) })
+      : await services.jobs.run("/api/jobs/copy", { body: { path: from.path, to: to.path } });
     await this.comparison.run();
     this.problem = problem;
     if (this.isResolved) await this.onResolved();
     this.isWriting = false;
-  }
-
-  /** Writes the data of `from` to the other side. The write fails if the target has changed since it was loaded. */
-  private async writeData(from: DiffSide, { path, data: oldData, stat }: DiffSide): Promise<Problem | null> {
-    if (bytesEqual(from.data, oldData)) return null;
-    const { api, editor } = this.services;
-    const { problem } = await api.request("PUT", "/api/znodes", {
-      query: { path },
-      body: { data: { encoding: "base64", value: toBase64(from.data) }, version: stat.version, mzxid: stat.mzxid },
-    });
-    if (problem) return problem;
-    const openEditorWith = editor.open;
-    const undo = openEditorWith ? () => openEditorWith(path, oldData) : undefined;
-    this.onWrite({ message: `Saved ${truncateName(path)}.`, undo });
-    return null;
-  }
-
-  private async writeAcl(from: DiffSide, to: DiffSide): Promise<Problem | null> {
-    const { api, permissions } = this.services;
-    const { path, stat } = to;
-    if (this.haveSameAcl(from, to)) return null;
-    if (from.acl.some(isMaskedDigest)) return MASKED_ACL_PROBLEM;
-    if (!permissions.paths.allows("znode.acl", path))
-      return { code: "not-permitted", message: "You do not have permission to change its ACL.", hint: "" };
-    const acl = from.acl.map(({ scheme, id, perms }) => ({ scheme, id, perms }));
-    const body = { acl, aversion: stat.aversion };
-    const { problem } = await api.request("PUT", "/api/acl", { query: { path }, body });
-    if (!problem) this.onWrite({ message: `Updated the ACL of ${truncateName(path)}.` });
-    return problem;
   }
 
   /** Whether both sides are now equal. A difference in kind, such as ephemeral or persistent, cannot be resolved. */
@@ -196,15 +154,6 @@ export class ValueDiff extends AppComponent {
     if (!this.comparison.value || this.difference.differs?.includes("kind")) return false;
     const { left, right } = this.comparison.value;
     const areReadable = [left, right].every((side) => side.exists && !side.error);
-    return areReadable && bytesEqual(left.data, right.data) && this.haveSameAcl(left, right);
-  }
-
-  private haveSameAcl(first: DiffSide, second: DiffSide): boolean {
-    const lookEqual = aclsEqual(first.acl, second.acl);
-    const jobFoundAclDifference = this.difference.differs?.includes("acl");
-    // Masked password digests always look equal, so they cannot prove that the difference is gone.
-    if (jobFoundAclDifference) return lookEqual && !first.acl.some(isMaskedDigest);
-    // A file or a last known state may lack its ACL, which does not count as a difference.
-    return lookEqual || [first, second].some((side) => side.source === "file" || side.isStale);
+    return areReadable && bytesEqual(left.data, right.data) && haveSameAcl(left, right, this.difference);
   }
 }

@@ -2,7 +2,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { pluralize } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
-import { renderTruncatedName } from "../../format/truncated_names";
+import { renderTruncatedName } from "../../format/render_truncated";
 import type { Burst } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
 

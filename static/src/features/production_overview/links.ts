@@ -1,7 +1,7 @@
 import { html, type TemplateResult } from "lit";
 import { withQuery } from "../../api/client";
 import { clusterUrl } from "../../api/urls";
-import type { PageName } from "../../live/view";
+import type { PageName } from "../../live/location";
 import type { AppComponent } from "../../ui/app_component";
 import { onPlainClick } from "../../ui/on_plain_click";
 

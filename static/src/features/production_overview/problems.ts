@@ -4,7 +4,7 @@
 // through ZooKeeper, such as the candidates of an election.
 import { html } from "lit";
 import { escapeInvisible } from "../../format/names";
-import { renderTruncatedName } from "../../format/truncated_names";
+import { renderTruncatedName } from "../../format/render_truncated";
 import { getActiveAlerts } from "../../live/alerts";
 import type { Finding, Group, Server } from "../../live/protocol";
 import type { ViewState } from "../../live/view";

@@ -2,9 +2,8 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { Outcome } from "../../api/client";
 import type { ExpiredSession } from "../../api/endpoints";
-import { escapeInvisible, renderZnodePath } from "../../format/names";
-import { parseSequentialName } from "../../format/sequential_names";
-import { formatCount, pluralize } from "../../format/numbers";
+import { escapeInvisible } from "../../format/names";
+import { pluralize } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 import type { ExpiryPreview } from "../../live/protocol";
 import { sessionTopic } from "../../live/session_topics";
@@ -12,18 +11,14 @@ import { Dialog } from "../../ui/dialog";
 import { messageDialog, note } from "../../ui/form";
 import { checkbox, textField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
-import { glyph } from "../../ui/icons";
 import { TopicController } from "../../ui/topic_controller";
-import { renderImpactList } from "./impact_list";
-import { formatServer } from "./labels";
+import { renderPreview } from "./expiry_preview";
 import "./expire_dialog.css";
 
 // Beyond either limit, the user must confirm by typing the end of the session ID.
 const MAX_UNCONFIRMED_EPHEMERALS = 20;
 const MAX_UNCONFIRMED_GROUPS = 2;
 const CONFIRMATION_LENGTH = 5;
-
-const MAX_LISTED_ITEMS = 8;
 
 /**
  * Expires a session. The dialog first shows a live preview of the znodes that would be deleted, and of the groups
@@ -96,7 +91,8 @@ export class ExpireDialog extends Dialog {
     });
     // The dialog stays open after a failure, so catch up with the updates that were ignored during the request.
     if (!outcome.ok) this.preview = this.subscription.value ?? this.preview;
-    if (outcome.problem?.code === "wrong-version") this.wasPreviewStale = true;
+    const isPreviewStale = outcome.problem?.code === "wrong-version";
+    if (isPreviewStale) this.wasPreviewStale = true;
     return outcome;
   }
 
@@ -120,6 +116,7 @@ export class ExpireDialog extends Dialog {
     return this.form.render(fields, {
       label: ephemeralCount > 0 ? `Expire session and delete ${pluralize(ephemeralCount, "znode")}` : "Expire session",
       destructive: true,
+      // If there is a confirmation field, it takes the focus instead.
       ...(this.needsConfirmation ? {} : { focus: "cancel" }),
     });
   }
@@ -146,55 +143,4 @@ export class ExpireDialog extends Dialog {
       (isChecked) => (this.isForced = isChecked),
     );
   }
-}
-
-function renderPreview(sessionId: string, preview: ExpiryPreview): TemplateResult {
-  const { session, warnings = [] } = preview;
-  const identity = [
-    escapeInvisible(sessionId),
-    session?.client && `client ${escapeInvisible(session.client)}`,
-    session?.server && `on ${formatServer(session.server)}`,
-  ];
-  // `close_bytes` is the size of the transaction that closes the session. It is only a lower bound if Zooscope cannot
-  // see the whole tree.
-  const partialTreeNote = html`<p>
-    Part of the tree is not visible, so it may own more. Zooscope checks the full size with the server before closing
-    the session.
-  </p>`;
-  // The first warning is omitted, because it counts the ephemeral znodes, which `renderDeletions` already does.
-  return html`<p class="dialog-subject">${identity.filter(Boolean).join(", ")}</p>
-    <p>Zooscope takes over the session and closes it. You cannot undo this.</p>
-    ${renderDeletions(preview)} ${preview.close_bytes_is_lower_bound ? partialTreeNote : nothing}
-    ${renderImpacts(preview)}
-    ${warnings.length ? html`<p class="sessions-warnings">${warnings.slice(1).join(" ")}</p>` : nothing}`;
-}
-
-function renderDeletions(preview: ExpiryPreview): TemplateResult {
-  const { ephemerals = [], close_bytes: closeBytes = 0, close_bytes_is_lower_bound: isLowerBound } = preview;
-  const count = preview.session?.ephemeral_count ?? ephemerals.length;
-  if (count === 0 && isLowerBound) return html`<p>It owns no visible ephemeral znodes.</p>`;
-  if (count === 0) return html`<p>It owns no ephemeral znodes, so the tree does not change.</p>`;
-  const items = ephemerals
-    .slice(0, MAX_LISTED_ITEMS)
-    .map(
-      (path) =>
-        html`<li>
-          ${glyph("ephemeral", { sequential: parseSequentialName(path) !== null })}${renderZnodePath(path)}
-        </li>`,
-    );
-  return html`<h3 class="sessions-subheading">${pluralize(count, "ephemeral znode")} will be deleted</h3>
-    <ul class="sessions-deletions">
-      ${items}${renderOverflowItem(count, items.length)}
-    </ul>
-    <p>Transaction size: ${isLowerBound ? "at least " : ""}${formatCount(closeBytes)} bytes.</p>`;
-}
-
-function renderImpacts({ impacts = [], group_count: groupCount = 0 }: ExpiryPreview): unknown {
-  if (!impacts.length) return nothing;
-  return html`<h3 class="sessions-subheading">${pluralize(groupCount, "group")} affected</h3>
-    ${renderImpactList(impacts.slice(0, MAX_LISTED_ITEMS), renderOverflowItem(groupCount, MAX_LISTED_ITEMS))}`;
-}
-
-function renderOverflowItem(total: number, listedCount: number): unknown {
-  return total > MAX_LISTED_ITEMS ? html`<li class="more">and ${formatCount(total - listedCount)} more</li>` : nothing;
 }

@@ -1,6 +1,6 @@
 import {
   SESSION_ORDERS,
-  SESSION_ROWS,
+  SESSIONS_PER_PAGE,
   SESSION_SUBSETS,
   type SessionOrder,
   type SessionsQuery,
@@ -35,7 +35,7 @@ export class SessionListParams {
 
   get query(): SessionsQuery {
     return {
-      offset: (this.currentPage - 1) * SESSION_ROWS,
+      offset: (this.currentPage - 1) * SESSIONS_PER_PAGE,
       order: this.order.value,
       reverse: this.reverse.value === "yes",
       filter: this.filter.value.trim(),

@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { formatCount } from "../../format/numbers";
 import type { Problem, Sessions } from "../../live/protocol";
-import { SESSION_ROWS, sessionsTopic, type SessionSubset } from "../../live/session_topics";
+import { SESSIONS_PER_PAGE, sessionsTopic, type SessionOrder, type SessionSubset } from "../../live/session_topics";
 import type { AppComponent } from "../../ui/app_component";
 import { icon } from "../../ui/icons";
 import { TopicController } from "../../ui/topic_controller";
@@ -49,8 +49,9 @@ export class SessionList {
     const isSameQuery = result?.topic === topic;
     const previousRows = (result?.rows ?? []).filter(({ ended }) => isSameQuery || !ended);
     this.result = { topic, sessions, rows: buildSessionRows(sessions, previousRows) };
+    // If the list has become too short for the current page, go to its last page.
     const isPastLastPage = query.offset > 0 && query.offset >= sessions.matching;
-    if (isPastLastPage) this.params.goToPage(Math.ceil(sessions.matching / SESSION_ROWS));
+    if (isPastLastPage) this.params.goToPage(Math.ceil(sessions.matching / SESSIONS_PER_PAGE));
   }
 
   render(): unknown {
@@ -59,6 +60,7 @@ export class SessionList {
     const content = rows.length
       ? this.renderTable(sessions, rows)
       : html`<p class="sessions-empty">${this.getEmptyMessage(sessions)}</p>`;
+    // The limitations are about live servers, so they do not apply when Zooscope reads a data directory instead.
     const limitations = this.host.view.status?.data_directory ? nothing : renderLimitations(sessions);
     return html`${limitations} ${content} ${this.renderPagination(sessions)}`;
   }
@@ -75,24 +77,35 @@ export class SessionList {
           .session=${session}
           .onShowWrites=${() => this.onShowWrites(session.id)}
         ></zs-session-details>`,
-      onToggle: (id) => (this.params.expandedId.value = id === this.params.expandedId.value ? "" : id),
-      onSort: (order) =>
-        this.params.sortBy(order, { reverse: order === this.params.query.order && !this.params.query.reverse }),
+      onToggle: (id) => this.toggleDetails(id),
+      onSort: (order) => this.sortByColumn(order),
     });
   }
 
+  private toggleDetails(sessionId: string): void {
+    const { expandedId } = this.params;
+    expandedId.value = expandedId.value === sessionId ? "" : sessionId;
+  }
+
+  /** Sorts by a column. If the list is already sorted by it, the direction flips. */
+  private sortByColumn(order: SessionOrder): void {
+    const current = this.params.query;
+    const reverse = order === current.order ? !current.reverse : false;
+    this.params.sortBy(order, { reverse });
+  }
+
   private getEmptyMessage(sessions: Sessions): string {
-    const { filter, show } = this.params.query;
+    const { filter, show: subset } = this.params.query;
     if (sessions.total === 0) return EMPTY_MESSAGES.all;
     if (filter) return "No session matches.";
-    const { connections: allListConnections } = sessions;
-    if (show === "unconnected" && allListConnections === false)
+    const { connections: allServersListConnections } = sessions;
+    if (subset === "unconnected" && allServersListConnections === false)
       return "Unknown: not every server lists its connections.";
-    return EMPTY_MESSAGES[show];
+    return EMPTY_MESSAGES[subset];
   }
 
   private renderPagination({ offset, matching, order: idsOnPage }: Sessions): unknown {
-    if (matching <= SESSION_ROWS && offset === 0) return nothing;
+    if (matching <= SESSIONS_PER_PAGE && offset === 0) return nothing;
     const end = offset + idsOnPage.length;
     const moveBy = (pages: number) => () => this.params.goToPage(this.params.currentPage + pages);
     return html`<nav class="sessions-pagination" aria-label="Pagination">
@@ -109,10 +122,11 @@ export class SessionList {
 
 /** Explains what the servers do not report, and which setting would change that. */
 function renderLimitations(sessions: Sessions): unknown {
-  const { has_leader: hasLeader, connections: allListConnections, countdowns: leaderReportsExpiry } = sessions;
+  const { has_leader: hasLeader, connections: allServersListConnections, countdowns: leaderReportsExpiry } = sessions;
+  // These flags may be absent. Only an explicit `false` reports a limitation.
   const notes = [];
   if (hasLeader === false) notes.push("The ensemble has no leader. Until it has one, no session expires.");
-  if (allListConnections === false)
+  if (allServersListConnections === false)
     notes.push("Some servers do not list their connections. Sessions without ephemeral znodes may be missing.");
   if (leaderReportsExpiry === false && hasLeader !== false)
     notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");

@@ -2,13 +2,13 @@
 //
 // A page is a range of `CHILD_ROWS` consecutive children, to which the browser subscribes. Its `order` lists their
 // names, starting with the child at index `offset`, and its `rows` has their details by name.
-import { sequenceNumber } from "../../format/sequential_names";
 import { pluralize } from "../../format/numbers";
 import type { Children, Row } from "../../live/protocol";
 import { CHILD_ROWS, type ChildOrder } from "../../live/topics";
-import type { ChildSource, PlacedTombstone, Tombstone } from "./layout";
+import type { ChildSource, PlacedTombstone } from "./layout";
 import { getPageOffset } from "./page_offsets";
 import { TombstoneCollector } from "./tombstone_collector";
+import { placeTombstones } from "./tombstone_placement";
 
 /** One subscribed page of a parent's children. `value` is null until the page has loaded. */
 export interface ChildPage {
@@ -39,6 +39,7 @@ export class ChildList implements ChildSource {
   /** The consistent pages, ordered by their distance from the primary one. */
   private usablePages: readonly Children[] = [];
   private hasLoaded = false;
+  /** The index at which each child was last seen, by name. It outlasts the child's page. */
   private readonly lastKnownIndexes = new Map<string, number>();
   private readonly tombstoneCollector = new TombstoneCollector();
 
@@ -48,6 +49,7 @@ export class ChildList implements ChildSource {
     readonly filter: string,
   ) {}
 
+  /** The toolbar for sorting and filtering appears if the children exceed one page, or while a filter is set. */
   get hasToolbar(): boolean {
     return this.unfilteredTotal > CHILD_ROWS || this.filter !== "";
   }
@@ -85,9 +87,10 @@ export class ChildList implements ChildSource {
    * Applies the current values of the pages.
    *
    * `expectedCount` is the child count from the parent's row, and is used until a page has loaded.
-   * `summaryChildren` has the children that the overview page mentions, which keep their tombstones for longer.
+   * `mentionTimes` has the time of the event for each child that the overview's event summary mentions, by name.
+   * If such a child is deleted, its tombstone stays for longer.
    */
-  refresh(expectedCount: number | undefined, summaryChildren: ReadonlyMap<string, number> = new Map()): void {
+  refresh(expectedCount: number | undefined, mentionTimes: ReadonlyMap<string, number> = new Map()): void {
     this.usablePages = this.selectUsablePages();
     const [primary] = this.usablePages;
     if (primary) {
@@ -99,8 +102,8 @@ export class ChildList implements ChildSource {
       this.estimateTotal(expectedCount);
     }
     // Every page lists all recent deletions under the parent, so one page is enough.
-    const candidates = this.tombstoneCollector.collect(primary?.deleted ?? {}, summaryChildren);
-    this.tombstones = this.placeTombstones(candidates);
+    const candidates = this.tombstoneCollector.collect(primary?.deleted ?? {}, mentionTimes);
+    this.tombstones = placeTombstones(candidates, this.usablePages, this);
   }
 
   /** Records the index of a child whose page is not loaded, so that the tree can scroll to it. */
@@ -134,49 +137,6 @@ export class ChildList implements ChildSource {
       return `Zooscope cannot list ${children} of this znode (no read access). Enter a child’s path to open it.`;
     }
     return this.total === 0 && this.filter !== "" ? "No matching children." : "";
-  }
-
-  /** Positions tombstones among the children. Drops those that do not match the filter or whose child exists. */
-  private placeTombstones(tombstones: readonly Tombstone[]): PlacedTombstone[] {
-    const placed: PlacedTombstone[] = [];
-    for (const tombstone of tombstones) {
-      const { name } = tombstone;
-      if (!name.includes(this.filter) || this.usablePages.some(({ rows }) => Object.hasOwn(rows, name))) continue;
-      const nextChildIndex = this.findInsertionIndex(name);
-      if (nextChildIndex !== undefined) placed.push({ before: nextChildIndex, tombstone });
-    }
-    return placed.sort(
-      (a, b) => a.before - b.before || (this.sortsBefore(a.tombstone.name, b.tombstone.name) ? -1 : 1),
-    );
-  }
-
-  /** Returns the index that a deleted child would have, or undefined if its neighbors are not loaded. */
-  private findInsertionIndex(name: string): number | undefined {
-    for (const { offset = 0, order } of this.usablePages) {
-      // Find the position within this page by binary search.
-      let low = 0;
-      let high = order.length;
-      while (low < high) {
-        const middle = (low + high) >> 1;
-        if (this.sortsBefore(name, order[middle]!)) high = middle;
-        else low = middle + 1;
-      }
-      const isBeforePage = low === 0 && offset > 0;
-      const isAfterPage = low === order.length && offset + low < this.total;
-      if (!isBeforePage && !isAfterPage) return offset + low;
-    }
-    return undefined;
-  }
-
-  private sortsBefore(deletedName: string, otherName: string): boolean {
-    // The age and size of a deleted child are unknown, so it goes first.
-    if (this.order === "newest" || this.order === "size") return true;
-    if (this.order === "number") {
-      const deletedNumber = sequenceNumber(deletedName) ?? Infinity;
-      const otherNumber = sequenceNumber(otherName) ?? Infinity;
-      if (deletedNumber !== otherNumber) return deletedNumber < otherNumber;
-    }
-    return deletedName < otherName;
   }
 }
 

@@ -7,11 +7,10 @@ import { getPathError } from "../../format/path_error";
 import { ancestorsOf, nameOf, parentOf, ROOT } from "../../format/paths";
 import type { Children } from "../../live/protocol";
 import type { TopicSource } from "../../live/store";
-import { CHILD_ROWS, childrenTopic, type TopicKey, type TopicValue, znodeTopic } from "../../live/topics";
+import { CHILD_ROWS, childrenTopic, znodeTopic } from "../../live/topics";
 import { Observable } from "../../ui/observable";
 import type { ChildQuery } from "./child_page_cache";
-
-const LOOKUP_TIMEOUT_MS = 5_000;
+import { TopicWaiter } from "./topic_waiter";
 
 /** The methods of `VirtualTree` that a lookup needs. */
 export interface NavigableTree {
@@ -24,27 +23,20 @@ export interface NavigableTree {
   select(path: string): void;
 }
 
-interface WaitOptions<Value> {
-  /** Keeps waiting until a value satisfies this condition. By default, the first value is accepted. */
-  until?: (value: Value) => boolean;
-  /** How long to wait, or null to wait indefinitely. */
-  timeoutMs?: number | null;
-}
-
 /** Finds a znode's position among its siblings, expands its ancestors and scrolls to it. One lookup runs at a time. */
 export class PathFinder extends Observable {
   /** The progress or error to show, or "" if there is none. */
   message = "";
   hasFailed = false;
   private lookup = new AbortController();
-  /** The number of `waitFor` calls that have not resolved yet. A lookup is running if this is positive. */
-  private pendingWaitCount = 0;
+  private readonly waiter: TopicWaiter;
 
   constructor(
-    private readonly topics: TopicSource,
+    topics: TopicSource,
     private readonly tree: NavigableTree,
   ) {
     super();
+    this.waiter = new TopicWaiter(topics);
   }
 
   /** Selects the path that the user entered and returns true. On failure, sets `message` and returns false. */
@@ -53,7 +45,7 @@ export class PathFinder extends Observable {
     const error = getPathError(path);
     if (error) return this.fail(error);
     this.setMessage(`Looking up ${escapeInvisible(path)}`);
-    const znode = await this.waitFor(znodeTopic(path), signal);
+    const znode = await this.waiter.waitFor(znodeTopic(path), signal);
     if (signal.aborted) return false;
     if (!znode) return this.fail("No response. Check the connection status at the top of the page.");
     if (!znode.exists) return this.reportMissing(path, signal);
@@ -71,13 +63,13 @@ export class PathFinder extends Observable {
     if (this.tree.isVisible(path)) return;
     const wasFound = await this.expandTo(path, signal);
     if (wasFound) return;
-    const znode = await this.waitFor(znodeTopic(path), signal, { until: ({ exists }) => exists });
+    const znode = await this.waiter.waitFor(znodeTopic(path), signal, { until: ({ exists }) => exists });
     if (znode && !signal.aborted) await this.expandTo(path, signal);
   }
 
   /** Cancels the lookup if one is running. Otherwise, keeps the message of the last lookup. */
   cancel(): void {
-    if (this.pendingWaitCount > 0) this.reset();
+    if (this.waiter.isWaiting) this.reset();
   }
 
   /** Cancels any lookup and clears the message. Returns the signal for the next lookup. */
@@ -103,7 +95,7 @@ export class PathFinder extends Observable {
     const ancestor = await this.findNearestAncestor(path, signal);
     if (signal.aborted) return false;
     // Clear the error if the znode is created later.
-    const creation = this.waitFor(znodeTopic(path), signal, { until: ({ exists }) => exists, timeoutMs: null });
+    const creation = this.waiter.waitFor(znodeTopic(path), signal, { until: ({ exists }) => exists, timeoutMs: null });
     void creation.then((znode) => znode && !signal.aborted && this.setMessage(""));
     const name = escapeInvisible(path.trimEnd()) + (path.endsWith(" ") ? " (with a trailing space)" : "");
     return this.fail(`${name} does not exist. Its nearest ancestor is ${escapeInvisible(ancestor)}.`);
@@ -112,7 +104,7 @@ export class PathFinder extends Observable {
   private async findNearestAncestor(path: string, signal: AbortSignal): Promise<string> {
     const ancestorsBelowRoot = ancestorsOf(path).slice(1);
     for (const ancestor of ancestorsBelowRoot.reverse())
-      if ((await this.waitFor(znodeTopic(ancestor), signal))?.exists) return ancestor;
+      if ((await this.waiter.waitFor(znodeTopic(ancestor), signal))?.exists) return ancestor;
     return ROOT;
   }
 
@@ -150,6 +142,7 @@ export class PathFinder extends Observable {
     // A page's `order` is the list of its children's names. `CHILD_ROWS` is the page size.
     if (firstPage.order.includes(name)) return firstPage.order.indexOf(name);
     if (firstPage.total <= CHILD_ROWS) return null;
+    // The child may be in a later page, and the binary search needs the children sorted by name.
     this.tree.setChildQuery(parent, { order: "name" });
     return this.searchPages(parent, name, Math.ceil(firstPage.total / CHILD_ROWS), signal);
   }
@@ -178,35 +171,6 @@ export class PathFinder extends Observable {
   /** Loads a page of children. There is no timeout, because the tree itself has to wait for the same page. */
   private loadPage(parent: string, offset: number, signal: AbortSignal): Promise<Children | null> {
     const { order, filter } = this.tree.getChildQuery(parent);
-    return this.waitFor(childrenTopic(parent, offset, order, filter), signal, { timeoutMs: null });
-  }
-
-  /** Resolves to the first matching value of a topic, or to null on an error, a timeout or cancellation. */
-  private waitFor<Key extends TopicKey>(
-    topic: Key,
-    signal: AbortSignal,
-    { until = () => true, timeoutMs = LOOKUP_TIMEOUT_MS }: WaitOptions<TopicValue<Key>> = {},
-  ): Promise<TopicValue<Key> | null> {
-    return new Promise<TopicValue<Key> | null>((resolve) => {
-      if (signal.aborted) return resolve(null);
-      let unsubscribe: (() => void) | null = null;
-      let isSettled = false;
-      const settle = (value: TopicValue<Key> | null): void => {
-        if (isSettled) return;
-        isSettled = true;
-        this.pendingWaitCount -= 1;
-        clearTimeout(timer);
-        unsubscribe?.();
-        resolve(value);
-      };
-      const timer = timeoutMs === null ? undefined : setTimeout(() => settle(null), timeoutMs);
-      this.pendingWaitCount += 1;
-      signal.addEventListener("abort", () => settle(null));
-      unsubscribe = this.topics.subscribe(topic, (value) => {
-        if (value === null || until(value)) settle(value);
-      });
-      // The listener runs synchronously if the value is already known.
-      if (isSettled) unsubscribe();
-    });
+    return this.waiter.waitFor(childrenTopic(parent, offset, order, filter), signal, { timeoutMs: null });
   }
 }

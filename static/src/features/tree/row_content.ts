@@ -7,7 +7,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, renderZnodeName } from "../../format/names";
 import { parseSequentialName } from "../../format/sequential_names";
-import { renderTruncatedName } from "../../format/truncated_names";
+import { renderTruncatedName } from "../../format/render_truncated";
 import { formatZnodeKind } from "../../format/znode_kind";
 import { REDACTED_MESSAGE } from "../../format/missing_value";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";

@@ -33,21 +33,29 @@ export class RowElement {
   readonly element = document.createElement("div");
   /** The values from which the content was last rendered. */
   private contentInputs: readonly unknown[] = [];
+  /** The attributes and styles that were last written to the element. */
   private readonly attributes = new Map<string, unknown>();
   private readonly styles = new Map<string, string | null>();
 
   update(line: TreeLine, lineNumber: number, topPx: number, context: RowContext): void {
+    // A row has no path if it is a note or a toolbar, or if its znode is still loading.
     const path = isTreeItem(line) ? line.path : null;
-    // `line.row` holds the znode's properties. Like the znode's path, it is null until the znode has loaded.
+    const hasPath = path !== null;
+    const isSelected = hasPath && path === context.selectedPath;
+    const isExpanded = hasPath && context.isExpanded(path);
+
+    // `line.row` holds the znode's properties once they have loaded.
     const znode = line.kind === "znode" ? line.row : null;
     const isLoading = line.kind === "znode" && !znode;
     const hasChildren = Boolean(znode?.children);
-    const isSelected = path !== null && path === context.selectedPath;
-    const isExpanded = path !== null && context.isExpanded(path);
+    const isTopLevelParent = line.depth === 1 && hasChildren;
     // Undefined means that the row has no checkbox.
-    const isChecked = znode && path !== null ? context.checkedPaths?.has(path) : undefined;
+    const isChecked = znode && hasPath ? context.checkedPaths?.has(path) : undefined;
+
+    // A recently changed row is highlighted, and has a sign such as "+". For other rows, `changedAt` is null.
     const changeSign = znode ? getChangeSign(znode, context.now, isExpanded) : "";
     const changedAt = getHighlightedChangeTime(line, changeSign);
+
     const steps = context.stepsByPath.get(path ?? "") ?? [];
     this.updateContent(line, { path: path ?? "", depth: line.depth, isExpanded, changeSign, steps }, isChecked);
 
@@ -55,7 +63,7 @@ export class RowElement {
       "row",
       isLoading && "waiting",
       line.kind === "deleted" && "deleted",
-      line.depth === 1 && hasChildren && "parent",
+      isTopLevelParent && "parent",
       changedAt !== null && "changed",
       znode && context.ownedPaths.has(path ?? "") && "owned",
       isSelected && "selected",
@@ -65,10 +73,12 @@ export class RowElement {
     this.setAttribute("class", classes.filter(Boolean).join(" "));
     this.updateItemAttributes(line, lineNumber);
     this.setAttribute("aria-expanded", hasChildren ? isExpanded : undefined);
-    this.setAttribute("aria-selected", path === null ? undefined : isSelected);
+    this.setAttribute("aria-selected", hasPath ? isSelected : undefined);
     this.setAttribute("aria-checked", isChecked);
     this.setAttribute("aria-busy", isLoading ? true : undefined);
+
     this.setStyle("transform", `translateY(${topPx}px)`);
+    // The CSS indents the row by `--level`, and fades its highlight as `--age` grows.
     this.setStyle("--level", String(Math.min(line.depth - 1, MAX_INDENT_LEVEL)));
     this.setStyle("--age", changedAt === null ? null : String(getAgeSeconds(changedAt, context.now)));
   }
@@ -98,6 +108,7 @@ export class RowElement {
     this.setAttribute("data-tooltip", tooltip);
   }
 
+  /** Sets an attribute, or removes it if the value is undefined. */
   private setAttribute(name: string, value: string | number | boolean | undefined): void {
     if (this.attributes.get(name) === value) return;
     this.attributes.set(name, value);
@@ -117,6 +128,7 @@ function isTreeItem(line: TreeLine): line is Extract<TreeLine, { kind: "znode" |
   return line.kind === "znode" || line.kind === "deleted";
 }
 
+/** Returns the object or text that a line displays, to detect when it changes. */
 function getLineData(line: TreeLine): unknown {
   if (line.kind === "znode") return line.row;
   if (line.kind === "deleted") return line.tombstone;

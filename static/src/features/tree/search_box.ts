@@ -3,25 +3,19 @@ import { customElement } from "lit/decorators.js";
 import { guard } from "lit/directives/guard.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
-import type { SearchMode } from "../../live/topics";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";
 import type { PathFinder } from "./path_finder";
 import { keepFocus, renderSearchHit, splitExcerpt } from "./search_hit";
+import { renderFieldButtons, renderModeButtons } from "./search_option_buttons";
 import { FIELD_LABELS, searchStatus } from "./search_status";
-import { SEARCH_FIELDS, type SearchHit, type ZnodeSearch } from "./znode_search";
+import type { SearchHit, ZnodeSearch } from "./znode_search";
 import { DeletedZnodeSearch } from "./deleted_znode_search";
 import "./search.css";
 
 /** The number of hits (search results) by which each key moves the highlight. */
 const KEY_STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1, PageDown: 8, PageUp: -8 };
-
-const MODES: readonly { mode: SearchMode; label: string; tooltip: string }[] = [
-  { mode: "substring", label: "text", tooltip: "Case-sensitive substring" },
-  { mode: "glob", label: "glob", tooltip: "Glob: *, ?, [a-c], and ** for any depth" },
-  { mode: "regex", label: "regex", tooltip: "Regular expression (RE2 syntax)" },
-];
 
 /** How often the ages of the listed deletions are updated. */
 const AGE_INTERVAL_MS = 1_000;
@@ -132,16 +126,17 @@ export class TreeSearchBox extends AppComponent {
     }
     const hasHighlightedHit = search.activeIndex >= 0;
     if (hasHighlightedHit) return this.openHit(search.activeIndex);
-    if (search.isPath || !search.text) {
-      // For an empty field, `goTo` shows an error message.
-      const wasFound = await this.finder.goTo(search.text);
-      if (wasFound) this.close();
-      return;
-    }
+    // An empty field is treated as an invalid path, so that the user sees an error message.
+    if (search.isPath || !search.text) return this.goToEnteredPath();
     if (search.hits.length) return this.openHit(0);
-    const hasReceivedNameResults = Boolean(search.results.name);
-    if (!hasReceivedNameResults) search.run();
+    // There is nothing to open. Retry if the search of names has not responded, as opposed to having found nothing.
+    if (!search.results.name) search.run();
   };
+
+  private async goToEnteredPath(): Promise<void> {
+    const wasFound = await this.finder.goTo(this.search.text);
+    if (wasFound) this.close();
+  }
 
   private readonly close = (): void => {
     this.finder.reset();
@@ -161,14 +156,14 @@ export class TreeSearchBox extends AppComponent {
   protected override render(): TemplateResult {
     const { search, finder } = this;
     const { hits } = search;
-    // During playback, the page shows the past. `liveStatus` is null in a recording file, which has no live tree.
-    const isLiveTreeHidden = Boolean(this.view.playback?.liveStatus);
+    // `liveStatus` is set only while the page shows the past of a live cluster, rather than a recording file.
+    const showsPastOfLiveCluster = Boolean(this.view.playback?.liveStatus);
     const playbackNote = html`<p class="search-status">Search uses the live tree, not the selected point in time.</p>`;
     const statusClass = finder.hasFailed ? "failed" : "";
     return html`<div class="tree-search">
       ${this.renderField(hits)} ${this.renderSearchOptions()}
       <p class="search-field-status ${statusClass}" id="goto-status" role="status">${finder.message}</p>
-      ${search.text && isLiveTreeHidden ? playbackNote : nothing}
+      ${search.text && showsPastOfLiveCluster ? playbackNote : nothing}
       ${search.isPath && !finder.message ? html`<p class="search-hint">Press Enter to go to this path.</p>` : nothing}
       ${search.text ? this.renderResults(hits) : nothing}
     </div>`;
@@ -204,16 +199,8 @@ export class TreeSearchBox extends AppComponent {
   }
 
   private renderSearchOptions(): TemplateResult {
-    const { search } = this;
-    // A field is the part of a znode to search in: its name or its data. Null means both.
-    const fieldButtons = [null, ...SEARCH_FIELDS].map((field) =>
-      renderToggle(field ? FIELD_LABELS[field] : "all", search.fieldFilter === field, () =>
-        search.setFieldFilter(field),
-      ),
-    );
-    const modeButtons = MODES.map(({ mode, label, tooltip }) =>
-      renderToggle(label, search.mode === mode, () => search.setMode(mode), tooltip),
-    );
+    const fieldButtons = renderFieldButtons(this.search);
+    const modeButtons = renderModeButtons(this.search);
     return html`<div class="search-options" @mousedown=${keepFocus}>
       <span role="group" aria-label="Search in">${fieldButtons}</span>
       <span role="group" aria-label="Match mode">${modeButtons}</span>
@@ -227,7 +214,7 @@ export class TreeSearchBox extends AppComponent {
       repeat(
         hits,
         (hit) => hit.matched_in + hit.path,
-        (hit, index) => this.renderHit(hit, index, hit.matched_in !== hits[index - 1]?.matched_in),
+        (hit, index) => this.renderHit(hit, index, hits[index - 1]),
       ),
     );
     return html`<div class="search-status" aria-live=${search.isRunning ? "off" : "polite"} @mousedown=${keepFocus}>
@@ -240,15 +227,11 @@ export class TreeSearchBox extends AppComponent {
       <h2 class="tree-heading">All znodes</h2>`;
   }
 
-  private renderHit(hit: SearchHit, index: number, isFirstInField: boolean): TemplateResult {
+  /** Hits are grouped by the field that they matched in (name or data), and each group starts with a heading. */
+  private renderHit(hit: SearchHit, index: number, previousHit: SearchHit | undefined): TemplateResult {
+    const isFirstInField = hit.matched_in !== previousHit?.matched_in;
     const heading = html`<li class="hit-heading" role="presentation">In ${FIELD_LABELS[hit.matched_in]}</li>`;
     const option = renderSearchHit(hit, `hit-${index}`, index === this.search.activeIndex, () => this.openHit(index));
     return html`${isFirstInField ? heading : nothing}${option}`;
   }
-}
-
-function renderToggle(label: string, isPressed: boolean, onClick: () => void, tooltip?: string): TemplateResult {
-  return html`<button type="button" aria-pressed=${isPressed} data-tooltip=${tooltip ?? nothing} @click=${onClick}>
-    ${label}
-  </button>`;
 }

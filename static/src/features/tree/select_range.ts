@@ -1,7 +1,7 @@
 import { pluralize } from "../../format/numbers";
 import type { AppComponent } from "../../ui/app_component";
 import type { SelectedZnode, ZnodeSelection } from "../znodes";
-import type { TreeLine } from "./layout";
+import type { TreeLayout, TreeLine } from "./layout";
 import { isLoaded, toSelectedZnode } from "./loaded_line";
 
 /** A range selection, such as a Shift-click, examines at most this many lines after its first line. */
@@ -20,13 +20,29 @@ export function selectRange(
   endLine: number,
 ): void {
   const { layout } = host.services.tree;
-  const anchorPath = selection.rangeStart(isLoaded(previousLine) ? previousLine.path : null);
-  let startLine = endLine;
-  if (anchorPath !== null) {
-    selection.setAnchor(anchorPath);
-    startLine = layout.find(anchorPath) ?? endLine;
-  }
+  const fallbackAnchorPath = isLoaded(previousLine) ? previousLine.path : null;
+  const anchorPath = selection.rangeStart(fallbackAnchorPath);
+  if (anchorPath !== null) selection.setAnchor(anchorPath);
+  // Without an anchor, or if the anchor has no line in the tree, the range is only `endLine`.
+  const anchorLine = anchorPath === null ? undefined : layout.find(anchorPath);
+  const startLine = anchorLine ?? endLine;
 
+  const { znodes, skippedCount } = collectZnodes(layout, startLine, endLine);
+  // The selection has a maximum size. `extend` adds as many znodes as fit, and returns whether all of them did.
+  const isWithinLimit = selection.extend(znodes);
+  if (isWithinLimit && skippedCount === 0) return;
+  const skipped = pluralize(skippedCount, "row in the range is", "rows in the range are");
+  const reason = isWithinLimit
+    ? `${skipped} not loaded yet. Scroll through the range first.`
+    : "This is the selection limit.";
+  host.services.toasts.add("note", `${pluralize(selection.size, "znode")} selected.`, reason);
+}
+
+/**
+ * Returns the loaded znodes between two lines, including both. `skippedCount` counts the znodes that are not loaded and
+ * the lines beyond `MAX_RANGE_LINES`.
+ */
+function collectZnodes(layout: TreeLayout, startLine: number, endLine: number) {
   const first = Math.min(startLine, endLine);
   const last = Math.max(startLine, endLine);
   const lastExamined = Math.min(last, first + MAX_RANGE_LINES);
@@ -37,12 +53,5 @@ export function selectRange(
     if (isLoaded(line)) znodes.push(toSelectedZnode(line));
     else if (line?.kind === "znode") skippedCount += 1;
   }
-
-  const isWithinLimit = selection.extend(znodes);
-  if (isWithinLimit && skippedCount === 0) return;
-  const skipped = pluralize(skippedCount, "row in the range is", "rows in the range are");
-  const reason = isWithinLimit
-    ? `${skipped} not loaded yet. Scroll through the range first.`
-    : "This is the selection limit.";
-  host.services.toasts.add("note", `${pluralize(selection.size, "znode")} selected.`, reason);
+  return { znodes, skippedCount };
 }

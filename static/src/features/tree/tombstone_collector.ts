@@ -1,36 +1,45 @@
 import type { Tombstone } from "./layout";
 
-/** The number of deleted children whose kind and owner are kept, in case the overview page mentions them later. */
 const MAX_REMEMBERED_DELETIONS = 50;
 
-/** Lists the tombstones under one parent. A tombstone is the row of a deleted child, which stays for a while. */
+/**
+ * Lists the tombstones under one parent in the tree. A tombstone is the row of a deleted child.
+ *
+ * A child has a tombstone while the backend lists it as recently deleted. After that, it keeps a faded one for as long
+ * as the summary of events on the overview page mentions it.
+ */
 export class TombstoneCollector {
-  /** The most recent deletions by name, oldest first. They outlive the backend's own list of deletions. */
-  private readonly recentDeletions = new Map<string, Tombstone>();
+  /** Past deletions by name, oldest first. They supply a faded tombstone's kind and owner. */
+  private readonly rememberedDeletions = new Map<string, Tombstone>();
 
   /**
-   * Returns a tombstone for each child in `deleted`, the backend's list of recent deletions.
+   * Returns the possible tombstones. The summary also mentions children that still exist, which the caller must drop.
    *
-   * Each other child that the overview page mentions gets a faded tombstone, and the caller must drop those that still
-   * exist. `summaryChildren` maps the names of these children to the times of their events.
+   * @param recentlyDeleted The backend's list of deleted children, by name.
+   * @param mentionTimes The time of the event for each child that the summary mentions, by name.
    */
-  collect(deleted: Readonly<Record<string, Tombstone>>, summaryChildren: ReadonlyMap<string, number>): Tombstone[] {
-    const tombstones = Object.values(deleted);
-    for (const tombstone of tombstones.slice(-MAX_REMEMBERED_DELETIONS))
-      this.recentDeletions.set(tombstone.name, tombstone);
-    for (const [name, eventTime] of summaryChildren) {
-      if (Object.hasOwn(deleted, name)) continue;
-      const rememberedDetails = this.recentDeletions.get(name);
-      tombstones.push({ kind: null, ...rememberedDetails, name, at: eventTime, isFaded: true });
+  collect(
+    recentlyDeleted: Readonly<Record<string, Tombstone>>,
+    mentionTimes: ReadonlyMap<string, number>,
+  ): Tombstone[] {
+    const tombstones = Object.values(recentlyDeleted);
+    for (const tombstone of tombstones.slice(-MAX_REMEMBERED_DELETIONS)) {
+      this.rememberedDeletions.set(tombstone.name, tombstone);
+    }
+    for (const [name, eventTime] of mentionTimes) {
+      if (Object.hasOwn(recentlyDeleted, name)) continue;
+      // The kind stays null if the deletion is not remembered.
+      const remembered = this.rememberedDeletions.get(name);
+      tombstones.push({ kind: null, ...remembered, name, at: eventTime, isFaded: true });
     }
     this.forgetOldestDeletions();
     return tombstones;
   }
 
   private forgetOldestDeletions(): void {
-    for (const name of this.recentDeletions.keys()) {
-      if (this.recentDeletions.size <= MAX_REMEMBERED_DELETIONS) break;
-      this.recentDeletions.delete(name);
+    for (const name of this.rememberedDeletions.keys()) {
+      if (this.rememberedDeletions.size <= MAX_REMEMBERED_DELETIONS) break;
+      this.rememberedDeletions.delete(name);
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { ZnodeActionId } from "../../live/view";
+import type { ZnodeActionId } from "../../live/command";
 import type { AppComponent } from "../../ui/app_component";
 import { type ActionTarget, currentTargets, type ZnodeSelection } from "../znodes";
 import { getKeyEffect, isTypeAheadKey } from "./key_navigation";
@@ -34,8 +34,8 @@ export class TreeInput {
     return this.host.services.tree;
   }
 
-  /** The checked znodes, or null if the user cannot run bulk actions. */
-  private get selection(): ZnodeSelection | null {
+  /** Null if the user has read-only access, and so can neither check znodes nor run actions on them. */
+  private get checkedZnodes(): ZnodeSelection | null {
     const { permissions, znodeSelection } = this.host.services;
     return permissions.paths.canDoMoreThanRead ? znodeSelection : null;
   }
@@ -45,23 +45,25 @@ export class TreeInput {
       this.didLongPress = false;
       return;
     }
-    const { tree, selection } = this;
+    const { tree, checkedZnodes } = this;
     const target = event.target as Element;
     const lineNumber = getLineNumber(event);
     const line = tree.layout.at(lineNumber);
+    // Toolbars and notes have no path, and the path of a znode is null until it is known.
     if (!line || !("path" in line) || line.path === null) return;
-    const previousLine = tree.layout.at(tree.activeLine);
+    const previouslyActiveLine = tree.layout.at(tree.activeLine);
     tree.setActiveLine(lineNumber, line.path);
     if (target.closest("[data-expander]")) return tree.toggle(line.path);
-    if (selection && isLoaded(line)) {
-      if (event.shiftKey) return selectRange(this.host, selection, previousLine, lineNumber);
-      if (event.ctrlKey || event.metaKey || target.closest(".row-checkbox"))
-        return selection.toggle(toSelectedZnode(line));
+    if (checkedZnodes && isLoaded(line)) {
+      if (event.shiftKey) return selectRange(this.host, checkedZnodes, previouslyActiveLine, lineNumber);
+      const togglesCheckbox = event.ctrlKey || event.metaKey || target.closest(".row-checkbox");
+      if (togglesCheckbox) return checkedZnodes.toggle(toSelectedZnode(line));
     }
     // A plain click clears the checked znodes, except on touch screens, where a tap can easily miss a checkbox.
-    if (!matchMedia("(pointer: coarse)").matches) selection?.clear();
+    if (!matchMedia("(pointer: coarse)").matches) checkedZnodes?.clear();
     // A later Shift-click selects the range from this znode.
-    selection?.setAnchor(line.path);
+    checkedZnodes?.setAnchor(line.path);
+    // This opens the znode in the inspector.
     tree.select(line.path);
   };
 
@@ -92,12 +94,13 @@ export class TreeInput {
 
   readonly handleKeyDown = (event: KeyboardEvent): void => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
-    const wasHandled = this.handleSelectionKey(event) || this.handleNavigationKey(event);
+    const wasHandled = this.handleCheckboxKey(event) || this.handleActionKey(event) || this.handleNavigationKey(event);
     if (!wasHandled) return;
     event.preventDefault();
     event.stopPropagation();
   };
 
+  /** Handles the keys that move through the tree, including type-ahead. Returns whether the key was handled. */
   private handleNavigationKey({ key, timeStamp }: KeyboardEvent): boolean {
     const { tree } = this;
     if (isTypeAheadKey(key)) {
@@ -121,30 +124,42 @@ export class TreeInput {
     return true;
   }
 
-  /** Handles the keys that check znodes or act on them. Returns whether the key was one of them. */
-  private handleSelectionKey(event: KeyboardEvent): boolean {
-    const { selection, tree } = this;
-    if (!selection) return false;
+  /** Handles the keys that check or uncheck znodes. Returns whether the key was handled. */
+  private handleCheckboxKey(event: KeyboardEvent): boolean {
+    const { checkedZnodes, tree } = this;
+    if (!checkedZnodes) return false;
     const { key, shiftKey } = event;
     const line = tree.layout.at(tree.activeLine);
-    const action = ACTION_KEYS[key];
     if (key === " " && isLoaded(line)) {
-      selection.toggle(toSelectedZnode(line));
-    } else if (shiftKey && (key === "ArrowDown" || key === "ArrowUp")) {
-      // Move the active line first, and then extend the selection to it.
+      checkedZnodes.toggle(toSelectedZnode(line));
+      return true;
+    }
+    if (shiftKey && (key === "ArrowDown" || key === "ArrowUp")) {
+      // Move the active line first, and then check the znodes up to its new position.
       this.handleNavigationKey(event);
-      selectRange(this.host, selection, line, tree.activeLine);
-    } else if (key === "ContextMenu" || (shiftKey && key === "F10")) {
+      selectRange(this.host, checkedZnodes, line, tree.activeLine);
+      return true;
+    }
+    if (key === "Escape" && checkedZnodes.size) {
+      checkedZnodes.clear();
+      return true;
+    }
+    return false;
+  }
+
+  /** Handles the keys that run an action or open the context menu. Returns whether the key was handled. */
+  private handleActionKey({ key, shiftKey }: KeyboardEvent): boolean {
+    const { tree, host } = this;
+    if (!this.checkedZnodes) return false;
+    if (key === "ContextMenu" || (shiftKey && key === "F10")) {
       const { left = 0, top = 0 } = document.getElementById(getRowId(tree.activeLine))?.getBoundingClientRect() ?? {};
       return this.openMenu(tree.activeLine, left + KEYBOARD_MENU_INDENT_PX, top + ROW_HEIGHT_PX);
-    } else if (key === "Escape" && selection.size) {
-      selection.clear();
-    } else if (action && line) {
-      // Without an active line, the key is left to the global shortcuts, which act on the znode in the inspector.
-      this.host.services.znodeActions.run(action, this.getTargets(line), this.host.view);
-    } else {
-      return false;
     }
+    const action = ACTION_KEYS[key];
+    const line = tree.layout.at(tree.activeLine);
+    // Without an active line, the key is left to the global shortcuts, which act on the znode in the inspector.
+    if (!action || !line) return false;
+    host.services.znodeActions.run(action, this.getTargets(line), host.view);
     return true;
   }
 
@@ -152,20 +167,20 @@ export class TreeInput {
   private openMenu(lineNumber: number, x: number, y: number): boolean {
     const { tree, host } = this;
     const line = tree.layout.at(lineNumber);
-    if (!this.selection || !isLoaded(line)) return false;
+    if (!this.checkedZnodes || !isLoaded(line)) return false;
     tree.setActiveLine(lineNumber, line.path);
     return host.services.znodeActions.openMenu(host.view, this.getTargets(line), { x, y }, tree.treeElement);
   }
 
   /** Returns the znodes that an action on `line` applies to: the checked znodes, or else the line's own znode. */
   private getTargets(line: TreeLine): ActionTarget[] {
-    const { selection } = this;
-    // As in a file manager, an action on a znode outside the selection ignores the selection.
-    const isOutsideSelection = isLoaded(line) && !selection?.has(line.path);
-    if (selection?.size && !isOutsideSelection) return currentTargets(this.host.view, selection);
-    if (!isLoaded(line)) return [];
-    const { children = 0, kind, unreadable = false, redacted = false } = line.row;
-    return [{ path: line.path, children, ephemeral: kind === "ephemeral", unreadable, redacted }];
+    const { checkedZnodes } = this;
+    // As in a file manager, an action on an unchecked znode ignores the checked ones.
+    if (isLoaded(line) && !checkedZnodes?.has(line.path)) {
+      const { children = 0, kind, unreadable = false, redacted = false } = line.row;
+      return [{ path: line.path, children, ephemeral: kind === "ephemeral", unreadable, redacted }];
+    }
+    return checkedZnodes?.size ? currentTargets(this.host.view, checkedZnodes) : [];
   }
 }
 

@@ -1,21 +1,18 @@
-import { joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
-import type { Row } from "../../live/protocol";
+import { ROOT } from "../../format/paths";
 import type { ViewState } from "../../live/view";
 import type { Services } from "../../ui/services";
-import { ChildPageCache, type ChildQuery } from "./child_page_cache";
-import { ChildQueries } from "./child_queries";
+import type { ChildQuery } from "./child_page_cache";
 import { childToolbar } from "./child_toolbar";
-import { ExpandedPaths } from "./expanded_paths";
-import { TreeLayout } from "./layout";
+import type { TreeLayout } from "./layout";
 import { LayoutScheduler } from "./layout_scheduler";
 import { PathFinder } from "./path_finder";
 import { getPrefetchRanges } from "./prefetch_ranges";
 import { PrefetchScheduler } from "./prefetch_scheduler";
-import type { RowContext } from "./row_element";
+import { RowContextBuilder } from "./row_context_builder";
 import type { NumberedLine } from "./row_list";
 import { ROW_HEIGHT_PX } from "./scroll_scale";
 import { TreeDom } from "./tree_dom";
-import { getStepsByPath, getSummaryChildren, getViewHighlights, type ViewHighlights } from "./view_highlights";
+import { TreeModel } from "./tree_model";
 import { Viewport } from "./viewport";
 
 declare module "../../ui/services" {
@@ -35,55 +32,50 @@ const FILTER_DEBOUNCE_MS = 180;
 const FALLBACK_HEIGHT_PX = 600;
 
 /**
- * The znode tree, displayed as a flat list of lines with virtual scrolling.
+ * Scrolls and renders the znode tree. The tree is a flat list of numbered lines, and only the lines near the viewport
+ * have a row in the DOM. The rows are updated directly rather than through a component, so nothing else re-renders.
  *
- * Only the rows near the viewport exist in the DOM. They are updated directly rather than through a component, so
- * scrolling and data changes never re-render anything else. User input renders at once. Data changes are coalesced into
- * one render per animation frame. Rendering never measures the DOM, so it does not force a layout.
+ * User input renders at once. Data changes are coalesced into one render per animation frame. Rendering never measures
+ * the DOM, so it does not force a reflow.
  */
 export class VirtualTree {
+  /** Asks the backend for a znode's position among its siblings, and then calls `reveal`. */
   readonly finder: PathFinder;
-  /** Maps line numbers to znodes and back. */
-  layout = new TreeLayout(new Map());
 
-  private readonly cache: ChildPageCache;
+  private readonly model: TreeModel;
+  private readonly rowContext: RowContextBuilder;
   private readonly viewport = new Viewport();
+  /** Measures the scroll speed, and throttles the loading of children. */
   private readonly prefetcher = new PrefetchScheduler((now) => this.loadPages(now));
+  /** Decides when a render rebuilds `layout`. That happens less often during scrolling. */
   private readonly layoutScheduler = new LayoutScheduler(this.prefetcher, {
     canRender: () => this.dom !== null,
     render: () => this.render(),
   });
-  private readonly expandedPaths = new ExpandedPaths();
-  private readonly childQueries: ChildQueries;
+  /** Null while the tree is not attached. */
+  private dom: TreeDom | null = null;
+  private view: ViewState | null = null;
+
+  /** The line that has the keyboard focus. `path` is null if that line shows no znode. */
   private active: { lineNumber: number; path: string | null } = { lineNumber: -1, path: null };
   /** A znode to scroll to as soon as its line is known. */
   private pendingRevealPath: string | null = null;
   /** The selected path that the tree last scrolled to, so that it scrolls only once for each selection. */
   private lastRevealedSelection: string | null = null;
-
-  private view: ViewState | null = null;
-  private viewReceivedAt = 0;
-  private viewFingerprint = "";
-  private highlights: ViewHighlights = { selectedPath: null, ownedPaths: [], summaryZnodes: [] };
-
-  /** Null while the tree is not attached. */
-  private dom: TreeDom | null = null;
-  /**
-   * The current time for fading the highlights of changed rows. It stands still during scrolling, because each step of
-   * the fade repaints the rows.
-   */
-  private highlightTime = 0;
   private filterTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(private readonly services: Pick<Services, "store" | "query" | "permissions" | "znodeSelection">) {
-    this.cache = new ChildPageCache(services.store, this.scheduleRender);
     this.finder = new PathFinder(services.store, this);
-    this.childQueries = new ChildQueries(services.query);
-    const { parentInUrl } = this.childQueries;
-    if (parentInUrl) this.expandedPaths.expandWithAncestors(parentInUrl);
+    this.model = new TreeModel(services, this.scheduleRender);
+    this.rowContext = new RowContextBuilder(services, this, this.prefetcher);
   }
 
-  /** The line that has the keyboard focus, or -1. */
+  /** Maps line numbers to znodes and back. */
+  get layout(): TreeLayout {
+    return this.model.layout;
+  }
+
+  /** The number of the line that has the keyboard focus, or -1. */
   get activeLine(): number {
     return this.active.lineNumber;
   }
@@ -115,23 +107,16 @@ export class VirtualTree {
       for (const unsubscribe of subscriptions) unsubscribe();
       this.prefetcher.cancel();
       this.finder.reset();
-      this.cache.close();
+      this.model.cache.close();
     };
   }
 
   /** Stores the new view state. Schedules a render only if something that affects the rows has changed. */
   setView(view: ViewState, isSummaryVisible: boolean): void {
-    // `view.groups` holds the applications, such as elections and locks, that Zooscope has recognized in the tree.
-    const haveGroupsChanged = view.groups !== this.view?.groups;
     this.view = view;
-    this.viewReceivedAt = performance.now();
-    this.highlights = getViewHighlights(view, isSummaryVisible);
-    // During playback, highlights fade with the playback time, so each new second needs a render.
-    const playbackSecond = view.playback && Math.floor(view.now / 1000);
-    const fingerprint = JSON.stringify([this.highlights, playbackSecond]);
-    if (haveGroupsChanged) this.expandedPaths.expandNewApplications(view);
-    if (haveGroupsChanged || fingerprint !== this.viewFingerprint) this.scheduleRender();
-    this.viewFingerprint = fingerprint;
+    const haveApplicationsChanged = this.model.updateApplications(view);
+    const haveHighlightsChanged = this.rowContext.update(view, isSummaryVisible);
+    if (haveApplicationsChanged || haveHighlightsChanged) this.scheduleRender();
     const hasViewLoaded = view.status !== null;
     if (hasViewLoaded) this.revealSelection();
   }
@@ -144,7 +129,7 @@ export class VirtualTree {
     this.cancelReveal();
     this.prefetcher.recordScroll(viewport.top / ROW_HEIGHT_PX);
     viewport.saveAnchors(this.layout);
-    // A list that exceeds the maximum element height is "compressed". Its rows must be moved on every scroll event.
+    // Browsers limit an element's height. A longer list is compressed to fit, so its rows must move on every scroll.
     if (dom.needsMoreRows || viewport.isCompressed || this.layoutScheduler.isDue) return this.render();
     this.prefetcher.schedule();
   };
@@ -161,36 +146,31 @@ export class VirtualTree {
     this.treeElement?.focus({ preventScroll: true });
   }
 
-  readonly isExpanded = (path: string): boolean => this.expandedPaths.paths.has(path);
+  readonly isExpanded = (path: string): boolean => this.model.expandedPaths.paths.has(path);
 
   /** Expands or collapses a znode. Collapsing it also collapses its descendants. */
   toggle(path: string, { expand = !this.isExpanded(path) } = {}): void {
     if (path === ROOT) return;
-    if (expand) this.expandedPaths.expand(path);
-    else this.expandedPaths.collapse(path);
+    if (expand) this.model.expandedPaths.expand(path);
+    else this.model.expandedPaths.collapse(path);
     this.layoutScheduler.invalidate();
     this.render();
   }
 
-  /**
-   * Returns the sort order and filter for a parent's children. Elections and locks are sorted by sequence number by
-   * default, because that is the order of their queue.
-   */
+  /** Returns the sort order and filter for a parent's children. */
   getChildQuery(path: string): ChildQuery {
-    const kind = Object.values(this.view?.groups?.groups ?? {}).find((group) => group.path === path)?.kind;
-    const order = kind === "election" || kind === "lock" ? "number" : "name";
-    return { order, filter: "", ...this.childQueries.get(path) };
+    return this.model.getChildQuery(path);
   }
 
   setChildQuery(path: string, changes: Partial<ChildQuery>): void {
-    this.childQueries.update(path, changes);
+    this.model.childQueries.update(path, changes);
     this.layoutScheduler.invalidate();
     this.render();
   }
 
   /** Records a znode's index among its siblings, so that the tree can scroll to it before its page has loaded. */
   rememberIndex(path: string, index: number): void {
-    this.cache.lists.get(parentOf(path))?.rememberIndex(nameOf(path), index);
+    this.model.rememberIndex(path, index);
   }
 
   /** Shows a znode in the inspector, without scrolling. */
@@ -207,7 +187,7 @@ export class VirtualTree {
 
   /** Expands a znode's ancestors, centers it and makes it the active line, now or as soon as its line is known. */
   reveal(path: string): void {
-    this.expandedPaths.expandAncestors(path);
+    this.model.expandedPaths.expandAncestors(path);
     this.buildLayout();
     const lineNumber = this.layout.find(path);
     this.pendingRevealPath = lineNumber === undefined ? path : null;
@@ -243,7 +223,7 @@ export class VirtualTree {
   }
 
   private revealSelection(): void {
-    const { selectedPath } = this.highlights;
+    const { selectedPath } = this.rowContext.highlights;
     if (selectedPath === this.lastRevealedSelection) return;
     this.lastRevealedSelection = selectedPath;
     if (selectedPath !== null && selectedPath !== ROOT) void this.finder.show(selectedPath);
@@ -253,10 +233,10 @@ export class VirtualTree {
     const { viewport, dom } = this;
     viewport.setLineCount(this.layout.length);
     viewport.moveTo(top);
-    // The next render may insert lines above the target. Anchoring the visible znodes keeps the target in place.
+    // The render may insert lines above the target. The visible znodes, saved as anchors, then stay in place on screen.
     viewport.saveAnchors(this.layout);
     if (!dom) return;
-    // Render first: the browser clamps the scroll offset to the current height of the canvas.
+    // Render first: the browser clamps the scroll offset to the current height of the content.
     this.render();
     dom.scroller.scrollTop = viewport.scrollTop;
   }
@@ -268,10 +248,11 @@ export class VirtualTree {
     else this.render();
   };
 
-  /** Runs every second. Loading unsubscribes from unused pages, and rendering fades the highlights. */
   private readonly tick = (): void => {
+    // Loading also unsubscribes from the children that have been out of view for a while.
     this.prefetcher.loadNow();
     this.correctDrift();
+    // The highlights of recently changed rows fade over time.
     this.scheduleRender();
   };
 
@@ -286,19 +267,9 @@ export class VirtualTree {
 
   private readonly scheduleRender = (): void => this.layoutScheduler.schedule();
 
+  /** Rebuilds the layout. The active line follows its znode to the new line number. */
   private buildLayout(): void {
-    this.cache.setParents(new Map([...this.expandedPaths.paths].map((path) => [path, this.getChildQuery(path)])));
-    const { znodeSelection } = this.services;
-    for (const [path, list] of this.cache.lists) {
-      const parentRow = path === ROOT ? undefined : this.findRow(path);
-      // The list uses the child count from its parent's row until its first page has loaded.
-      const expectedChildCount = parentRow ? (parentRow.children ?? 0) : undefined;
-      list.refresh(expectedChildCount, getSummaryChildren(this.highlights, path));
-      if (!znodeSelection.size) continue;
-      // A tombstone is the row of a deleted child. Deleted znodes must not stay checked for a bulk action.
-      for (const { tombstone } of list.tombstones) znodeSelection.remove(joinPath(path, tombstone.name));
-    }
-    this.layout = new TreeLayout(this.cache.lists);
+    this.model.buildLayout(this.rowContext.highlights);
     const { path, lineNumber } = this.active;
     const movedLine = path === null ? undefined : this.layout.find(path);
     this.active = { path, lineNumber: movedLine ?? Math.min(lineNumber, this.layout.length - 1) };
@@ -306,30 +277,24 @@ export class VirtualTree {
   }
 
   /** Rebuilds the layout, and keeps the visible znodes in place on screen. */
-  private updateLayout(): void {
+  private buildLayoutInPlace(): void {
     this.buildLayout();
     this.viewport.followAnchors(this.layout);
     this.viewport.setLineCount(this.layout.length);
   }
 
-  private findRow(path: string): Row | undefined {
-    const siblings = this.cache.lists.get(parentOf(path));
-    const index = siblings?.indexOf(nameOf(path));
-    return index === undefined ? undefined : siblings?.at(index);
-  }
-
   private render(): void {
     const { dom, viewport, pendingRevealPath } = this;
     if (!dom) return;
-    if (this.layoutScheduler.isDue) this.updateLayout();
+    if (this.layoutScheduler.isDue) this.buildLayoutInPlace();
     else viewport.setLineCount(this.layout.length);
     const canRevealNow = pendingRevealPath !== null && this.layout.find(pendingRevealPath) !== undefined;
     // `reveal` clears the pending path, and then renders at the new scroll position.
     if (canRevealNow) return this.reveal(pendingRevealPath);
     const visible = viewport.getLineRange();
-    // Scrolling can change which pages provide the rows, and then the layout must be rebuilt.
-    const havePagesChanged = this.cache.setVisibleRanges(this.layout.getRangesByParent(visible.from, visible.to));
-    if (havePagesChanged) this.updateLayout();
+    // Children are loaded in pages, and a layout uses the pages that were in view when it was built.
+    const havePagesChanged = this.model.cache.setVisibleRanges(this.layout.getRangesByParent(visible.from, visible.to));
+    if (havePagesChanged) this.buildLayoutInPlace();
     this.writeDom(dom);
     viewport.saveAnchors(this.layout);
     this.prefetcher.schedule();
@@ -337,19 +302,21 @@ export class VirtualTree {
 
   private writeDom(dom: TreeDom): void {
     const { viewport } = this;
-    // This cannot wait for `correctDrift` if the drift could make an end of the list unreachable.
+    // Drift normally waits for `correctDrift`, unless it could keep the user from scrolling to an end of the list.
     const mustCorrectDrift = viewport.needsSync;
     if (mustCorrectDrift) viewport.syncScrollTop();
-    dom.render(this.layout, this.getRowContext());
+    dom.render(this.layout, this.rowContext.build());
     this.layoutScheduler.hasPlaceholders = dom.hasPlaceholders;
     if (mustCorrectDrift) dom.scroller.scrollTop = viewport.scrollTop;
   }
 
+  /** Renders the sort menu and filter field above a parent's children. */
   private readonly renderToolbar = ([lineNumber, { parent, depth }]: NumberedLine): unknown =>
     childToolbar({
       ...this.getChildQuery(parent),
       parent,
       depth,
+      // `shift` is the offset with which all rows are drawn, because of drift or compression.
       topPx: lineNumber * ROW_HEIGHT_PX + this.viewport.shift,
       onOrderChange: (order) => this.setChildQuery(parent, { order }),
       onFilterInput: (filter) => {
@@ -358,29 +325,11 @@ export class VirtualTree {
       },
     });
 
-  private getRowContext(): RowContext {
-    const { view, highlights } = this;
-    const { permissions, znodeSelection } = this.services;
-    // `view.now` is the time at which the view state arrived, so advance it unless the view is frozen.
-    const viewAgeMs = view?.frozen ? 0 : performance.now() - this.viewReceivedAt;
-    if (!this.prefetcher.isScrolling(performance.now())) this.highlightTime = (view?.now ?? 0) + viewAgeMs;
-    return {
-      now: this.highlightTime,
-      selectedPath: highlights.selectedPath,
-      ownedPaths: new Set(highlights.ownedPaths),
-      stepsByPath: getStepsByPath(highlights),
-      isExpanded: this.isExpanded,
-      activeLine: this.activeLine,
-      // Null hides the checkboxes, which are useless to a user who can only read.
-      checkedPaths: permissions.paths.canDoMoreThanRead ? znodeSelection : null,
-    };
-  }
-
-  /** Subscribes to the pages in and around the viewport. Returns true if any subscription changed. */
+  /** Subscribes to the pages of children in and around the viewport. Returns true if any subscription changed. */
   private loadPages(now: number): boolean {
     if (!this.dom) return false;
     const visible = this.viewport.getLineRange();
-    const ranges = getPrefetchRanges(this.layout, this.cache.lists, visible, this.prefetcher.getMargins(now));
-    return this.cache.load(ranges, now, { keepsIdlePages: !this.prefetcher.isFast(now) });
+    const ranges = getPrefetchRanges(this.layout, this.model.cache.lists, visible, this.prefetcher.getMargins(now));
+    return this.model.cache.load(ranges, now, { keepsIdlePages: !this.prefetcher.isFast(now) });
   }
 }

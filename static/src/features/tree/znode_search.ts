@@ -7,6 +7,7 @@ import type { Hit, Problem, Search } from "../../live/protocol";
 import { type SearchMode, searchTopic, type TopicKey } from "../../live/topics";
 import { Observable } from "../../ui/observable";
 import type { Services } from "../../ui/services";
+import { fetchFullDataSearch, type FullDataSearch } from "./full_data_search";
 
 declare module "../../ui/services" {
   interface Services {
@@ -17,7 +18,6 @@ declare module "../../ui/services" {
 const DEBOUNCE_MS = 200;
 const DEFAULT_HIT_LIMIT = 200;
 export const MAX_HIT_LIMIT = 1_000;
-const FULL_DATA_TIMEOUT_MS = 40_000;
 /** The bridge rejects longer queries. */
 const MAX_QUERY_LENGTH = 1_000;
 
@@ -30,28 +30,15 @@ export interface SearchHit extends Hit {
   matched_in: SearchField;
 }
 
-/**
- * The state of a one-time search that reads complete values from ZooKeeper. The regular search can miss matches,
- * because the bridge caches only the start of each value.
- */
-interface FullDataSearch {
-  isLoading: boolean;
-  hits: readonly SearchHit[];
-  /** The number of znodes that were not read in time, or whose last known value is incomplete. */
-  partialCount: number;
-  /** Whether the hits come from the last known state, because ZooKeeper is unreachable. */
-  isStale?: boolean;
-  problem: Problem | null;
-}
-
 const NO_ACTIVE_HIT = -1;
 
 /** The query and the live results of a search. */
 export class ZnodeSearch extends Observable {
+  /** The text in the search box. */
   text = "";
-  /** The text that the results belong to. It follows `text` after a delay. */
+  /** The text that the results belong to. It takes the value of `text` once the user pauses typing. */
   submittedText = "";
-  /** Increases with every search, even for the same text. */
+  /** Counts the searches, so that an observer can notice when the same text is searched again. */
   runCount = 0;
   mode: SearchMode = "substring";
   /** If set, only the hits in this field are listed. */
@@ -82,6 +69,7 @@ export class ZnodeSearch extends Observable {
     return this.mode === "substring" && this.text.trimStart().startsWith("/");
   }
 
+  /** The fields that are searched, whatever `fieldFilter` lists. */
   get fields(): readonly SearchField[] {
     return this.isPath ? ["data"] : SEARCH_FIELDS;
   }
@@ -99,6 +87,7 @@ export class ZnodeSearch extends Observable {
     return this.fields.some((field) => this.results[field]?.truncated);
   }
 
+  /** Returns the live hits in a field. For data, it appends the hits that only `searchFullData` has found. */
   getHits(field: SearchField): SearchHit[] {
     const hits = Object.values(this.results[field]?.hits ?? {}).map((hit) => ({ ...hit, matched_in: field }));
     if (field !== "data" || !this.fullData) return hits;
@@ -137,18 +126,15 @@ export class ZnodeSearch extends Observable {
     this.run();
   }
 
+  /** Searches the complete values once. The regular search sees only the start of each, which the bridge caches. */
   async searchFullData(): Promise<void> {
     const pending: FullDataSearch = { isLoading: true, hits: [], partialCount: 0, problem: null };
     this.fullData = pending;
     this.notify();
-    const query = { q: this.text, mode: this.mode, limit: this.limit, full_data: true };
-    const options = { query, timeoutMs: FULL_DATA_TIMEOUT_MS };
-    const { ok, value, problem } = await this.services.api.request("GET", "/api/search", options);
+    const result = await fetchFullDataSearch(this.services.api, this.text, this.mode, this.limit);
     const isSuperseded = this.fullData !== pending;
     if (isSuperseded) return;
-    const hits = ok ? value.hits.filter((hit) => hit.matched_in === "data") : [];
-    const isStale = ok && typeof value.stale_since === "number";
-    this.fullData = { isLoading: false, hits, partialCount: ok ? value.partial_count : 0, isStale, problem };
+    this.fullData = result;
     this.notify();
   }
 
@@ -174,6 +160,7 @@ export class ZnodeSearch extends Observable {
     if (this.text && !this.subscriptions.length && !this.isCanceled) this.run();
   }
 
+  /** Discards the results, and starts a new search for `text` at once. */
   run(): void {
     this.suspend();
     this.submittedText = this.text;
@@ -199,11 +186,14 @@ export class ZnodeSearch extends Observable {
   /** Subscribes to the results for one field. The search uses the live tree even while the page shows the past. */
   private subscribeTo(field: SearchField): () => void {
     const { store } = this.services;
-    const topic: TopicKey<"search"> = searchTopic(this.text, field === "name" ? "path" : "data", this.mode, this.limit);
+    const bridgeField = field === "name" ? "path" : "data";
+    const topic: TopicKey<"search"> = searchTopic(this.text, bridgeField, this.mode, this.limit);
     return store.live.subscribe(topic, (result) => {
       const activeHit = this.hits[this.activeIndex];
       this.problem = store.problem(topic);
-      this.results = result && !this.problem ? { ...this.results, [field]: result } : {};
+      // If either field has a problem or no result, discard the results of both.
+      if (this.problem || !result) this.results = {};
+      else this.results = { ...this.results, [field]: result };
       // Hits are inserted and removed, so follow the active one to its new index.
       if (activeHit)
         this.activeIndex = this.hits.findIndex(
@@ -215,7 +205,7 @@ export class ZnodeSearch extends Observable {
 }
 
 function getQueryProblem(text: string): Problem | null {
-  const { length } = Array.from(text);
+  const { length } = Array.from(text); // Counts code points, not UTF-16 units.
   if (length <= MAX_QUERY_LENGTH) return null;
   const message = `The query has ${formatCount(length)} characters. The limit is ${formatCount(MAX_QUERY_LENGTH)}.`;
   return { code: "bad-query", message };

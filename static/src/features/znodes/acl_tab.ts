@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { formatTimeOfDay } from "../../format/times";
-import type { ZnodeActionId } from "../../live/view";
+import type { ZnodeActionId } from "../../live/command";
 import { aclList } from "../../ui/acl_list";
 import { AppComponent } from "../../ui/app_component";
 import { note, problemNote } from "../../ui/form";

@@ -2,11 +2,10 @@ import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { keyed } from "lit/directives/keyed.js";
 import { AUTO_DECODER, type DecodedData } from "../../api/decoded_data";
-import { fromHex, toHex } from "../../format/bytes";
+import { toHex } from "../../format/bytes";
 import { type DataFormat, detectContent } from "../../format/content";
 import type { SearchMatch } from "../../format/lines";
 import { escapeInvisible, renderEscaped } from "../../format/names";
-import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import { nameOf, parentOf } from "../../format/paths";
 import type { Problem, Znode } from "../../live/protocol";
 import { formatStaleLabel } from "../../live/staleness";
@@ -16,6 +15,7 @@ import { icon } from "../../ui/icons";
 import { hasDraft } from "../../ui/editor_launcher";
 import { MISSING_VALUE_MESSAGES, REDACTED_MESSAGE } from "../../format/missing_value";
 import "../../ui/copy_button";
+import { DataPresenter, formatSize } from "./data_presenter";
 import "./data_viewer";
 import { renderDecodedName } from "./decoded_name";
 import { renderDecoderSelect, LOCAL_DECODERS } from "./decoder_select";
@@ -35,13 +35,13 @@ export class DataTab extends AppComponent {
   @property({ type: Boolean }) isDeleted = false;
   /** The search match to highlight in the data. */
   @property({ attribute: false }) match: SearchMatch | null = null;
-  /** The name of the format in the "Decode as" menu. */
+  /** The name of the decoder that is chosen in the "Decode as" menu. Each decoder produces one format. */
   @state() private selectedDecoder = AUTO_DECODER;
 
   /** The browser's own interpretation of the data. It is displayed unless `serverDecoder` has a result. */
   private localContent = detectContent("");
   private readonly serverDecoder = new ServerDecoder(this, () => this.getDecodeRequest());
-  private readonly parseHexCache = { hex: "", bytes: fromHex("") };
+  private readonly presenter = new DataPresenter();
 
   constructor() {
     super();
@@ -117,21 +117,18 @@ export class DataTab extends AppComponent {
   private renderData(): TemplateResult {
     const { localContent: content, selectedDecoder: selected, match } = this;
     const { value: serverResult, problem } = this.serverDecoder;
-    const value = this.getDisplayedValue(serverResult);
-    // The server decodes the whole value, even if the browser has only the beginning.
-    const showsOnlyPreview = this.isTruncated && !serverResult;
-    const previewSize = formatBytes(this.previewLength);
-    const size = showsOnlyPreview
-      ? `first ${previewSize} of ${formatBytes(this.dataLength)}`
-      : formatSize(this.dataLength);
+    const { value, format, size, copyLabel } = serverResult
+      ? this.presenter.presentServerResult(serverResult, content, this.dataLength)
+      : this.presenter.presentLocalContent(content, this.selectedLocalFormat, {
+          loadedBytes: this.previewLength,
+          totalBytes: this.dataLength,
+        });
     const warning = serverResult?.warning || (problem && describeDecodingProblem(problem));
     const decoders = this.services.decoders.all;
-
-    const copyLabel = showsOnlyPreview ? `Copy the first ${previewSize}` : getCopyLabel(value, serverResult);
     const getText = (): string => (typeof value === "string" ? value : toHex(value));
 
     return html`<div class="znode-meta">
-        <span>${this.describeFormat(serverResult)}, ${size}</span>
+        <span>${format}, ${size}</span>
         ${this.renderEditButton()}
       </div>
       ${renderDecoderSelect({ selected, content, decoded: serverResult, decoders, onSelect: this.selectDecoder })}
@@ -183,44 +180,19 @@ export class DataTab extends AppComponent {
     );
   }
 
-  /** Describes the format of the data, such as "gzip, then JSON" or "JSON, UTF-8". */
-  private describeFormat(serverResult: DecodedData | null): string {
-    if (!serverResult) return this.localContent.description;
-    // Each layer is one step of the server's decoding, such as decompression.
-    const hasNestedFormats = serverResult.layers.length > 1;
-    const browserKnowsFormat = Object.values(LOCAL_DECODERS).includes(serverResult.decoder);
-    if (browserKnowsFormat && !hasNestedFormats) return this.localContent.description;
-    return escapeInvisible(serverResult.layers.map(({ label }) => label).join(", then "));
-  }
-
-  private getDisplayedValue(serverResult: DecodedData | null): string | Uint8Array {
-    // The server returns text, or hex if the result is binary.
-    if (serverResult) return serverResult.text ?? this.parseHex(serverResult.hex ?? "");
-    const { text, json, bytes, formats } = this.localContent;
-    const mostReadableFormat = formats[0];
-    const format = this.selectedLocalFormat ?? mostReadableFormat;
-    if (format === "hex" || text === null) return bytes;
-    return format === "json" ? (json ?? text) : text;
-  }
-
-  /** Converts hex to bytes. The result is cached, so that the viewer does not re-render for the same input. */
-  private parseHex(hex: string): Uint8Array {
-    if (hex !== this.parseHexCache.hex) {
-      this.parseHexCache.hex = hex;
-      this.parseHexCache.bytes = fromHex(hex);
-    }
-    return this.parseHexCache.bytes;
-  }
-
   /** Returns what the server should decode, or null if the browser's own rendering is used. */
   private getDecodeRequest(): DecodeInput | null {
     const { selectedDecoder: decoder, isTruncated } = this;
-    if (!this.hasVisibleData || this.selectedLocalFormat) return null;
+    if (!this.hasVisibleData) return null;
+    const { hasPlugins } = this.services.decoders;
+    const needsServer =
+      decoder === AUTO_DECODER
+        ? needsServerDecoding(this.localContent, isTruncated, hasPlugins)
+        : this.selectedLocalFormat === undefined;
+    if (!needsServer) return null;
     // To decode a truncated value, the server reads the live znode. That would be the wrong value while the page shows
     // an earlier time.
     if (this.view.playback && isTruncated) return null;
-    const { hasPlugins } = this.services.decoders;
-    if (decoder === AUTO_DECODER && !needsServerDecoding(this.localContent, isTruncated, hasPlugins)) return null;
     const { path, data = "", stat } = this.znode;
     // Without `data`, the server reads the znode itself.
     return { path, data: isTruncated ? null : data, mzxid: stat?.mzxid ?? "", decoder };
@@ -232,11 +204,6 @@ export class DataTab extends AppComponent {
   };
 }
 
-function getCopyLabel(value: string | Uint8Array, serverResult: DecodedData | null): string {
-  if (typeof value !== "string") return "Copy as hex";
-  return serverResult ? "Copy as shown" : "Copy data";
-}
-
 function describeDecodingProblem({ code, message }: Problem): string {
   // "not-live" means that the server has no current data, which is not a failure of the decoder.
   return code === "not-live" ? message : `Decoding failed: ${message}`;
@@ -244,8 +211,4 @@ function describeDecodingProblem({ code, message }: Problem): string {
 
 function renderWarning(content: unknown, iconName = "i-info"): TemplateResult {
   return html`<p class="znode-warning" role="status">${icon(iconName)}<span>${content}</span></p>`;
-}
-
-function formatSize(bytes: number): string {
-  return bytes < 10_000 ? pluralize(bytes, "byte") : `${formatBytes(bytes)} (${formatCount(bytes)} bytes)`;
 }

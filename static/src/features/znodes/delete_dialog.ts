@@ -13,13 +13,7 @@ import { findNodeName } from "../../ui/subtree_summary";
 import { ZnodeSubscription } from "../../ui/znode_subscription";
 import { BackupController } from "../jobs";
 import { RecursiveDeleteDialog } from "./recursive_delete_dialog";
-
-/** Identifies one value of one znode. The version alone is ambiguous, because a re-created znode starts at 0 again. */
-interface ZnodeRevision {
-  version: number;
-  czxid: string;
-  mzxid: string;
-}
+import { compareRevisions, getRevision, type ZnodeRevision } from "./znode_revision";
 
 /**
  * Deletes a znode that has no children. The deletion fails if the znode differs from the one that the dialog displays.
@@ -28,13 +22,17 @@ interface ZnodeRevision {
 export class DeleteDialog extends Dialog {
   readonly kind = "delete";
 
-  /** The revision when the dialog opened, or when the user last accepted a newer one. */
+  /**
+   * The revision (czxid, mzxid and version) that the user means to delete. It is the first one that loads, until the
+   * user submits or clicks "Continue with the new znode". The dialog warns while it displays a different one.
+   */
   @state() private accepted: ZnodeRevision | null = null;
   /** The revision that was last rendered. The subscription may already have received a newer one. */
   private displayed: ZnodeRevision | null = null;
 
   private readonly znode = new ZnodeSubscription(this, () => this.path);
-  private readonly hiddenAcls = new HiddenAclCheck(this, () => this.path);
+  /** Warns if the ACL cannot be restored after the deletion, because ZooKeeper hides its password digests. */
+  private readonly hiddenAclWarning = new HiddenAclCheck(this, () => this.path);
   private readonly backup = new BackupController(this, () => [this.path]);
   private readonly form = new FormController(this, {
     describe: () => `Delete ${truncateName(this.path)}`,
@@ -55,10 +53,10 @@ export class DeleteDialog extends Dialog {
     const latest = getRevision(this.znode.value);
     const isBackupRunning = this.backup.pendingLabel !== "";
     if (!latest || this.childCount > 0 || isBackupRunning) return false;
-    // The user can delete a changed znode once it is displayed, but must explicitly accept a re-created one.
-    const wasRecreated = compareRevisions(this.accepted, latest) === "recreated";
-    const isDisplayCurrent = compareRevisions(this.displayed, latest) === "same";
-    return !wasRecreated && isDisplayCurrent;
+    // A re-created znode is a different znode, so the user must first click "Continue with the new znode".
+    if (compareRevisions(this.accepted, latest) === "recreated") return false;
+    // For a znode that has only changed, it is enough that the user can see the change.
+    return compareRevisions(this.displayed, latest) === "same";
   }
 
   protected override willUpdate(): void {
@@ -76,7 +74,7 @@ export class DeleteDialog extends Dialog {
     const changeWarning = `The znode just changed from version ${accepted?.version} to version ${displayed?.version}.`;
     return this.form.render(
       html`${pathHeading("Delete", path, "?")} ${znode ? this.renderSummary(znode) : html`<p>Loading…</p>`}
-      ${this.hiddenAcls.render()} ${this.childCount > 0 ? this.renderChildrenError() : this.backup.render()}
+      ${this.hiddenAclWarning.render()} ${this.childCount > 0 ? this.renderChildrenError() : this.backup.render()}
       ${difference === "changed" ? renderWarning(changeWarning) : nothing}
       ${difference === "recreated" ? this.renderRecreatedWarning() : nothing}`,
       {
@@ -143,17 +141,6 @@ export class DeleteDialog extends Dialog {
 }
 
 function renderWarning(content: TemplateResult | string): TemplateResult {
+  // "unknown" is the tone for warnings as well as for uncertain outcomes.
   return note("unknown", content);
-}
-
-function getRevision(znode: Znode | null): ZnodeRevision | null {
-  if (!znode?.exists) return null;
-  const { version = 0, czxid = "", mzxid = "" } = znode.stat ?? {};
-  return { version, czxid, mzxid };
-}
-
-function compareRevisions(before: ZnodeRevision | null, after: ZnodeRevision | null): "same" | "changed" | "recreated" {
-  if (!before || !after) return "same";
-  if (before.czxid !== after.czxid) return "recreated";
-  return before.mzxid === after.mzxid && before.version === after.version ? "same" : "changed";
 }

@@ -24,6 +24,11 @@ import { renderStatTab } from "./stat_tab";
 import { toActionTarget } from "./targets";
 import "./znode_watchers";
 import "./znode.css";
+import "./znode_data.css";
+import "./text_button.css";
+import "./stat_tab.css";
+import "./action_bar.css";
+import "./diff_key.css";
 
 const TABS = ["data", "stat", "acl", "history"] as const;
 

@@ -1,6 +1,7 @@
 import { pluralize } from "../../format/numbers";
 import { ROOT } from "../../format/paths";
-import type { ViewState, ZnodeActionId } from "../../live/view";
+import type { ZnodeActionId } from "../../live/command";
+import type { ViewState } from "../../live/view";
 import { copyToClipboard } from "../../ui/clipboard";
 import type { Dialog } from "../../ui/dialog";
 import { Observable } from "../../ui/observable";

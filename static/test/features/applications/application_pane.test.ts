@@ -42,12 +42,15 @@ it("lists the members with their notes, the leader first", async () => {
 });
 
 it("lists the failovers with their timing", async () => {
+  // The session of pg1 expires, there is no leader for 36 s, and then pg3 takes over.
   const failover = { reason: "expired", session_timeout_ms: 30_000, election_ms: 36_000 } as const;
-  const text = await getPaneText({ kind: "election", layout: "Patroni", members: [member("pg3")] }, [
+  const leaderHistory = [
     { leader: "pg1", session: "session-pg1", since: NOW - 100_000, until: NOW - 36_000 },
     { leader: "", since: NOW - 36_000, until: NOW },
     { leader: "pg3", session: "session-pg3", since: NOW, failover },
-  ]);
+  ];
+  const text = await getPaneText({ kind: "election", layout: "Patroni", members: [member("pg3")] }, leaderHistory);
+  // The time to detect the failure was not measured, so the pane shows the session timeout as its upper bound.
   expect(text).toContain("pg1 to pg3 Detection: up to about 30 s (session timeout). Election: 36 s");
 });
 
@@ -67,13 +70,15 @@ it("reports a removed application", async () => {
 });
 
 it("proposes Python code that declares an unrecognized application, using its members' common prefix", async () => {
-  const unrecognized = { kind: "" as const, layout: "", members: [member("worker-1"), member("worker-2")] };
-  expect(await getPaneText(unrecognized)).toContain(
-    'MY_APPLICATION = Declaration("My application", "worker-.+", "membership")',
-  );
+  // An empty `layout` means that the znodes match no known application, such as Patroni.
+  const text = await getPaneText({ kind: "", layout: "", members: [member("worker-1"), member("worker-2")] });
+  // Only the regular expression depends on the members. The rest is a fixed template.
+  const memberPattern = "worker-.+";
+  expect(text).toContain(`MY_APPLICATION = Declaration("My application", "${memberPattern}", "membership")`);
 });
 
-it("matches the members by their parent's name if they have no common prefix", () => {
+it("proposes a pattern with the parent's name if the members' names have no common prefix", () => {
   const members = [{ path: "/x/jobs/a" }, { path: "/x/jobs/b" }];
-  expect(buildDeclaration({ path: "/x/jobs", kind: "", layout: "", members })).toContain('"jobs/.+"');
+  const pythonCode = buildDeclaration({ path: "/x/jobs", kind: "", layout: "", members });
+  expect(pythonCode).toContain('"jobs/.+"');
 });

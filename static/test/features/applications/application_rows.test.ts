@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { application } from "../../../gallery/applications";
+import { application } from "../../../gallery/builders/application";
 import { buildRows, keepRowOrder } from "../../../src/features/applications/application_rows";
 import type { Group } from "../../../src/live/protocol";
 
@@ -8,14 +8,13 @@ import type { Group } from "../../../src/live/protocol";
  * after the last segment of its path, and its state is "ok" by default.
  */
 function hdfs(path: string, fields: Partial<Group> = {}): Group {
-  const leaderIndex = 0;
-  return application(path, "HDFS", ["nn1"], leaderIndex, fields);
+  return application(path, { layout: "HDFS", memberNames: ["nn1"], leaderName: "nn1", ...fields });
 }
 
 /** 60 ClickHouse applications at /t/0 to /t/59. Only /t/7 needs attention. */
 const clickHouseApplications = Array.from({ length: 60 }, (_, index) => {
-  const leaderIndex = null;
-  return application(`/t/${index}`, "ClickHouse", ["a"], leaderIndex, index === 7 ? { state: "attention" } : {});
+  const state = index === 7 ? "attention" : "ok";
+  return application(`/t/${index}`, { layout: "ClickHouse", memberNames: ["a"], state });
 });
 
 /** Returns the name of each row. A row that stands for many collapsed applications is formatted as "COUNT LAYOUT". */

@@ -10,49 +10,58 @@ import { getNodeAriaLabel } from "../../../src/features/overview/node_status";
 import { renderServerPane } from "../../../src/features/ensemble";
 import { hideAnswers } from "../../../src/features/classroom/open_question";
 import { renderClassroom } from "../../../src/features/classroom/projector_view";
+import type { ViewState } from "../../../src/live/view";
 import { renderToText } from "../../support/render_to_text";
 // Adds the classroom to the overview page.
 import "../../../src/features/classroom/overview_extension";
 
 const PHONE_COUNT = 7;
 
-/** Returns the combined text of all parts of the dashboard that describe the election or the quorum. */
-function getPageText(questionState: "open" | "closed"): string {
-  // This sample has an election among several clients, and an ensemble of three servers that has a quorum.
-  const healthy = sample("failover");
-  const view = hideAnswers({ ...healthy, classroom: buildClassroom(NOW, PHONE_COUNT, questionState) });
-  const diagram = view.diagram!;
-  const nodeLabels = Object.values(diagram.nodes).map((node) => getNodeAriaLabel(node, diagram, view.ensemble, NOW));
-  // The projector page tells a student the position of their own phone. In the sample class, maple is second.
-  const projectorPage = renderClassroom({ ...view, participation: { ...view.participation, phone: "maple" } });
+/** Returns what the dashboard may show of a sample cluster. It has an election among clients, and three servers. */
+function getView(questionState: "open" | "closed"): ViewState {
+  return hideAnswers({ ...sample("failover"), classroom: buildClassroom(NOW, PHONE_COUNT, questionState) });
+}
+
+function getDiagramElement(view: ViewState): HTMLElement {
   const container = document.createElement("div");
   render(renderDiagram(view), container);
-  // The quorum meter's majority mark has no text, so represent it by a phrase that contains "majority".
-  const majorityMark = container.querySelector(".majority") ? "a bar at the majority" : "";
-  return [
-    renderToText(renderClusterSummary(view)),
-    renderToText(renderNodePane(view, diagram.leader!)),
-    renderToText(renderServerPane(view, "1")),
-    container.textContent ?? "",
-    majorityMark,
-    renderToText(projectorPage),
-    ...nodeLabels,
-  ].join(" ");
+  return container;
 }
 
-function expectHiddenDuringVote(phrases: string[]): void {
-  const textDuringVote = getPageText("open");
-  const textAfterVote = getPageText("closed");
-  for (const phrase of phrases) {
-    expect(textAfterVote).toContain(phrase);
-    expect(textDuringVote).not.toContain(phrase);
-  }
+/** Returns the text of each part of the dashboard that describes the election or the quorum. */
+function getTextByPart(view: ViewState) {
+  const diagram = view.diagram!;
+  const nodes = Object.values(diagram.nodes);
+  // "maple" is one of the students' phones.
+  const studentView = { ...view, participation: { ...view.participation, phone: "maple" } };
+  return {
+    clusterSummary: renderToText(renderClusterSummary(view)),
+    leaderPane: renderToText(renderNodePane(view, diagram.leader!)),
+    serverPane: renderToText(renderServerPane(view, "1")),
+    diagram: getDiagramElement(view).textContent ?? "",
+    nodeAriaLabels: nodes.map((node) => getNodeAriaLabel(node, diagram, view.ensemble, NOW)).join(" "),
+    projectorPage: renderToText(renderClassroom(studentView)),
+  };
 }
 
-it("hides the order of the election during a vote", () => {
-  expectHiddenDuringVote(["is next in line", "3rd in line", "2nd", "Lowest number leads"]);
+const getAllText = (view: ViewState): string => Object.values(getTextByPart(view)).join(" ");
+
+it.each([
+  { reveals: "the next leader", part: "clusterSummary", phrase: "is next in line" },
+  { reveals: "who takes over from the leader", part: "leaderPane", phrase: "If it fails" },
+  { reveals: "a client's position", part: "nodeAriaLabels", phrase: "3rd in line" },
+  { reveals: "a phone's position", part: "projectorPage", phrase: "2nd" },
+  { reveals: "the rule of the election", part: "diagram", phrase: "Lowest number leads" },
+  { reveals: "how the servers choose their leader", part: "diagram", phrase: "in a separate election" },
+  { reveals: "the size of the quorum", part: "clusterSummary", phrase: "needs" },
+  { reveals: "how many servers may fail", part: "serverPane", phrase: "can lose" },
+] as const)("hides $reveals everywhere during a vote, and shows it in $part afterward", ({ part, phrase }) => {
+  expect(getAllText(getView("open"))).not.toContain(phrase);
+  expect(getTextByPart(getView("closed"))[part]).toContain(phrase);
 });
 
-it("hides the size of the quorum and the effects of a failure during a vote", () => {
-  expectHiddenDuringVote(["needs", "can lose", "majority", "If it fails", "in a separate election"]);
+it("hides the majority mark of the quorum meter during a vote, and does not mention a majority", () => {
+  expect(getDiagramElement(getView("open")).querySelector(".majority")).toBeNull();
+  expect(getAllText(getView("open"))).not.toContain("majority");
+  expect(getDiagramElement(getView("closed")).querySelector(".majority")).not.toBeNull();
 });

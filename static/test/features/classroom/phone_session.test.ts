@@ -4,7 +4,7 @@ import { PhoneSession } from "../../../src/features/classroom/phone_session";
 import type { Classroom, Phone } from "../../../src/live/protocol";
 import { waitFor } from "../../support/clock";
 
-/** Returns an open class that lists the session's own phone, "maple". */
+/** Returns an open class that lists the session's own phone, "maple". By default, the phone is in the election. */
 const withOwnPhone = (overrides: Partial<Phone>): Classroom => ({
   admission: "open",
   phones: { maple: { state: "in", since: 0, number: 17, ...overrides } },
@@ -25,7 +25,7 @@ const createSession = () => {
   return { options, session: new PhoneSession(options) };
 };
 
-/** A session joins automatically when it first sees an open class. */
+/** Returns a session that has sent one join request, which it does automatically when it first sees an open class. */
 const createJoinedSession = async () => {
   const { options, session } = createSession();
   session.update(OPEN_CLASSROOM);
@@ -37,7 +37,7 @@ it("reports each fired watch once", async () => {
   const { options, session } = await createJoinedSession();
   session.update(OPEN_CLASSROOM);
   expect(options.onWatchFired).not.toHaveBeenCalled();
-  // `fired_at` is when the phone's watch fired. It is the same in both updates, so they describe the same notification.
+  // `fired_at` is when the phone's watch fired. The second update changes only whom the phone watches.
   session.update(withOwnPhone({ fired_at: 5 }));
   session.update(withOwnPhone({ fired_at: 5, watches: "fern" }));
   expect(options.onWatchFired).toHaveBeenCalledTimes(1);
@@ -45,9 +45,11 @@ it("reports each fired watch once", async () => {
 
 it("sends a second join request after the class restarts", async () => {
   const { options, session } = await createJoinedSession();
+  // The class lists the phone, and then forgets it.
   session.update(OPEN_CLASSROOM);
   session.update(RESTARTED_CLASSROOM);
-  expect(options.post.mock.calls).toEqual([["/api/phones"], ["/api/phones"]]);
+  const joinRequest = ["/api/phones"];
+  expect(options.post.mock.calls).toEqual([joinRequest, joinRequest]);
 });
 
 it("clears the error and joins when an unreachable class is available again", async () => {
@@ -72,5 +74,6 @@ it("does not rejoin after leaving", async () => {
   const { options, session } = await createJoinedSession();
   session.update(withOwnPhone({ state: "gone", reason: "left" }));
   session.update(RESTARTED_CLASSROOM);
+  // The only request is the initial join.
   expect(options.post).toHaveBeenCalledTimes(1);
 });

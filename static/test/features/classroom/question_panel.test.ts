@@ -1,38 +1,44 @@
 // The panel in which students vote on a question. A question is `open` during the vote.
 import { render } from "lit";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { view as sampleView } from "../../../gallery/samples";
 import { isQuestionOpen } from "../../../src/features/classroom/open_question";
 import { renderQuestionPanel } from "../../../src/features/classroom/question_panel";
 import type { Classroom, Question } from "../../../src/live/protocol";
 
-it("has no controls while a scenario demonstrates the answer", () => {
-  /** Returns the labels of the buttons for the lecturer, who is a user with the permission "scenario.run". */
-  const getButtonLabels = (overrides: Partial<Question>): string[] => {
+describe("the lecturer's buttons for a question that a scenario (a scripted experiment) asks", () => {
+  function getButtonLabels(progress: Pick<Question, "open" | "correct">): string[] {
     const question: Question = {
       id: "q",
       text: "Who leads?",
       options: { a: "node-2" },
       source: "scenario",
-      ...overrides,
+      ...progress,
+    };
+    const lecturerView = {
+      ...sampleView({}),
+      permissions: new Set(["scenario.run"]), // This permission makes a user the lecturer.
+      classroom: { admission: "open" as const, question },
     };
     const container = document.createElement("div");
-    render(
-      renderQuestionPanel(
-        { ...sampleView({}), permissions: new Set(["scenario.run"]), classroom: { admission: "open", question } },
-        { isCompact: true },
-      ),
-      container,
-    );
+    render(renderQuestionPanel(lecturerView, { isCompact: true }), container);
     return [...container.querySelectorAll("button")].map((button) => button.textContent?.trim());
-  };
-  expect(getButtonLabels({ open: true })).toEqual(["Close voting", "Skip question"]);
-  // Voting has closed, and the scenario runs until the correct answer is known.
-  expect(getButtonLabels({ open: false })).toEqual([]);
-  expect(getButtonLabels({ correct: "a" })).toEqual(["Continue"]);
+  }
+
+  it("can end the vote while it is open", () => {
+    expect(getButtonLabels({ open: true })).toEqual(["Close voting", "Skip question"]);
+  });
+
+  it("are hidden after the vote, while the scenario demonstrates the answer", () => {
+    expect(getButtonLabels({ open: false })).toEqual([]);
+  });
+
+  it("can continue the scenario once it has revealed the correct option", () => {
+    expect(getButtonLabels({ correct: "a" })).toEqual(["Continue"]);
+  });
 });
 
-it("allows voting during time travel, but not on a recorded question", () => {
+it("allows voting during time travel only if the live class has an open question", () => {
   const question: Question = { id: "q", text: "Who leads?", options: { a: "fern", b: "otter" }, open: true };
   const classroom: Classroom = { admission: "open", question };
   // With `playback`, the view shows a recorded past time, while its store still receives the live data.
@@ -48,7 +54,8 @@ it("allows voting during time travel, but not on a recorded question", () => {
   expect(isQuestionOpen(view)).toBe(false);
   expect(container.querySelectorAll(".question-panel li")).toHaveLength(2);
   expect(container.querySelectorAll("button")).toHaveLength(0);
-  // Now the live class has an open question too.
+
+  // The backend reports the same question as live data. The store accepts data only for a subscribed topic.
   view.store.subscribe("classroom", () => {});
   view.store.handleFrame({
     type: "snapshot",

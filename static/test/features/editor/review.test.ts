@@ -4,9 +4,10 @@ import { describe, expect, test } from "vitest";
 import type { DecodedData } from "../../../src/api/decoded_data";
 import type { VersionedData } from "../../../src/features/editor/versioned_data";
 import { createReview, type Review } from "../../../src/features/editor/review";
-import { decodedAs, open, utf8 } from "./value_fixtures";
+import { decodedAs, open as openInEditor, utf8 } from "./value_fixtures";
 
 describe("createReview", () => {
+  // The server's analysis of a znode's format. The editor indents JSON, and shows text as it is.
   const decodedAsJson = decodedAs(["json"], "json");
   const decodedAsText = decodedAs(["text"], "text");
   const toText = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -18,16 +19,19 @@ describe("createReview", () => {
     theirs?: string;
     /** Applies the user's change to the text in the editor. */
     edit: (text: string) => string;
+    /** The format of the data. The default is JSON. */
     decoded?: DecodedData;
   }
 
   async function review({ original, theirs = original, edit, decoded = decodedAsJson }: ReviewCase): Promise<Review> {
-    const base = await open(utf8(original), decoded);
-    const current = await open(utf8(theirs), decoded);
-    const edited = { ...base, text: edit(base.text) };
-    const mergeBase = theirs === original ? null : base;
-    const stored: VersionedData = { version: 5, mzxid: "0x5", data: utf8(theirs) };
-    return createReview(stored, current, edited, mergeBase);
+    const originalValue = await openInEditor(utf8(original), decoded);
+    const editedValue = { ...originalValue, text: edit(originalValue.text) };
+    // What the znode holds when the user saves, as bytes and as editable text. The version does not matter here.
+    const currentData: VersionedData = { version: 5, mzxid: "0x5", data: utf8(theirs) };
+    const currentValue = await openInEditor(currentData.data, decoded);
+    // A three-way merge is needed only if another client has changed the znode.
+    const mergeBase = theirs === original ? null : originalValue;
+    return createReview(currentData, currentValue, editedValue, mergeBase);
   }
 
   test("shows single-line JSON formatted and saves it on one line", async () => {

@@ -1,21 +1,32 @@
-// Tests the Servers page with the gallery's sample ensembles. A topic is a value to which the page subscribes.
+// Tests the Servers page. A topic is a value to which the page subscribes.
 import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { ENSEMBLE_SAMPLES } from "../../../gallery/ensembles";
 import { ensemble } from "../../../gallery/builders/ensemble";
+import { ensembleSample } from "../../../gallery/builders/ensemble_sample";
 import { server } from "../../../gallery/builders/server";
 import { NOW, type SampleParts, view as createView } from "../../../gallery/samples";
 // Installs the hook that hides explanations during a quiz question.
 import "../../../src/features/classroom/overview_extension";
 import "../../../src/features/ensemble/page";
-import type { Servers } from "../../../src/live/protocol";
+import type { MissingMetrics, Server, Servers } from "../../../src/live/protocol";
 import { TopicStore } from "../../../src/live/store";
 import type { ViewState } from "../../../src/live/view";
 import { mount } from "../../support/mount";
 
 const PAGE = html`<zs-servers-page></zs-servers-page>`;
 
-const getSample = (name: string): SampleParts => ENSEMBLE_SAMPLES[name]!();
+/** Returns an ensemble whose servers have these roles and the IDs 1, 2 and so on. Serving servers have all metrics. */
+function withRoles(roles: Server["role"][], { quorumExplanation = "" } = {}): SampleParts {
+  const servers = roles.map((role, index) => server(index + 1, { role }));
+  return ensembleSample(servers, quorumExplanation ? [quorumExplanation] : []);
+}
+
+const threeHealthyServers = () => withRoles(["following", "leading", "following"]);
+const threeOfFiveUp = () =>
+  withRoles(["following", "down", "following", "down", "leading"], {
+    quorumExplanation: "If one more server fails, the quorum is lost.",
+  });
 const getServersTopic = (sample: SampleParts) => sample.topics!["servers"] as Servers;
 
 function mountPage(sample: SampleParts, overrides: Partial<ViewState> = {}) {
@@ -23,24 +34,22 @@ function mountPage(sample: SampleParts, overrides: Partial<ViewState> = {}) {
 }
 
 describe("ServersPage", () => {
-  it.each(Object.keys(ENSEMBLE_SAMPLES))("renders the sample %s", async (name) => {
-    const page = await mountPage(getSample(name));
+  it.each(Object.keys(ENSEMBLE_SAMPLES))("renders the gallery's sample %s", async (name) => {
+    const page = await mountPage(ENSEMBLE_SAMPLES[name]!());
     expect(page.text()).not.toMatch(/undefined|NaN|false/);
     expect(page.texts("h1")).toHaveLength(1);
   });
 
   it("describes the quorum in the headline and the meter", async () => {
-    // In this sample, servers 2 and 4 of five are down.
-    const page = await mountPage(getSample("ens-5"));
+    const page = await mountPage(threeOfFiveUp());
     expect(page.text("h1")).toBe("3 of 5 up: can lose none");
     expect(page.text(".quorum-description")).toContain("If one more server fails");
     expect(page.find(".meter").getAttribute("aria-label")).toContain("server 2 down");
   });
 
   it("hides the fault tolerance while students are answering a question about it", async () => {
-    // In this sample, two of five servers are down.
     const question = { id: "q", text: "What happens to a write?", options: { a: "refused" }, open: true };
-    const page = await mountPage(getSample("ens-5"), {
+    const page = await mountPage(threeOfFiveUp(), {
       classroom: { admission: "open", question },
       permissions: new Set(["ensemble.restart"]),
     });
@@ -60,24 +69,35 @@ describe("ServersPage", () => {
   });
 
   it("reports a lost quorum and the missing leader", async () => {
-    // In this sample, two of three servers are down.
-    const page = await mountPage(getSample("ens-noquorum"));
+    const sample = withRoles(["down", "down", "looking"]);
+    getServersTopic(sample).leaderless_since = NOW - 12_000;
+    const page = await mountPage(sample);
     expect(page.text("h1.is-critical")).toContain("1 of 3 up: no quorum");
     expect(page.text()).toContain("no leader");
   });
 
   it("omits elections for a standalone server", async () => {
-    // This sample has one server.
-    const page = await mountPage(getSample("ens-1"));
+    const sample = withRoles(["standalone"], { quorumExplanation: "This is a single server." });
+    // A standalone server has a single leader term, in epoch 0.
+    getServersTopic(sample).terms = { 1: { epoch: 0, leader: "1", since: NOW - 400_000, first_observed: true } };
+    const page = await mountPage({ ...sample, ensemble: { ...sample.ensemble!, epoch: 0, leader: "1" } });
     expect(page.text()).not.toContain("elections");
     expect(page.text()).toContain("This is a single server");
     expect(page.texts(".quorum-threshold")).toEqual([]);
   });
 
   it("shows the available metrics, and names each required setting once", async () => {
-    // In this sample, all three servers answer only `srvr`, because `mntr` is not whitelisted and no AdminServer port
-    // is configured. Their versions differ, so each row shows one: zk-1.internal.example:2181 runs 3.8.4.
-    const page = await mountPage(getSample("ens-foreign"));
+    // The servers answer only `srvr`. Their versions differ, so each row shows one.
+    const servers = [
+      server(1, { role: "leading", version: "3.8.4", address: "zk-1.internal.example:2181" }),
+      server(2, { version: "3.9.2" }),
+    ].map(({ recent_latency, requests, ...srvrFields }) => srvrFields);
+    const missing: MissingMetrics[] = [
+      { source: "mntr", reason: "mntr is rejected", setting: "mntr in 4lw.commands.whitelist in zoo.cfg" },
+      { source: "AdminServer", reason: "the port is unknown", setting: "admin_port in Zooscope's cluster settings" },
+    ];
+    const detail = { latency_min: 0, latency_max: 12, missing };
+    const page = await mountPage(ensembleSample(servers, [], { serversTopic: { details: { 1: detail, 2: detail } } }));
     expect(page.texts(".servers thead th")).toEqual([
       "Server",
       "Lag",
@@ -93,7 +113,7 @@ describe("ServersPage", () => {
   });
 
   it("marks the settings that should be equal but differ, and names the command for missing ones", async () => {
-    const sample = getSample("ens-5");
+    const sample = threeHealthyServers();
     const missing = [{ source: "conf" as const, reason: "conf is rejected", setting: "conf in the whitelist" }];
     const configurations = {
       "1": { at: NOW, values: { serverId: "1", syncLimit: "5", tickTime: "2000" } },
@@ -107,7 +127,7 @@ describe("ServersPage", () => {
   });
 
   it("explains unexpected responses", async () => {
-    const sample = getSample("ens-3");
+    const sample = threeHealthyServers();
     getServersTopic(sample).details["1"] = {
       missing: [
         { source: "mntr", reason: "it returned a web page larger than 512 KiB" },
@@ -124,14 +144,14 @@ describe("ServersPage", () => {
   });
 
   it("selects a server on a click on its row or its button", async () => {
-    const page = await mountPage(getSample("ens-3"));
+    const page = await mountPage(threeHealthyServers());
     page.find('tr[data-server="2"] td').click();
     page.find('tr[data-server="3"] button').click();
     expect(page.commands).toEqual(["2", "3"].map((id) => ({ type: "select", selection: { kind: "server", id } })));
   });
 
   it("explains missing metrics in the server pane", async () => {
-    const sample = getSample("ens-3");
+    const sample = threeHealthyServers();
     getServersTopic(sample).details["2"] = {
       missing: [{ source: "mntr", reason: "mntr is not in 4lw.commands.whitelist" }],
     };
@@ -141,7 +161,7 @@ describe("ServersPage", () => {
   });
 
   it("shows a rolling restart to all users, and its controls only with the permission", async () => {
-    const sample = getSample("ens-3");
+    const sample = threeHealthyServers();
     getServersTopic(sample).restart = {
       user: "ann",
       started_at: NOW - 60_000,
@@ -151,6 +171,7 @@ describe("ServersPage", () => {
       safe: true,
     };
     const page = await mountPage(sample, { permissions: new Set(["ensemble.restart"]) });
+    // Server 1 was down from 9 s ago until 5 s ago.
     expect(page.text(".restart-servers li")).toMatch(/^1 restarted in 4(\.0)? s/);
     // The button that starts a restart is hidden while one is in progress.
     expect(page.text()).not.toContain("Rolling restart…");
@@ -164,7 +185,7 @@ describe("ServersPage", () => {
   });
 
   it("escapes text that comes from servers", async () => {
-    const sample = getSample("ens-3");
+    const sample = threeHealthyServers();
     getServersTopic(sample).details["2"] = {
       missing: [{ source: "mntr", reason: "<img src=x onerror=alert(1)>\u202e", setting: "<script>" }],
     };

@@ -43,14 +43,14 @@ describe("the actions on the health page", () => {
 
   it("starts a scan, shows its progress and cancels it", async () => {
     const page = await mountPage({ health: { skipped: [ON_REQUEST_CHECK] } });
-    const button = page.button("Run now");
+    const runButton = page.button("Run now");
     await page.click("Run now");
     const progress = { state: "running", started_at: NOW, znodes_read: 4_200, znodes_expected: 12_000 } as const;
     await page.setTopic("health", { skipped: [ON_REQUEST_CHECK], scans: { replicas: progress } });
     // In the app, a new health report causes a render. Here, the test has to trigger it.
     await page.setView({});
     expect(page.text("zs-scan-control")).toBe("Read 4,200 of 12,000 znodes. Cancel");
-    expect(page.button("Cancel"), "the button must be reused, so that it keeps the focus").toBe(button);
+    expect(page.button("Cancel"), "the button must be reused, so that it keeps the focus").toBe(runButton);
     await page.click("Cancel");
     expect(page.server.requests).toMatchObject([
       { pathname: "/api/health/scan", body: { scan: "replicas" } },
@@ -60,8 +60,11 @@ describe("the actions on the health page", () => {
 
   it("offers no actions to a viewer, and says that the security checks are missing", async () => {
     const health = { findings: indexFindings(FINDINGS.session), skipped: [ON_REQUEST_CHECK] };
+    // Unlike the default user of these tests, a viewer has no permissions.
     const page = await mountPage({ health }, { view: { permissions: new Set() } });
-    expect(page.text()).not.toMatch(/Silence…|Run now|World-writable/);
+    expect(page.text()).not.toMatch(/Silence…|Run now/);
+    const securityCheckTitle = "World-writable";
+    expect(page.text()).not.toContain(securityCheckTitle);
     expect(page.text("header p")).toContain("Security checks are not shown to your role.");
   });
 });

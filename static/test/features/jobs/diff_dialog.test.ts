@@ -1,36 +1,51 @@
 import { expect, it } from "vitest";
 import { DiffDialog } from "../../../src/features/jobs";
 import { openDiff } from "./fake_diff_api";
+import type { OperatorPage } from "./support";
+
+/**
+ * Makes the fake server finish each copy job at once and report `counts`. Returns the list in which the bodies of the
+ * copy requests are collected.
+ */
+function stubCopyJobs(page: OperatorPage, counts: { create: number; overwrite: number }): unknown[] {
+  const requests: unknown[] = [];
+  page.server.handlers.unshift(({ pathname, body }) => {
+    if (pathname !== "/api/jobs/copy") return undefined;
+    requests.push(body);
+    const { path, to, dry_run } = body as { path: string; to: string; dry_run: boolean };
+    return {
+      job: {
+        id: `copy${requests.length}`,
+        kind: "subtree.copy",
+        path,
+        state: "done",
+        parameters: { to, dry_run },
+        report: { counts, differences: [] },
+      },
+    };
+  });
+  return requests;
+}
 
 it("copies all differences after a dry run", async () => {
+  // The fake server compares /a (left) with /b (right). "x" differs, and "new" exists only on the left.
   const page = await openDiff({
     "/a/x": { data: "left", version: 3 },
     "/b/x": { data: "right", version: 7 },
     "/a/new": { data: "", version: 0 },
   });
-  const copies: unknown[] = [];
-  page.server.handlers.unshift(({ pathname, body }) => {
-    if (pathname === "/api/subtree") return { exists: true, znodes: 2 };
-    if (pathname !== "/api/jobs/copy") return undefined;
-    copies.push(body);
-    const { path, dry_run } = body as { path: string; dry_run: boolean };
-    return {
-      job: {
-        id: `copy${copies.length}`,
-        kind: "subtree.copy",
-        path,
-        state: "done",
-        parameters: { to: "/b", dry_run },
-        report: { counts: { create: 1, overwrite: 1 }, differences: [] },
-      },
-    };
-  });
-  // The dialog looks up the other path in the fake znode tree.
+  const copyRequests = stubCopyJobs(page, { create: 1, overwrite: 1 });
+  // The page also looks up the size of a subtree, and checks the fake znode tree (`forest`) for the other path.
+  page.server.handlers.unshift(({ pathname }) =>
+    pathname === "/api/subtree" ? { exists: true, znodes: 2 } : undefined,
+  );
   page.forest.add("/b");
+
   await page.open(new DiffDialog("/a"));
   await page.fill("Other path", "/b");
   await page.click("Diff");
   expect(page.text(".button-row")).toContain("Copy all to the left…");
+
   await page.click("Copy all to the right…");
   // "Copy all" overwrites the data and ACLs of the right side. An empty `cluster` means the current one.
   const body = {
@@ -42,7 +57,9 @@ it("copies all differences after a dry run", async () => {
     acl: true,
     parents: true,
   };
-  expect(copies).toEqual([{ ...body, dry_run: true }]);
+  expect(copyRequests).toEqual([{ ...body, dry_run: true }]);
+
+  // The button that confirms the copy is labeled with the counts from the dry run.
   await page.click("Create 1, overwrite 1");
-  expect(copies.slice(1)).toEqual([{ ...body, dry_run: false }]);
+  expect(copyRequests.slice(1)).toEqual([{ ...body, dry_run: false }]);
 });

@@ -1,41 +1,53 @@
 // Tests diffs in which /a is compared with an export file or with its own history, rather than with another path.
+// `openDiff(znodes)` returns a page whose fake backend reads and writes `znodes`. `page.openJob` shows a job's report.
 import { expect, it } from "vitest";
+import type { Job } from "../../../src/api/endpoints";
 import { createDiffJob, openDiff, type Znodes } from "./fake_diff_api";
 
-it("shows the values from an export file only while the page still has the file", async () => {
-  const znodes: Znodes = { "/a/x": { data: "current", version: 3 } };
-  const page = await openDiff(znodes);
-  const line = (path: string, text: string) => `${JSON.stringify({ path, text })}\n`;
-  const file = new File(
-    [
-      '{"zooscope":"export","format":2,"path":"/old"}\n',
-      // The data of the root resembles the entry for x, and must not be mistaken for it.
-      line("", '{"path":"x"}'),
-      line("x", "exported"),
-      '{"end":true,"znodes":2}\n',
-    ],
+/** Returns a finished job that has compared /a with an uploaded file, and found that the data of /a/x differs. */
+function createFileDiffJob(id: string): Job {
+  return {
+    ...createDiffJob(id, {}),
+    parameters: { left: "/a" }, // A diff against another path would also have `right`.
+    report: {
+      counts: { differs: 1 },
+      differences: [{ path: "x", status: "differs", differs: ["data"] }],
+      truncated: false,
+    },
+  };
+}
+
+/** Returns an export with a header line, one line per znode, and a footer line. Paths are relative to its root. */
+function createExportFile(znodes: { path: string; text: string }[]): File {
+  const lines = [{ zooscope: "export", format: 2, path: "/old" }, ...znodes, { end: true, znodes: znodes.length }];
+  return new File(
+    lines.map((line) => `${JSON.stringify(line)}\n`),
     "a.ndjson",
   );
-  // The report says that x differs. A diff against a file has no `right` parameter.
-  const report = {
-    counts: { differs: 1 },
-    differences: [{ path: "x", status: "differs", differs: ["data"] }],
-    truncated: false,
-  };
-  const fileDiffJob = (id: string) => ({ ...createDiffJob(id, znodes), parameters: { left: "/a" }, report });
-  page.server.handlers.unshift(({ pathname }) =>
-    pathname === "/api/jobs/diff-file" ? { job: fileDiffJob("rerun") } : undefined,
-  );
-  await page.openJob(fileDiffJob("file-diff"));
-  expect(
-    page.root.querySelector("[data-status=differs] [aria-expanded]"),
-    "without the file, as after a reload, the row must not be expandable",
-  ).toBeNull();
+}
 
+it("cannot expand a difference if the page no longer has the export file, as after a reload", async () => {
+  const page = await openDiff({ "/a/x": { data: "current", version: 3 } });
+  await page.openJob(createFileDiffJob("file-diff"));
+  expect(page.root.querySelector("[data-status=differs] [aria-expanded]")).toBeNull();
+});
+
+it("writes a value from the export file to the znode, and then reruns the diff", async () => {
+  const znodes: Znodes = { "/a/x": { data: "current", version: 3 } };
+  const page = await openDiff(znodes);
+  page.server.handlers.unshift(({ pathname }) =>
+    pathname === "/api/jobs/diff-file" ? { job: createFileDiffJob("rerun") } : undefined,
+  );
+  const file = createExportFile([
+    { path: "", text: '{"path":"x"}' }, // The root's data resembles the line for x, and must not be mistaken for it.
+    { path: "x", text: "exported" },
+  ]);
   // The page keeps the uploaded file in memory, under the ID of its job.
   page.services.jobs.uploads.set("file-diff", file);
-  await page.openJob(fileDiffJob("file-diff"));
+  await page.openJob(createFileDiffJob("file-diff"));
+
   await page.click("/a/x");
+  // The caption of the left side, the caption of the right side, and a button.
   expect(page.text(".value-diff-sides")).toMatch(/^\/a\/x version 3 Export file\s*Write to \/a\/x$/);
   await page.click("Write to /a/x");
   expect(znodes["/a/x"]).toMatchObject({ data: "exported", version: 4 });
@@ -43,24 +55,27 @@ it("shows the values from an export file only while the page still has the file"
 });
 
 it("offers to revert an existing znode and to restore a deleted one", async () => {
+  // /a/x and /a/old were both deleted between these two times, which are in ms since the Unix epoch.
+  const beforeDeletion = 1;
+  const afterDeletion = 2;
+  // Since then, only /a/x has been re-created.
   const znodes: Znodes = { "/a/x": { data: "current", version: 3 } };
   const page = await openDiff(znodes);
-  // The job compares /a at two times in the history, 1 and 2 ms after the Unix epoch. It reports that x and "old" were
-  // deleted in between. Since then, /a/x has been re-created, but /a/old has not.
   page.server.handlers.unshift(({ pathname, query }) => {
     // This endpoint returns a znode as it was at the time `at`.
     if (pathname !== "/api/recording/topic") return undefined;
-    const isBeforeDeletion = query.get("at") === "1";
-    if (!isBeforeDeletion) return { value: { exists: false } };
+    if (query.get("at") !== String(beforeDeletion)) return { value: { exists: false } };
     const path = query.get("topic") ?? "";
     return { value: { path, exists: true, data: btoa("was"), preview: 3, stat: { version: 1, data_length: 3 } } };
   });
-  const job = { ...createDiffJob("history-diff", znodes), parameters: { left: "/a", from: 1, to: 2 } };
-  job.report!.differences = ["x", "old"].map((path) => ({
-    path,
-    status: "deleted",
-    differs: [],
-  }));
+  const job = {
+    ...createDiffJob("history-diff", znodes),
+    parameters: { left: "/a", from: beforeDeletion, to: afterDeletion },
+  };
+  job.report!.differences = [
+    { path: "x", status: "deleted", differs: [] },
+    { path: "old", status: "deleted", differs: [] },
+  ];
   // Reverting is offered only if an editor is available.
   page.services.editor.open = () => {};
   await page.openJob(job);

@@ -2,7 +2,9 @@
 import { expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import { loadLab } from "../../../src/app/lab_loader";
-import { button, createView, renderScenarioSection, runState, step, text, withKillLeaderRun } from "./scenario_helpers";
+import { step, withKillLeaderRun } from "./scenario_builders";
+import { createView, renderScenarioSection } from "./scenario_helpers";
+import { button, runState, text } from "./scenario_queries";
 
 await loadLab();
 

@@ -7,15 +7,9 @@ import { NOW } from "../../../gallery/samples";
 import { loadLab } from "../../../src/app/lab_loader";
 import { renderFaultBanner, renderScenarioBar } from "../../../src/features/lab";
 import type { Fault, Scenarios } from "../../../src/live/protocol";
-import {
-  createView,
-  IDLE_SCENARIOS,
-  mountWithServices,
-  renderScenarioSection,
-  step,
-  text,
-  withKillLeaderRun,
-} from "./scenario_helpers";
+import { IDLE_SCENARIOS, step, withKillLeaderRun } from "./scenario_builders";
+import { createView, mountWithServices, renderScenarioSection } from "./scenario_helpers";
+import { text } from "./scenario_queries";
 
 await loadLab();
 

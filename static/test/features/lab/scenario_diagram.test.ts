@@ -6,7 +6,9 @@ import { renderFeaturedTables } from "../../../src/features/classroom/scenario_t
 import { renderDiagram } from "../../../src/features/overview/diagram_panel";
 import type { Write } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
-import { createView, renderToElement, step, text, withKillLeaderRun } from "./scenario_helpers";
+import { step, withKillLeaderRun } from "./scenario_builders";
+import { createView, renderToElement } from "./scenario_helpers";
+import { text } from "./scenario_queries";
 
 await loadLab();
 

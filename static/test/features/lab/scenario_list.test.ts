@@ -1,16 +1,9 @@
 // Tests the list of scenarios, which are scripted experiments in the demo lab.
 import { expect, it } from "vitest";
 import { loadLab } from "../../../src/app/lab_loader";
-import {
-  button,
-  createView,
-  IDLE_SCENARIOS,
-  listScenarios,
-  renderScenarioSection,
-  scenario,
-  text,
-  withKillLeaderRun,
-} from "./scenario_helpers";
+import { IDLE_SCENARIOS, listScenarios, scenario, withKillLeaderRun } from "./scenario_builders";
+import { createView, renderScenarioSection } from "./scenario_helpers";
+import { button, text } from "./scenario_queries";
 
 await loadLab();
 

@@ -1,10 +1,10 @@
 // Tests the text above the diagram of a group, such as an election, whose members are nodes (client processes).
 import { render } from "lit";
 import { expect, it } from "vitest";
+import { rankCandidates } from "../../../gallery/builders/rank_candidates";
 import { buildDiagram, node, NOW, sample } from "../../../gallery/samples";
-import { renderClusterSummary } from "../../../src/app/cluster_summary";
 import { renderDiagramHeading } from "../../../src/features/overview/diagram_heading";
-import type { Failover, Group, SummaryEntry } from "../../../src/live/protocol";
+import type { Diagram, Failover, Group, SummaryEntry } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 
 /** A height of 0 means that the height is not limited. */
@@ -26,17 +26,21 @@ function headingText(view: ViewState): string {
   return root.textContent!.replace(/\s+/g, " ").trim();
 }
 
-/** Returns a view of `ELECTION`, in which each node watches its predecessor, five seconds after a change of leader. */
-const viewWithFailover = (details: Partial<Failover> = {}): ViewState => {
-  const failover: Failover = { at: NOW - 5_000, before: "node-2", after: "node-5", ...details };
-  const groups = [ELECTION, REGISTRY];
-  const view = sample("failover", { width: 1600, height: 900 });
+/** Returns a view whose diagram shows `ELECTION`, with one leader and two nodes that watch their predecessors. */
+function electionView(diagramOverrides: Partial<Diagram> = {}): ViewState {
+  const nodes = rankCandidates([node(0), node(1), node(2)]);
   return {
-    ...view,
-    diagram: { ...view.diagram!, failover },
-    groups: { groups: Object.fromEntries(groups.map((group) => [group.path, group])) },
+    ...sample("five"), // Provides the fields that these tests do not depend on.
+    now: NOW,
+    diagram: buildDiagram(nodes, { group: ELECTION.path, ...diagramOverrides }),
+    groups: { groups: { [ELECTION.path]: ELECTION, [REGISTRY.path]: REGISTRY } },
   };
-};
+}
+
+/** Returns a view of the election five seconds after a failover, which is a change of leader. */
+function viewWithFailover(details: Partial<Failover>): ViewState {
+  return electionView({ failover: { at: NOW - 5_000, before: "node-4", after: "node-1", ...details } });
+}
 
 it("shows the full caption and no timing if a failover has no detection time", () => {
   const text = headingText(viewWithFailover({ election_ms: 3 }));
@@ -52,19 +56,17 @@ it("shortens the caption to show the cause and duration of a failover", () => {
 });
 
 it("calls the delay a release instead of a detection if a user expired the leader's session", () => {
-  const expiredByUser = "ended";
+  const expiredByUser = "ended"; // The protocol's name for this cause.
   const text = headingText(viewWithFailover({ cause: expiredByUser, detection_ms: 20, election_ms: 3 }));
   expect(text).toContain("session expired 20 ms to release");
 });
 
 it("notes that the diagram is current while an earlier event is selected in the summary", () => {
-  const view = sample("failover");
-  const earlier: SummaryEntry = { id: "c0", at: NOW - 60_000, parts: [], marks: [] };
-  const viewingEarlier = {
-    ...view,
-    eventChainId: earlier.id,
-    summary: { entries: { ...view.summary!.entries, c0: earlier }, order: ["c0", ...view.summary!.order] },
-  };
+  const earlier: SummaryEntry = { id: "earlier", at: NOW - 60_000, parts: [] };
+  const latest: SummaryEntry = { id: "latest", at: NOW - 5_000, parts: [] };
+  const summary = { entries: { earlier, latest }, order: [earlier.id, latest.id] };
+  // `eventChainId` is the selected entry. Null selects the latest.
+  const viewingEarlier = { ...electionView(), summary, eventChainId: earlier.id };
   expect(headingText(viewingEarlier)).toMatch(/The diagram shows the current state, not \d\d:\d\d:\d\d\./);
   const viewingLatest = { ...viewingEarlier, eventChainId: null };
   expect(headingText(viewingLatest)).not.toContain("The diagram shows the current state");
@@ -72,25 +74,9 @@ it("notes that the diagram is current while an earlier event is selected in the 
 
 it("keeps a removed group in the selector", () => {
   // The view knows only /election and /service_registry.
-  const view = viewWithFailover();
+  const view = electionView({ group: "/election_herd" });
   const root = document.createElement("div");
-  render(renderDiagramHeading({ ...view, diagram: { ...view.diagram!, group: "/election_herd" } }, SIZE), root);
+  render(renderDiagramHeading(view, SIZE), root);
   expect(root.querySelector("select")!.value).toBe("/election_herd");
   expect(root.querySelector("option")!.textContent).toBe("/election_herd (removed)");
-});
-
-it("names the election's leader in the cluster summary of a registry", () => {
-  // The diagram displays the registry, while the summary of recent events follows the election.
-  const members = [node(0), node(1)];
-  const registry = buildDiagram(members, {
-    group: REGISTRY.path,
-    leader: "",
-    followed: ELECTION.path,
-    followed_leader: "node-5",
-  });
-  const root = document.createElement("div");
-  render(renderClusterSummary({ ...viewWithFailover(), diagram: registry }), root);
-  expect(root.querySelector(".explanation")!.textContent!.replace(/\s+/g, " ").trim()).toBe(
-    "2 members. A registry has no leader; node-5 is the leader of /election.",
-  );
 });

@@ -11,16 +11,20 @@ function layoutIn(size: { width: number; height: number }) {
   return layoutDiagram(diagram, ensemble, size);
 }
 
-it("shrinks the diagram to the available height, but not below a legible height", () => {
+it("shrinks the diagram to the available height", () => {
   const naturalHeight = layoutIn({ width: REFERENCE_WIDTH, height: UNLIMITED_HEIGHT }).height;
-  const slightlyLowerHeight = naturalHeight - 30;
-  expect(layoutIn({ width: REFERENCE_WIDTH, height: slightlyLowerHeight }).height).toBeCloseTo(slightlyLowerHeight, 0);
-  const minLegibleHeight = 360;
-  expect(layoutIn({ width: REFERENCE_WIDTH, height: 100 }).height).toBeGreaterThan(minLegibleHeight);
+  const availableHeight = naturalHeight - 30;
+  expect(layoutIn({ width: REFERENCE_WIDTH, height: availableHeight }).height).toBeCloseTo(availableHeight, 0);
+});
+
+it("overflows a very low container instead of becoming illegible", () => {
+  const layout = layoutIn({ width: REFERENCE_WIDTH, height: 100 });
+  // This is a loose lower bound for a legible diagram, not its exact minimum height.
+  expect(layout.height).toBeGreaterThan(360);
 });
 
 it("scales the diagram up in a large container", () => {
-  // Twice the width does not double the scale, which is also limited by the height and capped at 1.7.
-  const clearlyEnlargedScale = 1.4;
-  expect(layoutIn({ width: 2 * REFERENCE_WIDTH, height: 1000 }).scale).toBeGreaterThan(clearlyEnlargedScale);
+  const layout = layoutIn({ width: 2 * REFERENCE_WIDTH, height: 1000 });
+  // This is a loose lower bound. The scale stays below 2, because the height and a maximum scale also limit it.
+  expect(layout.scale).toBeGreaterThan(1.4);
 });

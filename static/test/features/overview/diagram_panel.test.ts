@@ -6,8 +6,10 @@ import { html, render } from "lit";
 import { afterEach, describe, expect, it } from "vitest";
 import { renderDiagram } from "../../../src/features/overview/diagram_panel";
 import { textWidth } from "../../../src/ui/text_width";
-import type { Command, ViewState } from "../../../src/live/view";
-import { chain, node, sample, SAMPLES, buildDiagram } from "../../../gallery/samples";
+import type { Command } from "../../../src/live/command";
+import type { ViewState } from "../../../src/live/view";
+import { rankCandidates } from "../../../gallery/builders/rank_candidates";
+import { node, sample, SAMPLES, buildDiagram } from "../../../gallery/samples";
 
 const UNLIMITED_HEIGHT = 0;
 
@@ -55,28 +57,36 @@ it("has one tab stop for the nodes and one for the servers", () => {
   expect(renderView(sample("failover")).querySelectorAll(".diagram-button[tabindex='0']")).toHaveLength(2);
 });
 
-it("shows the legend that explains a node's session ring only if the legend fits", () => {
-  const legendFontSize = 16;
-  // From 720 to 1270 px.
-  const windowWidths = Array.from({ length: 12 }, (_, step) => 720 + 50 * step);
-  // Five nodes in a row of seven grid cells ("slots") leave space for the legend on the right.
-  const electionCandidates = chain([0, 1, 2, 3, 4].map((slot) => node(slot)));
-  const diagram = { ...buildDiagram(electionCandidates), slots: 7 };
-  const legendShownAt: number[] = [];
-  for (const width of windowWidths) {
+describe("the hint that explains the ring around a node", () => {
+  const FONT_SIZE = 16;
+  const WINDOW_WIDTHS = [720, 770, 820, 870, 920, 970, 1020, 1070, 1120, 1170, 1220, 1270];
+
+  /** Renders five nodes in a grid of seven cells ("slots"). The hint goes in the free cells after the last node. */
+  function renderFiveNodes(windowWidth: number) {
+    const nodes = rankCandidates([0, 1, 2, 3, 4].map((slot) => node(slot)));
+    const diagram = buildDiagram(nodes, { slots: 7 });
     // A rendered diagram keeps its initial size, so start with a new one.
     removeRoot();
-    const rendered = renderView({ ...sample("failover", { width, height: 900 }), diagram });
+    const rendered = renderView({ ...sample("failover", { width: windowWidth, height: 900 }), diagram });
     const [, , viewBoxWidth] = rendered.querySelector(".diagram-svg")!.getAttribute("viewBox")!.split(" ");
-    const legendLines = [...rendered.querySelectorAll(".ring-note text")];
-    for (const line of legendLines) {
-      const rightEdge = Number(line.getAttribute("x")) + textWidth(line.textContent!, legendFontSize);
-      expect(rightEdge).toBeLessThanOrEqual(Number(viewBoxWidth));
-    }
-    if (legendLines.length) legendShownAt.push(width);
+    return { diagramWidth: Number(viewBoxWidth), hintLines: [...rendered.querySelectorAll(".ring-note text")] };
   }
-  expect(legendShownAt.length, "the legend must fit at some widths").toBeGreaterThan(0);
-  expect(legendShownAt.length, "the legend must not fit at all widths").toBeLessThan(windowWidths.length);
+
+  it("never extends past the right edge of the diagram", () => {
+    for (const windowWidth of WINDOW_WIDTHS) {
+      const { diagramWidth, hintLines } = renderFiveNodes(windowWidth);
+      for (const line of hintLines) {
+        const rightEdge = Number(line.getAttribute("x")) + textWidth(line.textContent!, FONT_SIZE);
+        expect(rightEdge).toBeLessThanOrEqual(diagramWidth);
+      }
+    }
+  });
+
+  it("is shown at some window widths and omitted at others", () => {
+    const widthsWithHint = WINDOW_WIDTHS.filter((width) => renderFiveNodes(width).hintLines.length > 0);
+    expect(widthsWithHint.length).toBeGreaterThan(0);
+    expect(widthsWithHint.length).toBeLessThan(WINDOW_WIDTHS.length);
+  });
 });
 
 it("selects a node with Enter and dismisses an exited node", () => {
@@ -84,6 +94,7 @@ it("selects a node with Enter and dismisses an exited node", () => {
   const rendered = renderView({ ...sample("failover"), dispatch: (command) => commands.push(command) });
   const node3Button = rendered.querySelectorAll(".diagram-button")[2]!;
   node3Button.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true }));
+  // Only node-2, which was killed, has a button that removes it from the diagram.
   rendered.querySelector(".dismiss")!.dispatchEvent(new MouseEvent("click", { bubbles: true }));
   expect(commands).toEqual([
     { type: "select", selection: { kind: "node", id: "node-3" } },

@@ -12,40 +12,49 @@ import {
 import { formatNodeRole, type SentencePart, describeNode } from "../../../src/features/overview/node_description";
 import { getSelfReport } from "../../../src/features/overview/self_report";
 import { renderExpireAction } from "../../../src/features/sessions";
+import type { Diagram, Node } from "../../../src/live/protocol";
 
 const toText = (parts: readonly SentencePart[]) =>
   parts.map((part) => (typeof part === "string" ? part : part.name)).join("");
 const action = (method: string) => findAction(method) as Action;
+/** Returns the status lines below a node in the diagram. Each has `variants` for different widths, longest first. */
+const getStatusTexts = (member: Node, diagram: Diagram) =>
+  getNodeStatusLines(member, diagram, NOW).map((line) => line.variants[0]);
 
 describe("a partitioned leader whose session has expired", () => {
   const partitioned = node(0, {
+    id: "node-1",
     // The state is "dead" once the session has ended, even if the process is still running.
     state: "dead",
     cause: "partitioned too long",
     link: "partitioned",
     connection: "suspended",
-    // The node still believes that it leads.
+    // The node was elected a minute ago, and has not learned of its replacement.
     elected_at: NOW - 60_000,
     actions: ["stop", "kill", "pause"],
   });
-  // `chain` lines up the other two nodes in the election.
+  // The other two nodes remain in the election (`chain` makes each watch its predecessor), and node-2 now leads.
   const diagram = buildDiagram([partitioned, ...chain([node(1), node(2)])], { leader: "node-2" });
 
+  it("has status lines that show the partition and its claim to lead", () => {
+    expect(getStatusTexts(partitioned, diagram)).toEqual(["running, partitioned", "claims to lead"]);
+  });
+
   it("is described as running without a session", () => {
-    // Each status line has `variants` for different widths, longest first.
-    expect(getNodeStatusLines(partitioned, diagram, NOW).map((line) => line.variants[0])).toEqual([
-      "running, partitioned",
-      "claims to lead",
-    ]);
-    expect(formatNodeRole(partitioned)).toBe("no session");
     expect(toText(describeNode(partitioned, diagram, NOW))).toBe(
       "node-1 has lost its session and its znodes. The process is still running, partitioned. It may still " +
         "believe that it leads.",
     );
+  });
+
+  it("reports that it leads, which conflicts with the znode tree", () => {
     expect(getSelfReport(partitioned, diagram)).toEqual({
       report: expect.stringContaining("“I am the leader”"),
       conflict: "The tree shows that node-2 leads.",
     });
+  });
+
+  it("explains that Pause can no longer affect the session", () => {
     expect(describeNodeAction(action("node.pause"), partitioned, diagram)).toBe(
       "Pauses the process. Its session has already expired.",
     );
@@ -53,11 +62,13 @@ describe("a partitioned leader whose session has expired", () => {
 
   it("is distinguished from a killed node", () => {
     const killed = node(0, { state: "dead", cause: "kill -9", ended_at: NOW, actions: ["dismiss"] });
+    expect(formatNodeRole(partitioned)).toBe("no session");
     expect(formatNodeRole(killed)).toBe("down");
   });
 });
 
 describe("without a quorum", () => {
+  // This node was killed 9 s ago, but its session still exists. The diagram would normally count down to the expiry.
   const unresponsive = node(1, {
     state: "unresponsive",
     ended_at: NOW - 9_000,
@@ -71,20 +82,17 @@ describe("without a quorum", () => {
   });
 
   it("shows no session countdown", () => {
-    expect(getNodeStatusLines(unresponsive, diagramWithoutQuorum, NOW).map((line) => line.variants[0])).toEqual([
-      "kill -9",
-      "no quorum: cannot expire",
-    ]);
+    expect(getStatusTexts(unresponsive, diagramWithoutQuorum)).toEqual(["kill -9", "no quorum: cannot expire"]);
     expect(toText(describeNode(unresponsive, diagramWithoutQuorum, NOW))).toContain(
       "Its session cannot expire while there is no quorum.",
     );
-    expect(
-      describeNodeAction(
-        action("node.resume"),
-        { ...unresponsive, state: "paused", actions: ["resume"] },
-        diagramWithoutQuorum,
-      ),
-    ).toBe("Resumes the process. Its session is still alive.");
+  });
+
+  it("explains that a paused node still has its session when it resumes", () => {
+    const paused: Node = { ...unresponsive, state: "paused", actions: ["resume"] };
+    expect(describeNodeAction(action("node.resume"), paused, diagramWithoutQuorum)).toBe(
+      "Resumes the process. Its session is still alive.",
+    );
   });
 
   it("disables the Expire button", () => {

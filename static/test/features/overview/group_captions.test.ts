@@ -26,19 +26,33 @@ function buildChain(...ids: `node-${number}`[]): Node[] {
   return chain(ids.map((id) => buildNode(id)));
 }
 
-it("distinguishes a chain of watches from a herd", () => {
+/** Replaces the watches of the nodes with the given IDs. */
+function withWatches(nodes: Node[], watchesById: Record<string, string[]>): Node[] {
+  return nodes.map((member) => {
+    const watches = watchesById[member.id];
+    return watches ? { ...member, watches } : member;
+  });
+}
+
+it("recognizes a chain of watches", () => {
   const nodes = buildChain("node-1", "node-2", "node-3");
   expect(describeWatches(buildDiagram(nodes))).toBe("each node watches its predecessor");
-  const herd = nodes.map((member) => (member.watches ? { ...member, watches: ["node-1"] } : member));
+});
+
+it("recognizes a herd", () => {
+  const herd = withWatches(buildChain("node-1", "node-2", "node-3"), { "node-2": ["node-1"], "node-3": ["node-1"] });
   expect(describeWatches(buildDiagram(herd))).toBe("all nodes watch the leader (herd effect)");
   expect(describeGroup(buildDiagram(herd), ELECTION)).toBe(
     "Lowest number leads; all nodes watch the leader (herd effect).",
   );
-  // Only node-4 watches the leader instead of its predecessor, so the watches are neither a chain nor a herd.
-  const mixed = buildChain("node-1", "node-2", "node-3", "node-4").map((member) =>
-    member.id === "node-4" ? { ...member, watches: ["node-1"] } : member,
-  );
-  expect(describeWatches(buildDiagram(mixed))).toBe("each arrow is a watch");
+});
+
+it("names no pattern if the watches are neither a chain nor a herd", () => {
+  const nodes = withWatches(buildChain("node-1", "node-2", "node-3", "node-4"), {
+    "node-3": ["node-2"],
+    "node-4": ["node-1"],
+  });
+  expect(describeWatches(buildDiagram(nodes))).toBe("each arrow is a watch");
 });
 
 /** Returns a chain of three clients outside the demo lab. For them, an empty list of watches means "unknown". */
@@ -59,7 +73,7 @@ it("says when all watches are unknown, and draws no arrows", () => {
 });
 
 it("says when some watches are unknown", () => {
-  const nodes = buildExternalChain().map((member) => (member.id === "node-2" ? { ...member, watches: [] } : member));
+  const nodes = withWatches(buildExternalChain(), { "node-2": [] });
   expect(describeWatches(buildDiagram(nodes))).toBe("each arrow is a watch; other watches are unknown");
 });
 
@@ -72,6 +86,7 @@ it("gives the age of an old list of watches", () => {
 it("reports no leader if a persistent znode has the lowest number", () => {
   const persistentZnode = "/election/c_0000000003";
   const waiting = buildDiagram([buildNode("node-2", { position: 2 })], { leader: "", blocked_by: persistentZnode });
+  // Captions abbreviate the leading zeros of a sequence number.
   expect(describeGroup(waiting, ELECTION)).toBe("No leader: no session owns c_…3, the lowest number.");
 });
 
@@ -79,13 +94,13 @@ it("describes the member that last left a registry, but only for a while", () =>
   const registry: Group = { ...ELECTION, path: "/service_registry", kind: "registry" };
   const exited = buildNode("node-4", {
     state: "dead",
-    since: NOW - 3_000,
+    since: NOW - 3_000, // When it left.
     znode: "/service_registry/n_0000000002",
-    detection_ms: 4_300,
+    detection_ms: 4_300, // From the exit of the process until ZooKeeper deleted its znode.
     actions: ["dismiss"],
   });
   const remaining = buildNode("node-1", { znode: "/service_registry/n_0000000004" });
-  const diagram = buildDiagram([exited, remaining], { group: registry.path, followed: ELECTION.path, leader: "" });
+  const diagram = buildDiagram([exited, remaining], { group: registry.path, leader: "" });
   expect(describeGroup(diagram, registry, { now: NOW })).toBe("node-4 left: its address n_…2 was deleted 4.3 s later.");
   // A departure is mentioned for one minute.
   expect(describeGroup(diagram, registry, { now: NOW + 120_000 })).toBe(

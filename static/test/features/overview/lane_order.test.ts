@@ -16,11 +16,12 @@ interface TimelineOptions {
   startedLater?: string[];
 }
 
-/** Builds a timeline whose nodes run throughout by default. A span is a period during which a lane was in one state. */
+/** Builds a timeline. Unless the options say otherwise, every node runs throughout the range. */
 function createTimeline(lanes: string[], { leader, exited = [], startedLater = [] }: TimelineOptions = {}): Timeline {
+  // A span is a period during which a lane was in one state. Without an `end`, it is still in progress.
   const spans: Record<string, Span> = {};
-  for (const lane of lanes) {
-    if (lane === "znodes") continue;
+  // The lane of the znodes stands for no process, so it is never "alive".
+  for (const lane of lanes.filter((id) => id !== "znodes")) {
     const span: Span = { id: `alive ${lane}`, lane, kind: "alive", start: 0 };
     if (exited.includes(lane)) span.end = RANGE.start - 100;
     if (startedLater.includes(lane)) span.start = RANGE.end + 3_000;
@@ -33,15 +34,13 @@ function createTimeline(lanes: string[], { leader, exited = [], startedLater = [
 const ids = (lanes: { id: string }[]): string[] => lanes.map(({ id }) => id);
 const NODES = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"];
 
-/** Builds the summary of an event that involves the given nodes. */
-const summaryAbout = (...lanes: string[]): SummaryEntry =>
-  ({
-    id: "c",
-    at: 1_500,
-    marks: lanes.map((ref, i) => ({ n: i + 1, at: 1_500, on: "node", ref })),
-  }) as SummaryEntry;
+/** Builds an event that the user has selected. It has one step (a "mark") for each node that it involves. */
+function selectedEventAt(...nodeIds: string[]): SummaryEntry {
+  const marks = nodeIds.map((nodeId, index) => ({ n: index + 1, at: 1_500, on: "node", ref: nodeId }));
+  return { id: "event", at: 1_500, marks } as SummaryEntry;
+}
 
-const NO_SUMMARY = null;
+const NO_SELECTED_EVENT = null;
 // The numbers of lines that are available. Eight nodes, the ensemble and the znodes need ten.
 const TEN_LINES = 10;
 const SIX_LINES = 6;
@@ -49,32 +48,36 @@ const SIX_LINES = 6;
 describe("orderLanes", () => {
   it("keeps the original order if all lanes fit", () => {
     const timeline = createTimeline([...NODES, "ensemble", "znodes"], { leader: "n5" });
-    expect(ids(orderLanes(timeline, RANGE, NO_SUMMARY, TEN_LINES).lanes)).toEqual([...NODES, "ensemble", "znodes"]);
+    expect(ids(orderLanes(timeline, RANGE, NO_SELECTED_EVENT, TEN_LINES).lanes)).toEqual([
+      ...NODES,
+      "ensemble",
+      "znodes",
+    ]);
   });
 
   it("collapses nodes that exited before the range into one line", () => {
     const timeline = createTimeline([...NODES, "ensemble"], { leader: "n5", exited: ["n1", "n2", "n3", "n4"] });
-    const { lanes, collapsed } = orderLanes(timeline, RANGE, NO_SUMMARY, TEN_LINES);
+    const { lanes, collapsed } = orderLanes(timeline, RANGE, NO_SELECTED_EVENT, TEN_LINES);
     expect(ids(lanes)).toEqual(["n5", "n6", "n7", "n8", "ensemble"]);
     expect(ids(collapsed)).toEqual(["n1", "n2", "n3", "n4"]);
     expect(describeCollapsedLanes(collapsed, timeline, RANGE)).toBe("4 exited: n1, n2, n3 and n4");
     expect(describeCollapsedLanes(collapsed.slice(0, 1), timeline, RANGE)).toBe("1 exited: n1");
   });
 
-  it("does not collapse an exited node that the summary of an event refers to", () => {
+  it("does not collapse an exited node that the selected event involves", () => {
     const timeline = createTimeline([...NODES, "ensemble"], { leader: "n5", exited: ["n1", "n2", "n3", "n4"] });
-    expect(ids(orderLanes(timeline, RANGE, summaryAbout("n2"), TEN_LINES).lanes)).toContain("n2");
+    expect(ids(orderLanes(timeline, RANGE, selectedEventAt("n2"), TEN_LINES).lanes)).toContain("n2");
   });
 
   it("does not describe a node that started after the range as exited", () => {
     const timeline = createTimeline(["n1", "n2", "ensemble"], { startedLater: ["n2"] });
-    const { collapsed } = orderLanes(timeline, RANGE, NO_SUMMARY, TEN_LINES);
+    const { collapsed } = orderLanes(timeline, RANGE, NO_SELECTED_EVENT, TEN_LINES);
     expect(describeCollapsedLanes(collapsed, timeline, RANGE)).toBe("1 not running at that time: n2");
   });
 
-  it("puts the leader first if not all lanes fit, then nodes in the summary, then running nodes", () => {
+  it("puts the leader first if not all lanes fit, then the nodes of the selected event, then other nodes", () => {
     const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n5" });
-    const { lanes } = orderLanes(timeline, RANGE, summaryAbout("n7"), SIX_LINES);
+    const { lanes } = orderLanes(timeline, RANGE, selectedEventAt("n7"), SIX_LINES);
     const [leader, involvedNode, firstOtherNode] = ["n5", "n7", "n1"];
     expect(ids(lanes).slice(0, 3)).toEqual([leader, involvedNode, firstOtherNode]);
   });
@@ -82,7 +85,7 @@ describe("orderLanes", () => {
   it("always keeps the ensemble visible above the scroll button", () => {
     const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n5" });
     for (let lineCount = 2; lineCount < 12; lineCount++) {
-      const { lanes } = orderLanes(timeline, RANGE, summaryAbout(...NODES), lineCount);
+      const { lanes } = orderLanes(timeline, RANGE, selectedEventAt(...NODES), lineCount);
       // If some lanes do not fit, a scroll button covers the last line.
       const visibleLaneCount = lanes.length > lineCount ? lineCount - 1 : lineCount;
       expect(ids(lanes).slice(0, visibleLaneCount), `with ${lineCount} lines`).toContain("ensemble");
@@ -97,19 +100,19 @@ describe("limitLanes", () => {
       leader: "n5",
       exited: ["n1", "n2", "n3", "n4"],
     });
-    const { lanes } = limitLanes(timeline, RANGE, summaryAbout("n8"), SIX_LINES);
+    const { lanes } = limitLanes(timeline, RANGE, selectedEventAt("n8"), SIX_LINES);
     expect(ids(lanes)).toEqual(["n5", "n6", "n7", "n8", "znodes", "ensemble"]);
   });
 
-  it("keeps the leader and the ensemble, and drops the znodes and the last running nodes", () => {
+  it("drops the znodes and the last running nodes, but not the leader or the ensemble", () => {
     const timeline = createTimeline([...NODES, "znodes", "ensemble"], { leader: "n8" });
-    const { lanes } = limitLanes(timeline, RANGE, NO_SUMMARY, SIX_LINES);
+    const { lanes } = limitLanes(timeline, RANGE, NO_SELECTED_EVENT, SIX_LINES);
     // The leader and the ensemble take two lines. The first four other nodes take the rest.
     expect(ids(lanes)).toEqual(["n1", "n2", "n3", "n4", "n8", "ensemble"]);
   });
 
   it("keeps all lanes if there are fewer than the limit", () => {
     const timeline = createTimeline(["n1", "ensemble"], { leader: "n1" });
-    expect(ids(limitLanes(timeline, RANGE, NO_SUMMARY, SIX_LINES).lanes)).toEqual(["n1", "ensemble"]);
+    expect(ids(limitLanes(timeline, RANGE, NO_SELECTED_EVENT, SIX_LINES).lanes)).toEqual(["n1", "ensemble"]);
   });
 });

@@ -13,9 +13,8 @@ import { layoutWatchArcs } from "../../../src/features/overview/watch_arcs";
 import { layoutSessionLines } from "../../../src/features/overview/session_lines";
 import { getSlotCenter } from "../../../src/features/overview/slot_grid";
 import { layoutDiagram } from "../../../src/features/overview/diagram_layout";
-import type { Diagram, Mark } from "../../../src/live/protocol";
+import type { Diagram } from "../../../src/live/protocol";
 
-const step = (n: number): Mark => ({ n, at: NOW, on: "node", ref: "" });
 type Point = PlacedMarker["center"];
 
 const distanceBetween = (a: Point, b: Point): number => Math.hypot(a.x - b.x, a.y - b.y);
@@ -42,18 +41,23 @@ function findOverlaps(placed: readonly PlacedMarker[], obstacles: Obstacles): st
 /** Above the step numbers of any sample. */
 const FIRST_EXTRA_STEP = 11;
 
+/** Creates a step whose marker is attached to a part (`anchor`) of the node or server `targetId`. */
+function createStep(stepNumber: number, anchor: AnchoredStep["anchor"], targetId: string): AnchoredStep {
+  return { step: { n: stepNumber, at: NOW, on: "node", ref: "" }, anchor, targetId };
+}
+
 /** Returns steps that crowd the diagram: six at each of the first three nodes (clients), and two at each server. */
 function createExtraSteps(diagram: Diagram, serverIds: string[]): AnchoredStep[] {
-  // An anchor is the part of a node's drawing that a marker is attached to.
+  // A node is drawn as a disc, its status, the name of its znode, a watch arc and a session line. The disc gets two.
   const nodeAnchors = ["disc", "status", "znode", "watch", "session", "disc"] as const;
   const firstNodes = Object.values(diagram.nodes).slice(0, 3);
   const nodeSteps = firstNodes.flatMap(({ id }): AnchoredStep[] =>
-    nodeAnchors.map((anchor, i) => ({ step: step(FIRST_EXTRA_STEP + i), anchor, targetId: id })),
+    nodeAnchors.map((anchor, i) => createStep(FIRST_EXTRA_STEP + i, anchor, id)),
   );
   const firstServerStep = FIRST_EXTRA_STEP + nodeAnchors.length;
   const serverSteps = serverIds.flatMap((id): AnchoredStep[] => [
-    { step: step(firstServerStep), anchor: "server", targetId: id },
-    { step: step(firstServerStep + 1), anchor: "server", targetId: id },
+    createStep(firstServerStep, "server", id),
+    createStep(firstServerStep + 1, "server", id),
   ]);
   return [...nodeSteps, ...serverSteps];
 }
@@ -95,7 +99,8 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
     const { diagram, ensemble } = view;
     if (!diagram) return;
     const serverIds = Object.keys(ensemble?.servers ?? {});
-    const latestEntry = getSelectedEntry(view.summary, null);
+    // The sample's own steps are those of its latest summary sentence.
+    const latestEntry = getSelectedEntry(view.summary, /* entryId */ null);
     const sampleSteps = anchorSteps(latestEntry, diagram, view.timeline, serverIds);
     const anchoredSteps = [...sampleSteps, ...createExtraSteps(diagram, serverIds)];
     const scene = createScene(diagram, layoutDiagram(diagram, ensemble, { width, height }), anchoredSteps);
@@ -103,6 +108,7 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
     expect(findOverlaps(placed, findObstacles(scene))).toEqual([]);
 
     // Extra markers may be omitted for lack of space, but the sample's own steps come first and must all be placed.
+    // Steps that are hidden ("none") or that concern the whole ensemble are not part of this layout.
     const stepsAtNodesOrServers = sampleSteps.filter(({ anchor }) => anchor !== "none" && anchor !== "ensemble");
     const placedSampleMarkers = placed.filter((marker) => marker.step.n < FIRST_EXTRA_STEP);
     expect(placedSampleMarkers).toHaveLength(stepsAtNodesOrServers.length);

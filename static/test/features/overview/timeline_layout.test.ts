@@ -1,99 +1,77 @@
 // The timeline has one row (lane) for each client. An event is a point in a lane, a span is a bar that shows a state,
 // and a link connects a cause to its effect. A burst is a series of events so close together that it is magnified.
 import { expect, it } from "vitest";
-import { NOW, sample, SAMPLES } from "../../../gallery/samples";
-import { getSelectedEntry } from "../../../src/features/overview/summary_entries";
-import { layoutTimeline } from "../../../src/features/overview/timeline_layout";
-import type { TimelineEvent } from "../../../src/live/protocol";
+import { NOW } from "../../../gallery/builders/clock";
+import { node } from "../../../gallery/builders/node";
+import { buildTimeline } from "../../../gallery/builders/timeline";
+import { layoutTimeline, type TimelineLayout } from "../../../src/features/overview/timeline_layout";
+import type { Span, TimelineEvent } from "../../../src/live/protocol";
 
 const VIEWPORT = { width: 912, gutter: 92, laneHeight: 20, isNarrow: false, visibleLaneCount: 10 };
 
-const SAMPLE_RANGE_MS = 14_000;
-
-/** A leader is killed. Its session expires 4.2 s later, which starts a burst that elects a successor. */
-const FAILOVER = sample("failover").timeline!;
-const findEvent = (kind: TimelineEvent["kind"]): TimelineEvent =>
-  Object.values(FAILOVER.events).find((event) => event.kind === kind)!;
-const KILL = findEvent("killed");
-const EXPIRY = findEvent("expired");
-const WATCH = findEvent("watch");
-const ELECTION = findEvent("leads");
-const ACKNOWLEDGMENT = findEvent("acknowledged");
-
-const SPANS = Object.values(FAILOVER.spans);
-const UNRESPONSIVE_SPAN = SPANS.find(({ start, end }) => start === KILL.at && end === EXPIRY.at)!;
-const SUCCESSOR_LEADING_SPAN = SPANS.find(({ kind, start }) => kind === "leading" && start === ELECTION.at)!;
-
-function layoutSample(name: string, durationMs = SAMPLE_RANGE_MS) {
-  const { timeline, summary } = sample(name);
-  return layoutTimeline(timeline!, { start: NOW - durationMs, end: NOW }, getSelectedEntry(summary, null), VIEWPORT);
+/** Lays out the `durationMs` before now, with lanes for the ensemble and for node-1 to node-3. */
+function layOut(events: TimelineEvent[], { spans = [] as Span[], durationMs = 14_000 } = {}): TimelineLayout {
+  const timeline = buildTimeline([node(0), node(1), node(2)], events, spans);
+  return layoutTimeline(timeline, { start: NOW - durationMs, end: NOW }, /* entry */ null, VIEWPORT);
 }
 
+const EXPIRED_AT = NOW - 7_000;
+const ELECTED_AT = EXPIRED_AT + 14;
+
+/** The leader is killed. Its session expires 4.2 s later, which starts a burst in which node-2 takes over. */
+const FAILOVER: TimelineEvent[] = [
+  { id: "kill", lane: "node-1", at: EXPIRED_AT - 4_200, kind: "killed", label: "killed" },
+  { id: "expiry", lane: "ensemble", at: EXPIRED_AT, kind: "expired", label: "session expired", cause: "kill" },
+  { id: "watch", lane: "node-2", at: EXPIRED_AT + 6, kind: "watch", label: "watch fired", cause: "expiry" },
+  { id: "election", lane: "node-2", at: ELECTED_AT, kind: "leads", label: "leads", cause: "watch" },
+  { id: "ack", lane: "node-3", at: EXPIRED_AT + 19, kind: "acknowledged", label: "acknowledged", cause: "election" },
+];
+
 it("spreads out the events of a failover so that each cause precedes its effect", () => {
-  const layout = layoutSample("failover");
+  const layout = layOut(FAILOVER);
   const xById = Object.fromEntries(layout.events.map(({ event, x }) => [event.id, x]));
   const getGapPx = (causeId: string, effectId: string): number => xById[effectId]! - xById[causeId]!;
   // These events are milliseconds apart, which is under one pixel without magnification. The limits are loose.
-  expect(getGapPx(EXPIRY.id, WATCH.id)).toBeGreaterThan(8);
-  expect(getGapPx(WATCH.id, ELECTION.id)).toBeGreaterThan(20);
-  expect(layout.labels.map(({ text }) => text)).toContain(`leads +${ELECTION.at - EXPIRY.at} ms`);
+  expect(getGapPx("expiry", "watch")).toBeGreaterThan(8);
+  expect(getGapPx("watch", "election")).toBeGreaterThan(20);
+  expect(layout.labels.map(({ text }) => text)).toContain("leads +14 ms");
 });
 
 it("links a fired watch to its cause, but not an acknowledgment", () => {
-  const { events, links } = layoutSample("failover");
+  const { events, links } = layOut(FAILOVER);
   const getEvent = (id: string) => events.find(({ event }) => event.id === id)!;
   const linkedEffects = links.map(({ to }) => to);
-  expect(linkedEffects).toContain(getEvent(WATCH.id));
-  expect(getEvent(ACKNOWLEDGMENT.id).event).toMatchObject({ kind: "acknowledged", cause: ELECTION.id });
-  expect(linkedEffects).not.toContain(getEvent(ACKNOWLEDGMENT.id));
+  expect(linkedEffects).toContain(getEvent("watch"));
+  expect(getEvent("ack").event).toMatchObject({ kind: "acknowledged", cause: "election" });
+  expect(linkedEffects).not.toContain(getEvent("ack"));
 });
 
 it("labels the events of a burst with their offset from its start, and other events without one", () => {
-  const textById = Object.fromEntries(layoutSample("failover").labels.map(({ id, text }) => [id, text]));
+  const textById = Object.fromEntries(layOut(FAILOVER).labels.map(({ id, text }) => [id, text]));
   expect(textById).toMatchObject({
-    [KILL.id]: "killed",
-    [EXPIRY.id]: "session expired",
-    [WATCH.id]: `watch fired +${WATCH.at - EXPIRY.at} ms`,
-    [ACKNOWLEDGMENT.id]: `acknowledged +${ACKNOWLEDGMENT.at - EXPIRY.at} ms`,
+    kill: "killed",
+    expiry: "session expired",
+    watch: "watch fired +6 ms",
+    ack: "acknowledged +19 ms",
   });
-});
-
-it.each(Object.keys(SAMPLES))("keeps events in order and aligns spans with their events: %s", (name) => {
-  if (!sample(name).timeline) return;
-  for (const durationMs of [14_000, 60_000, 600_000]) {
-    const layout = layoutSample(name, durationMs);
-    for (const { from, to } of layout.links) expect(from.x).toBeLessThanOrEqual(to.x);
-    const positions = layout.events.map(({ x }) => x);
-    expect(positions).toEqual([...positions].sort((a, b) => a - b));
-
-    const getEventX = (id: string) => layout.events.find(({ event }) => event.id === id)!.x;
-    // Only the samples that are based on "failover" have these spans.
-    const unresponsiveSpan = layout.spans.find(({ id }) => id === UNRESPONSIVE_SPAN.id);
-    const leadingSpan = layout.spans.find(({ id }) => id === SUCCESSOR_LEADING_SPAN.id);
-    if (unresponsiveSpan) expect(unresponsiveSpan.right).toBeLessThanOrEqual(getEventX(EXPIRY.id));
-    if (leadingSpan) expect(leadingSpan.left).toBe(getEventX(ELECTION.id));
-  }
 });
 
 it("labels only the most important of several overlapping events", () => {
   // The events are 60 ms apart in a range of 10 min, so they overlap. "suspended" is more important than "other".
-  const events: Record<string, TimelineEvent> = {};
-  for (const index of [0, 1, 2, 3]) {
-    const id = `h${index}`;
-    const kind = index === 2 ? "suspended" : "other";
-    events[id] = { id, lane: "node-3", at: NOW - 500_000 + 60 * index, kind, label: `event ${index}` };
-  }
-  const timeline = { ...FAILOVER, events, spans: {} };
-  const { labels } = layoutTimeline(timeline, { start: NOW - 600_000, end: NOW }, null, VIEWPORT);
+  const start = NOW - 500_000;
+  const events: TimelineEvent[] = [
+    { id: "h0", lane: "node-3", at: start, kind: "other", label: "event 0" },
+    { id: "h1", lane: "node-3", at: start + 60, kind: "other", label: "event 1" },
+    { id: "h2", lane: "node-3", at: start + 120, kind: "suspended", label: "event 2" },
+    { id: "h3", lane: "node-3", at: start + 180, kind: "other", label: "event 3" },
+  ];
+  const { labels } = layOut(events, { durationMs: 600_000 });
   expect(labels.map(({ text }) => text)).toEqual(["event 2"]);
 });
 
 it("labels a leader's span only if its election is not shown", () => {
-  const getSpanLabel = ({ labels }: ReturnType<typeof layoutTimeline>) =>
-    labels.find(({ id }) => id === `span ${SUCCESSOR_LEADING_SPAN.id}`);
-  expect(getSpanLabel(layoutSample("failover"))).toBeUndefined();
-
-  const timeline = { ...FAILOVER, events: {} };
-  const layout = layoutTimeline(timeline, { start: NOW - SAMPLE_RANGE_MS, end: NOW }, null, VIEWPORT);
-  expect(getSpanLabel(layout)?.text).toBe("leads");
+  const spans: Span[] = [{ id: "term", lane: "node-2", start: ELECTED_AT, kind: "leading" }];
+  const getSpanLabel = ({ labels }: TimelineLayout) => labels.find(({ id }) => id === "span term");
+  expect(getSpanLabel(layOut(FAILOVER, { spans }))).toBeUndefined();
+  expect(getSpanLabel(layOut([], { spans }))?.text).toBe("leads");
 });

@@ -40,25 +40,28 @@ describe("the status banner", () => {
     const application = createApplication("orders", { state: "unknown", incomplete: true });
     const page = await mountOverview(viewWith(application), { health: ONE_PASSED_CHECK });
     expect(page.text(".status-banner")).toContain("Unknown The status of 1 application is unknown. 1 check passed.");
+    // A group without a kind matches no known ZooKeeper recipe.
     const unrecognizedGroup = createApplication("orders", { state: "unknown", kind: "" });
     await page.setView(viewWith(unrecognizedGroup));
     expect(page.text(".status-banner")).toContain("Healthy No problems found.");
   });
 });
 
-// The banner shows the severity, the most urgent problem, and a count of the other problems.
-describe("the status banner with several problems", () => {
+// The banner shows the highest severity, the most urgent problem, and a count of the other problems.
+describe("the status banner with a finding and two applications that have problems", () => {
   const view = viewWith(
-    createApplication("events", { state: "broken", description: "There is no controller." }),
+    createApplication("events", { state: "broken", description: "There is no controller." }), // Counts as critical.
     createApplication("orders", { state: "attention" }),
   );
 
-  it("puts a critical finding before a broken application, and a warning after it", async () => {
+  it("puts a critical finding before the broken application", async () => {
     const page = await mountOverview(view, { health: healthWithQuotaFinding("critical") });
     expect(page.text(".status-banner")).toBe("Critical Quota: It is full. Also: 2 applications View finding");
     expect(page.find(".status-banner .btn-quiet").getAttribute("href")).toBe("/health?finding=quota");
+  });
 
-    await page.setTopic("health", healthWithQuotaFinding("warning"));
+  it("puts the broken application before a finding that is only a warning", async () => {
+    const page = await mountOverview(view, { health: healthWithQuotaFinding("warning") });
     expect(page.text(".health-label")).toBe("Critical");
     expect(page.text(".status-banner")).toMatch(/^Critical events: There is no controller.*1 application, 1 finding/);
   });

@@ -2,9 +2,8 @@
 import { expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
 import { previewExpiry } from "../../../gallery/expiry_preview";
-import { renderExpireAction } from "../../../src/features/sessions";
 import { ExpireDialog } from "../../../src/features/sessions/expire_dialog";
-import { type Fixture, mount, mountDialog } from "../../support/mount";
+import { type Fixture, mountDialog } from "../../support/mount";
 import { SessionsBackend } from "./backend";
 import { waitFor } from "../../support/clock";
 
@@ -27,24 +26,39 @@ async function submit(page: Fixture): Promise<void> {
 
 const getRequestBodies = (page: Fixture): unknown[] => page.server.requests.map(({ body }) => body);
 
+/** The preview that the backend sends before the user confirms. Its texts describe the effects of the expiry. */
+const getPreview = ({ sessions }: SessionsBackend, sessionId: string) => previewExpiry(sessions, sessionId);
+
 /**
- * Returns what the request must repeat from the preview of the first session. With these values, the server rejects the
- * request if the session has created ephemeral znodes since the preview.
+ * Returns what the request must repeat from the preview. With these values, the server rejects the request if the
+ * session has created ephemeral znodes since the preview.
  */
-function getPreviewCheck({ sessions }: SessionsBackend): object {
-  return { ephemeral_count: 2, fingerprint: previewExpiry(sessions, sessions[0]!.id).fingerprint };
+function getPreviewCheck(backend: SessionsBackend, sessionId: string): object {
+  const { session, fingerprint } = getPreview(backend, sessionId);
+  return { ephemeral_count: session!.ephemeral_count, fingerprint };
 }
 
-it("previews the deleted znodes and the next leader, then expires the session once", async () => {
-  const backend = new SessionsBackend(8);
-  // The first session owns two ephemeral znodes and leads an election. Its successor is node-2, with c_0000000001.
+it("shows the preview's warnings and its impact on an election", async () => {
+  const backend = new SessionsBackend(1);
+  const { id } = backend.sessions[0]!;
+  const warning = "2 ephemeral znodes will be deleted";
+  const message = "node-2 (c_0000000001) is next in line";
+  const preview = getPreview(backend, id);
+  const impact = { ...preview.impacts![0]!, message };
+  backend.topics.getOtherTopic = (name) =>
+    name === "session" ? { ...preview, warnings: [warning], impacts: [impact] } : null;
+  const page = await openDialog(backend, id);
+  expect(page.text()).toContain(warning);
+  expect(page.text()).toContain(message);
+});
+
+it("expires the session once, closes, and reports the result", async () => {
+  const backend = new SessionsBackend(1);
   const { id } = backend.sessions[0]!;
   const page = await openDialog(backend, id, { result: "ok", duration_ms: 17.4, ephemeral_count: 2 });
-  expect(page.text()).toContain("2 ephemeral znodes will be deleted");
-  expect(page.text()).toContain("node-2 (c_0000000001) is next in line");
   await submit(page);
   expect(page.server.requests).toMatchObject([
-    { pathname: `/api/sessions/${id}/expire`, body: getPreviewCheck(backend) },
+    { pathname: `/api/sessions/${id}/expire`, body: getPreviewCheck(backend, id) },
   ]);
   expect(page.services.dialogs.current).toBeNull();
   expect(page.services.toasts.items[0]!.text).toBe("2 znodes were deleted (17 ms).");
@@ -82,28 +96,20 @@ it("shows the error if the request is rejected", async () => {
 it("offers to skip the preview check only after it has failed", async () => {
   const backend = new SessionsBackend(3);
   const problem = { code: "wrong-version", message: "It has created ephemeral znodes since the preview.", hint: "" };
-  const page = await openDialog(backend, backend.sessions[0]!.id, [409, { problem }], { result: "ok" });
+  const { id } = backend.sessions[0]!;
+  const page = await openDialog(backend, id, [409, { problem }], { result: "ok" });
   expect(page.text()).not.toContain("Expire anyway");
   await submit(page);
   expect(page.text(".note")).toContain("created ephemeral znodes since the preview");
   // Check "Expire anyway", so that the second request has an empty body.
   page.find("input[type=checkbox]").click();
   await submit(page);
-  expect(getRequestBodies(page)).toEqual([getPreviewCheck(backend), {}]);
+  expect(getRequestBodies(page)).toEqual([getPreviewCheck(backend, id), {}]);
   expect(page.services.dialogs.current).toBeNull();
 });
 
 it("reports a session that no longer exists", async () => {
-  const page = await openDialog(new SessionsBackend(3), "0x1234");
+  const unknownId = "0x1234";
+  const page = await openDialog(new SessionsBackend(3), unknownId);
   expect(page.text()).toContain("no longer exists");
-});
-
-it("offers to expire a client's session only with the session.expire permission", async () => {
-  // The default view has that permission.
-  const page = await mount(null);
-  const node = page.view.diagram!.nodes["node-1"]!;
-  await page.render(renderExpireAction(page.view, node));
-  expect(page.text()).toContain("Bypasses the session timeout");
-  await page.render(renderExpireAction({ ...page.view, permissions: new Set(["node.kill"]) }, node));
-  expect(page.text()).not.toContain("Bypasses the session timeout");
 });

@@ -1,16 +1,17 @@
-// `new SessionsBackend(n)` serves n sample sessions and, unless n is 0, Zooscope's own. The first ones are named
-// node-1, node-2 and so on, and own ephemeral znodes. `session(0)` builds the session of node-1.
 import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { querySessions } from "../../../gallery/session_query";
 import { session } from "../../../gallery/sessions";
 import { NOW } from "../../../gallery/samples";
 import "../../../src/features/sessions/page";
+import type { Session } from "../../../src/live/protocol";
 import { waitFor } from "../../support/clock";
 import { type Fixture, mount, type MountOptions } from "../../support/mount";
 import { SessionsBackend } from "./backend";
 
 const PAGE = html`<zs-sessions-page></zs-sessions-page>`;
+/** For tests in which the number of sessions does not matter. */
+const SAMPLE_SESSION_COUNT = 3;
 
 async function mountPage(backend: SessionsBackend, options: MountOptions = {}): Promise<Fixture> {
   const page = await mount(PAGE, { ...backend.mountOptions, url: "/sessions", ...options });
@@ -19,18 +20,33 @@ async function mountPage(backend: SessionsBackend, options: MountOptions = {}): 
   return page;
 }
 
+/** Returns a fake backend that serves exactly these sessions. */
+function backendWith(sessions: Session[], { hasAdminServer = true } = {}): SessionsBackend {
+  const backend = new SessionsBackend(0, { hasAdminServer });
+  backend.sessions = sessions;
+  return backend;
+}
+
+/** Returns the sessions of clients named node-1, node-2 and so on. Each owns one ephemeral znode. */
+const nodeSessions = (count: number): Session[] =>
+  Array.from({ length: count }, (_, index) => `node-${index + 1}`).map((name, index) =>
+    session(index, { name, node: name, ephemeral_count: 1 }),
+  );
+
 const waitForText = (page: Fixture, selector: string, text: string): Promise<void> =>
   waitFor(() => expect(page.text(selector)).toContain(text));
 
+/** Waits until a client's row is expanded. Only the expanded row has a "Show …" button for the client. */
+const waitForDetails = (page: Fixture, name: string) => waitForText(page, ".sessions-detail-grid", `Show ${name}`);
+
 describe("sessions table", () => {
   it("lists each session with its expiry time and the source of that time", async () => {
-    const backend = new SessionsBackend(0);
-    backend.sessions = [
+    const backend = backendWith([
       // With `expiry: "server"`, the ensemble's leader has reported the expiry time. It is not an estimate.
       session(0, { name: "node-1", connected: true, ephemeral_count: 10, expiry: "server" }),
       session(1, { name: "node-2", connected: false, ephemeral_count: 4 }),
       session(2, { name: "Zooscope", connected: true, ephemeral_count: 0, own: true }),
-    ];
+    ]);
     const page = await mountPage(backend);
     const rows = page.texts(".sessions-row");
     expect(rows).toHaveLength(3);
@@ -42,17 +58,15 @@ describe("sessions table", () => {
   });
 
   it("labels an estimated expiry time", async () => {
-    const backend = new SessionsBackend(0);
-    backend.sessions = [session(0, { timeout: 4000, expires_at: NOW + 1000, expiry: "estimated" })];
+    const backend = backendWith([session(0, { timeout: 4000, expires_at: NOW + 1000, expiry: "estimated" })]);
     const page = await mountPage(backend);
     expect(page.find(".sessions-countdown").dataset["tooltip"]).toContain("estimated");
   });
 
   it("does not claim that all sessions are connected when servers do not list connections", async () => {
     // Without AdminServer, the servers do not list their connections.
-    const backend = new SessionsBackend(0, { hasAdminServer: false });
-    backend.sessions = [session(0)];
-    delete backend.sessions[0]!.connected;
+    const { connected: _connected, ...withUnknownConnection } = session(0);
+    const backend = backendWith([withUnknownConnection], { hasAdminServer: false });
     const page = await mountPage(backend);
     await page.click("Disconnected");
     await waitForText(page, ".sessions-empty", "Unknown: not every server lists its connections.");
@@ -60,23 +74,22 @@ describe("sessions table", () => {
   });
 
   it("counts the ephemerals of a session in each group", async () => {
-    const backend = new SessionsBackend(0);
-    // A group is a parent of ephemeral znodes. Its kind is "" if it matches no known recipe.
+    // A role is a membership in a group, a parent of ephemeral znodes. The kind "" means no known recipe.
     const roles = [
       { group: "/team/locks", kind: "" as const, path: "/team/locks/a", znodes: 3 },
+      // `leads` says whether the session holds the lock.
       { group: "/locks", kind: "lock" as const, path: "/locks/b", znodes: 2, leads: false },
     ];
-    backend.sessions = [session(0, { roles, role_count: 2 })];
+    const backend = backendWith([session(0, { roles, role_count: roles.length })]);
     const page = await mountPage(backend);
     expect(page.texts(".sessions-role")).toEqual(["3 ephemerals in /team/locks", "waiting for lock /locks (2 znodes)"]);
   });
 
   it("shows the secondary columns in the expanded row", async () => {
-    const backend = new SessionsBackend(0);
-    backend.sessions = [
-      session(0, { client: "10.0.0.7:50122", last_seen_at: NOW - 2_000 }),
-      session(1, { client: "" }),
-    ];
+    const backend = backendWith([
+      session(0, { name: "node-1", client: "10.0.0.7:50122", last_seen_at: NOW - 2_000 }),
+      session(1, { name: "node-2", client: "" }),
+    ]);
     const page = await mountPage(backend);
     await page.click("node-1");
     await waitForText(page, ".sessions-detail-grid", "Client address: 10.0.0.7:50122. Last seen 2 s ago.");
@@ -86,14 +99,14 @@ describe("sessions table", () => {
 
   it("explains missing data and names the setting that provides it", async () => {
     // Without AdminServer, the expiry times are unknown. So is the churn, the number of sessions that recently ended.
-    const page = await mountPage(new SessionsBackend(3, { hasAdminServer: false }));
+    const page = await mountPage(new SessionsBackend(SAMPLE_SESSION_COUNT, { hasAdminServer: false }));
     expect(page.text(".sessions-missing")).toContain("admin.enableServer=true");
     expect(page.text()).toContain("unknown");
     expect(page.text(".sessions-header")).toContain("Session churn: no data.");
   });
 
   it("does not blame the configuration for missing churn while there is no leader", async () => {
-    const backend = new SessionsBackend(3, { hasAdminServer: false });
+    const backend = new SessionsBackend(SAMPLE_SESSION_COUNT, { hasAdminServer: false });
     // Serve the usual session list, but report that the ensemble has no leader.
     backend.topics.getOtherTopic = (topicName, query) => {
       if (topicName !== "sessions") return null;
@@ -105,45 +118,45 @@ describe("sessions table", () => {
   });
 
   it("paginates, sorts and filters on the backend, and keeps the query in the URL", async () => {
-    const backend = new SessionsBackend(120);
+    const backend = backendWith(nodeSessions(121));
     const page = await mountPage(backend);
-    // A page has 50 rows. The total includes Zooscope's own session.
+    // A page has 50 rows.
     expect(page.text(".sessions-pagination")).toContain("1–50 of 121");
     await page.click("Next");
     await waitForText(page, ".sessions-pagination", "51–100 of 121");
-    await page.click("With ephemerals");
+    await page.click("With ephemerals"); // Sets show=owning.
     await page.click("Expires in");
     await page.click("Expires in"); // The second click reverses the order.
-    await page.fill("Search sessions", "node-3");
+    await page.fill("Search sessions", "node-121");
     await waitFor(() => expect(page.texts(".sessions-row")).toHaveLength(1));
     const query = Object.fromEntries(backend.queries.at(-1)!);
     // The offset is back at 0, because changing the query returns to the first page.
-    expect(query).toMatchObject({ offset: "0", show: "owning", order: "expires", reverse: "yes", filter: "node-3" });
-    expect(location.search).toBe("?show=owning&sort=expires&reverse=yes&filter=node-3");
+    expect(query).toMatchObject({ offset: "0", show: "owning", order: "expires", reverse: "yes", filter: "node-121" });
+    expect(location.search).toBe("?show=owning&sort=expires&reverse=yes&filter=node-121");
   });
 
   it("restores the filter and the expanded row from the URL, even if the page number is out of range", async () => {
-    const backend = new SessionsBackend(8);
+    const backend = backendWith(nodeSessions(3));
     const node3 = backend.sessions[2]!;
     const page = await mountPage(backend, { url: `/sessions?filter=node-3&page=9&session=${node3.id}` });
-    await waitForText(page, ".sessions-detail-grid", "Show node-3");
+    await waitForDetails(page, "node-3");
     expect(page.find<HTMLInputElement>("input").value).toBe("node-3");
   });
 
   it("shows only the session that another page links to, and passes its ID on to the list of writes", async () => {
-    const backend = new SessionsBackend(8);
+    const backend = backendWith(nodeSessions(3));
     const node3 = backend.sessions[2]!;
     const page = await mount(null, backend.mountOptions);
     page.services.navigation.showSession({ id: node3.id, history: false });
     await page.render(PAGE);
-    await waitForText(page, ".sessions-detail-grid", "Show node-3");
+    await waitForDetails(page, "node-3");
     expect(page.texts(".sessions-row")).toHaveLength(1);
     await page.click("Show writes");
     expect(page.find<HTMLInputElement>("zs-top-writers input").value).toBe(node3.id);
   });
 
   it("unsubscribes when the page is removed", async () => {
-    const backend = new SessionsBackend(3);
+    const backend = backendWith(nodeSessions(3));
     const page = await mountPage(backend);
     expect([...backend.topics.open].some((topic) => topic.startsWith("sessions"))).toBe(true);
     await page.render(null);
@@ -151,9 +164,9 @@ describe("sessions table", () => {
   });
 
   it("renders hostile names as text", async () => {
-    const backend = new SessionsBackend(0);
-    backend.sessions = [session(0, { name: "<img src=x onerror=alert(1)>\u202Eevil", client: "<b>1</b>" })];
+    const backend = backendWith([session(0, { name: "<img src=x onerror=alert(1)>\u202Eevil", client: "<b>1</b>" })]);
     const page = await mountPage(backend);
+    // Match only a nested <b>, because the page has <b> elements of its own.
     expect(page.root.querySelector("img, b b")).toBeNull();
     expect(page.text(".sessions-identity")).toContain("\\u202Eevil");
   });

@@ -3,7 +3,6 @@ import { describe, expect, it } from "vitest";
 import { FakeApi } from "../../../gallery/fake_api";
 import { NOW } from "../../../gallery/samples";
 import type { SessionActivity, SessionActivityList } from "../../../src/api/endpoints";
-import { formatActivityState } from "../../../src/features/sessions/labels";
 import "../../../src/features/sessions/top_writers";
 import { type Fixture, mount } from "../../support/mount";
 
@@ -27,29 +26,21 @@ const WRITERS: SessionActivityList = {
   unknown: 0,
   sessions: [EXPIRED_SESSION, SESSION_WITHOUT_START_TIME],
 };
-const EXPIRED_SESSION_DETAIL = {
-  since: 0,
-  session: EXPIRED_SESSION,
-  subtrees: [{ path: "/jobs", writes: 7_100 }],
-  deleted_ephemerals: ["/members/worker-3"],
-};
-const EXPIRED_SESSION_CHANGES = [{ id: "5-0", zxid: "0x5", at: NOW - 60_000, kind: "data", path: "/jobs/9" }];
 
-function mountWriters(writers: SessionActivityList): Promise<Fixture> {
+function mountWriters(
+  writers: SessionActivityList,
+  otherResponsesByPath: Record<string, object> = {},
+): Promise<Fixture> {
   const server = new FakeApi();
-  const responsesByPath: Record<string, object> = {
-    "/api/history/sessions": writers,
-    "/api/history/sessions/0x7": EXPIRED_SESSION_DETAIL,
-    // The fake API reads an array as [status, body].
-    "/api/history": [200, EXPIRED_SESSION_CHANGES],
-  };
+  const responsesByPath: Record<string, object> = { "/api/history/sessions": writers, ...otherResponsesByPath };
   server.handlers.push(({ pathname }) => responsesByPath[pathname]);
   return mount(html`<zs-top-writers></zs-top-writers>`, { server, view: { serverNow: NOW } });
 }
 
 describe("top writers", () => {
   it("lists a session with its name, write count and write rate", async () => {
-    const text = (await mountWriters(WRITERS)).text();
+    const session = { ...EXPIRED_SESSION, name: "worker-3", writes: 7_200 };
+    const text = (await mountWriters({ ...WRITERS, since: NOW - 3_600_000, sessions: [session] })).text();
     expect(text).toContain("worker-3");
     // 7,200 writes in about an hour are 2 per second. The markup has no space between the two values.
     const writeCount = "7,200";
@@ -62,7 +53,8 @@ describe("top writers", () => {
   });
 
   it("identifies a session without a name by its ID", async () => {
-    expect((await mountWriters(WRITERS)).text()).toContain("Session 0x8");
+    const page = await mountWriters({ ...WRITERS, sessions: [{ id: "0x8", writes: 1_800, exists: true }] });
+    expect(page.text()).toContain("Session 0x8");
   });
 
   it("does not mention unknown sessions if every write has a known one", async () => {
@@ -70,7 +62,29 @@ describe("top writers", () => {
   });
 
   it("shows the lifetime, top paths and deleted ephemerals of a session", async () => {
-    const page = await mountWriters(WRITERS);
+    const session = {
+      ...EXPIRED_SESSION,
+      id: "0x7",
+      name: "worker-3",
+      client: "10.0.0.7:1",
+      started_at: NOW - 3_600_000,
+      ended_at: NOW - 50_000,
+    };
+    const details = {
+      since: 0,
+      session,
+      subtrees: [{ path: "/jobs", writes: 7_100 }],
+      deleted_ephemerals: ["/members/worker-3"],
+    };
+    const dataUpdate = { id: "5-0", zxid: "0x5", at: NOW - 60_000, kind: "data", path: "/jobs/9" };
+    const page = await mountWriters(
+      { ...WRITERS, sessions: [session, SESSION_WITHOUT_START_TIME] },
+      {
+        "/api/history/sessions/0x7": details,
+        // The fake API reads an array as [status, body].
+        "/api/history": [200, [dataUpdate]],
+      },
+    );
     await page.click("worker-3");
     const text = page.text();
     // The session started an hour ago and ended 50 s ago.
@@ -84,8 +98,9 @@ describe("top writers", () => {
   });
 
   it("explains writes that have no known session", async () => {
-    const text = (await mountWriters({ ...WRITERS, unknown: 8_000 })).text();
+    const text = (await mountWriters({ ...WRITERS, writes: 9_000, unknown: 8_000 })).text();
     expect(text).toContain("The session is unknown for 8,000 of 9,000 writes");
+    // A session has a start time, so Zooscope does receive transactions, and must have missed these.
     expect(text).toContain("detected the changes later");
   });
 
@@ -94,15 +109,5 @@ describe("top writers", () => {
     // start time, the page concludes that the option is not in use.
     const page = await mountWriters({ ...WRITERS, unknown: 8_000, sessions: [SESSION_WITHOUT_START_TIME] });
     expect(page.text()).toContain("--learner");
-  });
-
-  it("says why a session ended only if its end was recorded", () => {
-    expect(formatActivityState({ id: "0x1" }, NOW)).toBe("unknown");
-    expect(formatActivityState({ id: "0x1", exists: false }, NOW)).toBe("ended");
-    // The cause "ended" means that a Zooscope user expired the session.
-    expect(formatActivityState({ id: "0x1", ended_at: NOW, cause: "ended" }, NOW)).toMatch(/^expired from Zooscope, /);
-    expect(formatActivityState({ id: "0x1", ended_at: NOW, cause: "ended", user: "ann" }, NOW)).toMatch(
-      /^expired by ann, /,
-    );
   });
 });

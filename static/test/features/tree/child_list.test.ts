@@ -1,9 +1,9 @@
 // A znode's children are loaded in overlapping pages: 0 to 199, 100 to 299 and so on. The primary page is the one
-// that is centered on the visible rows, and initially the first.
+// whose center is nearest to the visible rows, and initially the first.
 import { expect, test } from "vitest";
 import type { Children, DeletedChild } from "../../../src/live/protocol";
 import { ChildList } from "../../../src/features/tree/child_list";
-import { CHILD_ROWS } from "../../../src/live/topics";
+import { CHILD_ROWS as PAGE_SIZE } from "../../../src/live/topics";
 
 /** Returns "n000000", "n000001" and so on, with `extraNames` sorted in. */
 const createNames = (count: number, extraNames: string[] = []): string[] =>
@@ -18,16 +18,19 @@ function createList({ path = "/wide", order = "name" }: { path?: string; order?:
   return new ChildList(path, order, /* filter */ "");
 }
 
-/** Loads the page that starts at `offset`. `names` lists all children at the time when the page was sent. */
+/**
+ * Loads the page that starts at `offset`. `names` lists all children at the time when the page was sent. `tombstones`
+ * lists the recently deleted children, which keep a row for a while.
+ */
 function addPage(list: ChildList, offset: number, names: string[], tombstones: DeletedChild[] = []): void {
-  const order = names.slice(offset, offset + CHILD_ROWS);
+  const pageNames = names.slice(offset, offset + PAGE_SIZE);
   const value: Children = {
     path: list.path,
     exists: true,
     total: names.length,
     offset,
-    order,
-    rows: Object.fromEntries(order.map((name) => [name, { name, kind: "persistent" }])),
+    order: pageNames,
+    rows: Object.fromEntries(pageNames.map((name) => [name, { name, kind: "persistent" }])),
     deleted: Object.fromEntries(tombstones.map((tombstone) => [tombstone.name, tombstone])),
   };
   list.pages.set(offset, { value, unsubscribe: () => {}, lastNeededAt: 0 });
@@ -44,10 +47,10 @@ const getNames = (list: ChildList, from: number, to: number): (string | undefine
 
 test("setVisibleRange returns whether the primary page has changed", () => {
   const list = createList();
-  // The centers of these ranges are nearest to those of the pages at 100, 100 and 0.
-  expect(list.setVisibleRange(150, 175)).toBe(true);
-  expect(list.setVisibleRange(160, 185)).toBe(false);
-  expect(list.setVisibleRange(90, 115)).toBe(true);
+  // The page at 0 is centered on row 100, and the page at 100 on row 200.
+  expect(list.setVisibleRange(150, 175)).toBe(true); // Nearer to row 200.
+  expect(list.setVisibleRange(160, 185)).toBe(false); // Still nearer to row 200.
+  expect(list.setVisibleRange(90, 115)).toBe(true); // Nearer to row 100.
 });
 
 test("visible rows come from the primary page if the pages disagree", () => {
@@ -78,6 +81,7 @@ test("other pages fill in while the primary page is not loaded", () => {
   list.setVisibleRange(150, 250);
   applyPages(list);
   expect(getNames(list, 150, 250)).toEqual(names.slice(150, 250));
+  // The loaded pages end at 399.
   expect(list.at(500)).toBeUndefined();
 });
 
@@ -102,8 +106,8 @@ test("a deleted child keeps its position within the loaded page", () => {
   const list = createList();
   const names = createNames(1000);
   const tombstones = [
-    deleted("n000150-x"),
-    deleted("n000150-a"),
+    deleted("n000150-x"), // Between n000150 and n000151.
+    deleted("n000150-a"), // Between n000150 and n000151.
     deleted("n000000"), // Before the loaded page.
     deleted("n000950-x"), // After the loaded page.
     deleted("n000120"), // Re-created since.
@@ -111,7 +115,7 @@ test("a deleted child keeps its position within the loaded page", () => {
   addPage(list, 100, names, tombstones);
   list.setVisibleRange(150, 175);
   applyPages(list);
-  // Only the first two get a tombstone, the row of a deleted child. Both go before n000151, which has index 151.
+  // Only the first two get a row, sorted by name. `before` is the index of the next existing child, n000151.
   expect(list.tombstones.map(({ before, tombstone }) => [before, tombstone.name])).toEqual([
     [151, "n000150-a"],
     [151, "n000150-x"],

@@ -5,7 +5,8 @@ import { FakeApi } from "../../../gallery/fake_api";
 import { sample } from "../../../gallery/samples";
 import { Router } from "../../../src/app/router";
 import { createServices, provideServices } from "../../../src/app/services";
-import type { Command, ViewState } from "../../../src/live/view";
+import type { Command } from "../../../src/live/command";
+import type { ViewState } from "../../../src/live/view";
 import type { Services } from "../../../src/ui/services";
 
 const STEP_MS = 50;

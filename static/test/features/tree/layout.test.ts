@@ -4,7 +4,6 @@
 import { expect, test, vi } from "vitest";
 import type { Row } from "../../../src/live/protocol";
 import { type ChildSource, type PlacedTombstone, TreeLayout, type TreeLine } from "../../../src/features/tree/layout";
-import { ROW_HEIGHT_PX, ScrollScale } from "../../../src/features/tree/scroll_scale";
 import { joinPath, ROOT } from "../../../src/format/paths";
 import { random, type Random } from "./random";
 
@@ -32,11 +31,12 @@ function flattenNaively(sources: Map<string, FakeSource>): string[] {
   const visit = (parent: string): void => {
     const source = sources.get(parent);
     if (!source) return;
+    // A toolbar and a note each take a line above the children.
     if (source.hasToolbar) lines.push(`toolbar ${parent}`);
     if (source.note) lines.push(`note ${parent}`);
     const addTombstonesBefore = (index: number): void => {
       for (const { before, tombstone } of source.tombstones)
-        if (Math.min(before, source.total) === index) lines.push(`deleted ${joinPath(parent, tombstone.name)}`);
+        if (before === index) lines.push(`deleted ${joinPath(parent, tombstone.name)}`);
     };
     source.names.forEach((name, index) => {
       addTombstonesBefore(index);
@@ -56,6 +56,7 @@ function describeLine(line: TreeLine | undefined): string {
   return line.kind === "deleted" ? `deleted ${line.path}` : `${line.kind} ${line.parent}`;
 }
 
+/** Returns a tree of up to four levels. `rng.below(n)` is a random integer from 0 to n - 1. */
 function createRandomTree(rng: Random): Map<string, FakeSource> {
   const sources = new Map<string, FakeSource>();
   const grow = (path: string, depth: number): void => {
@@ -68,7 +69,11 @@ function createRandomTree(rng: Random): Map<string, FakeSource> {
     const hasToolbar = rng.below(4) === 0;
     const note = names.length ? "" : "No children";
     sources.set(path, createSource(names, { tombstones, hasToolbar, note }));
-    if (depth < 4) for (const name of names) if (rng.below(3) === 0) grow(joinPath(path, name), depth + 1);
+    if (depth === 4) return;
+    for (const name of names) {
+      const isExpanded = rng.below(3) === 0;
+      if (isExpanded) grow(joinPath(path, name), depth + 1);
+    }
   };
   grow(ROOT, 1);
   // This parent is expanded, but is not among the root's children. The layout must skip it.
@@ -125,7 +130,10 @@ test("100,000 children are laid out without reading each one", () => {
   const layout = new TreeLayout(sources);
   expect(readRow.mock.calls.length).toBeLessThan(10);
   expect(layout.length).toBe(["wide", "last"].length + names.length + ["a", "b"].length);
-  // The root has no line. Line 0 is /wide, so /wide/n500 is on line 501. Its two children shift all later lines by 2.
+  // Line 0        /wide (the root has no line)
+  // Line 501      /wide/n500
+  // Lines 502-503 its children a and b
+  // Line 100,002  /wide/n99999
   expect(describeLine(layout.at(502))).toBe("/wide/n500/a");
   expect(describeLine(layout.at(504))).toBe("/wide/n501");
   expect(describeLine(layout.at(100_003))).toBe("/last");
@@ -133,19 +141,7 @@ test("100,000 children are laid out without reading each one", () => {
 });
 
 test("a row that is not loaded still has a line", () => {
-  const layout = new TreeLayout(new Map([[ROOT, createSource([], { total: 3 })]]));
+  const threeUnloadedChildren = createSource([], { total: 3 });
+  const layout = new TreeLayout(new Map([[ROOT, threeUnloadedChildren]]));
   expect(layout.at(1)).toMatchObject({ kind: "znode", path: null, row: null, index: 1, total: 3 });
-});
-
-test("a list that is too tall for an element scrolls to its last line", () => {
-  // The canvas is the element that scrolls. `toListTop` converts its scroll offset to a position in the full list.
-  const viewportHeight = 600;
-  const small = new ScrollScale(100, viewportHeight);
-  expect(small.canvasHeight).toBe(100 * ROW_HEIGHT_PX);
-  expect(small.toListTop(123)).toBe(123);
-  const tall = new ScrollScale(1_000_000, viewportHeight);
-  // Firefox limits the height of an element to about 17.8 million pixels.
-  expect(tall.canvasHeight).toBeLessThan(17_000_000);
-  expect(tall.toListTop(tall.canvasHeight - viewportHeight)).toBeCloseTo(1_000_000 * ROW_HEIGHT_PX - viewportHeight, 3);
-  expect(tall.toListTop(tall.toScrollTop(987_654))).toBeCloseTo(987_654, 3);
 });

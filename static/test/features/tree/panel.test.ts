@@ -1,8 +1,8 @@
-// Tests what the rows of the tree panel show, and its keyboard navigation.
+// Tests what the rows of the tree panel show, and when the panel renders them.
 // `page.advance(ms)` renders the panel while it advances the fake clock, by 300 ms by default.
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { TreeHarness } from "./harness";
-import { clickExpander, getRow, getRowNames, pressKey } from "./panel_dom";
+import { clickExpander, getRow, getRowNames } from "./panel_dom";
 
 let page: TreeHarness;
 
@@ -51,6 +51,7 @@ test("marks created, changed and deleted znodes with a sign as well as a color",
   expect(signs).toMatchObject({ c_0000000003: "+", c_0000000001: "−", "/config": "~", c_0000000000: "" });
   expect(getRow("c_0000000001").className).toContain("deleted");
   expect(getRow("c_0000000001").getAttribute("aria-label")).toContain("deleted");
+  // The deleted row keeps its position.
   expect(getRowNames().indexOf("c_0000000001")).toBe(getRowNames().indexOf("c_0000000000") + 1);
   await page.advance(12_000);
   // Signs and deleted rows disappear after 10 s.
@@ -77,51 +78,18 @@ test("shows the summary's step numbers, also on deleted znodes", async () => {
   expect(getRow("c_0000000000").querySelector(".step-number")?.textContent).toBe("1");
   expect(getRow("c_0000000001").querySelector(".step-number")?.textContent).toBe("2");
   expect(getRow("c_0000000001").getAttribute("aria-label")).toContain("step 2 of the summary");
+
+  // The znodes page has no summary, so it shows no steps.
   page.view = { ...page.view, page: "znodes" };
   await page.advance(100);
-  expect(page.root.querySelectorAll(".step-number"), "a page without the summary must not show its steps").toHaveLength(
-    0,
-  );
-});
-
-test("supports keyboard navigation and type-ahead", async () => {
-  await page.render();
-  await page.advance();
-  const tree = page.root.querySelector<HTMLElement>("[role=tree]")!;
-  const getFocusedName = (): string | undefined =>
-    document
-      .getElementById(tree.getAttribute("aria-activedescendant") ?? "")
-      ?.querySelector(".row-name")
-      ?.textContent?.trim();
-  pressKey("Home");
-  expect(getFocusedName()).toBe("/config");
-  pressKey("ArrowDown");
-  pressKey("ArrowRight");
-  await page.advance();
-  expect(getRow("/election").getAttribute("aria-expanded")).toBe("true");
-  pressKey("ArrowRight");
-  expect(getFocusedName()).toBe("c_0000000000");
-  pressKey("End");
-  expect(getFocusedName()).toBe("/queue");
-  // A letter moves to the next name that starts with it, and wraps around at the end.
-  pressKey("c");
-  expect(getFocusedName()).toBe("/config");
-  pressKey("c");
-  expect(getFocusedName()).toBe("c_0000000000");
-  pressKey("ArrowLeft");
-  expect(getFocusedName()).toBe("/election");
-  pressKey("Enter");
-  expect(page.view.selection).toEqual({ kind: "znode", path: "/election" });
-  pressKey("ArrowLeft");
-  await page.advance();
-  expect(getRowNames()).toEqual(["/config", "/election", "/queue"]);
+  expect(page.root.querySelectorAll(".step-number")).toHaveLength(0);
 });
 
 test("highlights the selected znode and the ephemeral znodes of the selected client process", async () => {
   await page.render();
   await page.advance();
   clickExpander("/election");
-  // A "node" is a client process. This one owns the last candidate.
+  // A "node" is a client process. Take any node from the harness's sample view, and let it own the last candidate.
   const node = { ...page.view.diagram!.nodes["node-4"]!, ephemerals: ["/election/c_0000000002"] };
   page.view = {
     ...page.view,
@@ -148,6 +116,7 @@ test("labels rows whose data is redacted", async () => {
 });
 
 test("renders hostile names as text", async () => {
+  // U+202E reverses the direction of the text after it, so it must be shown as an escape sequence.
   for (const name of ["<img src=x onerror=alert(1)>", "a\u202egpj", "__proto__", "constructor"])
     page.tree.add(`/h-${name}`, {}, "<script>alert(1)</script>");
   await page.render();
@@ -159,11 +128,13 @@ test("renders hostile names as text", async () => {
 });
 
 test("does not render for unrelated view changes", async () => {
+  // Let the panel load its rows and settle.
   await page.advance(1100);
   const renders = ["zs-tree-panel", "zs-tree-search"].map((name) =>
     vi.spyOn(page.root.querySelector<HTMLElement & { render(): unknown }>(name)!, "render"),
   );
   const { layout } = page.services.tree;
+  // Neither the number of viewers nor a new copy of the diagram affects the tree.
   page.view = { ...page.view, viewers: 7, diagram: { ...page.view.diagram! } };
   await page.advance();
   for (const spy of renders) expect(spy).not.toHaveBeenCalled();
@@ -174,6 +145,7 @@ test("unsubscribes when the panel is removed", async () => {
   page.view = { ...page.view, selection: { kind: "znode", path: "/config" } };
   await page.render();
   await page.advance();
+  // The fake tree keeps this set of open subscriptions up to date.
   const subscribedTopics = page.tree.open;
   expect(subscribedTopics.size).toBeGreaterThan(0);
   page.unmount();

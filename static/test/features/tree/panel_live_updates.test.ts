@@ -24,27 +24,27 @@ beforeEach(async () => {
 afterEach(() => page.unmount());
 
 test("keeps the visible rows in place while children are inserted above", async () => {
-  scrollTreeTo(30 * ROW_HEIGHT_PX);
+  const initialLine = 30;
+  scrollTreeTo(initialLine * ROW_HEIGHT_PX);
   await page.advance();
-  const trackedName = childName(40);
+  const trackedName = childName(40); // Any child in the viewport.
   const getScreenY = (): number => {
     const translateY = Number(/translateY\((-?[\d.]+)px\)/.exec(getRow(trackedName).style.transform)?.[1]);
     return translateY - getScroller().scrollTop;
   };
   const initialY = getScreenY();
   const displacements: number[] = [];
-  // The tree first compensates for an insertion by shifting its rows. Once per second, it replaces that shift with a
-  // change of the scroll position. This loop takes 2.1 s, so it covers both mechanisms.
+  // Insert 300 children above the viewport, one every 7 ms. The tree first compensates by shifting its rows, and once
+  // per second replaces that shift with a change of the scroll position. The 2.1 s cover both mechanisms.
   for (let index = 0; index < 300; index += 1) {
     page.tree.create(`/wide/${childName(3)}-${index}`);
     vi.advanceTimersByTime(7);
     if (getScreenY() !== initialY) displacements.push(getScreenY() - initialY);
   }
   expect(displacements).toEqual([]);
-  // The scroll position started at line 30. Each second brings about 140 insertions.
-  expect(getScroller().scrollTop, "the scroll position must have followed the insertions").toBeGreaterThan(
-    100 * ROW_HEIGHT_PX,
-  );
+  // The scroll position lags behind, but must include at least half of the 140 insertions of one second.
+  const scrolledLines = getScroller().scrollTop / ROW_HEIGHT_PX - initialLine;
+  expect(scrolledLines).toBeGreaterThan(140 / 2);
 });
 
 test("rows follow the scroll distance exactly when frames are slow and children are inserted above", async () => {
@@ -69,20 +69,24 @@ test("rows follow the scroll distance exactly when frames are slow and children 
 });
 
 test("throttles data changes while scrolling, and shows the latest one afterwards", async () => {
+  const name = childName(100);
+  const scrollTopNearRow = 100 * ROW_HEIGHT_PX;
   const displayedTexts = new Set<string | null>();
-  // In each frame, scroll by one pixel and make the data one byte longer. The row displays the size of the data.
-  for (let index = 0; index < 60; index += 1) {
-    scrollTreeTo(100 * ROW_HEIGHT_PX + (index % 2));
-    page.tree.write(`/wide/${childName(100)}`, "x".repeat(index));
+  // Run 60 frames of 17 ms, or about one second. The row displays the size of its data, which grows in every frame.
+  for (let frame = 0; frame < 60; frame += 1) {
+    // Scrolling back and forth by one pixel keeps the row in view.
+    scrollTreeTo(scrollTopNearRow + (frame % 2));
+    page.tree.write(`/wide/${name}`, "x".repeat(frame));
     vi.advanceTimersByTime(17);
-    displayedTexts.add(getRow(childName(100)).textContent);
+    displayedTexts.add(getRow(name).textContent);
   }
-  // The loop takes about a second, and changes are applied every 250 ms while scrolling.
-  expect(displayedTexts.size).toBeGreaterThan(3);
-  expect(displayedTexts.size).toBeLessThan(7);
+  // While scrolling, the tree applies changes only every 250 ms. Expect the first text and four updates, plus or minus
+  // one, instead of 60 texts.
+  expect(displayedTexts.size).toBeGreaterThanOrEqual(4);
+  expect(displayedTexts.size).toBeLessThanOrEqual(6);
   vi.advanceTimersByTime(400);
-  // The last write had 59 bytes.
-  expect(getRow(childName(100)).textContent).toContain("59 B");
+  // The last frame wrote 59 bytes.
+  expect(getRow(name).textContent).toContain("59 B");
 });
 
 test("does not fade highlights while scrolling, and catches up afterwards", async () => {
@@ -98,6 +102,7 @@ test("does not fade highlights while scrolling, and catches up afterwards", asyn
     await page.advance(100);
   }
   expect(getAge()).toBe(initialAge);
+  // Once scrolling has stopped, the tree updates the age every second.
   await page.advance(1200);
   expect(getAge()).toBeGreaterThanOrEqual(initialAge + 3);
 });

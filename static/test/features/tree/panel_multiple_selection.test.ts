@@ -8,6 +8,7 @@ import { clickExpander, getRow, pressKey, scrollTreeTo } from "./panel_dom";
 
 const ROW_HEIGHT_PX = 28;
 
+/** Returns a name such as "n-0000000003". */
 const childName = (index: number): string => `n-${String(index).padStart(10, "0")}`;
 
 let page: TreeHarness;
@@ -30,6 +31,7 @@ beforeEach(async () => {
 
 afterEach(() => page.unmount());
 
+/** `name` is the text of the row: the path of a top-level znode, or the name of any other. */
 const click = async (name: string, init: MouseEventInit = {}): Promise<void> => {
   getRow(name)
     .querySelector(".row-name")
@@ -42,27 +44,35 @@ const pressAndRender = async (key: string, init: KeyboardEventInit = {}): Promis
 };
 const checkedPaths = (): readonly string[] => page.services.znodeSelection.paths;
 
-test("Ctrl-click and Shift-click check znodes, which stay checked when other rows come and go", async () => {
+test("Ctrl-click toggles a znode, and does not check the inspected znode", async () => {
   await click("/config");
-  // The inspected znode is not checked implicitly.
   await click("c_0000000001", { ctrlKey: true });
   expect(checkedPaths()).toEqual(["/election/c_0000000001"]);
   await click("/config", { ctrlKey: true });
-  // Uncheck and recheck this znode, so that it becomes the start of the range for Shift.
   await click("c_0000000001", { ctrlKey: true });
+  expect(checkedPaths()).toEqual(["/config"]);
   await click("c_0000000001", { ctrlKey: true });
   expect(checkedPaths()).toEqual(["/config", "/election/c_0000000001"]);
+});
+
+test("Shift-click adds the range that starts at the last checked znode", async () => {
+  await click("/config", { ctrlKey: true });
+  await click("c_0000000001", { ctrlKey: true });
   await click("/wide", { shiftKey: true });
   expect(checkedPaths()).toEqual(["/config", "/election/c_0000000001", "/election/c_0000000002", "/wide"]);
   expect(page.root.querySelector(".bulk-actions")?.textContent).toContain("4 selected");
+});
+
+test("znodes stay checked when other rows come and go, until a plain click unchecks them all", async () => {
+  for (const name of ["/config", "c_0000000001", "c_0000000002", "/wide"]) await click(name, { ctrlKey: true });
   page.tree.create("/aaa");
   page.tree.remove("/election/c_0000000002");
   await page.advance();
   expect(checkedPaths()).toEqual(["/config", "/election/c_0000000001", "/wide"]);
   expect(getRow("c_0000000001").getAttribute("aria-checked")).toBe("true");
   expect(getRow("/aaa").getAttribute("aria-checked")).toBe("false");
+  // The row of a deleted znode stays for a while, but cannot be checked.
   expect(getRow("c_0000000002").getAttribute("aria-checked")).toBeNull();
-  // A plain click unchecks everything.
   await click("/aaa");
   expect(checkedPaths()).toEqual([]);
 });
@@ -72,8 +82,11 @@ test("znodes stay checked while their page is not loaded", async () => {
   await page.advance();
   await click(childName(3), { ctrlKey: true });
   scrollTreeTo(800 * ROW_HEIGHT_PX);
+  // Children load in pages of 200. A page is unsubscribed 1.5 s after it was last needed.
   await page.advance(4000);
-  expect([...page.tree.open].some((topic) => topic.includes("wide&offset=0"))).toBe(false);
+  const subscriptions = [...page.tree.open];
+  const isFirstPageLoaded = subscriptions.some((key) => key.includes("wide&offset=0"));
+  expect(isFirstPageLoaded).toBe(false);
   expect(checkedPaths()).toEqual(["/wide/n-0000000003"]);
   scrollTreeTo(0);
   await page.advance();
@@ -85,10 +98,11 @@ test("a range checks only its loaded rows, and reports that others were skipped"
   await page.advance();
   await click(childName(3));
   await pressAndRender("End");
+  // Wait until the pages at the start of the range are unloaded.
   await page.advance(3000);
   await click(childName(998), { shiftKey: true });
   expect(page.services.toasts.items.at(-1)?.text).toMatch(/rows in the range are not loaded/);
-  // Children load in pages of 200, and only the pages near the viewport stay loaded.
+  // The last page is still loaded, and its rows are checked.
   expect(checkedPaths().length).toBeGreaterThan(100);
 });
 

@@ -69,7 +69,7 @@ test("renders new rows only when scrolling nears the end of the rendered ones", 
   };
   const initialNames = getNamesAtLine(60);
   expect(initialNames[0]).toBe(childName(60 - OVERSCAN_LINES - LINES_BEFORE_CHILDREN));
-  // Scrolling by four lines stays within the rows that are already rendered.
+  // New rows are rendered once fewer than 8 remain beyond an edge. At line 64, 8 of the 12 remain. At line 72, none do.
   expect(getNamesAtLine(64)).toEqual(initialNames);
   expect(getNamesAtLine(72)[0]).toBe(childName(72 - OVERSCAN_LINES - LINES_BEFORE_CHILDREN));
   // The new child sorts first, so the child with the number 72 moves from position 73 to 74.
@@ -83,7 +83,7 @@ test("fast scrolling applies changes less often, and unsubscribes from the pages
   clickExpander("/wide");
   await page.advance();
   const heights = new Set<string>();
-  // Two seconds at 4,000 px/s.
+  // Scroll 200 px and create a child every 50 ms. That is 4,000 px/s, and more than about 2,000 px/s counts as fast.
   for (let frame = 1; frame <= 40; frame += 1) {
     scrollTreeTo(frame * 200);
     page.tree.create(`/wide/z-${frame}`);
@@ -91,10 +91,12 @@ test("fast scrolling applies changes less often, and unsubscribes from the pages
     heights.add(page.root.querySelector<HTMLElement>(".tree-canvas")!.style.height);
     expect(page.root.querySelector(".row.waiting")).toBeNull();
   }
-  // Each applied update changes the height. During fast scrolling, the 40 changes are combined into a few updates.
+  // Each update changes the height. Without throttling there would be 40, but fast scrolling allows about one a second.
   expect(heights.size).toBeLessThan(7);
+  // Of the six pages, only those near the viewport are subscribed. The first (children 0 to 199) has been passed.
   expect(getSubscribedOffsets().length).toBeLessThan(4);
   expect(getSubscribedOffsets()).not.toContain(0);
+  // Once scrolling has stopped, the remaining changes are applied.
   vi.advanceTimersByTime(400);
   // The viewport now starts at 8,000 px, or line 285, so it shows child 290. The 40 new children are counted.
   expect(getRow(childName(290)).getAttribute("aria-setsize")).toBe("1040");

@@ -1,13 +1,13 @@
-// A search is one subscription for paths and one for data. The fake tree first reports the hits in the first 40% of its
-// znodes, and says that it has searched the first 1,024 bytes of each znode's data.
+// Tests the search in the znode tree. A search is one subscription for paths and one for data. It covers only the first
+// 1,024 bytes of each znode's data, unless the user asks for more.
 import { expect, test } from "vitest";
 import { searchTopic } from "../../../src/live/topics";
 import { mountTree, numberedPaths } from "./search_harness";
 
 const DEFAULT_HIT_LIMIT = 200;
 
-test("starts 200 ms after the last keystroke, and shows progress and early hits", async () => {
-  const page = await mountTree(["/c_00", "/c_01", "/c_02", ...numberedPaths("/other-", 97)]);
+test("starts 200 ms after the last keystroke", async () => {
+  const page = await mountTree();
   page.type("c");
   await page.advance(100);
   page.type("c_0");
@@ -18,6 +18,13 @@ test("starts 200 ms after the last keystroke, and shows progress and early hits"
     searchTopic("c_0", "path", "substring", DEFAULT_HIT_LIMIT),
     searchTopic("c_0", "data", "substring", DEFAULT_HIT_LIMIT),
   ]);
+});
+
+test("shows progress and early hits, and then the result", async () => {
+  const page = await mountTree(["/c_00", "/c_01", "/c_02", ...numberedPaths("/other-", 97)]);
+  page.type("c_0");
+  // At this point, the fake backend has searched the first 40% of the znodes.
+  await page.waitForSearchStart();
   expect(page.statusText).toBe("3 in paths, none in the first 1,024 bytes of data, searched 40 of 100 Cancel");
   await page.waitForSearchEnd();
   expect(page.statusText).toContain("3 in paths, none in the first 1,024 bytes of data.");
@@ -71,6 +78,7 @@ test("can be canceled and restarted", async () => {
   const page = await mountTree(numberedPaths("/item-", 100));
   page.tree.searchDurationMs = 60_000;
   page.type("item");
+  // At this point, the fake backend has searched the first 40% of the znodes.
   await page.waitForSearchStart();
   expect(page.statusText).toContain("searched 40 of 100");
   await page.click("Cancel");
@@ -102,10 +110,12 @@ test("searches paths and data together, and groups the hits", async () => {
     "In data",
   ]);
   expect(page.hitPaths).toEqual(["/never", "/config"]);
+  // The buttons "data" and "all" choose where to search.
   await page.click("data");
   expect(page.hitPaths).toEqual(["/config"]);
   await page.click("all");
   expect(page.hitPaths).toHaveLength(2);
+  // The tree is still shown along with the hits, under its own heading.
   expect(page.root.querySelector(".tree-heading")?.textContent).toBe("All znodes");
 });
 
@@ -129,20 +139,24 @@ test("does not interpret HTML in znode data", async () => {
 test("searches all data on request, and reports what was skipped", async () => {
   const page = await mountTree();
   page.tree.add("/config", {}, "never ends");
-  // The full search is a REST request. `partial_count` is the number of znodes that it could not read in time.
-  const nameHit = (path: string) => ({ path, matched_in: "name", start: 0, end: 5, text: "" });
-  const dataHit = (path: string) => ({ path, matched_in: "data", start: 0, end: 5, text: "never ends" });
-  page.api.handlers.push(({ pathname, query }) =>
-    pathname === "/api/search" && query.get("q") === "never" && query.get("full_data") === "true"
-      ? [200, { hits: [nameHit("/never"), dataHit("/config"), dataHit("/long")], partial_count: 2 }]
-      : undefined,
-  );
+  // The full search is a REST request. Only its data hits are used, because path hits still come from the subscription.
+  const response = {
+    hits: [
+      { path: "/never", matched_in: "name", start: 0, end: 5, text: "" }, // Ignored.
+      { path: "/config", matched_in: "data", start: 0, end: 5, text: "never ends" },
+      { path: "/long", matched_in: "data", start: 0, end: 5, text: "never ends" },
+    ],
+    partial_count: 2, // The number of znodes that could not be read in time.
+  };
+  page.api.handlers.push(({ pathname, query }) => {
+    const isFullSearch = pathname === "/api/search" && query.get("full_data") === "true";
+    return isFullSearch && query.get("q") === "never" ? [200, response] : undefined;
+  });
   page.type("never");
   await page.waitForSearchEnd();
   expect(page.statusText).toContain("in the first 1,024 bytes of data.");
   await page.click("Search all data");
   await page.advance(200);
-  // The response's name hit is ignored. Path hits still come from the fake tree, which has no /never.
   expect(page.hitPaths).toEqual(["/config", "/long"]);
   expect(page.statusText).toContain(
     "None in paths, 2 in data. The search timed out. For 2 znodes, only the first 1,024 bytes were searched",
@@ -162,6 +176,7 @@ test("reports an invalid regular expression", async () => {
   await page.click("regex");
   page.type("(");
   await page.waitForSearchEnd();
+  // The message comes from the backend.
   expect(page.statusText).toContain("missing )");
   expect(page.field.getAttribute("aria-invalid")).toBe("true");
   // The error does not prevent the next search.

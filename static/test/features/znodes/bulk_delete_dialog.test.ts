@@ -3,15 +3,15 @@ import type { RequestHandler } from "../../../gallery/fake_api";
 import { currentTargets } from "../../../src/features/znodes/targets";
 import { mountAsOperator, OK, problem, ZnodeFixture } from "./fixture";
 
-/** Returns a znode as it was when the user selected it. */
-const selected = (path: string, children = 0) => ({ path, version: 2, czxid: "0x2a", children });
+/** Returns a znode as it was when the user selected it. `czxid` is the transaction that created it. */
+const selected = (path: string, { children = 0 } = {}) => ({ path, version: 2, czxid: "0x2a", children });
 
-/** Reports that the subtree at `path` has `znodes` znodes of 100 bytes each. */
+/** Reports the size of the subtree at `path`. Each znode has 100 bytes. `sessions` counts the ephemerals by owner. */
 const countFor =
-  (path: string, znodes: number, overrides: object = {}): RequestHandler =>
+  (path: string, counts: { znodes: number; ephemerals?: number; sessions?: Record<string, number> }): RequestHandler =>
   ({ pathname, path: requestedPath }) =>
     pathname === "/api/subtree" && requestedPath === path
-      ? { exists: true, znodes, bytes: 100 * znodes, ephemerals: 0, unreadable: 0, sessions: {}, ...overrides }
+      ? { exists: true, bytes: 100 * counts.znodes, ephemerals: 0, unreadable: 0, sessions: {}, ...counts }
       : undefined;
 
 /** Reports that every subtree is a single znode of 3 bytes. */
@@ -68,7 +68,8 @@ describe("without children", () => {
     const page = await mountAsOperator(countAsLeaf);
     const { znodeActions, znodeSelection } = page.services;
     znodeSelection.extend([selected("/a"), selected("/b")]);
-    znodeActions.openMenu(page.view, currentTargets(page.view, znodeSelection), { x: 0, y: 0 }, null);
+    const opener = null;
+    znodeActions.openMenu(page.view, currentTargets(page.view, znodeSelection), { x: 0, y: 0 }, opener);
     znodeSelection.extend([selected("/c")]);
     await page.runAction("delete", ...znodeActions.menu!.targets);
     await page.settle();
@@ -91,7 +92,7 @@ describe("without children", () => {
   it("deletes nothing if counting fails", async () => {
     const failOtherCounts: RequestHandler = ({ pathname }) =>
       pathname === "/api/subtree" ? [503, problem("bridge-unavailable", "The bridge did not respond.")] : undefined;
-    const page = await openBulkDelete([selected("/a"), selected("/b")], countFor("/a", 1), failOtherCounts);
+    const page = await openBulkDelete([selected("/a"), selected("/b")], countFor("/a", { znodes: 1 }), failOtherCounts);
     expect(page.text('[role="alert"]')).toContain("The bridge did not respond.");
     await page.click("Delete");
     expect(writeRequests(page)).toEqual([]);
@@ -142,20 +143,21 @@ describe("with children", () => {
   const acceptDeleteJobs: RequestHandler = ({ pathname, body }) =>
     pathname === "/api/jobs/delete" ? [202, { job: finishedJob((body as { path: string }).path) }] : undefined;
 
-  it("requires the total to be typed, and limits each recursive deletion to the count that was shown", async () => {
-    let znodeCountOfA = 4;
-    const counts: RequestHandler[] = [
-      (request) => countFor("/a", znodeCountOfA, { ephemerals: 2, sessions: { "0xbeef": 2 } })(request),
-      countFor("/b", 451, { ephemerals: 1, sessions: { "0xbeef": 1 } }),
-      countFor("/c", 1),
-    ];
-    const page = await openBulkDelete(
-      [selected("/a", 3), selected("/a/x"), selected("/b", 9), selected("/c")],
-      ...counts,
-      acceptDeleteJobs,
-      acceptDeletions,
-    );
-    // The total is 4 + 451 + 1. /a/x is not counted separately, because it is under /a.
+  const SELECTION = [
+    selected("/a", { children: 3 }),
+    selected("/a/x"),
+    selected("/b", { children: 9 }),
+    selected("/c"),
+  ];
+  // The total is 4 + 451 + 1 = 456. /a/x is not counted separately, because it is under /a.
+  const COUNTS = [
+    countFor("/a", { znodes: 4, ephemerals: 2, sessions: { "0xbeef": 2 } }),
+    countFor("/b", { znodes: 451, ephemerals: 1, sessions: { "0xbeef": 1 } }),
+    countFor("/c", { znodes: 1 }),
+  ];
+
+  it("shows the total size, and the size of each subtree", async () => {
+    const page = await openBulkDelete(SELECTION, ...COUNTS);
     expect(page.text()).toContain("Delete 456 znodes?");
     // 456 znodes of 100 bytes are 44.5 KiB.
     expect(page.text(".subtree-size")).toBe(
@@ -163,14 +165,27 @@ describe("with children", () => {
     );
     expect(page.text()).toContain("2 selected znodes have children, which will also be deleted.");
     expect(page.text()).toContain("A znode with children is deleted recursively");
-    // The row of /b has the path and the size in adjacent elements, with no space between them.
-    expect(page.text(".batch")).toContain("/b451 znodes, 44 KiB");
+    // The path and the size are adjacent elements, with no space between them.
+    expect(page.text(".batch")).toContain(["/b", "451 znodes, 44 KiB"].join(""));
+  });
+
+  it("requires the total to be typed", async () => {
+    const page = await openBulkDelete(SELECTION, ...COUNTS);
     expect(page.button("Delete 456 znodes").disabled).toBe(true);
     await page.type("Confirmation", "delete 3");
     expect(page.button("Delete 456 znodes").disabled).toBe(true);
     await page.type("Confirmation", "delete 456");
-    // Znodes created after the user started to confirm must not raise the limit.
-    znodeCountOfA = 400;
+    expect(page.button("Delete 456 znodes").disabled).toBe(false);
+  });
+
+  it("limits each recursive deletion to the count that was shown, even if the subtree has grown", async () => {
+    let hasGrown = false;
+    // The first handler that responds wins, so this one overrides `COUNTS`.
+    const countAfterGrowth: RequestHandler = (request) =>
+      hasGrown ? countFor("/a", { znodes: 400 })(request) : undefined;
+    const page = await openBulkDelete(SELECTION, countAfterGrowth, ...COUNTS, acceptDeleteJobs, acceptDeletions);
+    await page.type("Confirmation", "delete 456");
+    hasGrown = true;
     await page.click("Delete 456 znodes");
     await page.settle();
     expect(writeRequests(page).map(({ method, path, body }) => [method, path, body])).toEqual([
@@ -183,16 +198,20 @@ describe("with children", () => {
   });
 
   it("omits the rule for znodes without children if all selected znodes have children", async () => {
-    const page = await openBulkDelete([selected("/a", 3), selected("/b", 9)], countFor("/a", 4), countFor("/b", 10));
+    const page = await openBulkDelete(
+      [selected("/a", { children: 3 }), selected("/b", { children: 9 })],
+      countFor("/a", { znodes: 4 }),
+      countFor("/b", { znodes: 10 }),
+    );
     expect(page.text()).toContain("A znode with children");
     expect(page.text()).not.toContain("A znode without children");
   });
 
   it("accepts the confirmation with or without a thousands separator", async () => {
     const page = await openBulkDelete(
-      [selected("/a", 3), selected("/b", 9)],
-      countFor("/a", 1_000),
-      countFor("/b", 500),
+      [selected("/a", { children: 3 }), selected("/b", { children: 9 })],
+      countFor("/a", { znodes: 1_000 }),
+      countFor("/b", { znodes: 500 }),
     );
     expect(page.text()).toContain("Type delete 1,500");
     for (const text of ["delete 1,500", "delete 1500"]) {

@@ -1,7 +1,7 @@
 // Tests the behavior that all znode dialogs share.
 import { describe, expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
-import type { ZnodeActionId } from "../../../src/live/view";
+import type { ZnodeActionId } from "../../../src/live/command";
 import { mountAsOperator, subtreeCount as serveSubtreeSize, target, ZnodeFixture } from "./fixture";
 import { waitFor } from "../../support/clock";
 

@@ -3,7 +3,7 @@ import { html } from "lit";
 import { FakeTree } from "../../../gallery/fake_tree";
 import { type RequestHandler, ZNODE_PERMISSIONS, operatorHandler } from "../../../gallery/fake_api";
 import type { ActionTarget } from "../../../src/features/znodes";
-import type { ZnodeActionId } from "../../../src/live/view";
+import type { ZnodeActionId } from "../../../src/live/command";
 import { Fixture } from "../../support/mount";
 
 /** After a name is typed, the form waits briefly and then checks whether the znode exists. This delay covers that. */

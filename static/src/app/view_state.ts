@@ -1,0 +1,124 @@
+import { getSummaryAt, withGroupSummary } from "../features/overview";
+import { statusFromTopic } from "../live/cluster_status";
+import type { ConnectionMonitor } from "../live/connection_monitor";
+import { listClusters } from "../live/list_clusters";
+import type { Diagram, Summary, Timeline } from "../live/protocol";
+import type { TopicStore } from "../live/store";
+import type { Command, ZnodeActionId } from "../live/command";
+import type { ViewState } from "../live/view";
+import type { Recording } from "../playback/recording";
+import type { TimeTravel } from "../playback/time_travel";
+import type { ClockReading } from "../ui/clock";
+import type { Services } from "../ui/services";
+import type { LabController } from "./lab";
+import { lab } from "./lab_loader";
+import type { Navigation } from "./navigation";
+import { getZnodeTargets } from "./znode_targets";
+
+/** The parts of `App` that contribute to the view state. */
+interface AppState {
+  connection: ConnectionMonitor;
+  navigation: Navigation;
+  timeTravel: TimeTravel;
+  /** Controls the demo lab and the classroom. It is null until their code has been loaded. */
+  labController: LabController | null;
+  /** Whether a student's page will mirror the lecturer's once that code has been loaded. */
+  followOnLoad: boolean;
+  permissions: ReadonlySet<string>;
+  /** Whether the page is a standalone HTML export, which has no server. */
+  isRecordingFile: boolean;
+  hasRecording: boolean;
+  readClock: () => ClockReading;
+  dispatch: (command: Command) => void;
+}
+
+interface ViewOptions {
+  services: Services;
+  recording: Recording;
+  /** The user's role until the server has reported one. */
+  role: ViewState["role"];
+  /** The cluster's label, such as "production". */
+  label?: string;
+}
+
+const NO_PERMISSIONS: ReadonlySet<string> = new Set();
+/** The classroom state of a user who is not in a class. */
+const NOT_PARTICIPATING = { phone: "", question: "", answer: "", address: "" };
+
+/** Collects everything that components need for rendering into one object, the view state. */
+export function buildViewState(app: AppState, { services, recording, role, label = "" }: ViewOptions): ViewState {
+  const { store } = services;
+  // `hello` is the server's first frame on a connection, and `heartbeat` is its latest periodic one.
+  const { hello, heartbeat, status: liveStatus } = app.connection;
+  const { group, page, selection, eventChainId, presentationMode } = app.navigation;
+  const { player, isLive } = app.timeTravel;
+  const status = store.value("status");
+  const view: ViewState = {
+    // Topics, which are values that the backend keeps up to date, as of the displayed time.
+    store,
+    status,
+    ensemble: store.value("ensemble"),
+    groups: store.value("groups"),
+    // A group is one application's znodes. If the open group did not exist yet, the main group's values are shown.
+    diagram: group.value("diagram") ?? player.recordedValue<Diagram>("diagram"),
+    timeline: group.value("timeline") ?? player.recordedValue<Timeline>("timeline"),
+    summary: getEventSummary(store, player.at),
+
+    // The demo lab and the classroom.
+    lab: store.value("lab"),
+    classroom: store.value("classroom"),
+    participation: app.labController?.participation ?? NOT_PARTICIPATING,
+    following: app.labController?.following ?? { isLeading: false, isFollowing: app.followOnLoad, url: "" },
+
+    // Time. During time travel, `connection` is the status at the displayed time, and `playback.liveStatus` is the
+    // current one.
+    ...app.readClock(),
+    connection: isLive ? liveStatus : statusFromTopic(status),
+    playback: isLive ? null : { playing: player.playing, liveStatus: app.isRecordingFile ? null : liveStatus },
+    // The displayed time stands still if the live data is stale or the playback is paused.
+    frozen: isLive ? liveStatus.stale : !player.playing,
+    recording: app.hasRecording ? recording : null,
+
+    // What is on screen.
+    page,
+    group: group.path,
+    selection,
+    eventChainId,
+    presentationMode,
+    width: innerWidth,
+    height: innerHeight,
+
+    // The installation. A bridge is a backend process that connects to ZooKeeper.
+    clusters: listClusters(hello, heartbeat),
+    label,
+    viewers: heartbeat?.viewers ?? 0,
+    unreachableBridges: isLive ? (heartbeat?.bridges_down ?? []) : [],
+
+    // The user, and what the user can do.
+    user: hello?.user ?? "",
+    role: hello?.role || role,
+    readOnly: hello?.read_only ?? false,
+    permissions: isLive ? app.permissions : NO_PERMISSIONS,
+    pathPermissions: services.permissions.paths,
+    availableZnodeActions: getAvailableZnodeActions(services, app.navigation),
+    runningActions: services.api.busy,
+    hasEditor: services.editor.open !== null,
+    dispatch: app.dispatch,
+  };
+  // Narrow the summary of events to the open group.
+  const groupView = withGroupSummary(view);
+  // While the class votes on a question, hide anything that would reveal the answer.
+  return lab ? lab.hideAnswers(groupView) : groupView;
+}
+
+/** Returns the summary of recent events. `displayedAt` is null in the live view. */
+function getEventSummary(store: TopicStore, displayedAt: number | null): Summary | null {
+  if (displayedAt === null) return store.value("summary");
+  // During time travel, `value` is the recorded value of a topic, and `latest` is the live one.
+  return getSummaryAt(displayedAt, store.value("summary"), store.latest("summary"), store.latest("scenario")?.current);
+}
+
+function getAvailableZnodeActions(services: Services, navigation: Navigation): ZnodeActionId[] {
+  const paths = getZnodeTargets(services, navigation).map(({ path }) => path);
+  return paths.length ? services.znodeActions.available(paths).map(({ id }) => id) : [];
+}

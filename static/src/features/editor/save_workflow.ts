@@ -1,0 +1,156 @@
+import { type EditableValue, toContentBytes } from "./editable_value";
+import type { EditorContext } from "./editor_context";
+import { applyEncodings, EncodeError } from "./encodings";
+import { loadValue } from "./load_value";
+import { renderAndFocus } from "./render_and_focus";
+import { createReview, type Review } from "./review";
+import type { VersionedData } from "./versioned_data";
+
+/**
+ * Saves the editor's text in two steps: `startReview` shows a diff, and `confirmSave` writes exactly what it showed.
+ *
+ * If another client has written the znode during editing, that version is the `session.conflict`. The review then
+ * compares with that version, and merges its changes if possible.
+ */
+export class SaveWorkflow {
+  /** The diff on display. It compares `theirs`, the value in ZooKeeper, with `mine`, the value to save. */
+  review: Review | null = null;
+  private isDisposed = false;
+
+  constructor(private readonly context: EditorContext) {}
+
+  /** Whether saving would discard another client's changes. */
+  get overwritesChanges(): boolean {
+    const { review } = this;
+    if (!review || !this.context.session.conflict) return false;
+    const isMergedCleanly = review.isMerged && review.conflictLines.length === 0;
+    return !isMergedCleanly;
+  }
+
+  /** Takes the next step, except that the keyboard shortcut never overwrites another client's changes. */
+  async handleSaveShortcut(): Promise<void> {
+    if (!this.review) await this.startReview();
+    else if (!this.overwritesChanges) await this.confirmSave();
+  }
+
+  /** Opens the review, unless nothing has changed or a syntax error needs the user's attention first. */
+  async startReview({ ignoreIssues = false } = {}): Promise<void> {
+    const { session, buffer, changes, footer } = this.context;
+    if (!buffer.codeEditor || this.review || session.phase !== "editing" || session.isDeleted) return;
+    if (changes.isRefreshPending) changes.refresh();
+    if (!changes.isDirty) return footer.showMessage("There are no changes to save.");
+
+    const canConvertToBytes = changes.byteLength !== null;
+    const isInvalid = !canConvertToBytes || (footer.issues.length > 0 && !ignoreIssues);
+    footer.prompt = isInvalid ? "syntax-error" : null;
+    footer.showMessage("");
+    if (isInvalid) return;
+
+    // `remoteChange` announces a write by another client whose data has not been loaded yet.
+    if (session.remoteChange) await session.loadConflict();
+    // `handleSessionChange` opens the review of a conflict.
+    if (session.conflict) return;
+    // `base` is the version that the user is editing.
+    if (session.base) await this.showReview(session.base);
+  }
+
+  async confirmSave(): Promise<void> {
+    const { review } = this;
+    if (!review || review.isIdentical || this.isOutdated(review.target)) return;
+    await this.context.session.save(review.data);
+  }
+
+  /** Replaces the user's edits with the other client's conflicting version. */
+  useTheirVersion(): void {
+    const { review } = this;
+    const { session, buffer } = this.context;
+    const conflict = session.acknowledgeConflict();
+    if (!review || !conflict) return;
+    buffer.replaceValue(review.theirs);
+    this.closeReview({
+      baseValue: review.theirs,
+      message: `Loaded version ${conflict.version}. Undo restores your edits.`,
+    });
+  }
+
+  /** Returns from the review. After a conflict, editing continues with the value that would have been saved. */
+  resumeEditing(): void {
+    const { review } = this;
+    const { session, buffer } = this.context;
+    const conflict = session.acknowledgeConflict();
+    if (!review) return;
+    if (!conflict) return this.closeReview({ baseValue: buffer.baseValue, message: "" });
+    buffer.replaceValue(review.mine);
+    const action = review.isMerged ? "Merged the changes from" : "Saving will overwrite";
+    this.closeReview({ baseValue: review.theirs, message: `${action} version ${conflict.version}.` });
+  }
+
+  /** Creates the znode again with the edited value, after another client has deleted it. */
+  async recreate(): Promise<void> {
+    const { session, buffer } = this.context;
+    const { editedValue } = buffer;
+    const content = editedValue && toContentBytes(editedValue);
+    const data = content && (await this.catchEncodeError(applyEncodings(content, editedValue.encodings)));
+    if (data) await session.recreate(data);
+  }
+
+  /** Opens the review if there is a new conflict, and closes it if the znode has been deleted. */
+  handleSessionChange(): void {
+    const { conflict, isDeleted } = this.context.session;
+    const isNewConflict = conflict !== null && conflict !== this.review?.target;
+    if (isNewConflict) void this.showReview(conflict);
+    else if (isDeleted) this.review = null;
+  }
+
+  /** Drops any review that is still being prepared, because the dialog has closed. */
+  dispose(): void {
+    this.isDisposed = true;
+  }
+
+  /** Whether `version` is no longer the one that a save would replace, because a newer one has been loaded. */
+  private isOutdated(version: VersionedData): boolean {
+    return version !== this.context.session.target;
+  }
+
+  /** Shows the diff for saving over `target`, which is either the version being edited or a conflicting one. */
+  private async showReview(target: VersionedData): Promise<void> {
+    const { host, api, path, session, buffer } = this.context;
+    // `baseValue` is the value without the user's edits. In a conflict, it is the common ancestor for the merge.
+    const { editedValue, baseValue } = buffer;
+    const isConflict = target !== session.base;
+    const theirs = isConflict ? await loadValue(api, path, target.data) : baseValue;
+    if (!editedValue || !theirs) return;
+    const mergeBase = isConflict ? baseValue : null;
+    const review = await this.catchEncodeError(createReview(target, theirs, editedValue, mergeBase));
+    if (!review || this.isDisposed || this.isOutdated(target)) return;
+    // Start over if the user typed while the review was being prepared.
+    const currentText = buffer.codeEditor?.text ?? "";
+    if (currentText !== editedValue.text) return this.showReview(target);
+    this.review = review;
+    host.requestUpdate();
+  }
+
+  /** Returns to the text. From now on, it counts as changed if it differs from `baseValue`. */
+  private closeReview({ baseValue, message }: { baseValue: EditableValue | null; message: string }): void {
+    const { host, buffer, changes, footer } = this.context;
+    this.review = null;
+    footer.prompt = null;
+    footer.message = message;
+    buffer.setBaseValue(baseValue);
+    changes.refresh();
+    void renderAndFocus(host, buffer);
+  }
+
+  /** Returns the promise's result. If it throws `EncodeError`, shows the message and returns null. */
+  private async catchEncodeError<Result>(promise: Promise<Result>): Promise<Result | null> {
+    try {
+      return await promise;
+    } catch (error) {
+      if (!(error instanceof EncodeError)) throw error;
+      const { host, buffer, footer } = this.context;
+      footer.message = `Cannot save: ${error.message}`;
+      void renderAndFocus(host, buffer);
+      return null;
+    }
+  }
+}

@@ -1,0 +1,56 @@
+import type { ViewState } from "../../live/view";
+import type { Services } from "../../ui/services";
+import type { PrefetchScheduler } from "./prefetch_scheduler";
+import type { RowContext } from "./row_element";
+import { getStepsByPath, getViewHighlights, type ViewHighlights } from "./view_highlights";
+
+/** Collects what the rows of the znode tree need besides their own data, such as the selection and the time. */
+export class RowContextBuilder {
+  /** The znodes that are selected, that the selected client owns, or that the overview's event summary mentions. */
+  highlights: ViewHighlights = { selectedPath: null, ownedPaths: [], summaryZnodes: [] };
+
+  private view: ViewState | null = null;
+  private viewReceivedAt = 0;
+  private viewFingerprint = "";
+  /**
+   * A changed row is tinted, and the tint fades with this clock. The clock stands still during scrolling, because each
+   * step of the fade repaints the rows.
+   */
+  private fadeTime = 0;
+
+  constructor(
+    private readonly services: Pick<Services, "permissions" | "znodeSelection">,
+    private readonly tree: Pick<RowContext, "isExpanded" | "activeLine">,
+    private readonly scrollSpeed: Pick<PrefetchScheduler, "isScrolling">,
+  ) {}
+
+  /** Stores the new view state. Returns whether it changes how the rows look. */
+  update(view: ViewState, isSummaryVisible: boolean): boolean {
+    this.view = view;
+    this.viewReceivedAt = performance.now();
+    this.highlights = getViewHighlights(view, isSummaryVisible);
+    // While a recording is played back, tints fade with the playback time, so each new second counts as a change.
+    const playbackSecond = view.playback && Math.floor(view.now / 1000);
+    const previousFingerprint = this.viewFingerprint;
+    this.viewFingerprint = JSON.stringify([this.highlights, playbackSecond]);
+    return this.viewFingerprint !== previousFingerprint;
+  }
+
+  build(): RowContext {
+    const { view, highlights, tree } = this;
+    const { permissions, znodeSelection } = this.services;
+    // `view.now` is the time at which the view state arrived, so advance it unless the view is frozen.
+    const viewAgeMs = view?.frozen ? 0 : performance.now() - this.viewReceivedAt;
+    if (!this.scrollSpeed.isScrolling(performance.now())) this.fadeTime = (view?.now ?? 0) + viewAgeMs;
+    return {
+      now: this.fadeTime,
+      selectedPath: highlights.selectedPath,
+      ownedPaths: new Set(highlights.ownedPaths),
+      stepsByPath: getStepsByPath(highlights),
+      isExpanded: tree.isExpanded,
+      activeLine: tree.activeLine,
+      // Null hides the checkboxes, which are useless to a user who can only read.
+      checkedPaths: permissions.paths.canDoMoreThanRead ? znodeSelection : null,
+    };
+  }
+}

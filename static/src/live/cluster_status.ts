@@ -1,0 +1,76 @@
+// Turns the `status` topic, in which the backend reports on its connection to ZooKeeper, into labels and explanations.
+import { formatCount } from "../format/numbers";
+import type { Status } from "./protocol";
+import type { ConnectionStatus } from "./view";
+
+/** Returns the status to display, assuming that the topic itself is up to date. */
+export function statusFromTopic(status: Status | null): ConnectionStatus {
+  if (!status) return { state: "CONNECTING", since: 0, reason: "Waiting for data.", stale: true };
+  const connection = {
+    state: STATE_LABELS[status.state],
+    since: status.since,
+    reason: describeStatus(status),
+    stale: false,
+  };
+  // A problem is only a warning as long as the cluster is live.
+  return status.problem && connection.state === "LIVE"
+    ? { ...connection, state: "LIVE", hasWarning: true }
+    : connection;
+}
+
+/** The UI label for each cluster state. */
+export const STATE_LABELS = {
+  connecting: "CONNECTING",
+  live: "LIVE",
+  "catching-up": "CATCHING UP",
+  stale: "STALE",
+  "read-only": "READ-ONLY",
+  "no-quorum": "NO QUORUM",
+  "data-directory": "DATA DIRECTORY",
+  down: "BRIDGE DOWN",
+} as const;
+
+/** Describes how Zooscope learns of changes (from log files, the transaction stream or watches), and any limits. */
+export function describeChangeSource({ transactions, data_directory: directory }: Status): {
+  name: string;
+  detail: string;
+} {
+  if (directory) {
+    const detail = directory.loading ? "They are still loading." : "Every logged change is listed with its session.";
+    return { name: "Transaction logs", detail };
+  }
+  return transactions
+    ? { name: "Transaction stream", detail: "Zooscope receives every transaction from the leader." }
+    : {
+        name: "Watch mode",
+        detail: "Watches do not identify the writer, and rapid writes are coalesced into the last value.",
+      };
+}
+
+/** Explains the state. While the tree is loading, `status.read` is the number of znodes read so far. */
+function describeStatus(status: Status): string {
+  if (status.problem) return [status.problem.message, status.problem.hint].filter(Boolean).join(" ");
+  switch (status.state) {
+    case "data-directory":
+      return "The data comes from snapshots and transaction logs, not from a server.";
+    case "connecting":
+      if (status.data_directory) return "Reading the data directory.";
+      return status.read
+        ? `Loading the tree: ${formatCount(status.read)} znodes so far.`
+        : "Connecting to the ensemble.";
+    case "catching-up":
+      return status.read
+        ? `Reloading the tree after a burst of changes: ${formatCount(status.read)} znodes so far.`
+        : "Changes are arriving faster than Zooscope can process them.";
+    case "stale":
+      return "Zooscope has lost its connection to the ensemble.";
+    case "read-only":
+      return "Connected to a server without a quorum. It rejects writes, and reads may be stale.";
+    case "no-quorum":
+      return "Too few servers are up. Writes fail and sessions do not expire.";
+    case "live": {
+      const { name, detail } = describeChangeSource(status);
+      return `${name}. ${detail}`;
+    }
+  }
+}

@@ -1,0 +1,55 @@
+// In the classroom, the students' phones are the candidates of a leader election at /class. While the overview's
+// diagram displays that election, the classroom replaces the overview's summary of events with its own.
+import { render } from "lit";
+import { expect, it } from "vitest";
+import { sample } from "../../../gallery/samples";
+// Installs the hook through which `withGroupSummary` gets the classroom's summary.
+import "../../../src/features/classroom/overview_extension";
+import { withGroupSummary } from "../../../src/features/overview/group_summary";
+import { renderSummary } from "../../../src/features/overview/summary_panel";
+import type { Classroom, Diagram, Node, Summary } from "../../../src/live/protocol";
+import type { ViewState } from "../../../src/live/view";
+
+/** Returns a phone as the diagram knows it: by its session ID and the sequence number of its znode. */
+function diagramNode(id: string, { number }: { number: number }): Node {
+  const irrelevantFields = { slot: 0, numeral: "", state: "alive", since: 0 } as const;
+  return { ...irrelevantFields, id, name: id, group: "/class", number, znode: `/class/c_${number}` };
+}
+
+/** Returns the overview just after the leader, ember, has crashed. Equal numbers link ember to the node 0xa. */
+function viewAfterCrash(): ViewState {
+  const classroom: Classroom = {
+    admission: "open",
+    timeout: 4_000,
+    leader: "ember",
+    phones: {
+      ember: { state: "unresponsive", since: 9_000, number: 0, reason: "crashed" },
+      basil: { state: "in", since: 1_000, number: 1 },
+    },
+  };
+  const diagram: Diagram = {
+    group: "/class",
+    followed: "/election", // The election that the ordinary summary describes.
+    nodes: { "0xa": diagramNode("0xa", { number: 0 }), "0xb": diagramNode("0xb", { number: 1 }) },
+  };
+  const ordinarySummary: Summary = {
+    entries: { server: { id: "server", at: 0, parts: [], marks: [{ n: 1, at: 0, on: "server", ref: "1" }] } },
+    order: ["server"],
+  };
+  return withGroupSummary({ ...sample("five"), now: 9_500, classroom, diagram, summary: ordinarySummary });
+}
+
+it("shows the classroom's own summary", () => {
+  const element = document.createElement("div");
+  render(renderSummary(viewAfterCrash()), element);
+  // The "1" after "crashed" is a step number, and 4 s is the classroom's `timeout`.
+  expect(element.querySelector(".headline")!.textContent.trim().replace(/\s+/g, " ")).toBe(
+    "ember crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone " +
+      "can take over.",
+  );
+});
+
+it("marks step 1 at the crashed phone's node in the diagram", () => {
+  const { marks } = viewAfterCrash().summary!.entries["class"]!;
+  expect(marks).toMatchObject([{ n: 1, ref: "0xa", path: "/class/c_0" }]);
+});

@@ -1,0 +1,61 @@
+// Tests the "Restore…" button in the history of a deleted znode. PATH is /app/config, and /app is missing at first.
+import { expect, it } from "vitest";
+import { waitFor } from "../../support/clock";
+import { createJob } from "../jobs/support";
+import { change, mountHistory, PATH } from "./history_fixture";
+
+interface RestoreRequest {
+  /** Whether to restore the recorded ACLs. */
+  acl: boolean;
+  dry_run: boolean;
+}
+
+/** Reports on a deleted subtree of three znodes whose ACLs were not recorded. They can be created only without ACLs. */
+function buildReport({ acl }: RestoreRequest) {
+  const counts = acl ? { "no-acl": 3 } : { create: 3 };
+  return { counts, differences: [], truncated: false };
+}
+
+/** Opens the dialog that restores PATH. `requests` grows as the dialog sends them. */
+async function openRestoreDialog(deletion = change(1, { kind: "deleted" })) {
+  const page = await mountHistory([deletion]);
+  const requests: RestoreRequest[] = [];
+  page.server.handlers.unshift(({ pathname, body }) => {
+    if (pathname !== "/api/jobs/restore") return undefined;
+    const request = body as RestoreRequest;
+    requests.push(request);
+    return { job: createJob({ id: `job-${requests.length}`, report: buildReport(request) }) };
+  });
+  await page.click("Restore…");
+  return { page, requests };
+}
+
+it("does not restore a deleted znode while its parent is missing", async () => {
+  const { page, requests } = await openRestoreDialog();
+  expect(page.text(".dialog")).toContain("/app does not exist. Restore it first");
+  expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
+  expect(requests).toEqual([]);
+});
+
+it("restores a deleted znode once its parent exists, without ACLs if they were not recorded", async () => {
+  const deletion = change(9, { kind: "deleted" });
+  const { page, requests } = await openRestoreDialog(deletion);
+  // `forest` is the fake znode tree.
+  page.forest.create("/app");
+  await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
+  expect(page.text(".dialog")).toContain("Any client can modify these znodes until you set their ACLs");
+  // The dialog previews the result with dry runs, but must not expose that to the user.
+  expect(page.text(".dialog")).not.toMatch(/import|dry run/i);
+  await page.click("Restore 3 znodes");
+  expect(requests.pop()).toEqual({
+    path: PATH,
+    before: deletion.id, // Restore the state just before the deletion.
+    // By default, existing znodes are not overwritten and ephemeral znodes are not restored.
+    existing: "fail",
+    ephemerals: "skip",
+    acl: false,
+    dry_run: false,
+  });
+  // All earlier requests were previews.
+  expect(requests.every((request) => request.dry_run)).toBe(true);
+});

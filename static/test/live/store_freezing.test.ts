@@ -1,0 +1,91 @@
+// A topic is a value that the browser subscribes to. When the user pauses the page, the store of topics is frozen: it
+// keeps receiving updates, but displays the values from before.
+import { beforeEach, describe, expect, it } from "vitest";
+import { TopicStore } from "../../src/live/store";
+import { delta, snapshot } from "./frames";
+
+/** The requests that the store has sent to the server, such as "subscribe diagram". */
+let requests: string[];
+let store: TopicStore;
+const receivedValues: unknown[] = [];
+const listener = (value: unknown) => void receivedValues.push(value);
+
+beforeEach(() => {
+  requests = [];
+  receivedValues.length = 0;
+  store = new TopicStore((op, topic) => requests.push(`${op} ${topic}`));
+  store.opened();
+});
+
+// `snapshot` and `delta` build frames that set and patch the topic "diagram".
+describe("a frozen TopicStore", () => {
+  it("keeps the displayed value while frozen and shows the latest afterward", () => {
+    store.subscribe("diagram", listener);
+    store.handleFrame(snapshot({ a: 1 }));
+    store.freeze();
+    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
+    store.handleFrame(delta({ a: 3 }, { seq: 3 }));
+    expect(store.value("diagram")).toEqual({ a: 1 });
+    expect(store.latest("diagram")).toEqual({ a: 3 });
+    expect(receivedValues).toEqual([{ a: 1 }]);
+    store.unfreeze();
+    expect(store.value("diagram")).toEqual({ a: 3 });
+    expect(receivedValues).toEqual([{ a: 1 }, { a: 3 }]);
+    expect(requests).toEqual(["subscribe diagram"]);
+  });
+
+  it("keeps the first value of a topic that is subscribed to while frozen", () => {
+    store.freeze();
+    store.subscribe("diagram", listener);
+    store.handleFrame(snapshot({ a: 1 }));
+    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
+    expect(store.value("diagram")).toEqual({ a: 1 });
+    expect(receivedValues).toEqual([{ a: 1 }]);
+  });
+});
+
+// During playback, the store is frozen, and `pin` sets the past value that a topic displays. Listeners that subscribe
+// through `store.live` bypass both, and always get the latest value.
+describe("pinned values", () => {
+  it("shows pinned values while frozen and gives live listeners the latest", () => {
+    const liveValues: unknown[] = [];
+    store.subscribe("diagram", listener);
+    store.live.subscribe("diagram", (value) => liveValues.push(value));
+    store.handleFrame(snapshot({ a: 3 }));
+    store.freeze();
+    store.pin("diagram", { a: 1 }, /* problem */ null, { isJump: true });
+    store.pin("diagram", { a: 2 }, /* problem */ null, { isJump: false });
+    store.handleFrame(delta({ a: 4 }, { seq: 2 }));
+    expect(store.value("diagram")).toEqual({ a: 2 });
+    store.unfreeze({ isJump: true });
+    expect(receivedValues).toEqual([
+      { a: 3 }, // The snapshot.
+      null, // Null announces a jump in time.
+      { a: 1 }, // The first pinned value.
+      { a: 2 }, // The second pinned value, which is not a jump.
+      null, // Unfreezing is another jump.
+      { a: 4 }, // The latest value.
+    ]);
+    expect(liveValues).toEqual([{ a: 3 }, { a: 4 }]);
+  });
+
+  it("lets the freeze callback pin a value for a topic that is first subscribed to while frozen", () => {
+    store.subscribe("diagram", () => {});
+    const newTopics: string[] = [];
+    // The store calls this function for each topic that gets its first listener while frozen.
+    store.freeze((topic) => {
+      newTopics.push(topic);
+      store.pin(topic, { pinnedFor: topic }, /* problem */ null, { isJump: true });
+    });
+    store.subscribe("summary", listener);
+    // A topic with only live listeners needs no pinned value, so it is in neither list below.
+    store.live.subscribe("groups", () => {});
+    expect(newTopics).toEqual(["summary"]);
+    expect(store.topics).toEqual(["diagram", "summary"]);
+    store.unfreeze({ isJump: true });
+    expect(receivedValues).toEqual([
+      { pinnedFor: "summary" }, // The value that the callback pinned before the listener was added.
+      null, // After unfreezing, "summary" has no value, because no snapshot has arrived.
+    ]);
+  });
+});
