@@ -10,6 +10,7 @@ import "./metric_charts";
 import { renderQuorumSummary } from "./quorum_summary";
 import { canReconfigure } from "./reconfig_button";
 import { renderRollingRestart, renderRollingRestartButton } from "./rolling_restart";
+import { renderServerCards } from "./server_cards";
 import { isServing } from "./server_state";
 import { renderServerTable } from "./server_table";
 import "../../ui/styles/status_page.css";
@@ -28,7 +29,7 @@ export class ServersPage extends AppComponent {
   protected override render(): TemplateResult {
     const { view } = this;
     const { value: servers, problem } = this.servers;
-    // The fault tolerance and past elections could reveal the answer to an open classroom question.
+    // The fault tolerance, the server cards and past elections could reveal the answer to an open classroom question.
     const hidesExplanations = overviewHooks.hidesExplanations(view);
     const details = servers?.details ?? {};
     const charts = html`<zs-metric-charts .details=${details}></zs-metric-charts>`;
@@ -36,8 +37,9 @@ export class ServersPage extends AppComponent {
     // when the charts have no current values but the table has the last seen zxids.
     const members = Object.values(view.ensemble?.servers ?? {});
     const showsTableFirst = view.playback !== null || (members.length > 0 && !members.some(isServing));
+    const serverCards = showsTableFirst || hidesExplanations ? nothing : renderServerCards(view);
     return html`<div class="status-page">
-      ${renderQuorumSummary(view, servers, problem)} ${showsTableFirst ? nothing : charts}
+      ${renderQuorumSummary(view, servers, problem, serverCards)} ${showsTableFirst ? nothing : charts}
       ${renderServerTable(view, details)} ${renderRollingRestart(view, servers?.restart)}
       ${hidesExplanations ? nothing : this.renderActions()} ${showsTableFirst ? charts : nothing}
       ${renderConfiguration(view, servers)} ${hidesExplanations ? nothing : renderLeaderHistory(view, servers)}

@@ -12,13 +12,18 @@ const NO_RESPONSE_MESSAGE = "No server has responded yet";
 
 /**
  * Shows whether there is a quorum, how many servers it can lose, and which server is the leader. `servers` is null
- * until the servers' details have loaded, and `problem` is the error if loading failed.
+ * until the servers' details have loaded, and `problem` is the error if loading failed. `serverCards` goes below the rest.
  */
-export function renderQuorumSummary(view: ViewState, servers: Servers | null, problem: Problem | null): TemplateResult {
+export function renderQuorumSummary(
+  view: ViewState,
+  servers: Servers | null,
+  problem: Problem | null,
+  serverCards: unknown,
+): TemplateResult {
   const { ensemble } = view;
   const content =
     ensemble && servers
-      ? renderContent(view, ensemble, servers)
+      ? [renderContent(view, ensemble, servers), serverCards]
       : html`<h1 class="status-headline" id="quorum-title">${getPlaceholder(ensemble, problem)}</h1>`;
   return html`<section class="quorum-summary" aria-labelledby="quorum-title">${content}</section>`;
 }

@@ -3,18 +3,14 @@ import { classMap } from "lit/directives/class-map.js";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
-import type { Quorum, Server, ServerDetail, Servers } from "../../live/protocol";
+import type { Server, ServerDetail, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
-import { icon } from "../../ui/icons";
-import { formatRole, formatRoleDuration, formatServerAddress, ROLE_LABELS, sortServers } from "../overview";
+import { sortServers } from "../overview";
 import { renderMissingMetrics } from "./missing_metrics";
 import { SERVER_COLUMNS, type ServerColumn } from "./server_columns";
-import { renderLastSeen } from "./server_facts";
-import { formatShortServerId, isNumericServerId } from "./server_id";
-import { getServerState, isServing } from "./server_state";
+import { formatServerProblem, isServerSelected, renderServerName } from "./server_name";
+import { getServerState } from "./server_state";
 import "./server_table.css";
-import "./server_name.css";
-import "./server_icon.css";
 
 /** Renders a table with the role and metrics of each server, followed by a note about missing metrics. */
 export function renderServerTable(view: ViewState, details: Servers["details"]): TemplateResult {
@@ -86,64 +82,25 @@ function renderRow(
   columns: readonly ServerColumn[],
   showsVersion: boolean,
 ): TemplateResult {
-  const isSelected = view.selection?.kind === "server" && view.selection.id === server.id;
   const select = () => view.dispatch({ type: "select", selection: { kind: "server", id: server.id } });
-  const version = showsVersion && server.version ? ` · ${escapeInvisible(server.version)}` : "";
-  const vote = formatVote(server, view.ensemble?.quorum.unit);
   const status = formatStatus(server, detail, view.now);
-  const { last_seen: lastSeen } = server;
   // The button is for keyboard users. Its click bubbles up to the row.
   return html`<tr
     role="row"
     class="is-${getServerState(server)}"
     data-server=${server.id}
-    ?data-selected=${isSelected}
+    ?data-selected=${isServerSelected(view, server)}
     @click=${select}
   >
-    <th role="rowheader" scope="row">
-      <button class="server-name" aria-pressed=${isSelected}>
-        ${renderServerIcon(server)}
-        <span class="server-text">
-          <span class="server-title">
-            ${isNumericServerId(server.id) ? html`<span>server ${server.id}</span>` : nothing}
-            <b>${formatRole(server, ROLE_LABELS)}</b>
-            ${vote ? html`<span class="server-vote">${vote}</span>` : nothing}
-          </span>
-          <span class="server-address">${formatServerAddress(server)}${version}</span>
-          ${status ? html`<span class="server-status">${status}</span>` : nothing}
-          ${lastSeen ? html`<span class="server-last-seen">last seen zxid ${renderLastSeen(lastSeen, view.now)}</span>` : nothing}
-        </span>
-      </button>
-    </th>
+    <th role="rowheader" scope="row">${renderServerName(view, server, status, { showsVersion })}</th>
     ${columns.map((column) => renderCell(column, server, detail, view.now))}
   </tr>`;
 }
 
-function renderServerIcon(server: Server): TemplateResult {
-  const state = getServerState(server);
-  return html`<span class="server-icon is-${state}" aria-hidden="true">
-    ${formatShortServerId(server.id)}${state === "leader" ? icon("i-flag") : nothing}
-    ${state === "down" ? icon("i-x") : nothing}
-  </span>`;
-}
-
-/**
- * Describes the server's vote, such as "no vote" or "weight 2". `unit` is what the quorum counts. For a simple
- * majority of servers, a voter needs no description, so the result is "".
- */
-function formatVote(server: Server, unit: Quorum["unit"] = "servers"): string {
-  if (server.voter === false) return "no vote";
-  if (unit === "servers") return "";
-  const weight = `weight ${server.weight ?? 1}`;
-  return unit === "groups" ? `group ${escapeInvisible(server.group ?? "")}, ${weight}` : weight;
-}
-
 function formatStatus(server: Server, { followers, observers }: ServerDetail, now: number): string {
-  const reason = escapeInvisible(server.reason ?? "");
-  if (!isServing(server)) return [reason, formatRoleDuration(server, now)].filter(Boolean).join(", ");
-  if (reason) return reason;
+  const problem = formatServerProblem(server, now);
   const reportsFollowers = server.role === "leading" && followers !== undefined;
-  if (!reportsFollowers) return "";
+  if (problem || !reportsFollowers) return problem;
   return `${pluralize(followers, "follower")}${observers ? `, ${pluralize(observers, "observer")}` : ""} in sync`;
 }
 

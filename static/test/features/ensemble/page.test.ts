@@ -57,6 +57,29 @@ describe("ServersPage", () => {
     expect(page.text()).not.toMatch(/needed|can lose|Alerts|restart/i);
   });
 
+  it("lists the servers above the charts, and selects one on a click", async () => {
+    const servers = [
+      server(1, { role: "leading" }),
+      server(2, { role: "following", lag: 12 }),
+      server(3, { role: "following", lag: undefined }),
+      server(4, { role: "down", reason: "connection refused", since: NOW - 120_000 }),
+    ];
+    const page = await mountPage({ ...getSample("ens-3"), ensemble: ensemble(servers) });
+    expect(page.texts(".server-cards .server-title b")).toEqual(["quorum leader", "follower", "follower", "down"]);
+    const statuses = ["lag 12", "lag unknown", "connection refused, for 2 min"];
+    expect(page.texts(".server-cards .server-status")).toEqual(statuses);
+    page.find(".server-cards .is-down button").click();
+    expect(page.commands).toEqual([{ type: "select", selection: { kind: "server", id: "4" } }]);
+  });
+
+  it("omits the server cards when the table comes first, and during a classroom question", async () => {
+    const outagePage = await mountPage(getSample("ens-noquorum"));
+    expect(outagePage.texts(".server-cards")).toEqual([]);
+    const question = { id: "q", text: "What happens to a write?", options: { a: "refused" }, open: true };
+    const classroomPage = await mountPage(getSample("ens-5"), { classroom: { admission: "open", question } });
+    expect(classroomPage.texts(".server-cards")).toEqual([]);
+  });
+
   it("names the role of each server", async () => {
     const servers = [
       server(1, { role: "following" }),
