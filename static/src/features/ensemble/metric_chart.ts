@@ -56,7 +56,7 @@ export class MetricChart extends Component {
     return html`<figure class="chart" data-kind=${metric.kind}>
       <figcaption data-tooltip=${description}>
         <b>${title}</b> ${unit ? html`<span>${unit}</span>` : nothing}
-        <span class="chart-legend">${legend}</span>
+        <span class="chart-legend ${legend.length === 1 ? "is-single" : ""}">${legend}</span>
       </figcaption>
       <div
         class="chart-canvas"
