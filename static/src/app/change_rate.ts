@@ -4,8 +4,8 @@ import type { ViewState } from "../live/view";
 
 /** The sparkline's scale reaches at least this many changes per second, so that an idle cluster does not look busy. */
 const MIN_SCALE_RATE = 4;
-/** The plot is inset in the 64 × 20 view box, to leave room for the dot at its end. */
-const PLOT = { left: 1, bottom: 17, width: 60, height: 14 };
+/** The plot is inset in the 40 × 14 view box, to leave room for the dot at its end. */
+const PLOT = { left: 1, bottom: 11, width: 36, height: 9 };
 
 /** Renders the top bar's number of znode changes per second, with a sparkline of the last minute. */
 export function renderChangeRate(view: ViewState): TemplateResult | typeof nothing {
@@ -14,8 +14,11 @@ export function renderChangeRate(view: ViewState): TemplateResult | typeof nothi
     class="header-stat rate"
     data-tooltip="Znode changes per second, with a sparkline of the last minute"
   >
-    <svg class="rate-sparkline" viewBox="0 0 64 20" aria-hidden="true">${drawSparkline(view.status.rates ?? [])}</svg>
-    <b>${formatDecimal(view.status.rate ?? 0)}</b> <small>changes/s</small>
+    <span class="rate-value">
+      <b>${formatDecimal(view.status.rate ?? 0)}</b>
+      <svg class="rate-sparkline" viewBox="0 0 40 14" aria-hidden="true">${drawSparkline(view.status.rates ?? [])}</svg>
+    </span>
+    <small>changes/s</small>
   </span>`;
 }
 
@@ -29,6 +32,6 @@ function drawSparkline(rates: readonly number[]) {
   }));
   const path = points.map(({ x, y }) => `${x.toFixed(1)} ${y.toFixed(1)}`).join("L");
   const lastPoint = points.at(-1)!;
-  return svg`<path d=${`M${path}`} fill="none" stroke="currentColor" stroke-width="1.75" stroke-linejoin="round"></path>
-    <circle cx=${lastPoint.x} cy=${lastPoint.y} r="2.6" fill="currentColor"></circle>`;
+  return svg`<path d=${`M${path}`} fill="none" stroke="currentColor" stroke-width="1.5" stroke-linejoin="round"></path>
+    <circle cx=${lastPoint.x} cy=${lastPoint.y} r="2" fill="currentColor"></circle>`;
 }

@@ -130,6 +130,6 @@ export class TopBar extends AppComponent {
 function renderZxid(view: ViewState): TemplateResult | typeof nothing {
   if (!view.status?.zxid) return nothing;
   return html`<span class="header-stat zxid" data-tooltip="Latest transaction ID. The upper 32 bits are the epoch">
-    <small>zxid</small><b class="mono">${formatZxid(view.status.zxid)}</b>
+    <b class="mono">${formatZxid(view.status.zxid)}</b> <small>zxid</small>
   </span>`;
 }
