@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.ensemble.time_series import MAX_SERIES, BucketRing, Row, SeriesKey, format_number
+from zkbridge.ensemble.time_series import MAX_SERIES, BucketRing, Row, SeriesKey, TimeSeries, format_number
 
 RATE: SeriesKey = ("rate", "")
 LATENCY_1: SeriesKey = ("latency", "1")
@@ -115,3 +115,13 @@ def test_rows_match_a_model_that_keeps_every_sample(steps: list[tuple[float, dic
             else:
                 parts = cell.split("/")
                 assert parts[0] == format_number(min(values)) and parts[-1] == format_number(max(values))
+
+
+def test_span_reports_data_from_before_an_outage() -> None:
+    series = TimeSeries()
+    series.add({RATE: 1}, 0)
+    series.add({RATE: 1}, 60_000)
+    assert not series.value("10m").has_older_data
+    series.add({RATE: 1}, 3_600_000)
+    assert series.value("10m").has_older_data
+    assert not series.value("2h").has_older_data

@@ -114,6 +114,16 @@ class BucketRing:
         self._current_bucket = max(self._current_bucket, number)
         self.revision += 1
 
+    @property
+    def start_ms(self) -> Ms:
+        """The start of the period that the ring covers."""
+        return (self._current_bucket - self.size) * self.step_ms
+
+    def has_row_before(self, time_ms: Ms) -> bool:
+        """Return whether the oldest row had ended by ``time_ms``."""
+        oldest_bucket = next(iter(self._rows), None)
+        return oldest_bucket is not None and (oldest_bucket + 1) * self.step_ms <= time_ms
+
     def rows(self) -> dict[str, str]:
         """Return the text of each row by bucket number, oldest first."""
         return {str(number): row.text for number, row in self._rows.items()}
@@ -217,8 +227,17 @@ class TimeSeries:
     def value(self, span: str) -> Charts:
         ring = self.rings[span]
         lines = [Line(kind, server) for kind, server in ring.lines]  # type: ignore[arg-type]
-        duration_ms = DURATION_MS_BY_SPAN[span]
-        return Charts(span, ring.step_ms, duration_ms, lines, ring.rows(), self._is_persisted, self.problem)  # type: ignore[arg-type]
+        has_older_data = any(other.has_row_before(ring.start_ms) for other in self.rings.values())
+        return Charts(
+            span=span,  # type: ignore[arg-type]
+            step=ring.step_ms,
+            length=DURATION_MS_BY_SPAN[span],
+            lines=lines,
+            rows=ring.rows(),
+            persistent=self._is_persisted,
+            problem=self.problem,
+            has_older_data=has_older_data,
+        )
 
 
 def _create_collection(span: str, ring: BucketRing, clock: Callable[[], Ms]) -> Collection[Row]:

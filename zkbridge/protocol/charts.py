@@ -71,6 +71,8 @@ class Charts(Message, frozen=True):
     """Whether the series are stored on disk."""
     problem: Problem | None = None
     """Why the series cannot be stored on disk at the moment."""
+    has_older_data: bool = False
+    """Whether a longer span has data from before this span. If so, missing rows at the start are a gap."""
 
 
 class MetricSeries(Message, frozen=True):

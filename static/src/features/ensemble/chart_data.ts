@@ -76,7 +76,7 @@ export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, 
 }
 
 /** Returns the number of the chart's last bucket: the last complete one, unless a newer one has been received. */
-function getLastBucket(rowKeys: readonly string[], stepMs: number, now: number): number {
+export function getLastBucket(rowKeys: readonly string[], stepMs: number, now: number): number {
   const receivedBuckets = rowKeys.map(Number).filter(Number.isFinite);
   const currentBucket = Math.floor(now / stepMs);
   return Math.max(0, currentBucket - 1, ...receivedBuckets);

@@ -14,6 +14,7 @@ import { TopicController } from "../../ui/topic_controller";
 import { renderColorProbes } from "./chart_colors";
 import { ChartColorsController } from "./chart_colors_controller";
 import { type ChartData, type ChartMetric, parseChartData } from "./chart_data";
+import { fitTimeRange } from "./fit_time_range";
 import "./metric_chart";
 import type { MetricChart } from "./metric_chart";
 import { renderMetricTable } from "./metric_table";
@@ -85,7 +86,8 @@ export class MetricCharts extends AppComponent {
     const { now } = this.view;
     const currentBucket = Math.floor(now / topicValue.step);
     const isUpToDate = this.parsed?.topicValue === topicValue && this.parsed.currentBucket === currentBucket;
-    if (!isUpToDate) this.parsed = { data: parseChartData(topicValue, now), topicValue, currentBucket };
+    if (!isUpToDate)
+      this.parsed = { data: parseChartData(fitTimeRange(topicValue, now), now), topicValue, currentBucket };
   }
 
   protected override render(): TemplateResult {
