@@ -61,8 +61,8 @@ export const APPLICATION_SAMPLES: Record<string, () => SampleParts> = {
     productionCluster(nineApplications(), {
       ensemble: ensemble([
         productionServer(1, { role: "looking" }),
-        productionServer(2, { role: "down" }),
-        productionServer(3, { role: "down" }),
+        productionServer(2, { role: "down", reason: "connection refused" }),
+        productionServer(3, { role: "down", reason: "connection refused" }),
       ]),
       connection: {
         state: "NO QUORUM",

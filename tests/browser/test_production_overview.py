@@ -146,6 +146,8 @@ def test_overview_reports_application_server_and_quorum_failures(
     expect(page.find(".application-state")).to_have_text(["Unknown"] * 7)
     expect(page.find(".tiles > [data-tone=stale]")).to_have_count(5)
     page.tab.set_viewport_size(PHONE_VIEWPORT)
+    expect(page.find(".server-list")).to_contain_text("connection refused")
+    expect(page.find(".server-list")).to_be_in_viewport(ratio=1)
     assert page.tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
     page.tab.set_viewport_size({"width": 360, "height": 800})
     switcher_right = page.find(".clusters summary").evaluate("(element) => element.getBoundingClientRect().right")

@@ -34,13 +34,15 @@ export class ProductionOverview extends AppComponent {
   protected override render(): TemplateResult {
     const directory = this.view.status?.data_directory;
     if (directory) return this.renderDataDirectory(directory);
+    const { ensemble, connection } = this.view;
+    const isOutage = !connection.stale && ensemble?.quorum.has_quorum === false;
     const details = this.servers.value?.details ?? {};
     const showsChangeLog = this.changes.value === "shown";
     const title = showsChangeLog ? "Change log" : "Recent events";
     const tables = html`<div class="overview-tables">
       <zs-application-list></zs-application-list>${renderServerList(this, details)}
     </div>`;
-    return html`<div class="production-overview">
+    return html`<div class="production-overview ${isOutage ? "is-outage" : ""}">
       <h1 class="visually-hidden">Overview</h1>
       ${renderStatusBanner(this)}
       <zs-key-metrics .details=${details}></zs-key-metrics>

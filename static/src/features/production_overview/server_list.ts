@@ -4,7 +4,7 @@ import { formatList } from "../../format/text";
 import { formatTimeOfDay } from "../../format/times";
 import type { Server, ServerDetail, Servers } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
-import { getServerState, SERVER_COLUMNS } from "../ensemble";
+import { getServerState, isServing, SERVER_COLUMNS } from "../ensemble";
 import { formatRole, formatRoleDuration, formatServerAddress, sortServers } from "../overview";
 import { openTarget, renderLink } from "./links";
 import { NO_VALUE } from "./tile";
@@ -54,6 +54,7 @@ function renderRow(host: AppComponent, server: Server, detail: ServerDetail): Te
   const name = html`${id} <span class="mono">${formatServerAddress(server)}</span>`;
   const hasFailed = state === "down" || state === "not-serving";
   const role = server.role === "leading" ? "leader" : formatRole(server);
+  const reason = isServing(server) ? "" : escapeInvisible(server.reason ?? "");
   const cells = COLUMNS.map(({ key, getCell }) => {
     const { value, isWarning } = getCell(server, detail, now);
     return html`<td data-column=${key} class=${isWarning ? "is-warning" : ""}>${value || NO_VALUE}</td>`;
@@ -66,6 +67,7 @@ function renderRow(host: AppComponent, server: Server, detail: ServerDetail): Te
     <th scope="row">${renderLink(host, target, name)}</th>
     <td class="is-${state}">
       ${role} ${hasFailed ? html`<small>${formatRoleDuration(server, now)}</small>` : nothing}
+      ${reason ? html`<small class="server-list-reason">${reason}</small>` : nothing}
     </td>
     ${cells}
   </tr>`;

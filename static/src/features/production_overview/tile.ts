@@ -29,5 +29,7 @@ export function renderTile(host: AppComponent, tile: Tile): TemplateResult {
       ><b>${tile.value}</b> <small>${tile.unit}</small> <small class="tile-note">${tile.note}</small></span
     >
     <span class="tile-chart">${tile.chart}</span>`;
-  return html`<li data-tone=${tile.tone ?? ""}>${renderLink(host, tile.target, content, "tile")}</li>`;
+  return html`<li data-tone=${tile.tone ?? ""} data-empty=${tile.value === NO_VALUE}>
+    ${renderLink(host, tile.target, content, "tile")}
+  </li>`;
 }
