@@ -16,6 +16,8 @@ import { renderStateIcon } from "./application_status";
 import { renderRowTable, STATUS_COLUMN } from "./row_table";
 
 const PAGE_ROWS = 50;
+/** A table with at most this many rows needs no filter, sort menu or row count. */
+const SHORT_TABLE_ROWS = 10;
 const MAX_PAGE_NUMBER = 1_000_000;
 /** An empty table ID requests the application's default table. */
 const DEFAULT_TABLE_ID = "";
@@ -68,6 +70,8 @@ export class ApplicationTables extends AppComponent {
   /** When the last request was sent, and the application's status message at that time. */
   private lastRequest = { at: 0, statusMessage: "" };
   private lastInteractionAt = -Infinity;
+  /** Whether to show the filters, the sort menu and the row count. Once shown, they stay, as they may have the focus. */
+  private showsControls = false;
   private readonly task = new Task(this, {
     // Task compares its arguments by identity, and `query` is a new object every time.
     args: () => [JSON.stringify(this.query)],
@@ -116,6 +120,10 @@ export class ApplicationTables extends AppComponent {
     this.requestError = outcome.problem;
     if (!outcome.ok) return;
     const response = outcome.value;
+    const isFiltered = Boolean(query.filter) || query.problems;
+    // A later click on a column header does not count, because the controls would move the header from under the pointer.
+    const isInitiallySorted = !this.result && query.sort !== STATUS_COLUMN.id;
+    this.showsControls ||= response.matching > SHORT_TABLE_ROWS || isFiltered || isInitiallySorted;
     const isPastLastPage = query.offset > 0 && !response.rows.length && response.progress === undefined;
     // `matching` counts the rows that match the query, on all pages.
     const lastPageNumber = Math.ceil(response.matching / PAGE_ROWS);
@@ -163,6 +171,7 @@ export class ApplicationTables extends AppComponent {
       ${response.progress === undefined ? nothing : renderProgress(response.progress)}
       <div
         class="table-frame"
+        data-table-id=${response.table}
         data-stale=${staleSince !== null}
         @pointermove=${this.recordInteraction}
         @keydown=${this.recordInteraction}
@@ -172,14 +181,21 @@ export class ApplicationTables extends AppComponent {
       ${this.renderPagination(result)}`;
   }
 
-  private renderToolbar(response: ApplicationTable): TemplateResult {
+  private renderToolbar(response: ApplicationTable): unknown {
+    const hasTabs = response.tables.length > 1;
+    if (!hasTabs && !this.showsControls) return nothing;
+    const tabs = html`<div class="segments" role="group" aria-label="Table">
+      ${response.tables.map((summary) => this.renderTab(summary, summary.id === response.table))}
+    </div>`;
+    return html`<div class="table-toolbar">
+      ${hasTabs ? tabs : nothing} ${this.showsControls ? this.renderControls(response) : nothing}
+    </div>`;
+  }
+
+  private renderControls(response: ApplicationTable): TemplateResult {
     const toggleProblems = (event: Event): void =>
       this.changeQuery(this.problemsParam, (event.target as HTMLInputElement).checked ? "yes" : "no");
-    return html`<div class="table-toolbar">
-      <div class="segments" role="group" aria-label="Table">
-        ${response.tables.map((summary) => this.renderTab(summary, summary.id === response.table))}
-      </div>
-      <zs-filter-field
+    return html`<zs-filter-field
         .label=${"Filter rows"}
         .placeholder=${`Filter by text or ${response.columns[0]?.id}:NAME`}
         .value=${this.filterParam.value}
@@ -189,8 +205,7 @@ export class ApplicationTables extends AppComponent {
         <input type="checkbox" .checked=${live(this.problemsParam.value === "yes")} @change=${toggleProblems} />Problems
         only
       </label>
-      ${this.renderSortMenu(response)}
-    </div>`;
+      ${this.renderSortMenu(response)}`;
   }
 
   private renderTab({ id, title, counts }: TableSummary, isOpen: boolean): TemplateResult {
@@ -234,7 +249,7 @@ export class ApplicationTables extends AppComponent {
   }
 
   private renderPagination({ response: { matching, rows }, query: { offset } }: TableResult): unknown {
-    if (!rows.length) return nothing;
+    if (!rows.length || !this.showsControls) return nothing;
     if (matching <= PAGE_ROWS) return html`<p class="table-note" role="status">${pluralize(matching, "row")}</p>`;
     const end = offset + rows.length;
     const pageNumber = offset / PAGE_ROWS + 1;

@@ -44,6 +44,29 @@ it("sorts a column of sizes in descending order first, and keeps the order in th
   expect(page.text("[aria-sort=ascending]")).toBe("Lag");
 });
 
+it("shows only the rows of a single short table, even after sorting it", async () => {
+  const page = await mountTables();
+  await page.click("Lag");
+  expect(page.texts(".table-toolbar, .table-note")).toEqual([]);
+});
+
+it.each([
+  ["a long table", 11, "/"],
+  ["a filter in the URL", 1, "/?filter=pg2"],
+  ["a sort order in the URL", 1, "/?sort=-lag"],
+])("shows the controls for %s", async (_, matching, url) => {
+  const page = await mountTables(() => ({ ...PAGE, matching }), url);
+  expect(page.text(".table-toolbar")).toMatch(/Filter rows.*Problems only.*Sort by/);
+});
+
+it("keeps the controls of a short table when its filter is cleared", async () => {
+  const page = await mountTables(() => PAGE, "/?problems=yes");
+  page.find(".table-option input").click();
+  await page.settle();
+  expect(location.search).toBe("");
+  expect(page.text(".table-toolbar")).toContain("Problems only");
+});
+
 it("refreshes at once when the application's status changes", async () => {
   const page = await mountTables();
   // The periodic refresh comes only after 3 s.
