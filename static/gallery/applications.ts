@@ -68,7 +68,7 @@ export const APPLICATION_SAMPLES: Record<string, () => SampleParts> = {
         state: "NO QUORUM",
         since: NOW - 190_000,
         reason:
-          "The ensemble has no quorum: it needs 2 of 3, has 1. It recovers once enough servers are running and " +
+          "The ensemble needs 2 of 3, has 1. It recovers once enough servers are running and " +
           "have elected a leader.",
         stale: false,
       },

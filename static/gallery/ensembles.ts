@@ -71,8 +71,7 @@ function noQuorum(): SampleParts {
       state: "NO QUORUM",
       since: NOW - 12_000,
       reason:
-        "The ensemble has no quorum: it needs 2 of 3, has 1. It recovers once enough servers are running and " +
-        "have elected a leader.",
+        "The ensemble needs 2 of 3, has 1. It recovers once enough servers are running and " + "have elected a leader.",
       stale: false,
     },
   };

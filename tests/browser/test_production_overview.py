@@ -143,6 +143,7 @@ def test_overview_reports_application_server_and_quorum_failures(
 
     servers.kill(second)
     expect(page.find(".connection-banner")).to_contain_text("No quorum", timeout=SLOW_TIMEOUT_MS)
+    expect(page.find(".connection-banner")).to_contain_text("The ensemble needs 2 of 3")
     expect(page.find(".application-state")).to_have_text(["Unknown"] * 7)
     expect(page.find(".tiles > [data-tone=stale]")).to_have_count(5)
     page.tab.set_viewport_size(PHONE_VIEWPORT)

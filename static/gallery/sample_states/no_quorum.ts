@@ -34,8 +34,7 @@ export function noQuorum(): SampleParts {
       state: "NO QUORUM",
       since,
       reason:
-        "The ensemble has no quorum: it needs 2 of 3, has 1. It recovers once enough servers are running and " +
-        "have elected a leader.",
+        "The ensemble needs 2 of 3, has 1. It recovers once enough servers are running and " + "have elected a leader.",
       stale: false,
     },
   };

@@ -87,6 +87,12 @@ describe("getConnectionStatus", () => {
     expect(getConnectionStatus(inputs()).reason).toMatch(/^Watch mode\. .*do not identify the writer/);
   });
 
+  it("does not repeat the name of the state in the reason for a lost quorum", () => {
+    const problem = { code: "no-quorum", message: "The ensemble has no quorum: it needs 2 of 3, has 1.", hint: "" };
+    const { reason } = getConnectionStatus(inputs({ status: status("no-quorum", { problem }) }));
+    expect(reason).toBe("The ensemble needs 2 of 3, has 1.");
+  });
+
   it("shows a problem as a warning only while the cluster is live", () => {
     const problem = { code: "restored", message: "The ensemble has lost changes.", hint: "It was restored." };
     const result = getConnectionStatus(inputs({ status: status("live", { problem }) }));
