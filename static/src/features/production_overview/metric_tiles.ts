@@ -56,7 +56,7 @@ export function getSessionsTile(view: ViewState, charts: ChartData | null, sessi
   // If the servers do not list their connections, some sessions may be unknown.
   const isLowerBound = sessions.connections === false;
   const value = `${isLowerBound ? "≥ " : ""}${formatCount(sessions.total)}`;
-  return { ...tile, value, note: `with ${pluralize(sessions.ephemerals ?? 0, "ephemeral")}` };
+  return { ...tile, value, note: `(${pluralize(sessions.ephemerals ?? 0, "ephemeral")})` };
 }
 
 /** Shows the number of znodes, and how much it has grown during the trend. */
