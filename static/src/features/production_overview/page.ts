@@ -46,6 +46,7 @@ export class ProductionOverview extends AppComponent {
       <h1 class="visually-hidden">Overview</h1>
       ${renderStatusBanner(this)}
       <zs-key-metrics .details=${details}></zs-key-metrics>
+      ${showsChangeLog || isOutage ? nothing : html`<zs-recent-events latestOnly></zs-recent-events>`}
       <div class="overview-columns">
         ${showsChangeLog ? nothing : tables}
         <section class="overview-events" aria-label=${title}>

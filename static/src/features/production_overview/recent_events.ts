@@ -2,7 +2,7 @@
 // - A summary entry is a sentence about a chain of related events, such as a failover. Its `parts` are pieces of text.
 // - A burst is a series of changes of the same kind to one znode or subtree.
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement, state } from "lit/decorators.js";
+import { customElement, property, state } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import { formatPointInTime } from "../../format/times";
 import type { Burst, Part, SummaryEntry } from "../../live/protocol";
@@ -26,15 +26,25 @@ type Row = { id: string; at: number } & ({ entry: SummaryEntry } | { burst: Burs
 /** Failovers, server events and bursts of znode changes, newest first. */
 @customElement("zs-recent-events")
 export class RecentEvents extends AppComponent {
+  /** Shows only the newest summary entry, on a single line. Bursts are omitted, because most are routine writes. */
+  @property({ type: Boolean }) latestOnly = false;
   @state() private showsAll = false;
   private readonly activity = new TopicController(this, () => "activity" as const);
 
-  protected override render(): TemplateResult {
+  protected override render(): TemplateResult | typeof nothing {
     const { summary } = this.view;
     const entries = Object.values(summary?.entries ?? {})
       .filter(({ id }) => id !== INITIAL_ENTRY_ID)
       .map((entry): Row => ({ id: entry.id, at: entry.at, entry }))
       .sort(compareNewestFirst);
+    if (this.latestOnly) {
+      const [latest] = entries;
+      return latest
+        ? html`<ol class="latest-event" aria-label="Latest event">
+            ${this.renderRow(latest)}
+          </ol>`
+        : nothing;
+    }
     const bursts = Object.entries(this.activity.value?.bursts ?? {})
       .map(([id, burst]): Row => ({ id, at: burst.start, burst }))
       .sort(compareNewestFirst);

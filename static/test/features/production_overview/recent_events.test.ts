@@ -20,6 +20,18 @@ describe("the recent events", () => {
     ]);
   });
 
+  it("are previewed by the latest event that is not a burst", async () => {
+    const entries = {
+      c1: { id: "c1", at: NOW - 60_000, parts: [{ text: "pg1 left." }] },
+      c2: { id: "c2", at: NOW - 30_000, parts: [{ text: "pg1 joined." }] },
+    };
+    const page = await mountOverview(
+      { summary: { entries, order: ["c1", "c2"] } },
+      { activity: { bursts: { burst } } },
+    );
+    expect(page.texts(".latest-event p")).toEqual(["pg1 joined."]);
+  });
+
   it("keep older failovers in view, however many bursts follow", async () => {
     // The "numeral" part refers to a step in a diagram. This page has no diagram, so it shows only "pg1 left."
     const parts = [{ text: "pg1 left " }, { text: "1", kind: "numeral" }, { text: "." }] as const;
