@@ -136,9 +136,9 @@ def test_full_lesson_with_ten_participants(lecturer: Page, open_page: OpenPage, 
     absent.expect_text("You have a new session")
     expect(absent.title).to_contain_text(f"You are {absent.name}")
 
-    # The lecturer closes the class to newcomers, and then ends it.
-    lecturer.button("Close the class").click()
-    expect(lecturer.find(".projector-sidebar")).to_contain_text("The class is closed")
+    # The lecturer locks joining, and then ends the class.
+    lecturer.button("Lock joining").click()
+    expect(lecturer.find(".projector-sidebar")).to_contain_text("Joining is locked")
     latecomer = open_page(None, PHONE_VIEWPORT)
     latecomer.tab.goto(link)
     expect(latecomer.find("main")).to_contain_text("no more phones can join")

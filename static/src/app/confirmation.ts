@@ -34,7 +34,7 @@ export function getConfirmation(request: ActionRequest, view: ViewState): Confir
   const { method, id, body, warning = "" } = request;
   if (method === "classroom.end")
     return buildConfirmation("End the class", [
-      "This closes the sessions of all phones. No phone can join until you open the class again.",
+      "This closes the sessions of all phones. No phone can join until you allow joining again.",
     ]);
   const action = findAction(method);
   if (!action) return null;

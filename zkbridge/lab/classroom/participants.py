@@ -477,8 +477,8 @@ class ClassroomElection:
     def vote(self, answer: AnswerQuestion) -> None:
         """Record or change a vote. Raise `CommandError` if the vote is not accepted."""
         if not self.can_participate(answer.actor):
-            message = "The class is closed, so only participants who have already joined can vote."
-            raise CommandError("invalid-state", message, "Ask the lecturer to open the class.")
+            message = "Joining is locked, so only participants who have already joined can vote."
+            raise CommandError("invalid-state", message, "Ask the lecturer to allow joining.")
         self.poll.answer(answer)
         self.notify_subscribers()
 
@@ -487,7 +487,7 @@ class ClassroomElection:
         now = clock()
         candidate = self._by_login.get(login)
         if not self.can_participate(login):
-            raise CommandError("invalid-state", "The class is closed, so no more phones can join.", "Ask the lecturer.")
+            raise CommandError("invalid-state", "Joining is locked, so no more phones can join.", "Ask the lecturer.")
         if candidate is None or candidate.session is None:
             if candidate is not None and now - candidate.join_requested_at < MIN_REJOIN_INTERVAL_MS:
                 raise CommandError("too-many", "You are rejoining too quickly.", "Wait a second.")

@@ -63,7 +63,7 @@ export function describeLatestEvent(classroom: Classroom, now: number): ClassEve
 /** Describes the current candidates when there is no event to report. */
 function describeQueue({ phones = {}, leader, admission, last }: Classroom, queue: readonly string[]): Part[] {
   if (!queue.length && admission === "closed")
-    return last ? text`The class is over. All sessions were closed.` : text`The class is closed.`;
+    return last ? text`The class is over. All sessions were closed.` : text`Joining is locked.`;
   if (!queue.length) return text`Scan the code, and your phone becomes a node.`;
   const firstSentence = leader
     ? text`${namePart(leader)} leads, because its znode has the lowest sequence number.`

@@ -73,8 +73,8 @@ function renderContent(view: PhoneView, position: QueuePosition | null): unknown
 function renderNotJoined(view: PhoneView, classroom: Classroom): unknown {
   if (view.isBusy || view.wantsSession) return renderMessage("Joining…", "Your phone is opening a session.");
   const isClosed = classroom.admission === "closed";
-  const detail = isClosed ? "The class is closed, so no more phones can join." : "Join, and your phone becomes a node.";
-  // A closed class still admits the phones that have been in it.
+  const detail = isClosed ? "Joining is locked, so no more phones can join." : "Join, and your phone becomes a node.";
+  // While joining is locked, phones that have been in the class can still rejoin.
   const hasJoinedBefore = view.name !== "";
   const offersJoin = !isClosed || hasJoinedBefore;
   return [renderMessage("You are not in line", detail), offersJoin ? renderJoin(view, "Join") : nothing];

@@ -24,8 +24,11 @@ export function renderSidebar(view: ViewState, classroom: Classroom, qrCode: unk
   return html`<aside class="projector-sidebar" aria-label="Join the class">
     ${qrCode}
     <div>
-      <h2>${isOpen ? "Join the class" : "The class is closed"}</h2>
-      <p>${isOpen ? "Your phone becomes a node." : "No more phones can join."} ${phoneCount} in line.</p>
+      <h2>${isOpen ? "Join the class" : "Joining is locked"}</h2>
+      <p>
+        ${isOpen ? "Your phone becomes a node." : "No more phones can join."}
+        <span class="nowrap">${phoneCount} in line.</span>
+      </p>
       ${canJoin ? html`<a class="btn-quiet" href=${clusterUrl("/phone")}>Join on this device</a>` : nothing}
     </div>
     ${isPresenting ? nothing : renderFollowBar(view)} ${isLecturer ? renderLecturerButtons(view, classroom) : nothing}
@@ -58,7 +61,7 @@ function renderLecturerButtons(view: ViewState, classroom: Classroom): TemplateR
 function renderAdmissionButton(view: ViewState, { admission }: Classroom): TemplateResult {
   const isOpen = admission === "open";
   return renderButton(view, {
-    label: isOpen ? "Close the class" : "Open the class",
+    label: isOpen ? "Lock joining" : "Allow joining",
     command: { type: "classroom-action", act: isOpen ? "close" : "open" },
   });
 }

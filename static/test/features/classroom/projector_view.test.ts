@@ -44,11 +44,11 @@ describe("the lecturer's actions", () => {
 
   it("keep their order when their labels change", () => {
     const view = createView(CLASS_WITH_ONE_PHONE, LECTURER_PERMISSIONS);
-    expect(getButtonLabels(view)).toEqual(["Ask a question", "Start presenting", "Close the class", "End the class"]);
-    // The lecturer starts presenting, so that the students' browsers follow this one, and closes the class.
+    expect(getButtonLabels(view)).toEqual(["Ask a question", "Start presenting", "Lock joining", "End the class"]);
+    // The lecturer starts presenting, so that the students' browsers follow this one, and locks joining.
     view.following.isLeading = true;
     view.classroom = { ...CLASS_WITH_ONE_PHONE, admission: "closed" };
-    expect(getButtonLabels(view)).toEqual(["Ask a question", "Stop presenting", "Open the class", "End the class"]);
+    expect(getButtonLabels(view)).toEqual(["Ask a question", "Stop presenting", "Allow joining", "End the class"]);
   });
 
   it("require a confirmation to end the class", () => {
@@ -63,7 +63,7 @@ describe("the lecturer's actions", () => {
       last: { name: "fern", number: 1, at: NOW, reason: "dismissed" },
     };
     expect(renderToText(renderClassroom(createView(endedClass, LECTURER_PERMISSIONS)))).toBe(
-      "Classroom The class is over. All sessions were closed. Open the class",
+      "Classroom The class is over. All sessions were closed. Allow joining",
     );
     expect(renderToText(renderClassroom(createView(endedClass, STUDENT_PERMISSIONS)))).toBe(
       "Classroom The class is over. All sessions were closed.",
