@@ -8,8 +8,16 @@ export interface LabelRequest {
   symbolRadius: number;
   priority: number;
   /** Alternative texts, longest first. The first one that fits is used, and the label is dropped if none fits. */
-  variants: { text: string; width: number }[];
+  variants: LabelVariant[];
   preferredSide: "left" | "right";
+  /** Whether the symbol is unimportant enough for some labels to cover it. It then has no label itself. */
+  isMinor?: boolean;
+}
+
+export interface LabelVariant {
+  text: string;
+  width: number;
+  canCoverMinorSymbols?: boolean;
 }
 
 export interface LabelPlacement {
@@ -21,23 +29,28 @@ export interface LabelPlacement {
 interface OccupiedRange {
   left: number;
   right: number;
+  isMinorSymbol?: boolean;
 }
 
 const SYMBOL_GAP_PX = 4;
 const MIN_CLEARANCE_PX = 2;
 
-/** Places labels between `minX` and `maxX` in order of priority, so that none covers a symbol or another label. */
+/**
+ * Places labels between `minX` and `maxX` in order of priority. No label covers another label, and none covers a symbol
+ * unless its variant allows that.
+ */
 export function placeLabels<Request extends LabelRequest>(
   requests: readonly Request[],
   minX: number,
   maxX: number,
 ): (Request & LabelPlacement)[] {
   const occupiedByLane = new Map<number, OccupiedRange[]>(requests.map(({ y }) => [y, []]));
-  for (const { x, y, symbolRadius } of requests) {
-    occupiedByLane.get(y)!.push({ left: x - symbolRadius, right: x + symbolRadius });
+  for (const { x, y, symbolRadius, isMinor = false } of requests) {
+    occupiedByLane.get(y)!.push({ left: x - symbolRadius, right: x + symbolRadius, isMinorSymbol: isMinor });
   }
   const labels: (Request & LabelPlacement)[] = [];
   for (const request of [...requests].sort((a, b) => b.priority - a.priority || a.x - b.x)) {
+    if (request.isMinor && labels.some((label) => coversSymbol(label, request))) continue;
     const occupied = occupiedByLane.get(request.y)!;
     const placement = findPlacement(request, occupied, minX, maxX);
     if (!placement) continue;
@@ -47,6 +60,10 @@ export function placeLabels<Request extends LabelRequest>(
   return labels;
 }
 
+function coversSymbol(label: LabelRequest & LabelPlacement, { x, y }: LabelRequest): boolean {
+  return label.y === y && x >= label.left && x <= label.left + label.width;
+}
+
 function findPlacement(
   { x, symbolRadius, variants, preferredSide }: LabelRequest,
   occupied: readonly OccupiedRange[],
@@ -54,11 +71,12 @@ function findPlacement(
   maxX: number,
 ): LabelPlacement | null {
   const sides = preferredSide === "right" ? ["right", "left"] : ["left", "right"];
-  for (const { text, width } of variants) {
+  for (const { text, width, canCoverMinorSymbols } of variants) {
+    const obstacles = canCoverMinorSymbols ? occupied.filter(({ isMinorSymbol }) => !isMinorSymbol) : occupied;
     for (const side of sides) {
       const left = side === "right" ? x + symbolRadius + SYMBOL_GAP_PX : x - symbolRadius - SYMBOL_GAP_PX - width;
       const right = left + width;
-      const isFree = occupied.every(
+      const isFree = obstacles.every(
         (other) => right + MIN_CLEARANCE_PX <= other.left || other.right + MIN_CLEARANCE_PX <= left,
       );
       if (isFree && left >= minX && right <= maxX) return { text, left, width };

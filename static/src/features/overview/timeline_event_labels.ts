@@ -48,7 +48,6 @@ const LEFT_SIDE_KINDS = new Set<TimelineEvent["kind"]>([
   "exited",
   "paused",
   "cut",
-  "expired",
   "acknowledged",
   "session",
 ]);
@@ -76,14 +75,21 @@ function requestEventLabel(placed: PlacedEvent, burst: Burst | undefined, isNarr
   const { event, x, y } = placed;
   const texts = isRoutineWrite(placed, burst) ? [] : getEventTexts(placed, burst, isNarrow);
   const isBold = BOLD_KINDS.has(event.kind);
+  const isKeyEvent = isNumberedStep(placed) || event.kind === "leads";
+  const variants = texts.flatMap((text) => {
+    const variant = measureLabel(text, { bold: isBold });
+    // A key event covers the symbols of minor events rather than lose its name.
+    return isKeyEvent && text === getEventName(event) ? [variant, { ...variant, canCoverMinorSymbols: true }] : variant;
+  });
   return {
     id: event.id,
     x,
     y,
     symbolRadius: getSymbolRadius(placed, burst),
     priority: getPriority(placed),
-    variants: texts.map((text) => measureLabel(text, { bold: isBold })),
+    variants,
     preferredSide: LEFT_SIDE_KINDS.has(event.kind) ? "left" : "right",
+    isMinor: getPriority(placed) === DEFAULT_PRIORITY,
     isBold,
     isFailure: false,
   };
@@ -104,13 +110,17 @@ function getSymbolRadius(placed: PlacedEvent, burst: Burst | undefined): number 
   return SYMBOL_RADIUS_PX.event;
 }
 
+function getEventName({ label }: TimelineEvent): string {
+  const name = escapeInvisible(label);
+  return name.length > MAX_NAME_LENGTH ? `${name.slice(0, TRUNCATED_NAME_LENGTH)}…` : name;
+}
+
 /** Returns the texts to try, in order of preference. */
 function getEventTexts(placed: PlacedEvent, burst: Burst | undefined, isNarrow: boolean): string[] {
   const { event } = placed;
   const omitsName = isNarrow && getPriority(placed) < MIN_PRIORITY_FOR_NAME_IF_NARROW;
   const offsetMs = burst ? event.at - burst.start : 0;
-  const fullName = escapeInvisible(event.label);
-  const name = fullName.length > MAX_NAME_LENGTH ? `${fullName.slice(0, TRUNCATED_NAME_LENGTH)}…` : fullName;
+  const name = getEventName(event);
   const shortNames = event.short_label ? [event.short_label] : [];
   // The event is outside a burst, or at its start.
   if (offsetMs === 0) return omitsName ? [] : [name, ...shortNames];

@@ -60,13 +60,13 @@ export function renderTimelineLanes(layout: TimelineLayout, options: LaneOptions
       ({ id }) => id,
       (span) => renderSpan(span, height),
     )}
-    ${layout.links.map(renderCausalLink)}
     ${repeat(
       plainEvents,
       ({ event }) => event.id,
       (placed) => renderEvent(placed, options),
     )}
     ${layout.labels.map(renderLabel)}
+    ${layout.links.map(renderCausalLink)}
     ${layout.gapLabels.map(renderGapLabel)}
     ${steps.map((placed) => renderStep(placed, options))}
     ${options.endsNow ? svg`<path class="live-edge" d="M${scale.right - 1} 0V${height}"></path>` : nothing}`;

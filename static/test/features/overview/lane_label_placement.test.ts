@@ -55,3 +55,12 @@ it("shortens a label rather than dropping it", () => {
   const tight = placeLabels([createRequest("low", 130), createRequest("high", 170, { priority: 9 })], 110, 230);
   expect(tight.find((label) => label.id === "high")!.text).toBe("high");
 });
+
+it("covers only minor symbols with a variant that allows it, and drops their labels", () => {
+  const variants = [{ text: "leads /election", width: 90, canCoverMinorSymbols: true }];
+  const step = createRequest("step", MIN_X + 10, { priority: 9, variants });
+  const placeNextTo = (isMinor: boolean) =>
+    placeLabels([step, createRequest("other", MIN_X + 108, { isMinor })], MIN_X, MAX_X).map(({ id }) => id);
+  expect(placeNextTo(true)).toEqual(["step"]);
+  expect(placeNextTo(false)).toEqual(["other"]);
+});
