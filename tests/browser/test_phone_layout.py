@@ -63,6 +63,8 @@ def test_diagram_stays_in_place_when_headline_grows(operator_state: StorageState
     page = open_page(operator_state, viewport=PHONE_VIEWPORT).open()
     page.any_follower()
     assert page.tab.evaluate(MEASURE_DIAGRAM_SHIFT_SCRIPT) == 0
+    # The lengthened headline overflows at every size, so it gets the smallest one.
+    expect(page.find(".headline")).to_have_css("font-size", "14px")
 
 
 @pytest.mark.usefixtures("demo")

@@ -7,16 +7,18 @@ import { formatDuration, formatTimeAgo } from "../../format/times";
 import type { ViewState } from "../../live/view";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
+import { BREAKPOINTS } from "../../ui/breakpoints";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";
 import { renderAddNodeButton } from "./add_node_button";
 import { renderDismissButton } from "./dismiss_nodes";
+import { fitHeadline } from "./fit_headline";
 import { getNextEntryId, getSummaryPosition, type SummaryPosition } from "./summary_entries";
 import { getSentenceLength, renderSentence } from "./summary_sentence";
 import "./summary.css";
 
 /** The maximum number of characters for each length class. See `classifyLength`. */
-const MAX_CHARACTERS = { short: 120, medium: 150, long: 240 };
+const MAX_CHARACTERS = { short: 150, long: 240 };
 const MIN_DISPLAYED_AGE_MS = 1_000;
 
 /** The headline of the overview: one sentence about what has just happened. */
@@ -29,6 +31,10 @@ export class SummaryPanel extends AppComponent {
 
   protected override render(): TemplateResult {
     return renderSummary(this.view);
+  }
+
+  protected override updated(): void {
+    if (matchMedia(BREAKPOINTS["up-to-phone"]).matches) fitHeadline(this.querySelector(".headline")!);
   }
 }
 
@@ -52,8 +58,7 @@ export function renderSummary(view: ViewState): TemplateResult {
 /** Returns a sentence's length class. The style sheet sets longer sentences in smaller type, so that they fit. */
 function classifyLength(characters: number): string {
   if (characters > MAX_CHARACTERS.long) return "very-long";
-  if (characters > MAX_CHARACTERS.medium) return "long";
-  return characters > MAX_CHARACTERS.short ? "medium" : "short";
+  return characters > MAX_CHARACTERS.short ? "long" : "short";
 }
 
 function renderTime(view: ViewState, { entry, nextId }: SummaryPosition): TemplateResult {
