@@ -34,18 +34,26 @@ export function getCandidates({ anchor, targetId }: AnchoredStep, scene: Diagram
   const center = getSlotCenter(scene.slots, node.slot);
   const aroundRing = getPointsAroundRing(center, scene.slots.ringRadius, radius);
   const lineBoxes = getTextBoxes(center, text, scene.slots);
-  const nextToLine = (index: number): Point[] => getPointsNextToBox(lineBoxes[index], radius);
   // From the top, the lines are the header (the node's name, then its znode), the status and a detail of the status.
   const statusIndex = countHeaderLines(text);
   const detailIndex = statusIndex + 1;
   const lastHeaderIndex = statusIndex - 1;
+  // A marker that sticks out of a narrow slot is wedged between the texts of two nodes, so the ring is a better place.
+  // With several rows of nodes, the ring is too crowded to take every marker.
+  const { detailLevel, rows, slotWidth } = scene.slots;
+  const maxOffset = detailLevel !== "full" && rows === 1 ? slotWidth / 2 - radius : Infinity;
+  const nextToLinesOrRing = (...indexes: number[]): Point[] => {
+    const points = indexes.flatMap((index) => getPointsNextToBox(lineBoxes[index], radius));
+    const sticksOut = ({ x }: Point): boolean => Math.abs(x - center.x) > maxOffset;
+    return [...points.filter((point) => !sticksOut(point)), ...aroundRing, ...points.filter(sticksOut)];
+  };
   switch (anchor) {
     case "status":
-      return [...nextToLine(statusIndex), ...aroundRing];
+      return nextToLinesOrRing(statusIndex);
     case "detail":
-      return [...nextToLine(detailIndex), ...nextToLine(statusIndex), ...aroundRing];
+      return nextToLinesOrRing(detailIndex, statusIndex);
     case "znode":
-      return [...nextToLine(lastHeaderIndex), ...nextToLine(statusIndex), ...aroundRing];
+      return nextToLinesOrRing(lastHeaderIndex, statusIndex);
     case "watch":
       // Use only the arc of the watch that fired. After that arc has faded, the marker moves to the ring, because the
       // node's current watch is not the one that the step describes.

@@ -110,7 +110,8 @@ export function selectSingleStatusLine(node: Node, lines: readonly StatusLine[])
 }
 
 function getEndedSessionLines(node: Node): StatusLine[] {
-  if (isPausedWithoutSession(node)) return [line("fail", "paused"), line("fail", "session expired", "no session")];
+  if (isPausedWithoutSession(node))
+    return [line("fail", "paused"), line("fail", "session expired", "no session", "expired", "lost")];
   if (isRunningWithoutSession(node)) {
     const problem = getPartition(node) || "no session";
     return [

@@ -7,6 +7,8 @@ import type { SlotGrid } from "./slot_grid";
 
 /** The node's name and its znode, which take precedence over a second status line. Tiny slots show neither. */
 const HEADER_LINE_COUNT = 2;
+/** With a smaller gap, the status lines of adjacent nodes read as one phrase. */
+const MIN_GAP_BETWEEN_SLOTS = 7;
 
 /** Returns the status lines for which the slot has space. */
 export function selectStatusLines(node: Node, diagram: Diagram, slots: SlotGrid, now: number): StatusLine[] {
@@ -16,14 +18,16 @@ export function selectStatusLines(node: Node, diagram: Diagram, slots: SlotGrid,
 }
 
 /**
- * Returns the longest variant that leaves `markerWidth` of `width` free for a step marker (a numbered badge). If there
- * is none, the shortest variant may take the full width, because the marker can move.
+ * Returns the longest variant that leaves `markerWidth` of `width` free for a step marker (a numbered badge), and keeps
+ * clear of the adjacent slots. If there is none, the shortest variant may take the full width, because the marker can
+ * move.
  */
 export function fitStatusLine(line: StatusLine, slots: SlotGrid, width: number, markerWidth: number): string {
   const variants = getUniformVariants(line, slots);
   const style = { bold: line.tone !== "plain" };
+  const preferredWidth = Math.min(width - markerWidth, slots.slotWidth - MIN_GAP_BETWEEN_SLOTS);
   return (
-    firstFit(variants, width - markerWidth, slots.fontSize, style) ||
+    firstFit(variants, preferredWidth, slots.fontSize, style) ||
     truncateToWidth(variants.at(-1)!, width, slots.fontSize, style)
   );
 }

@@ -24,9 +24,8 @@ const deadNode = (slot: number): Node =>
 const eightNodes = [node(0), deadNode(1), node(2), deadNode(3), node(4), deadNode(5), node(6), deadNode(7)];
 
 /** Lays out a diagram in which each living node watches its predecessor. */
-const buildScene = (nodes: Node[]): DiagramScene => {
+const buildScene = (nodes: Node[], width = 812): DiagramScene => {
   const diagram = buildDiagram(chain(nodes));
-  const width = 812;
   const layout = layoutDiagram(diagram, sample("failover").ensemble, { width, height: 460 });
   const texts = new Map(
     Object.values(diagram.nodes).map((member) => [member.id, layoutNodeText(member, diagram, layout.slots, NOW)]),
@@ -45,12 +44,19 @@ const buildScene = (nodes: Node[]): DiagramScene => {
 };
 
 it("places a marker lower for the second status line ('detail') than for the first ('status')", () => {
-  const diagramScene = buildScene(eightNodes);
+  const diagramScene = buildScene(eightNodes.slice(0, 4));
   // The first candidate is the preferred position.
   const candidateY = (anchor: "status" | "detail") =>
     getCandidates({ step, anchor, targetId: "node-2" }, diagramScene, MARKER_RADIUS)[0]!.y;
   const minLineSpacing = 10;
   expect(candidateY("detail")).toBeGreaterThan(candidateY("status") + minLineSpacing);
+});
+
+it("places a marker on the ring rather than between the texts of two nodes", () => {
+  const diagramScene = buildScene(eightNodes.slice(0, 7), 358);
+  const { slots } = diagramScene;
+  const marker = layoutStepMarkers([{ step, anchor: "detail", targetId: "node-2" }], diagramScene)[0]!;
+  expect(marker.center.y).toBeLessThan(getSlotCenter(slots, 1).y + slots.ringRadius);
 });
 
 it("keeps a marker off the rings of neighboring nodes if possible", () => {
