@@ -21,7 +21,7 @@ export function renderExpireAction(view: ViewState, node: Node): TemplateResult 
         ?disabled=${isDisabled}
         @click=${() => view.dispatch({ type: "expire-session", sessionId: session })}
       >
-        ${icon("i-bolt")}Expire session…
+        ${icon("i-bolt")}Expire…
       </button>
       <span>${disabledReason || describeEffect(node)}</span>
     </div>
