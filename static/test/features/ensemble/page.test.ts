@@ -64,7 +64,7 @@ describe("ServersPage", () => {
       server(3, { role: "following", lag: undefined }),
       server(4, { role: "down", reason: "connection refused", since: NOW - 120_000 }),
     ];
-    const page = await mountPage({ ...getSample("ens-3"), ensemble: ensemble(servers) });
+    const page = await mountPage({ ...threeHealthyServers(), ensemble: ensemble(servers) });
     expect(page.texts(".server-cards .server-title b")).toEqual(["quorum leader", "follower", "follower", "down"]);
     const statuses = ["lag 12", "lag unknown", "connection refused, for 2 min"];
     expect(page.texts(".server-cards .server-status")).toEqual(statuses);
@@ -73,7 +73,7 @@ describe("ServersPage", () => {
   });
 
   it("omits the server cards when the table comes first, and during a classroom question", async () => {
-    const outagePage = await mountPage(getSample("ens-noquorum"));
+    const outagePage = await mountPage(withRoles(["looking", "down", "down"]));
     expect(outagePage.texts(".server-cards")).toEqual([]);
     const question = { id: "q", text: "What happens to a write?", options: { a: "refused" }, open: true };
     const classroomPage = await mountPage(getSample("ens-5"), { classroom: { admission: "open", question } });
