@@ -170,7 +170,7 @@ export class TopicStore {
     entry.seq = seq;
     entry.awaitingSnapshot = false;
     entry.problem = null;
-    notifyOfLatestValue(entry, this.frozen);
+    notifyOfLatestValue(entry, this);
   }
 
   private applyDelta(entry: TopicEntry, { topic, patch, epoch, seq }: Delta): void {
@@ -185,14 +185,14 @@ export class TopicStore {
     entry.latest = applyPatch(entry.latest, patch);
     entry.seq = seq;
     // Gauges change constantly, so their new values wait for the next render instead of causing one.
-    if (!changesOnlyGauges(patch)) notifyOfLatestValue(entry, this.frozen);
+    if (!changesOnlyGauges(patch)) notifyOfLatestValue(entry, this);
   }
 
   private applyError(topic: string, entry: TopicEntry, problem: Problem): void {
     entry.problem = problem;
     // The subscription continues after an error with the code "failed". Every other error ends it.
     if (problem.code !== "failed") this.handleUnsubscribed(topic, entry);
-    notifyOfLatestValue(entry, this.frozen);
+    notifyOfLatestValue(entry, this);
   }
 
   /** Handles a subscription that the server has ended. If the subscription limit was the cause, retries later. */

@@ -45,9 +45,10 @@ export function pinLatestValue(entry: TopicEntry): void {
 }
 
 /** Notifies the listeners that the server has sent a new value or an error. */
-export function notifyOfLatestValue(entry: TopicEntry, isFrozen: boolean): void {
+export function notifyOfLatestValue(entry: TopicEntry, store: { readonly frozen: boolean }): void {
   callListeners(entry.liveListeners, entry.latest);
-  if (isFrozen) {
+  // Read `frozen` only now, because a live listener may have started or ended time travel.
+  if (store.frozen) {
     // The displayed value must not change, but a topic that has none yet is pinned to the first one that arrives.
     if (entry.pinned) return;
     pinLatestValue(entry);

@@ -69,6 +69,15 @@ describe("pinned values", () => {
     expect(liveValues).toEqual([{ a: 3 }, { a: 4 }]);
   });
 
+  it("displays the latest value if a live listener unfreezes the store", () => {
+    store.subscribe("diagram", listener);
+    store.freeze();
+    store.live.subscribe("diagram", () => store.frozen && store.unfreeze());
+    store.handleFrame(snapshot({ a: 1 }));
+    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
+    expect(store.value("diagram")).toEqual({ a: 2 });
+  });
+
   it("lets the freeze callback pin a value for a topic that is first subscribed to while frozen", () => {
     store.subscribe("diagram", () => {});
     const newTopics: string[] = [];
