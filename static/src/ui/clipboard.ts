@@ -17,8 +17,9 @@ function copyBySelection(text: string): boolean {
   textarea.className = "visually-hidden";
   textarea.setAttribute("aria-hidden", "true");
   const previousFocus = document.activeElement;
-  // While a dialog is open, nothing outside it can be selected.
-  (document.querySelector("dialog[open]") ?? document.body).append(textarea);
+  // While dialogs are open, nothing outside the topmost one can be selected.
+  const topmostDialog = [...document.querySelectorAll("dialog[open]")].at(-1);
+  (topmostDialog ?? document.body).append(textarea);
   textarea.select();
   let wasCopied = false;
   try {
