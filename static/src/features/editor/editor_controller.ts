@@ -100,7 +100,7 @@ export class EditorController implements ReactiveController {
 
   /** Whether the text is an unmodified earlier value, so that closing loses no input. */
   get isUnmodifiedRevert(): boolean {
-    return this.earlierText === this.text;
+    return this.earlierText !== null && this.earlierText === this.text;
   }
 
   /** Handles Escape and Cancel: leaves the review, toggles the close prompt, or closes the dialog. */

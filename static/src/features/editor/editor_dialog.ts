@@ -48,6 +48,8 @@ export class EditorDialog extends Dialog {
     super.disconnectedCallback();
     window.removeEventListener("beforeunload", this.handleBeforeUnload);
     this.diffView?.destroy();
+    // A render failure in an ancestor also removes this element. Its editor is destroyed, so it must not return.
+    this.close();
   }
 
   override handleCloseRequest(): void {

@@ -1,10 +1,23 @@
 // The editor for znode data. Load this module with a dynamic import, to keep CodeMirror out of the main bundle.
+import { truncateName } from "../../format/truncated_names";
 import type { Services } from "../../ui/services";
 import { EditorDialog } from "./editor_dialog";
 
 export { renderSideBySideDiff } from "./side_by_side";
 
-/** Opens the editor. To revert the znode, pass an earlier value as `earlierData`. */
+/**
+ * Opens the editor. To revert the znode, pass an earlier value as `earlierData`.
+ *
+ * Only one editor can be open, because a second one for the same znode would overwrite or delete the first one's draft.
+ */
 export function openEditor(services: Services, path: string, earlierData?: Uint8Array): void {
-  services.dialogs.openOverlay(new EditorDialog(services, path, earlierData));
+  const { dialogs, toasts } = services;
+  const isEditorOpen = dialogs.overlays.some((overlay) => overlay instanceof EditorDialog);
+  if (!isEditorOpen) {
+    dialogs.openOverlay(new EditorDialog(services, path, earlierData));
+  } else if (earlierData) {
+    // Clicking "Undo…" has dismissed its toast, so offer it again.
+    const undo = () => openEditor(services, path, earlierData);
+    toasts.add("problem", `Cannot revert ${truncateName(path)} yet.`, "Close the editor first.", { undo });
+  }
 }

@@ -1,6 +1,7 @@
 // Saving takes two steps. The first Ctrl+S opens the "review", a diff that labels the stored value "Current: version
 // N". The second Ctrl+S writes the value. `page.writes` lists the requests other than GET.
 import { afterEach, beforeEach, expect, it } from "vitest";
+import { openEditor } from "../../../src/features/editor";
 import { waitFor } from "../../support/clock";
 import { EditorDialogHarness } from "./editor_dialog_harness";
 
@@ -95,6 +96,24 @@ it("keeps a draft if the browser closes the dialog", async () => {
   harness.dialog.closest("dialog")!.close();
   await harness.page.settle();
   expect(harness.page.services.dialogs.topmost).toBeNull();
+  await harness.open();
+  expect(harness.dialog.editor.text).toBe("firstx");
+});
+
+it("postpones an undo until the open editor has closed", async () => {
+  const { dialogs, toasts } = harness.page.services;
+  openEditor(harness.page.services, "/a", new TextEncoder().encode("earlier"));
+  expect(dialogs.overlays).toHaveLength(1);
+  await harness.close();
+  toasts.items.at(-1)!.undo!();
+  await waitFor(() => expect(harness.page.texts(".is-mine")).toEqual(["Earlier value (unsaved)"]));
+  dialogs.close(dialogs.topmost);
+});
+
+it("closes and keeps a draft if it is removed from the page", async () => {
+  harness.typeAtEnd("x");
+  harness.dialog.remove();
+  expect(harness.page.services.dialogs.overlays).toHaveLength(0);
   await harness.open();
   expect(harness.dialog.editor.text).toBe("firstx");
 });
