@@ -2,7 +2,7 @@ import type { ChartData } from "./chart_data";
 import { compareServerIds } from "./server_id";
 
 export interface LineStyle {
-  /** The index of a color in metric_charts.css. */
+  /** The index of a color in chart_colors.css. */
   hue: number;
   /** The dash pattern in pixels. It is empty for a solid line. */
   dash: readonly number[];

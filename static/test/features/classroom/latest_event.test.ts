@@ -54,7 +54,8 @@ describe("after the leader has crashed", () => {
   });
 
   it("gives no step number to a phone that has rejoined", () => {
-    const afterRejoin = { ...classroom, phones: { ...phones, fern: connectedPhone(4) } };
+    // fern's position is its rank among the four phones, not its new sequence number.
+    const afterRejoin = { ...classroom, phones: { ...phones, fern: connectedPhone(30) } };
     expect(describeLatestEvent(afterRejoin, NOW).steps.has("fern")).toBe(false);
     expect(summarize(afterRejoin)).toMatch(/fern has rejoined and is 4th in line\.$/);
   });

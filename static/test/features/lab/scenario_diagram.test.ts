@@ -20,7 +20,7 @@ function createViewWithTable({ shown }: { shown: boolean }): ViewState {
     step: 0,
     shown,
   };
-  const steps = [step("Compare the watch types", "running")];
+  const steps = [step("Set the watches", "done"), step("Compare the watch types", "running")];
   return createView(withKillLeaderRun({ state: "running", steps, tables: [table] }));
 }
 

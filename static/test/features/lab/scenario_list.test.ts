@@ -24,7 +24,9 @@ it("shows the scenarios in order with their descriptions", () => {
 });
 
 it("runs a scenario", () => {
-  const view = createView(listScenarios(scenario("kill-leader", "Kill the leader")));
+  const view = createView(
+    listScenarios(scenario("quorum", "Quorum and consensus"), scenario("kill-leader", "Kill the leader")),
+  );
   const root = renderScenarioSection(view);
   // In the request, `hold` postpones the reset of the lab, and `slow` adds pauses for the viewers.
   button(root, "Run: Kill the leader").click();
@@ -46,12 +48,19 @@ it("runs only one scenario at a time", () => {
   expect(button(root, "Run: The herd effect").disabled).toBe(true);
 });
 
-it("shows the result of a scenario's last run", () => {
+it("shows the result of a run next to its scenario as soon as the run has ended", () => {
   const killLeader = scenario("kill-leader", "Kill the leader");
   const { name, title } = killLeader;
   const lastRun = { run: "r1", name, title, state: "failed", user: "ann", started_at: 1, ended_at: 2 } as const;
-  const root = renderScenarioSection(createView({ ...listScenarios(killLeader), past: [lastRun] }));
-  expect(text(root.querySelector(".scenario-list li .scenario-last"))).toBe("failed");
+  const scenarios = {
+    // A run remains the current one after it has ended.
+    ...withKillLeaderRun({ state: "failed" }),
+    ...listScenarios(scenario("quorum", "Quorum and consensus"), killLeader),
+    past: [lastRun],
+  };
+  const root = renderScenarioSection(createView(scenarios));
+  expect(root.querySelector(".scenario-list li:nth-child(1) .scenario-last")).toBeNull();
+  expect(text(root.querySelector(".scenario-list li:nth-child(2) .scenario-last"))).toBe("failed");
 });
 
 it("has no buttons without the permission", () => {
