@@ -76,7 +76,7 @@ describe("ServersPage", () => {
     const outagePage = await mountPage(withRoles(["looking", "down", "down"]));
     expect(outagePage.texts(".server-cards")).toEqual([]);
     const question = { id: "q", text: "What happens to a write?", options: { a: "refused" }, open: true };
-    const classroomPage = await mountPage(getSample("ens-5"), { classroom: { admission: "open", question } });
+    const classroomPage = await mountPage(threeHealthyServers(), { classroom: { admission: "open", question } });
     expect(classroomPage.texts(".server-cards")).toEqual([]);
   });
 
