@@ -30,7 +30,10 @@ interface ResolvedAlertOptions {
   durationMs: number;
 }
 
-/** Builds an alert that has ended. It always has the rule "server-down" and that rule's delay of 5 s. */
+/**
+ * Builds an alert that has ended. The page does not show the rule of such an alert, so all of them use "server-down"
+ * and its delay of 5 s, whatever their message.
+ */
 function resolvedAlert({ message, severity, firedAt, durationMs }: ResolvedAlertOptions) {
   const since = firedAt - 5_000;
   return { rule: "server-down", severity, since, fired_at: firedAt, ended_at: firedAt + durationMs, message };
@@ -44,8 +47,8 @@ export const ALERTS: Record<string, Alerts> = {
       ...RULES,
       "no-quorum": { ...RULES["no-quorum"]!, state: "firing" },
       "server-down": { ...RULES["server-down"]!, state: "firing" },
-      "few workers": { ...RULES["few workers"]!, state: "unknown" },
-      lag: { ...RULES["lag"]!, state: "pending" },
+      "few workers": { ...RULES["few workers"]!, state: "unknown" }, // The rule has no data.
+      lag: { ...RULES["lag"]!, state: "pending" }, // The condition is true, but the delay has not ended.
     },
     // The keys are "RULE:SUBJECT". The subject is a server ID or a path, or empty for the whole ensemble.
     firing: {
@@ -83,6 +86,7 @@ export const ALERTS: Record<string, Alerts> = {
         message: "/service_registry has 2 members, fewer than 3.",
       },
     },
+    // The keys are serial numbers.
     resolved: {
       "1": resolvedAlert({
         message: "Server 2 is down: connection refused.",
@@ -103,6 +107,7 @@ export const ALERTS: Record<string, Alerts> = {
         durationMs: 61_000,
       }),
     },
+    // Three notifications are waiting, because the webhook that receives them is unreachable.
     webhook: { state: "failing", queued: 3, since: NOW - 40_000, reason: "connection refused" },
   },
 };

@@ -34,29 +34,31 @@ import { replayInteractions, replayWriteInteractions } from "./shell_interaction
 
 await loadLab();
 
-const query = new URLSearchParams(location.search);
+const urlParams = new URLSearchParams(location.search);
 const { dataset } = document.documentElement;
-dataset["theme"] = query.get("theme") ?? "light";
+dataset["theme"] = urlParams.get("theme") ?? "light";
 
 const root = document.getElementById("app") as HTMLElement;
 // &sample=failover chooses the state of the cluster. The default is the first sample.
-const sampleName = query.get("sample") ?? Object.keys(SAMPLES)[0] ?? "";
+const sampleName = urlParams.get("sample") ?? Object.keys(SAMPLES)[0] ?? "";
 const sampleView = sample(sampleName, { width: innerWidth, height: innerHeight });
-const page = PAGES.find(({ name }) => name === query.get("page"))?.name ?? "overview";
+// &page=znodes chooses the page.
+const page = PAGES.find(({ name }) => name === urlParams.get("page"))?.name ?? "overview";
 
-const { store, api } = createSampleBackend(query, page, sampleView.store);
+// `store` holds the values that the backend would push over the WebSocket. `api` answers HTTP requests.
+const { store, api } = createSampleBackend(urlParams, page, sampleView.store);
 
 // &group=/kafka opens an application.
 // &clusters=production,staging fills the cluster switcher. The first is the current cluster.
-const clusterNames = query.get("clusters")?.split(",") ?? [];
+const clusterNames = urlParams.get("clusters")?.split(",") ?? [];
 /** The state that the page renders. The functions below replace it, and `draw` publishes it to the components. */
 let view: ViewState = {
   ...sampleView,
-  group: query.get("group") ?? "",
+  group: urlParams.get("group") ?? "",
   store,
   dispatch,
   page,
-  presentationMode: query.has("presentation"),
+  presentationMode: urlParams.has("presentation"),
   clusters: clusterNames.map((name, index) => ({
     name,
     title: name,
@@ -70,6 +72,7 @@ let tabs = updateTabs(NO_TABS, view.selection);
 
 const services = createServices({
   store,
+  // Components read and write their URL query parameters through the router.
   query: new Router(window, () => {}),
   fetch: api.fetch,
   readClock: () => ({ now: view.now, serverNow: view.serverNow }),
@@ -97,11 +100,11 @@ const timeBar = new TimeBarModel(
 
 const shell = new Shell(timeBar);
 
-view = addOptionalFeatures(view, query, scheduleDraw);
-replayInteractions(query, dispatch, toasts);
+view = addOptionalFeatures(view, urlParams, scheduleDraw);
+replayInteractions(urlParams, dispatch, toasts);
 draw();
 // &may grants the permissions to change znodes and the ensemble.
-if (query.has("may")) void enableWrites();
+if (urlParams.has("may")) void enableWrites();
 
 listenForShortcuts(() => view);
 window.addEventListener("resize", () => {
@@ -114,8 +117,9 @@ function scheduleDraw(): void {
 }
 
 function draw(): void {
-  // Time travel becomes available once the time bar has loaded its overview of the recording.
-  view = { ...view, recording: timeBar.overview ? recording : null };
+  // Components offer time travel only if `view.recording` is set.
+  const hasTimeBarLoaded = timeBar.overview !== null;
+  view = { ...view, recording: hasTimeBarLoaded ? recording : null };
   shell.tabs = tabs;
   publishView(view);
   if (!shell.isConnected) root.append(shell);
@@ -206,7 +210,9 @@ async function enableWrites(): Promise<void> {
     pathPermissions: services.permissions.paths,
     permissions: new Set([...view.permissions, ...ensemblePermissions]),
   };
-  api.handlers.unshift(reconfigPreviewHandler(query.get("refuse") ?? ""));
-  replayWriteInteractions(query, view, services);
+  // &refuse=CODE makes the preview of a reconfiguration report a refusal with that code.
+  const refusalCode = urlParams.get("refuse") ?? "";
+  api.handlers.unshift(reconfigPreviewHandler(refusalCode));
+  replayWriteInteractions(urlParams, view, services);
   scheduleDraw();
 }

@@ -1,4 +1,5 @@
-// The fake backend of the gallery's application. Comments that start with "&" describe query parameters.
+// The fake backend behind the gallery, which shows the whole application with sample data. The query string of the
+// gallery's URL configures it. The comments below give examples, such as "&sessions=40".
 import type { TopicStore } from "../src/live/store";
 import type { FakeApi } from "./fake_api";
 import { NOW } from "./samples";
@@ -11,8 +12,8 @@ import { createSampleApi } from "./sample_api";
 import { ALERTS, feedAlerts } from "./alerts";
 import { type ChartSample, feedCharts } from "./charts";
 
-/** These pages show topics of the sample state. The other pages show those of the fake znode tree. */
-const PAGES_WITH_SAMPLE_STORE = ["servers", "alerts", "lab"];
+/** The pages that show the state of the cluster instead of znodes or sessions. */
+const CLUSTER_STATE_PAGES = ["servers", "alerts", "lab"];
 
 interface SampleBackend {
   /** Holds the topics, which are the values that components subscribe to. */
@@ -21,18 +22,27 @@ interface SampleBackend {
   api: FakeApi;
 }
 
-export function createSampleBackend(query: URLSearchParams, page: string, sampleStore: TopicStore): SampleBackend {
+/** `clusterStateStore` holds the state of the sample cluster that the gallery displays, such as a failover. */
+export function createSampleBackend(
+  query: URLSearchParams,
+  page: string,
+  clusterStateStore: TopicStore,
+): SampleBackend {
   const treeStore = createTreeStore(query);
-  const store = PAGES_WITH_SAMPLE_STORE.includes(page) ? sampleStore : treeStore;
-  // &plots=full|gaps|young|empty|problem|average&servers=7&alerts=quiet|firing&span=24h fills the charts and alerts.
-  if (query.has("plots")) {
-    feedCharts(store, Number(query.get("servers") ?? 3), query.get("plots") as ChartSample);
-    feedAlerts(store, ALERTS[query.get("alerts") ?? "quiet"]!);
-  }
+  const store = CLUSTER_STATE_PAGES.includes(page) ? clusterStateStore : treeStore;
+  if (query.has("plots")) addChartsAndAlerts(store, query);
   // &refuse=CODE makes every write fail with that problem code.
   const api = createSampleApi(query.get("refuse"));
   api.handlers.unshift(watchesHandler);
   return { store, api };
+}
+
+function addChartsAndAlerts(store: TopicStore, query: URLSearchParams): void {
+  // &plots=full|gaps|young|empty|problem|average chooses the charts' data, and &servers=7 the number of servers.
+  const serverCount = Number(query.get("servers") ?? 3);
+  feedCharts(store, serverCount, query.get("plots") as ChartSample);
+  // &alerts=quiet|firing chooses the alerts.
+  feedAlerts(store, ALERTS[query.get("alerts") ?? "quiet"]!);
 }
 
 /** Returns a store that serves the fake znode tree and the sample sessions. */
@@ -41,6 +51,7 @@ function createTreeStore(query: URLSearchParams): TopicStore {
   // &sessions=40 sets the number of sessions, and &no-admin-server simulates a cluster without AdminServer.
   const hasAdminServer = !query.has("no-admin-server");
   const sessions = sampleSessions(Number(query.get("sessions") ?? 3), { hasAdminServer });
+  // The tree serves the topics about znodes itself, and calls this function for the others.
   tree.getOtherTopic = (name, params) => {
     if (name === "sessions") return querySessions(sessions, params, { hasAdminServer });
     if (name === "session") return previewExpiry(sessions, params.get("id") ?? "");

@@ -30,9 +30,9 @@ function addScenario(view: ViewState, query: URLSearchParams): ViewState {
   const sampleName = query.get("scenario") ?? "";
   const buildScenarios = SCENARIO_SAMPLES[sampleName];
   if (!buildScenarios) return view;
-  // The store ignores the data of a topic that has no subscriber.
+  // The store holds named values, called topics. It ignores the data of a topic that has no subscriber.
   view.store.subscribe("scenario", () => {});
-  view.store.handleFrame({ type: "snapshot", topic: "scenario", epoch: 1, seq: 1, data: { ...buildScenarios() } });
+  sendSnapshot(view, "scenario", { ...buildScenarios() });
   return withPermissions(view, "scenario.run");
 }
 
@@ -52,8 +52,11 @@ function addClassroom(view: ViewState, query: URLSearchParams): ViewState {
   return {
     ...view,
     classroom: classroom(NOW, studentCount, questionState),
+    // The user has not answered a question yet. `address` is the URL with which students join.
     participation: { phone: query.get("own") ?? "", question: "", answer: "", address: INVITE_URL },
+    // `isLeading` means that this page presents to the class, and `url` is the page being presented.
     following: { isLeading: isLecturer && isPresenting, isFollowing: false, url: isPresenting ? "/classroom" : "" },
+    // The permission to run scenarios is what identifies the lecturer.
     permissions: new Set(isLecturer ? ["scenario.run"] : []),
     status: { ...view.status!, lab: true },
   };
@@ -67,16 +70,14 @@ function addWorkload(view: ViewState, query: URLSearchParams, redraw: () => void
   const data = buildWorkload(view, query.get("workload") ?? "");
   view.store.subscribe("workload", redraw);
   // The gallery's fake backend responds to subscriptions after a delay. Wait, so that this snapshot arrives last.
-  setTimeout(
-    () => view.store.handleFrame({ type: "snapshot", topic: "workload", epoch: 1, seq: 9, data }),
-    WORKLOAD_DELAY_MS,
-  );
+  setTimeout(() => sendSnapshot(view, "workload", data), WORKLOAD_DELAY_MS);
   return { ...withPermissions(view, "workload.run"), status: { ...view.status!, lab: true } };
 }
 
 function buildWorkload(view: ViewState, variant: string): Workload {
   if (variant === "") return workload(view.diagram);
   if (variant === "wrong") {
+    // Task 741 has two results.
     return workload(view.diagram, { violation_count: 1, violations: [{ task: 741, kind: "twice", at: NOW }] });
   }
   // The workers are taken from the diagram, and a finished workload has none.
@@ -89,6 +90,11 @@ function buildWorkload(view: ViewState, variant: string): Workload {
     waiting: 0,
     rate: 0,
   });
+}
+
+/** Sets a topic's value, as the server would. `epoch` and `seq` are arbitrary, because no deltas follow. */
+function sendSnapshot(view: ViewState, topic: string, data: unknown): void {
+  view.store.handleFrame({ type: "snapshot", topic, epoch: 1, seq: 1, data });
 }
 
 function withPermissions(view: ViewState, ...permissions: string[]): ViewState {

@@ -1,4 +1,3 @@
-import { showsApplicationList } from "../features/overview";
 import { ExpireDialog } from "../features/sessions";
 import { ConnectionMonitor } from "../live/connection_monitor";
 import type { SocketState } from "../live/connection_status";
@@ -13,17 +12,19 @@ import type { ClockReading } from "../ui/clock";
 import type { Services } from "../ui/services";
 import type { ThemeSwitcher } from "../ui/theme";
 import { ActionRunner } from "./action_runner";
+import { closeDeletedGroup } from "./close_deleted_group";
 import { closeTopmost } from "./close_topmost";
 import { focusSearch } from "./focus_search";
 import { GroupSubscription } from "./group_subscription";
 import type { LabController } from "./lab";
 import { lab, loadLab } from "./lab_loader";
-import { Navigation } from "./navigation";
+import { DEFAULT_GROUP, Navigation } from "./navigation";
+import { openDialog } from "./open_dialog";
 import { renderOnTopicChanges } from "./render_on_topic_changes";
+import { reportLoadError } from "./report_load_error";
 import type { Router } from "./router";
 import type { Route } from "./route";
 import { showRouteTime } from "./route_time";
-import { ShortcutsDialog } from "./shortcuts_dialog";
 import { buildViewState } from "./view_state";
 import { getZnodeTargets } from "./znode_targets";
 
@@ -57,9 +58,6 @@ const NAVIGATION_COMMANDS = new Set<Command["type"]>([
   "toggle-pause",
 ]);
 
-/** A group is a znode whose children represent an application's processes. This path selects the default group. */
-const MAIN_GROUP = "";
-
 /**
  * The page's central controller. It routes commands to the parts of the page, and combines their state into the view
  * state. Most of that state comes from the store, whose topics are named values that the backend keeps up to date.
@@ -77,8 +75,10 @@ export class App {
   /** Whether to follow the lecturer once the lab code has loaded. After that, `labController` holds this state. */
   followOnLoad = false;
   permissions: ReadonlySet<string> = new Set();
+  /** Runs the actions that change the cluster or the lab, such as stopping a server. */
   private readonly actionRunner: ActionRunner;
   private unsubscribeFromSecurity: (() => void) | null = null;
+  /** Loading a route's time is asynchronous. This identifies the route whose result is still wanted. */
   private lastAppliedRoute: Route | null = null;
 
   constructor(private readonly options: AppOptions) {
@@ -115,11 +115,14 @@ export class App {
     const { services, router, onChange } = this.options;
     const { store } = services;
     renderOnTopicChanges(services, this.navigation, onChange);
-    store.subscribe("groups", () => this.closeDeletedGroup());
-    this.navigation.group.switchTo(MAIN_GROUP);
+    // A group is a znode whose children represent an application's processes.
+    store.subscribe("groups", () => {
+      if (this.timeTravel.isLive) closeDeletedGroup(this.navigation, services.toasts, () => this.view());
+    });
+    this.navigation.group.switchTo(DEFAULT_GROUP);
     // A live page learns from the hello frame whether it is in a lab. A recording file has no hello frame, so it
     // always loads the lab code.
-    if (this.isRecordingFile) this.startLab().catch(this.reportLoadError);
+    if (this.isRecordingFile) this.startLab();
     this.openRoute(router.start());
     this.navigation.restorePresentationMode();
   }
@@ -133,6 +136,7 @@ export class App {
   /** `now` is the displayed time, and `serverNow` is the current time on the server. */
   readClock(): ClockReading {
     const { serverNow } = this.connection;
+    // The live view shows the time of its data, which falls behind `serverNow` while the data is stale.
     const liveNow = this.connection.getDataTime(serverNow);
     // `player.at` is null in the live view.
     return { now: this.timeTravel.player.at ?? liveNow, serverNow };
@@ -160,6 +164,7 @@ export class App {
     return this.timeTravel.timeBar.overview !== null;
   }
 
+  /** What the URL describes: the page, the selection, the group and, during time travel, the displayed time. */
   private get route(): Route {
     const at = this.timeTravel.linkableTime;
     return { ...this.navigation.route, ...(at === null ? {} : { at }) };
@@ -180,7 +185,7 @@ export class App {
         navigation.eventChainId = command.id;
         return;
       case "toggle-presentation":
-        // Presentation mode is unavailable for a data directory, which has no servers to show in the diagram.
+        // When Zooscope reads a ZooKeeper data directory offline, there are no servers to present in the diagram.
         return navigation.setPresentationMode(!navigation.presentationMode && !this.view().status?.data_directory);
       case "toggle-pause":
         timeTravel.player.toggle(this.view().now, { hasRecording: this.hasRecording });
@@ -189,11 +194,7 @@ export class App {
         timeTravel.player.goLive();
         return this.updateUrl();
       case "seek":
-        void timeTravel.seek(command.at, { afterEvent: command.after ?? false }).then(() => {
-          const [slowestSpeed] = SPEEDS;
-          if (command.slowMotion) timeTravel.player.play(slowestSpeed);
-        });
-        return;
+        return void this.seek(command);
       case "step-event":
         return void timeTravel.stepToEvent(command.direction);
       case "run-action":
@@ -218,11 +219,19 @@ export class App {
           goLive: () => this.dispatch({ type: "go-live" }),
         });
       case "open-dialog":
-        return this.openDialog(command);
+        if (command.name === "question") return this.labController?.openQuestionDialog();
+        return openDialog(command.name, this.options, () => this.view());
       default:
         // The remaining commands belong to the lab and the classroom.
         return this.labController?.handleCommand(command);
     }
+  }
+
+  /** Shows the time `at`. With `after`, it includes the event at that time. With `slowMotion`, playback then starts. */
+  private async seek({ at, after = false, slowMotion }: Extract<Command, { type: "seek" }>): Promise<void> {
+    await this.timeTravel.seek(at, { afterEvent: after });
+    const [slowestSpeed] = SPEEDS;
+    if (slowMotion) this.timeTravel.player.play(slowestSpeed);
   }
 
   /** Handles the first frame of a connection, which describes the user and the installation. */
@@ -231,7 +240,7 @@ export class App {
     const hasSeveralClusters = (hello.clusters ?? []).length > 1;
     void this.options.services.permissions.load(this.permissions, hasSeveralClusters);
     this.updateSecuritySubscription();
-    if (hello.lab) this.startLab().catch(this.reportLoadError);
+    if (hello.lab) this.startLab();
   }
 
   /** Subscribes to the "security" topic only while the user is allowed to read it. */
@@ -245,8 +254,12 @@ export class App {
     }
   }
 
+  private startLab(): void {
+    this.createLabController().catch((error: unknown) => reportLoadError(error, this.options.services.toasts));
+  }
+
   /** Loads the lab code if necessary, and creates `labController` once. */
-  private async startLab(): Promise<void> {
+  private async createLabController(): Promise<void> {
     const { LabController } = lab ?? (await loadLab());
     if (this.labController) return;
     const { services, onChange } = this.options;
@@ -265,6 +278,7 @@ export class App {
     onChange();
   }
 
+  /** Sets whether this page mirrors the lecturer's. */
   private setFollowing(isFollowing: boolean): void {
     this.followOnLoad = isFollowing;
     if (this.labController) this.labController.following.isFollowing = isFollowing;
@@ -280,43 +294,10 @@ export class App {
     this.navigation.applyRoute(route);
   }
 
+  /** Puts the current route into the address bar and, if the lecturer is presenting, sends it to the students. */
   private readonly updateUrl = (): void => {
     this.options.router.show(this.route);
     this.labController?.shareRoute(this.route);
     this.options.onChange();
   };
-
-  private readonly reportLoadError = (error: unknown): void => {
-    console.error(error);
-    const hint = "Check that Zooscope is running, and reload the page.";
-    this.options.services.toasts.add("problem", "Part of the page could not be loaded.", hint);
-  };
-
-  private closeDeletedGroup(): void {
-    const { path, isDeleted } = this.navigation.group;
-    if (!isDeleted || !this.timeTravel.isLive) return;
-    this.navigation.switchGroup(MAIN_GROUP);
-    const hint = showsApplicationList(this.view()) ? "" : "Showing the main group instead.";
-    this.options.services.toasts.add("done", `${path} no longer exists.`, hint);
-  }
-
-  private openDialog(command: Extract<Command, { type: "open-dialog" }>): void {
-    const { dialogs } = this.options.services;
-    switch (command.name) {
-      case "keys":
-        return dialogs.open(new ShortcutsDialog());
-      case "save":
-        return void import("../playback/save_dialog").then(
-          ({ SaveDialog }) => dialogs.open(new SaveDialog(this.options.recording, this.view())),
-          this.reportLoadError,
-        );
-      case "share":
-        return void import("./share_dialog").then(
-          ({ ShareDialog }) => dialogs.open(new ShareDialog()),
-          this.reportLoadError,
-        );
-      case "question":
-        return this.labController?.openQuestionDialog();
-    }
-  }
 }

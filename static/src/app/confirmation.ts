@@ -29,9 +29,9 @@ export interface Confirmation {
   losesQuorum: boolean;
 }
 
-/** Describes what an action will do. Returns null if its target no longer exists. */
+/** Returns the texts of the dialog that asks the user to confirm an action, or null if its target no longer exists. */
 export function getConfirmation(request: ActionRequest, view: ViewState): Confirmation | null {
-  const { method, id, body, warning = "" } = request;
+  const { method, body, warning = "" } = request;
   if (method === "classroom.end")
     return buildConfirmation("End the class", [
       "This closes the sessions of all phones. No phone can join until you allow joining again.",
@@ -39,13 +39,15 @@ export function getConfirmation(request: ActionRequest, view: ViewState): Confir
   const action = findAction(method);
   if (!action) return null;
   if (method === ROLLING_RESTART.method) return getRollingRestartConfirmation(warning, view);
+  // `lab` is the lazily loaded module of the demo lab, the only place where a network link can be cut.
   if (method === "link.cut" && lab) {
     return lab.getPartitionConfirmation(body as PartitionRequest, warning);
   }
-  if (method.startsWith("server.")) return getServerConfirmation(`${action.label} server ${id}`, request, view);
+  if (method.startsWith("server.")) return getServerConfirmation(action.label, request, view);
   return getNodeConfirmation(action.label, request, view);
 }
 
+/** Describes stopping or killing a node. */
 function getNodeConfirmation(verb: string, { method, id }: ActionRequest, { diagram }: ViewState): Confirmation | null {
   const node = diagram?.nodes[id];
   if (!node || !diagram) return null;
@@ -53,12 +55,8 @@ function getNodeConfirmation(verb: string, { method, id }: ActionRequest, { diag
   return buildConfirmation(`${verb} ${truncateName(node.name)}`, [describeAction(node, diagram)]);
 }
 
-function buildConfirmation(label: string, paragraphs: string[], { losesQuorum = false } = {}): Confirmation {
-  return { title: `${label}?`, paragraphs, buttonLabel: losesQuorum ? `${label} anyway` : label, losesQuorum };
-}
-
 function getServerConfirmation(
-  label: string,
+  verb: string,
   { method, id, warning }: ActionRequest,
   { ensemble }: ViewState,
 ): Confirmation | null {
@@ -70,7 +68,9 @@ function getServerConfirmation(
       "It is not a member of the ensemble. Its process is stopped and its files are deleted.",
     ]);
   if (!server || !ensemble) return null;
+  const label = `${verb} server ${id}`;
   if (warning) return buildConfirmation(label, [warning], { losesQuorum: true });
+  // The forecast is for an outage. It does not apply to a removal, which changes the size of the ensemble.
   const losesQuorum = method !== "server.remove" && forecastQuorum(server, ensemble, method).lost;
   return buildConfirmation(label, getConfirmationParagraphs(method, server, ensemble), { losesQuorum });
 }
@@ -78,12 +78,18 @@ function getServerConfirmation(
 function getRollingRestartConfirmation(warning: string, view: ViewState): Confirmation {
   const title = "Start a rolling restart?";
   if (warning) return { title, paragraphs: [warning], buttonLabel: "Start anyway", losesQuorum: true };
+  const isDemoLab = Boolean(view.status?.lab);
   const paragraphs = [
     "Servers restart one at a time, the leader last. Each restart waits until the previous server has rejoined.",
     "When the leader restarts, writes fail until a new leader is elected.",
-    view.status?.lab
+    isDemoLab
       ? "Clients reconnect to another server and keep their sessions."
       : "Zooscope does not restart the servers. It shows which one you can restart next.",
   ];
   return { title, paragraphs, buttonLabel: "Start", losesQuorum: false };
+}
+
+/** `label` names the action, as in "Kill server 1". It becomes both the title and the button's text. */
+function buildConfirmation(label: string, paragraphs: string[], { losesQuorum = false } = {}): Confirmation {
+  return { title: `${label}?`, paragraphs, buttonLabel: losesQuorum ? `${label} anyway` : label, losesQuorum };
 }

@@ -1,4 +1,8 @@
 import "./inspector.css";
+import "./pane_content.css";
+import "./cluster_summary.css";
+import "./pane_actions.css";
+import "./inspector_responsive.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { getApplicationName } from "../features/applications";

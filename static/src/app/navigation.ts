@@ -10,7 +10,7 @@ import type { Route } from "./route";
 const PRESENTATION_STORAGE_KEY = "zooscope.presentation";
 
 /** The group path while the user has not opened a group. The backend then chooses which one to show. */
-const DEFAULT_GROUP = "";
+export const DEFAULT_GROUP = "";
 
 /**
  * What the user is looking at: the page, the selection and the open group.

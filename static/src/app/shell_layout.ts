@@ -1,4 +1,4 @@
-// Decides which parts of the frame are shown on the current page.
+// Decides which panels surround the current page: the inspector, the znode tree, the banner and the time bar.
 import { showsApplicationList, showsApplicationPage } from "../features/overview";
 import type { PageName } from "../live/location";
 import type { ViewState } from "../live/view";
@@ -26,8 +26,10 @@ export function isApplicationListLayout(view: ViewState): boolean {
 
 /** Whether the inspector has something to show: a selected item, or an application that was opened from the list. */
 export function isInspecting(view: ViewState): boolean {
+  // The classroom page is meant for a projector and has no inspector, so a selection does not count there.
   const hasSelection = view.selection !== null && view.page !== "classroom";
-  const hasOpenedApplication = isApplicationListLayout(view) && view.group !== "";
+  const openApplicationPath = view.group;
+  const hasOpenedApplication = isApplicationListLayout(view) && openApplicationPath !== "";
   return hasSelection || hasOpenedApplication;
 }
 
@@ -45,7 +47,8 @@ export function showsTree(view: ViewState): boolean {
 export function showsCriticalBanner(view: ViewState): boolean {
   // The list of applications has its own status banner, unless it shows ZooKeeper's files instead of a live cluster.
   const hasStatusBanner = isApplicationListLayout(view) && !view.status?.data_directory;
-  return view.page !== "health" && !hasStatusBanner;
+  const pageNamesProblems = view.page === "health" || hasStatusBanner;
+  return !pageNamesProblems;
 }
 
 /**

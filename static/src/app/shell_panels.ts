@@ -1,4 +1,5 @@
-// The content of the shell's panels. shell.ts imports the custom elements that are used here.
+// The content of the shell's panels. The shell has the same panels on every page, so each function returns `nothing`
+// where its panel is unused. shell.ts imports the custom elements that are used here.
 //
 // `lab` renders the parts that only the teaching cluster has: a lecturer's scripted scenarios, questions to the class
 // and injected faults. It is null for a production cluster.
@@ -9,11 +10,11 @@ import { lab } from "./lab_loader";
 import { getPage } from "./pages";
 import { isApplicationListLayout, isDiagramLayout } from "./shell_layout";
 
-/** Renders the bar with which a lecturer presents this page and students follow it. */
+/** Renders the bar with which a lecturer leads the class through the pages, and students follow along. */
 export function renderFollowBar(view: ViewState): unknown {
-  const isLecturersProjector = view.presentationMode && view.following.isLeading;
-  const isHidden = view.page === "classroom" || isLecturersProjector;
-  return isHidden ? nothing : lab?.renderFollowBar(view);
+  const isLecturerPresenting = view.presentationMode && view.following.isLeading;
+  const isOnProjector = view.page === "classroom" || isLecturerPresenting;
+  return isOnProjector ? nothing : lab?.renderFollowBar(view);
 }
 
 /** Renders the znode tree. On the znodes page, it is the main content, so the heading and banners go above it. */
@@ -24,6 +25,7 @@ export function renderTreeColumn(view: ViewState): TemplateResult {
           <div class="tree-connection-banner"><zs-connection-banner></zs-connection-banner></div>
           ${lab?.renderQuestionPanel(view, { isCompact: true })}${lab?.renderScenarioBar(view)}`
       : nothing;
+  // The tree highlights the znodes that the overview's summary mentions, unless a question has replaced the summary.
   const isSummaryVisible = view.page === "overview" && !lab?.isQuestionOpen(view);
   return html`${header}<zs-tree-panel .isSummaryVisible=${isSummaryVisible}></zs-tree-panel>`;
 }
@@ -52,18 +54,24 @@ export function renderTimeline(view: ViewState): unknown {
   return isMissingFromRecording ? nothing : html`<zs-timeline></zs-timeline>`;
 }
 
-/** Renders a page other than the diagram and the tree, with the running scenario and the open question. */
+/** Renders the main content, unless that is the diagram or the tree, which have their own panels. */
 export function renderPage(view: ViewState): unknown {
+  // In production, the overview shows one application or the list of all applications instead of the diagram.
   if (showsApplicationPage(view)) return html`<zs-application-page></zs-application-page>`;
   if (isApplicationListLayout(view)) return html`<zs-production-overview></zs-production-overview>`;
   const page = getPage(view.page);
+  // The overview and znodes pages have no `render`.
   if (!page.render) return nothing;
+  // `data_directory` is set when ZooKeeper's files are viewed offline.
   if (page.needsServers && view.status?.data_directory)
     return html`<h1 class="title">${page.title}</h1>
       <p class="explanation">This page needs running servers, so it is not available for a data directory.</p>`;
-  // A scenario can pause until the lecturer continues it, so its question and controls are shown on other pages too.
+
+  // A scenario can pause until the lecturer continues it, so its bar and its question are added to the page. The lab's
+  // own pages get no bar, and the classroom page shows the question itself.
+  const scenarioBar = page.labOnly ? nothing : lab?.renderScenarioBar(view);
   const question = view.page === "classroom" ? nothing : lab?.renderQuestionPanel(view, { isCompact: true });
-  return html`${page.labOnly ? nothing : lab?.renderScenarioBar(view)}${page.render()}${question}`;
+  return html`${scenarioBar}${page.render()}${question}`;
 }
 
 /** Renders a heading for screen readers, because the overview and the tree have no visible title. */

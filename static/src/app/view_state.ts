@@ -11,7 +11,7 @@ import type { TimeTravel } from "../playback/time_travel";
 import type { ClockReading } from "../ui/clock";
 import type { Services } from "../ui/services";
 import type { LabController } from "./lab";
-import { lab } from "./lab_loader";
+import { lab as labModule } from "./lab_loader";
 import type { Navigation } from "./navigation";
 import { getZnodeTargets } from "./znode_targets";
 
@@ -22,7 +22,7 @@ interface AppState {
   timeTravel: TimeTravel;
   /** Controls the demo lab and the classroom. It is null until their code has been loaded. */
   labController: LabController | null;
-  /** Whether a student's page will mirror the lecturer's once that code has been loaded. */
+  /** Whether a student's page will follow (mirror) the lecturer's page as soon as `labController` exists. */
   followOnLoad: boolean;
   permissions: ReadonlySet<string>;
   /** Whether the page is a standalone HTML export, which has no server. */
@@ -58,11 +58,13 @@ export function buildViewState(app: AppState, { services, recording, role, label
     store,
     status,
     ensemble: store.value("ensemble"),
+    // The protocol calls an application, such as an election or a lock, a group.
     groups: store.value("groups"),
-    // A group is one application's znodes. If the open group did not exist yet, the main group's values are shown.
+    summary: getEventSummary(store, player.at),
+    // `group` is the application that the user has opened. Time travel may go back to before it existed, and then falls
+    // back to the recording of the default application. In the live view, `recordedValue` returns null.
     diagram: group.value("diagram") ?? player.recordedValue<Diagram>("diagram"),
     timeline: group.value("timeline") ?? player.recordedValue<Timeline>("timeline"),
-    summary: getEventSummary(store, player.at),
 
     // The demo lab and the classroom.
     lab: store.value("lab"),
@@ -107,15 +109,18 @@ export function buildViewState(app: AppState, { services, recording, role, label
   };
   // Narrow the summary of events to the open group.
   const groupView = withGroupSummary(view);
-  // While the class votes on a question, hide anything that would reveal the answer.
-  return lab ? lab.hideAnswers(groupView) : groupView;
+  // The lab's code is loaded on demand. While the class votes on a question, it hides whatever would reveal the answer.
+  return labModule ? labModule.hideAnswers(groupView) : groupView;
 }
 
 /** Returns the summary of recent events. `displayedAt` is null in the live view. */
 function getEventSummary(store: TopicStore, displayedAt: number | null): Summary | null {
   if (displayedAt === null) return store.value("summary");
-  // During time travel, `value` is the recorded value of a topic, and `latest` is the live one.
-  return getSummaryAt(displayedAt, store.value("summary"), store.latest("summary"), store.latest("scenario")?.current);
+  const recordedSummary = store.value("summary");
+  const liveSummary = store.latest("summary");
+  const scenarioRun = store.latest("scenario")?.current;
+  // The key event of a lab scenario is summarized only afterward, so a replay takes that entry from the live summary.
+  return getSummaryAt(displayedAt, recordedSummary, liveSummary, scenarioRun);
 }
 
 function getAvailableZnodeActions(services: Services, navigation: Navigation): ZnodeActionId[] {

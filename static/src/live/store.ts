@@ -32,22 +32,31 @@ export interface LiveTopics extends TopicSource {
 /** "listeners" receive the displayed value of a topic, and "liveListeners" receive the latest one. */
 type ListenerSetName = "listeners" | "liveListeners";
 
+interface TimeChange {
+  /**
+   * Whether the displayed time skips instead of advancing continuously. Listeners then receive null before the new
+   * value, so that they do not mistake the differences for events.
+   */
+  isJump: boolean;
+}
+
 export type SendRequest = (op: "subscribe" | "unsubscribe", topic: string) => void;
 
 /** The delay before subscribing again after the server has ended a subscription because there were too many. */
 const RESUBSCRIBE_DELAY_MS = 30_000;
 
 /**
- * Holds the values of the subscribed topics, and keeps them current by applying the server's snapshots and deltas. For
- * pausing and time travel, the store can be frozen: it then displays "pinned" values, while it continues to track the
- * latest ones.
+ * Holds the values of the subscribed topics, and keeps them current by applying the server's snapshots and deltas.
+ *
+ * The page normally displays each topic's latest value. While the user pauses or views an earlier time (time travel),
+ * the store is frozen: the page displays a fixed, "pinned" value, and the latest value is updated in the background.
  */
 export class TopicStore {
   private readonly entries = new Map<string, TopicEntry>();
-  /** True while paused or time traveling, when `value` can differ from `latest`. */
+  /** True between `freeze` and `unfreeze`. */
   frozen = false;
   private isConnected = false;
-  /** During time travel, looks up the recorded value of a newly subscribed topic, and passes it to `pin`. */
+  /** Set while frozen if there is a recording. Looks up a topic's recorded value, and passes it to `pin`. */
   private pinRecordedValue: ((topic: string) => void) | null = null;
 
   constructor(private readonly sendRequest: SendRequest) {}
@@ -74,6 +83,7 @@ export class TopicStore {
     const entry = this.entries.get(topic) ?? this.addEntry(topic);
     const isLive = listenerSet === "liveListeners";
     const needsPinnedValue = this.frozen && !isLive && !entry.pinned;
+    // A topic that is first displayed after `freeze` must show the same point in time as the others.
     if (needsPinnedValue) this.pinRecordedValue?.(topic);
     // A new wrapper for each subscription lets the same function be in the set twice.
     const wrapper: Listener = (value) => listener(value as TopicValue<Key> | null);
@@ -149,6 +159,7 @@ export class TopicStore {
     }
   }
 
+  /** Records that the connection has closed. Subscriptions are kept for the next `opened`. */
   closed(): void {
     this.isConnected = false;
   }
@@ -175,6 +186,7 @@ export class TopicStore {
 
   private applyDelta(entry: TopicEntry, { topic, patch, epoch, seq }: Delta): void {
     if (entry.awaitingSnapshot) return;
+    // The server numbers a topic's frames consecutively with `seq`. Numbers from different epochs are unrelated.
     const isNextInSequence = epoch === entry.epoch && seq === entry.seq + 1;
     if (!isNextInSequence || !entry.latest || !isObject(patch)) {
       // Subscribing again makes the server send a new snapshot.
@@ -207,24 +219,22 @@ export class TopicStore {
   }
 
   /**
-   * Keeps displaying the current values until `pin` replaces them. Frames still update the latest values. Time travel
-   * passes `pinRecordedValue`, and a plain pause does not.
+   * Pins the current values, so that the page keeps displaying them until `pin` replaces them.
+   *
+   * @param pinRecordedValue Supplies the values of topics that are subscribed to later. Null if there is no recording.
    */
   freeze(pinRecordedValue: ((topic: string) => void) | null = null): void {
     this.frozen = true;
     this.pinRecordedValue = pinRecordedValue;
-    const isTimeTravel = pinRecordedValue !== null;
+    const hasRecording = pinRecordedValue !== null;
     for (const entry of this.entries.values()) {
-      // During a pause, a topic that is still loading stays unpinned, so that it can display its first value.
-      if (isTimeTravel || entry.latest) pinLatestValue(entry);
+      // Without a recording, a topic that is still loading stays unpinned, so that it can display its first value.
+      if (hasRecording || entry.latest) pinLatestValue(entry);
     }
   }
 
-  /**
-   * Displays a value while the store is frozen. After a jump in time, listeners first receive null, so that they do
-   * not mistake the differences for events.
-   */
-  pin(topic: string, value: JsonObject | null, problem: Problem | null, { isJump }: { isJump: boolean }): void {
+  /** Sets the value that a topic displays while the store is frozen, or the `problem` that explains why it has none. */
+  pin(topic: string, value: JsonObject | null, problem: Problem | null, { isJump }: TimeChange): void {
     const entry = this.entries.get(topic);
     if (!this.frozen || !entry) return;
     const isUnchanged = entry.pinned?.value === value && entry.pinned.problem === problem;
@@ -233,13 +243,14 @@ export class TopicStore {
     callListeners(entry.listeners, value, isJump);
   }
 
-  /** Displays the latest values again and notifies the listeners. With `isJump`, they first receive null. */
-  unfreeze({ isJump = false } = {}): void {
+  /** Displays the latest values again and notifies the listeners. */
+  unfreeze({ isJump = false }: Partial<TimeChange> = {}): void {
     this.frozen = false;
     this.pinRecordedValue = null;
     for (const entry of this.entries.values()) {
       entry.pinned = undefined;
       const hasLoaded = entry.latest || entry.problem;
+      // After a jump, even a topic that is still loading must be notified, to clear its value from the other time.
       if (isJump || hasLoaded) callListeners(entry.listeners, entry.latest, isJump);
     }
   }

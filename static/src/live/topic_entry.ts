@@ -1,5 +1,5 @@
 // What the store keeps for each subscribed topic. A topic is a JSON value that the server keeps up to date, by sending
-// a snapshot and then deltas. While the page is paused or shows an earlier time, the store is "frozen".
+// a snapshot and then deltas.
 import type { JsonObject } from "./merge_patch";
 import type { Problem } from "./protocol";
 
@@ -8,7 +8,10 @@ export type Listener = (value: unknown) => void;
 export interface TopicEntry {
   /** The latest value from the server. */
   latest: JsonObject | null;
-  /** The value to display while the store is frozen, or the reason why there is none. */
+  /**
+   * While the page is paused or shows an earlier time, the store is frozen, and this is displayed instead of `latest`.
+   * It is undefined in the live view, and in a frozen store until the topic has something to display.
+   */
   pinned: { value: JsonObject | null; problem: Problem | null } | undefined;
   /** The version of `latest`. A delta applies only if it has the same `epoch` and the sequence number `seq + 1`. */
   epoch: number;
@@ -47,16 +50,22 @@ export function pinLatestValue(entry: TopicEntry): void {
 /** Notifies the listeners that the server has sent a new value or an error. */
 export function notifyOfLatestValue(entry: TopicEntry, store: { readonly frozen: boolean }): void {
   callListeners(entry.liveListeners, entry.latest);
-  // Read `frozen` only now, because a live listener may have started or ended time travel.
-  if (store.frozen) {
-    // The displayed value must not change, but a topic that has none yet is pinned to the first one that arrives.
-    if (entry.pinned) return;
+  // Read `frozen` only now, because a live listener may have frozen or unfrozen the store.
+  if (!store.frozen) {
+    callListeners(entry.listeners, entry.latest);
+  } else if (!entry.pinned) {
+    // A frozen store normally ignores updates, but this topic has nothing to display yet. Keep its first value.
     pinLatestValue(entry);
+    callListeners(entry.listeners, entry.latest);
   }
-  callListeners(entry.listeners, entry.latest);
 }
 
-/** After a jump in time, each listener first receives null, so that it does not mistake the differences for events. */
+/**
+ * Passes `value` to each listener.
+ *
+ * `isJump` means that the page has jumped to another time. Each listener then receives null first, so that it does not
+ * mistake the differences from the previous value for events.
+ */
 export function callListeners(listeners: ReadonlySet<Listener>, value: JsonObject | null, isJump = false): void {
   // Iterate over a copy, because a listener may subscribe or unsubscribe.
   for (const listener of Array.from(listeners)) {

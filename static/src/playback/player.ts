@@ -3,6 +3,7 @@ import type { Segment } from "./segment";
 import type { TopicStore } from "../live/store";
 import type { Problem } from "../live/protocol";
 import { HistoryLoader } from "./history_loader";
+import { LIVE_EDGE_MS, loadWhenRecorded, RECORDING_POLL_INTERVAL_MS } from "./recording_lag";
 import { SegmentCache } from "./segment_cache";
 import { sleep } from "./sleep";
 
@@ -10,15 +11,6 @@ export const SPEEDS = [0.1, 1, 10, 60] as const;
 
 /** Matches the rate at which a live page receives updates. */
 const FRAME_INTERVAL_MS = 50;
-
-/** How often to check whether the recording has caught up with a requested time. */
-const RECORDING_POLL_INTERVAL_MS = 400;
-
-/** Playback switches to the live view once it is this close to the present, because the recording lags slightly. */
-const LIVE_EDGE_MS = 2_500;
-
-/** How long to wait for a point in time that has not been recorded yet. */
-const RECORDING_LAG_TIMEOUT_MS = 10_000;
 
 /** The next segment is loaded this long, in real time, before playback reaches it. */
 const PREFETCH_WINDOW_MS = 5_000;
@@ -51,10 +43,7 @@ export interface PlayerOptions {
  * Components read named values (topics) from the store. The player pins recorded values there in place of the live
  * ones, so components need not know about time travel. The recording is loaded in segments, one per time range.
  *
- * The player is in one of three states:
- * - Live: `at` is null.
- * - Paused on the values that were live: `at` is set, but `currentSegment` is null. This works without a recording.
- * - Showing the recording, whether `playing` or not: `at` and `currentSegment` are both set.
+ * Pausing the live view only freezes the store, so it works without a recording.
  */
 export class Player {
   /** The displayed time in ms on the backend's clock, or null in the live view. */
@@ -68,6 +57,7 @@ export class Player {
   private readonly segments: SegmentCache;
   /** Fetches and pins the topics that the segments do not contain, such as a znode's children. */
   private readonly historyLoader: HistoryLoader;
+  /** The segment whose values are displayed. */
   private currentSegment: Segment | null = null;
   /** Set while `processSeeks` runs. Concurrent seeks share it. */
   private seekPromise: Promise<void> | null = null;
@@ -80,11 +70,16 @@ export class Player {
     this.historyLoader = new HistoryLoader(options.store, options.recording, this, isInSegment);
   }
 
+  /** False in the live view, and while the page is merely paused on the values that were live. */
+  private get isShowingRecording(): boolean {
+    return this.currentSegment !== null;
+  }
+
   /** Pauses or resumes. */
   toggle(now: number, { hasRecording }: { hasRecording: boolean }): void {
     if (this.at === null) this.pause(now, { hasRecording });
     else if (this.playing) this.stop();
-    else if (this.currentSegment) this.play();
+    else if (this.isShowingRecording) this.play();
     else this.goLive(); // The page was only paused, so resume the live view.
   }
 
@@ -117,12 +112,11 @@ export class Player {
   goLive(): void {
     if (this.options.isRecordingFile) {
       this.stop();
-      if (this.currentSegment) void this.seekTo(this.options.getServerNow());
+      if (this.isShowingRecording) void this.seekTo(this.options.getServerNow());
       return;
     }
     // Leaving the recording is a jump in time, whereas resuming after a mere pause is not.
-    const isJump = this.currentSegment !== null;
-    this.options.store.unfreeze({ isJump });
+    this.options.store.unfreeze({ isJump: this.isShowingRecording });
     this.at = null;
     this.seekTarget = null;
     this.eventAt = null;
@@ -154,14 +148,17 @@ export class Player {
     await Promise.resolve();
     while (this.seekTarget) {
       const target = this.seekTarget;
-      const segment = await this.loadWhenRecorded(target);
+      const isSuperseded = (): boolean => this.seekTarget !== target;
+      const segment = await loadWhenRecorded(this.segments, target.at, this.options.getServerNow, isSuperseded);
       const hasGoneLive = this.at === null;
       if (hasGoneLive) break;
-      const isLatestTarget = this.seekTarget === target;
-      if (isLatestTarget) this.seekTarget = null;
-      if (segment) this.showSeekTarget(segment, target);
-      // Loading failed. Stay at the current point in the recording, or go live if there is none.
-      else if (!this.currentSegment) this.goLive();
+      if (!isSuperseded()) this.seekTarget = null;
+      if (segment) {
+        this.showSeekTarget(segment, target);
+      } else if (!this.isShowingRecording) {
+        // Loading failed, and there is no previous position in the recording to stay at.
+        this.goLive();
+      }
     }
     this.seekPromise = null;
   }
@@ -169,22 +166,6 @@ export class Player {
   private showSeekTarget(segment: Segment, { at, afterEvent }: SeekTarget): void {
     this.show(segment, afterEvent ? segment.getEventDisplayTime(at) : at, { isJump: true });
     this.eventAt = afterEvent ? at : null;
-  }
-
-  /** Loads the segment for a time. On a busy machine the recording lags by some seconds, so this waits for it. */
-  private async loadWhenRecorded(seekTarget: SeekTarget): Promise<Segment | null> {
-    const deadline = performance.now() + RECORDING_LAG_TIMEOUT_MS;
-    for (;;) {
-      const segment = this.segments.find(seekTarget.at) ?? (await this.segments.load(seekTarget.at));
-      if (!segment) return null;
-      // A segment is not `complete` while it is still being recorded.
-      const { complete, end } = segment.data;
-      const requiredEnd = Math.min(seekTarget.at, this.options.getServerNow() - LIVE_EDGE_MS);
-      const isRecorded = complete || end >= requiredEnd;
-      const isSuperseded = this.seekTarget !== seekTarget;
-      if (isRecorded || isSuperseded || performance.now() > deadline) return segment;
-      await sleep(RECORDING_POLL_INTERVAL_MS);
-    }
   }
 
   /** Advances the displayed time on every frame, until playback is stopped or reaches the present. */
@@ -209,7 +190,8 @@ export class Player {
         lastFrameTime = performance.now();
       }
       // The user may have jumped to another time while the segment was loading.
-      if (this.at === at && !this.seekTarget) this.show(segment, nextAt, { isJump: false });
+      const hasJumped = this.at !== at || this.seekTarget !== null;
+      if (!hasJumped) this.show(segment, nextAt, { isJump: false });
       const isNearSegmentEnd = nextAt + PREFETCH_WINDOW_MS * this.speed >= segment.data.end;
       if (isNearSegmentEnd) this.segments.prefetchAfter(segment);
       const isAheadOfRecording = segment.data.end < nextAt;
@@ -243,7 +225,7 @@ export class Player {
     // Hide the live value until the past value is known.
     store.pin(topic, null, NO_PROBLEM, { isJump: true });
     // A page that is only paused has no segment yet. Load one, unless a seek is already doing so.
-    if (!this.currentSegment && !this.seekTarget) {
+    if (!this.isShowingRecording && !this.seekTarget) {
       const { at } = this;
       const segment = await this.segments.load(at!);
       // The user may have gone live or jumped to another time while the segment was loading.

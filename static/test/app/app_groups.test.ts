@@ -24,15 +24,16 @@ describe("the open group", () => {
     backend.sendSnapshot("groups", groupsAt("/election", "/election_herd"));
     app.dispatch({ type: "open-group", path: "/election_herd" });
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram?group=%2Felection_herd");
-    backend.sendSnapshot("diagram?group=%2Felection_herd", { ...diagramOf(), group: "/election_herd" });
+    const emptyDiagram = diagramOf();
+    backend.sendSnapshot("diagram?group=%2Felection_herd", { ...emptyDiagram, group: "/election_herd" });
 
     // The open group disappears from the list of groups.
-    backend.sendSnapshot("groups", groupsAt("/election"), { seq: 2 });
+    backend.sendSnapshot("groups", groupsAt("/election"));
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram");
     expect(services.toasts.items.at(-1)).toMatchObject({ title: "/election_herd no longer exists." });
 
     const mainGroupDiagram = { ...diagramOf("node-1", "node-2"), group: "/election" };
-    backend.sendSnapshot("diagram", mainGroupDiagram, { seq: 2 });
+    backend.sendSnapshot("diagram", mainGroupDiagram);
     expect(app.view().diagram?.group).toBe("/election");
     expect(location.search).toBe("");
   });
@@ -45,7 +46,7 @@ describe("the open group", () => {
     app.dispatch({ type: "select", selection: { kind: "server", id: "1" } });
     expect(location.search).toBe("?group=%2Fservice_registry&server=1");
     // The router calls `openRoute` when the URL changes, such as on Back and Forward.
-    app.openRoute({ page: "overview", selection: null });
+    app.openRoute({ page: "overview", selection: null }); // A route without `group` means the main group.
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram");
     app.openRoute({ page: "overview", selection: null, group: "/service_registry" });
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram?group=%2Fservice_registry");
@@ -95,49 +96,5 @@ describe("the open group during a scenario", () => {
     app.dispatch({ type: "open-group", path: "/students/election" });
     sendScenario({ startedAt: 200 });
     expect(backend.topicRequests.at(-1)).toBe(SUBSCRIBE_STUDENTS_GROUP);
-  });
-});
-
-describe("the application list", () => {
-  // Outside the lab, the overview lists the groups as applications, and a node's ID is its session ID.
-  const kafka = {
-    path: "/kafka",
-    kind: "election",
-    layout: "Kafka",
-    members: [{ path: "/kafka/brokers/ids/1", session: "0x1" }],
-  };
-  let app: App;
-  let backend: FakeBackend;
-  beforeEach(() => {
-    ({ app, backend } = startApp());
-    // Unlike the initial status, this one has no `lab` flag.
-    const productionStatus = { state: "live", since: Date.now() - 1_000, cluster: "production", epoch: 1 };
-    backend.sendSnapshot("status", productionStatus, { seq: 2 });
-    backend.sendSnapshot("groups", {
-      groups: { "/kafka": kafka },
-      // Another session once led another application, which selecting 0x1 must not open.
-      leader_history: { "/hbase": [{ leader: "hm1", since: 1, session: "0x2" }] },
-    });
-  });
-
-  it("opens the application of a selected node; Escape closes first the node and then the application", () => {
-    app.dispatch({ type: "select", selection: { kind: "node", id: "0x1" } });
-    expect(location.search).toBe("?group=%2Fkafka&node=0x1");
-    app.dispatch({ type: "escape" });
-    expect(app.view()).toMatchObject({ group: "/kafka", selection: null });
-    app.dispatch({ type: "escape" });
-    expect(location.search).toBe("");
-  });
-
-  it("replaces an inspected znode with an opened application", () => {
-    app.dispatch({ type: "select", selection: { kind: "znode", path: "/config" } });
-    app.dispatch({ type: "open-group", path: "/kafka" });
-    expect(app.view()).toMatchObject({ group: "/kafka", selection: null });
-  });
-
-  it("returns to the list through the overview link", () => {
-    app.dispatch({ type: "open-group", path: "/kafka" });
-    app.dispatch({ type: "navigate", page: "overview" });
-    expect(app.view().group).toBe("");
   });
 });

@@ -17,7 +17,8 @@ beforeEach(() => {
   store.opened();
 });
 
-// `snapshot` and `delta` build frames that set and patch the topic "diagram".
+// `snapshot` and `delta` build the frames in which the server sets and patches the topic "diagram". `seq` numbers the
+// frames, and the snapshot is number 1.
 describe("a frozen TopicStore", () => {
   it("keeps the displayed value while frozen and shows the latest afterward", () => {
     store.subscribe("diagram", listener);
@@ -42,10 +43,21 @@ describe("a frozen TopicStore", () => {
     expect(store.value("diagram")).toEqual({ a: 1 });
     expect(receivedValues).toEqual([{ a: 1 }]);
   });
+
+  it("displays the latest value if a listener unfreezes the store while a frame is being handled", () => {
+    store.subscribe("diagram", listener);
+    store.freeze();
+    // Listeners that subscribe through `store.live` are called even while the store is frozen.
+    store.live.subscribe("diagram", () => {
+      if (store.frozen) store.unfreeze();
+    });
+    store.handleFrame(snapshot({ a: 1 })); // Calls the live listener, which unfreezes the store.
+    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
+    expect(store.value("diagram")).toEqual({ a: 2 });
+  });
 });
 
-// During playback, the store is frozen, and `pin` sets the past value that a topic displays. Listeners that subscribe
-// through `store.live` bypass both, and always get the latest value.
+// During playback, the store is frozen, and `pin` sets the past value that a topic displays.
 describe("pinned values", () => {
   it("shows pinned values while frozen and gives live listeners the latest", () => {
     const liveValues: unknown[] = [];
@@ -68,33 +80,27 @@ describe("pinned values", () => {
     ]);
     expect(liveValues).toEqual([{ a: 3 }, { a: 4 }]);
   });
+});
 
-  it("displays the latest value if a live listener unfreezes the store", () => {
-    store.subscribe("diagram", listener);
-    store.freeze();
-    store.live.subscribe("diagram", () => store.frozen && store.unfreeze());
-    store.handleFrame(snapshot({ a: 1 }));
-    store.handleFrame(delta({ a: 2 }, { seq: 2 }));
-    expect(store.value("diagram")).toEqual({ a: 2 });
+describe("the callback of `freeze`", () => {
+  it("is called for each topic that is first displayed while the store is frozen", () => {
+    const newTopics: string[] = [];
+    store.subscribe("diagram", () => {}); // Already displayed before the freeze.
+    store.freeze((topic) => newTopics.push(topic));
+    store.subscribe("summary", () => {});
+    store.live.subscribe("groups", () => {}); // A live listener gets the latest value, not the displayed one.
+    expect(newTopics).toEqual(["summary"]);
+    const displayedTopics = store.topics;
+    expect(displayedTopics).toEqual(["diagram", "summary"]);
   });
 
-  it("lets the freeze callback pin a value for a topic that is first subscribed to while frozen", () => {
-    store.subscribe("diagram", () => {});
-    const newTopics: string[] = [];
-    // The store calls this function for each topic that gets its first listener while frozen.
-    store.freeze((topic) => {
-      newTopics.push(topic);
-      store.pin(topic, { pinnedFor: topic }, /* problem */ null, { isJump: true });
-    });
+  it("can pin the first value that the new listener receives", () => {
+    store.freeze((topic) => store.pin(topic, { pinnedFor: topic }, /* problem */ null, { isJump: true }));
     store.subscribe("summary", listener);
-    // A topic with only live listeners needs no pinned value, so it is in neither list below.
-    store.live.subscribe("groups", () => {});
-    expect(newTopics).toEqual(["summary"]);
-    expect(store.topics).toEqual(["diagram", "summary"]);
+    // The callback ran before the listener was added, so no null has announced the jump.
+    expect(receivedValues).toEqual([{ pinnedFor: "summary" }]);
+    // The server has sent no snapshot, so the latest value is null.
     store.unfreeze({ isJump: true });
-    expect(receivedValues).toEqual([
-      { pinnedFor: "summary" }, // The value that the callback pinned before the listener was added.
-      null, // After unfreezing, "summary" has no value, because no snapshot has arrived.
-    ]);
+    expect(receivedValues).toEqual([{ pinnedFor: "summary" }, null]);
   });
 });

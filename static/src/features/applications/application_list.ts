@@ -3,30 +3,22 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
-import { clusterUrl } from "../../api/urls";
 import { escapeInvisible } from "../../format/names";
-import { renderTruncatedName } from "../../format/render_truncated";
 import { formatCount } from "../../format/numbers";
 import type { Group } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";
 import { QueryParam } from "../../ui/query_param";
-import {
-  areStatesCurrent,
-  formatApplicationSummary,
-  formatLayout,
-  getApplicationName,
-  getApplicationState,
-  getMemberName,
-} from "./application";
+import { formatApplicationSummary, getApplicationName } from "./application";
 import { type ApplicationRow, buildRows } from "./application_rows";
-import { renderProblemsOrStatus, renderState } from "./application_status";
-import { getLeaderBarHours, renderLeaderBar } from "./leader_bar";
 import { RowOrder } from "./row_order";
-import { onPlainClick } from "../../ui/on_plain_click";
+import { RowRenderer } from "./row_renderer";
+import { getLeaderBarHours } from "./leader_bar";
 import "../../ui/styles/status_page.css";
 import "./application_list.css";
+import "./application_rows.css";
+import "./application_list_responsive.css";
 
 /** The filter field appears only if there are more applications than this. */
 const SHORT_LIST_LENGTH = 12;
@@ -43,12 +35,14 @@ export class ApplicationList extends AppComponent {
   @state() private expandedLayouts: readonly string[] = [];
   private readonly filter = new QueryParam<string>(this, "application", "");
   private rows: readonly ApplicationRow[] = [];
+  /** Freezes the order of the rows for a while after an interaction, so that they do not move under the pointer. */
   private readonly rowOrder = new RowOrder();
   /** The values that the last render depended on. See `shouldUpdate`. */
   private renderedInputs: unknown[] = [];
 
   constructor() {
     super();
+    // Requests an update every second, with a new `view.now`.
     new ClockController(this);
   }
 
@@ -85,7 +79,9 @@ export class ApplicationList extends AppComponent {
 
   protected override willUpdate(): void {
     const rows = buildRows(this.groups, this.filter.value, this.expandedLayouts);
-    this.rows = this.rowOrder.apply(rows, JSON.stringify([this.filter.value, this.expandedLayouts]));
+    // If the user changes one of these options, the rows are reordered even while the order is frozen.
+    const optionsKey = JSON.stringify([this.filter.value, this.expandedLayouts]);
+    this.rows = this.rowOrder.apply(rows, optionsKey);
   }
 
   protected override render(): TemplateResult {
@@ -149,81 +145,25 @@ export class ApplicationList extends AppComponent {
 
   private renderRows(leaderBarHours: number): unknown {
     const rows = this.rows.slice(0, MAX_RENDERED_ROWS);
-    // A long name is truncated so that the part that differs from the other names stays visible.
-    const allNames = this.groups.map((group) => escapeInvisible(getApplicationName(group)));
-    // The list is a single tab stop. The arrow keys move between rows.
+    const renderer = new RowRenderer(this.view, {
+      allNames: this.groups.map((group) => escapeInvisible(getApplicationName(group))),
+      hasLeaderHistory: this.hasLeaderHistory,
+      leaderBarHours,
+      onToggleLayout: this.toggleLayout,
+    });
+    // A "removed" row is only a placeholder for an application that disappeared while the order was frozen.
     const focusableRows = rows.filter(({ type }) => type !== "removed");
+    // The list is a single tab stop: the open application, or else the first row. The arrow keys move between rows.
     const openGroupPath = this.view.group;
     const tabStop = focusableRows.find(({ key }) => key === openGroupPath) ?? focusableRows[0];
-    const renderRow = (row: ApplicationRow) => {
-      const tabIndex = row === tabStop ? 0 : -1;
-      if (row.type === "application")
-        return html`<li>${this.renderApplication(row.group, allNames, leaderBarHours, tabIndex)}</li>`;
-      if (row.type === "layout") return html`<li>${this.renderLayoutToggle(row, tabIndex)}</li>`;
-      return html`<li class="application-removed">${renderTruncatedName(row.name)} was removed.</li>`;
-    };
+    const renderRow = (row: ApplicationRow) => renderer.render(row, /* tabIndex */ row === tabStop ? 0 : -1);
     return repeat(rows, ({ key }) => key, renderRow);
   }
 
-  private renderApplication(
-    group: Group,
-    allNames: readonly string[],
-    leaderBarHours: number,
-    tabIndex: number,
-  ): TemplateResult {
-    const { view } = this;
-    const { path, members, missing = [] } = group;
-    const leader = members.find((member) => member.path === group.leader);
-    // If members keep their names when they rejoin, Zooscope can tell which are missing, and shows "2 of 3".
-    const expectedCount = group.stable_names ? ` of ${formatCount(members.length + missing.length)}` : "";
-    const history = view.groups?.leader_history?.[path] ?? [];
-    const hasLeaderBar = this.hasLeaderHistory && (history.length > 0 || Boolean(group.leader));
-    // A group without a `kind` has an unrecognized layout, so its row invites the user to declare the application.
-    return html`<a
-      class="application-row"
-      data-state=${getApplicationState(group)}
-      href=${clusterUrl(`/?group=${encodeURIComponent(path)}`)}
-      tabindex=${tabIndex}
-      aria-current=${view.group === path ? "true" : nothing}
-      @click=${onPlainClick(() => this.view.dispatch({ type: "open-group", path }))}
-    >
-      ${renderState(view, group)}
-      <span class="application-name" data-tooltip=${escapeInvisible(path)}>
-        <b>${renderTruncatedName(getApplicationName(group), allNames)}</b> <small>${formatLayout(group)}</small>
-      </span>
-      <span class="application-leader ${leader ? "has-leader" : ""}" data-label="Leader"
-        ><span class="visually-hidden">Leader: </span>${leader ? renderTruncatedName(getMemberName(leader)) : "–"}</span
-      >
-      <span class="application-size" data-label="Members"
-        ><span class="visually-hidden">Members: </span>${formatCount(members.length)}${expectedCount}</span
-      >
-      <span class="application-message">
-        ${renderProblemsOrStatus(group)} ${group.kind ? nothing : html`<u>Declare application</u>`}
-      </span>
-      ${hasLeaderBar ? renderLeaderBar(history, view.now, leaderBarHours) : nothing}
-    </a>`;
-  }
-
-  private renderLayoutToggle(row: Extract<ApplicationRow, { type: "layout" }>, tabIndex: number): TemplateResult {
-    const { name, groups, isExpanded } = row;
-    const toggle = () => {
-      const others = this.expandedLayouts.filter((layout) => layout !== name);
-      this.expandedLayouts = isExpanded ? others : [...others, name];
-    };
-    const memberCount = groups.reduce((sum, { members }) => sum + members.length, 0);
-    const areAllHealthy = areStatesCurrent(this.view) && groups.every((group) => group.state === "ok");
-    return html`<button class="application-row" tabindex=${tabIndex} aria-expanded=${isExpanded} @click=${toggle}>
-      ${icon(isExpanded ? "i-down" : "i-right")}
-      <span class="application-name">
-        <b>${escapeInvisible(name) || "Unrecognized layouts"}</b> <small>${formatCount(groups.length)} instances</small>
-      </span>
-      <span class="application-leader"></span>
-      <span class="application-size" data-label="Members"
-        ><span class="visually-hidden">Members: </span>${formatCount(memberCount)}</span
-      >
-      <span class="application-message">${areAllHealthy ? "All are healthy." : nothing}</span>
-    </button>`;
-  }
+  private readonly toggleLayout = (layout: string): void => {
+    const others = this.expandedLayouts.filter((other) => other !== layout);
+    this.expandedLayouts = this.expandedLayouts.includes(layout) ? others : [...others, layout];
+  };
 
   private getNotes(): string[] {
     const notes: string[] = [];

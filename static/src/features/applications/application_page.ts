@@ -12,6 +12,7 @@ import "./application_pane";
 import { renderStateIcon, renderStatusMessage } from "./application_status";
 import "./application_tables";
 import "./application_page.css";
+import "./table_controls.css";
 
 /**
  * The page of one application that uses ZooKeeper, such as Kafka. It shows the status, tables of application-specific

@@ -22,7 +22,8 @@ interface RowTableOptions {
   /** The ID of the column to sort by. The prefix "-" means descending. */
   sort: string;
   onSort: (sort: string) => void;
-  onShowDetails: (table: string, filter: string) => void;
+  /** Switches to another table, and shows only its rows that match `filter`, such as "topic:orders". */
+  onOpenTable: (tableId: string, filter: string) => void;
 }
 
 /** Renders one page of a table. When the table is narrow, CSS turns the rows into cards. */
@@ -37,8 +38,8 @@ export function renderRowTable(options: RowTableOptions): TemplateResult {
     <tbody @keydown=${moveFocusBetweenLinks}>
       ${repeat(
         rows,
-        (row) => `${row.path} ${listKeyTerms(row, columns).join(" ")}`,
-        (row, index) => renderRow(row, index === 0, options),
+        (row) => `${row.path} ${formatKeyFilter(row, columns)}`,
+        (row, index) => renderRow(row, index, options),
       )}
     </tbody>
   </table>`;
@@ -62,19 +63,19 @@ function getSortDirection({ id }: TableColumn, sort: string): "ascending" | "des
 }
 
 /** Renders one row. Only the links in the first row are tab stops, and the arrow keys move to the other rows. */
-function renderRow(row: TableRow, isTabStop: boolean, options: RowTableOptions): TemplateResult {
+function renderRow(row: TableRow, rowIndex: number, options: RowTableOptions): TemplateResult {
   const { view, page } = options;
+  const tabIndex = rowIndex === 0 ? 0 : -1;
   // The most specific key, such as the partition rather than the topic, names the row and links to its znode.
-  const nameColumn = page.columns.findLast(({ id, key }) => key && id in row.cells) ?? page.columns[0];
+  const nameColumn = page.columns.findLast((column) => isKeyOfRow(column, row)) ?? page.columns[0];
   const renderCell = (column: TableColumn) => {
     const value = row.cells[column.id];
     const text = formatCell(value, column);
-    const tabIndex = isTabStop ? 0 : -1;
     if (column === nameColumn) {
       return html`<th scope="row" data-label=${column.title}>${renderZnodeLink(view, row.path, text, tabIndex)}</th>`;
     }
-    const isLinked = Boolean(value) && countsRowsOfOtherTable(column, page);
-    const content = isLinked ? renderDetailsLink(row, column, text, tabIndex, options) : text;
+    const isNonzeroRowCount = Boolean(value) && countsRowsOfOtherTable(column, page);
+    const content = isNonzeroRowCount ? renderCountLink(row, column, text, tabIndex, options) : text;
     return html`<td data-label=${column.title} data-numeric=${isMeasurement(column)} data-empty=${value === undefined}>
       ${content}
     </td>`;
@@ -104,26 +105,32 @@ function renderZnodeLink(view: ViewState, path: string, text: string, tabIndex: 
 }
 
 /** Renders a count as a link to the rows that it counts, such as the partitions of a topic. */
-function renderDetailsLink(
+function renderCountLink(
   row: TableRow,
-  { id, title }: TableColumn,
+  { id: tableId, title }: TableColumn,
   text: string,
   tabIndex: number,
-  { view, page, onShowDetails }: RowTableOptions,
+  { view, page, onOpenTable }: RowTableOptions,
 ): TemplateResult {
-  const filter = listKeyTerms(row, page.columns).join(" ");
+  const filter = formatKeyFilter(row, page.columns);
   return html`<a
-    href=${clusterUrl(`/?${new URLSearchParams({ group: view.group, table: id, filter }).toString()}`)}
+    href=${clusterUrl(`/?${new URLSearchParams({ group: view.group, table: tableId, filter }).toString()}`)}
     tabindex=${tabIndex}
     data-tooltip="Show the ${title.toLowerCase()}"
-    @click=${onPlainClick(() => onShowDetails(id, filter))}
+    @click=${onPlainClick(() => onOpenTable(tableId, filter))}
     >${text}</a
   >`;
 }
 
-/** Returns the filter terms that identify a row, such as "topic:orders". */
-function listKeyTerms({ cells }: TableRow, columns: readonly TableColumn[]): string[] {
-  return columns.filter(({ id, key }) => key && id in cells).map(({ id }) => `${id}:${cells[id]}`);
+/** Returns the filter that matches a row's keys, such as "topic:orders partition:0". */
+function formatKeyFilter(row: TableRow, columns: readonly TableColumn[]): string {
+  const keyColumns = columns.filter((column) => isKeyOfRow(column, row));
+  return keyColumns.map(({ id }) => `${id}:${row.cells[id]}`).join(" ");
+}
+
+/** Whether the column is a key, and the row has a value in it. */
+function isKeyOfRow({ id, key: isKey = false }: TableColumn, row: TableRow): boolean {
+  return isKey && id in row.cells;
 }
 
 /** Returns whether a column holds quantities, as opposed to text or identifying numbers such as partition IDs. */

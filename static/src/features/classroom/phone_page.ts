@@ -1,5 +1,7 @@
 // The page on a student's phone. Each phone takes part in a leader election with its own session and sequential znode.
 //
+// A phone's state is "in" normally, "unresponsive" once its heartbeats stop, and "gone" once its znode is deleted.
+//
 // Hundreds of students load this page at once, so it avoids the dashboard's components, icons and fonts.
 
 import { html, nothing, type TemplateResult } from "lit";
@@ -22,20 +24,29 @@ import "./phone_page.css";
 export function renderPhonePage(view: PhoneView): TemplateResult {
   const { classroom, name, offlineReason, problem } = view;
   const position = classroom && getQueuePosition(classroom, name);
-  const isInQueue = position !== null && position.index >= 0;
-  const showsPosition = isInQueue && !offlineReason && !classroom?.question?.open;
-  const showsLeader = showsPosition && position.isLeader && !classroom?.unreachable;
-  const identity = name ? `you are ${name}` : "";
-  // The screen of a waiting phone already shows its name, so the header shows the size of the class instead.
-  const status = showsPosition && !showsLeader ? `${formatCount(position.queueLength)} in class` : identity;
+  const { isLeading, status } = getPageFrame(view, position);
   const followUrl = clusterUrl("/classroom?follow");
   const followLink = html`<a class="phone-follow" href=${followUrl} @click=${view.onFollow}>Follow the lecturer</a>`;
-  return html`<div class="phone ${showsLeader ? "leading" : ""}">
+  return html`<div class="phone ${isLeading ? "leading" : ""}">
     <header><a href=${clusterUrl("/")} aria-description="Open the dashboard">Zooscope</a><span>${status}</span></header>
     <main>${offlineReason ? renderOffline(offlineReason) : renderContent(view, position)}</main>
     ${classroom?.follow_url ? followLink : nothing}
     ${problem ? html`<p class="phone-note" role="alert">${problem.message} ${problem.hint ?? ""}</p>` : nothing}
   </div>`;
+}
+
+/** Returns whether the page is styled as the leader's, and the status text for its header. */
+function getPageFrame(view: PhoneView, position: QueuePosition | null): { isLeading: boolean; status: string } {
+  const { classroom, name, offlineReason } = view;
+  const identity = name ? `you are ${name}` : "";
+  const isInQueue = position !== null && position.phone.state !== "gone";
+  // The offline message and an open quiz question both replace the phone's position on the screen.
+  const isPositionHidden = Boolean(offlineReason || classroom?.question?.open);
+  if (!isInQueue || isPositionHidden) return { isLeading: false, status: identity };
+  // Nobody leads while the ZooKeeper servers are unreachable.
+  if (position.isLeader && !classroom?.unreachable) return { isLeading: true, status: identity };
+  // The screen of a waiting phone already shows its name, so the header shows the size of the class instead.
+  return { isLeading: false, status: `${formatCount(position.queueLength)} in class` };
 }
 
 function renderOffline(reason: string): TemplateResult {
@@ -50,7 +61,6 @@ function renderContent(view: PhoneView, position: QueuePosition | null): unknown
   if (classroom.question?.open) return renderPhoneQuestion(classroom.question, view.answer, view.onAnswer);
 
   const result = renderQuestionResult(classroom.question, view.answer);
-  // A phone's state is "in" normally, "unresponsive" once its heartbeats stop, and "gone" once its znode is deleted.
   if (classroom.unreachable && position?.phone.state !== "gone") {
     const detail = "There is no leader. Your phone will reconnect automatically.";
     return [renderMessage("No server is reachable", detail), result];

@@ -12,6 +12,7 @@ import { getOpenQuestion } from "./open_question";
 import { getQuestionText } from "./question_text";
 import { countVotes } from "./votes";
 import "./question_panel.css";
+import "./question_options.css";
 
 /** What the user can do with a question. A question that is replayed from the recording is read-only. */
 type QuestionAccess = "moderate" | "vote" | "read";

@@ -25,11 +25,16 @@ export function chooseDiffTexts(
   const texts = findDifferingTexts(theirs, mine);
   if (texts) return texts;
 
-  const theirDecodedBytes = toContentBytes(theirs) ?? new Uint8Array();
-  const myDecodedBytes = toContentBytes(mine) ?? new Uint8Array();
+  const theirDecodedBytes = toDecodedBytes(theirs);
+  const myDecodedBytes = toDecodedBytes(mine);
   if (!bytesEqual(theirDecodedBytes, myDecodedBytes)) return toHexDumps(theirDecodedBytes, myDecodedBytes);
 
   return toHexDumps(theirData, myData);
+}
+
+/** Returns the bytes without encodings such as gzip. Text that cannot be saved, such as invalid hex, counts as empty. */
+function toDecodedBytes(value: EditableValue): Uint8Array {
+  return toContentBytes(value) ?? new Uint8Array();
 }
 
 function toHexDumps(left: Uint8Array, right: Uint8Array): DiffTexts {
@@ -41,9 +46,10 @@ function findDifferingTexts(theirs: EditableValue, mine: EditableValue): DiffTex
   // Both sides use the syntax that the user has chosen, such as JSON or plain text.
   const { syntax } = mine;
   const left = convertSyntax(theirs, syntax);
+  if (!left) return null; // Their value cannot be shown in that syntax.
   const right = mine;
-  // Binary values have no `layout`, which records details of text such as its line endings.
-  if (!left?.layout || !right.layout) return null;
+  // `layout` records how text is stored, such as its line endings. Values that are shown as hex have none.
+  if (!left.layout || !right.layout) return null;
 
   const editorTexts = {
     left: normalizeEol(left.text, left.layout),
@@ -66,7 +72,7 @@ function toSavedText(editorText: string, layout: TextLayout): string {
   return normalizeEol(toStoredText(editorText, layout) ?? "", layout);
 }
 
-/** Whether the texts differ in more than their line endings. */
+/** Whether the texts differ in more than their line endings. `normalizeEol` leaves mixed line endings unchanged. */
 function hasVisibleDifference({ left, right }: DiffTexts): boolean {
   return left.replaceAll("\r\n", "\n") !== right.replaceAll("\r\n", "\n");
 }

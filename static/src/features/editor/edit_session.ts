@@ -1,12 +1,12 @@
 import type { ApiClient, Outcome } from "../../api/client";
 import type { Changed } from "../../api/endpoints";
 import { pollVerdict, type Verdict } from "../../api/outcomes";
-import type { Failure } from "../../api/types";
 import type { AclEntry } from "../../format/acl";
-import { bytesEqual, toBase64 } from "../../format/bytes";
+import { bytesEqual } from "../../format/bytes";
 import type { Problem, Znode } from "../../live/protocol";
 import { readForEditing } from "./read_for_editing";
-import { isLaterZxid, parseConflict, toVersionedData, type VersionedData, wasRecreated } from "./versioned_data";
+import { isLaterZxid, type VersionedData, wasRecreated } from "./versioned_data";
+import { parseWriteResult, recreateZnode, writeData } from "./write_requests";
 
 /** A save whose response was lost, and what is known so far about whether it was applied. */
 export interface UnknownSave {
@@ -63,7 +63,7 @@ export class EditSession {
   ) {}
 
   /** The newest version whose data has been loaded. A save would replace it. */
-  get target(): VersionedData | null {
+  get newestLoaded(): VersionedData | null {
     return this.conflict ?? this.base;
   }
 
@@ -105,23 +105,20 @@ export class EditSession {
 
   /** Handles an update from the subscription to the znode. */
   handleUpdate(znode: Znode | null, nowMs: number): void {
-    const { target } = this;
-    if (!znode || !target || this.phase === "saved") return;
-    if (znode.exists) this.trackChange(znode, target, nowMs);
+    const { newestLoaded } = this;
+    if (!znode || !newestLoaded || this.phase === "saved") return;
+    if (znode.exists) this.trackChange(znode, newestLoaded, nowMs);
     else this.markDeleted();
     this.onChange();
   }
 
-  /** Writes `data` over `target`. If the znode is known to have changed, loads the conflict instead of writing. */
+  /** Writes `data` over `newestLoaded`. If the znode is known to have changed since, loads the conflict instead. */
   async save(data: Uint8Array): Promise<void> {
-    if (!this.target || this.phase !== "editing") return;
+    if (!this.newestLoaded || this.phase !== "editing") return;
     if (this.remoteChange) return this.loadConflict();
-    const { version, mzxid } = this.target;
+    const expected = this.newestLoaded;
     this.startRequest();
-    const outcome = await this.api.request("PUT", "/api/znodes", {
-      query: { path: this.path },
-      body: { data: { encoding: "base64", value: toBase64(data) }, version, mzxid },
-    });
+    const outcome = await writeData(this.api, this.path, data, expected);
     this.handleSaveOutcome(outcome, data);
   }
 
@@ -143,7 +140,7 @@ export class EditSession {
   /** Makes the conflicting version the new base, and returns it. */
   acknowledgeConflict(): VersionedData | null {
     const { conflict } = this;
-    this.base = this.target;
+    this.base = this.newestLoaded;
     this.conflict = null;
     this.remoteChange = null;
     this.problem = null;
@@ -155,32 +152,33 @@ export class EditSession {
   async recreate(data: Uint8Array): Promise<void> {
     if (this.phase !== "editing") return;
     this.startRequest();
-    const outcome = await this.api.request("POST", "/api/znodes", {
-      body: {
-        path: this.path,
-        data: { encoding: "base64", value: toBase64(data) },
-        kind: this.kind === "container" ? "container" : "persistent",
-        parents: true,
-        ...(this.acl ? { acl: this.acl } : {}),
-      },
-    });
+    const outcome = await recreateZnode(this.api, this.path, data, { kind: this.kind, acl: this.acl });
     if (outcome.problem?.code !== "exists") return this.handleSaveOutcome(outcome, data);
     this.isDeleted = false;
     this.phase = "editing";
     return this.loadConflict();
   }
 
-  /** Sets `remoteChange` if the znode was written after `target`, and clears it if `target` is current. */
-  private trackChange({ kind = "persistent", stat }: Znode, target: VersionedData, nowMs: number): void {
+  /** Sets `remoteChange` if the znode was written after `newestLoaded`, and clears it if `newestLoaded` is current. */
+  private trackChange({ kind = "persistent", stat }: Znode, newestLoaded: VersionedData, nowMs: number): void {
     this.isDeleted = false;
     this.kind = kind;
     if (!stat) return;
-    if (stat.mzxid === target.mzxid) this.remoteChange = null;
-    // The subscription can lag behind a version that was just fetched, so ignore updates that are not newer.
-    if (!isLaterZxid(stat.mzxid, target.mzxid)) return;
-    const isRecreated = wasRecreated(stat, target);
+    if (stat.mzxid === newestLoaded.mzxid) {
+      this.remoteChange = null;
+      return;
+    }
+    // The subscription can lag behind a version that was just fetched, so ignore older updates.
+    if (!isLaterZxid(stat.mzxid, newestLoaded.mzxid)) return;
+    const isRecreated = wasRecreated(stat, newestLoaded);
     const isAlreadyKnown = this.remoteChange?.version === stat.version && this.remoteChange.isRecreated === isRecreated;
     if (!isAlreadyKnown) this.remoteChange = { version: stat.version, noticedAtMs: nowMs, isRecreated };
+  }
+
+  private markSaved(saved: VersionedData): void {
+    this.phase = "saved";
+    this.replacedData = this.newestLoaded?.data ?? null;
+    this.base = saved;
   }
 
   /** Records the deletion, and forgets concurrent versions, which no longer exist. */
@@ -198,43 +196,38 @@ export class EditSession {
   }
 
   private handleSaveOutcome(outcome: Outcome<Changed>, data: Uint8Array): void {
-    if (outcome.ok) this.markSaved(toVersionedData(outcome.value, data));
-    else this.handleSaveFailure(outcome, data);
+    const result = parseWriteResult(outcome, data);
+    this.phase = "editing";
+    switch (result.status) {
+      case "saved":
+        this.markSaved(result.saved);
+        break;
+      case "conflict":
+        this.conflict = result.current;
+        // The response has supplied the data of that change, so it no longer needs to be loaded.
+        if (this.remoteChange?.version === result.current.version) this.remoteChange = null;
+        break;
+      case "deleted":
+        this.isDeleted = true;
+        break;
+      case "response-lost":
+        this.handleLostResponse(result.message, result.auditId, data);
+        break;
+      case "failed":
+        this.problem = result.problem;
+        break;
+    }
     this.onChange();
   }
 
-  private handleSaveFailure({ problem, value, auditId }: Failure, data: Uint8Array): void {
-    this.phase = "editing";
-    // If the znode has changed, the error response normally includes its current data.
-    const conflict = problem?.code === "wrong-version" ? parseConflict(value) : null;
-    if (conflict) {
-      this.conflict = conflict;
-      // The response has supplied the data of that change, so it no longer needs to be loaded.
-      if (this.remoteChange?.version === conflict.version) this.remoteChange = null;
-    } else if (problem?.code === "no-znode") {
-      this.isDeleted = true;
-    } else if (problem?.code === "unknown") {
-      this.handleLostResponse(problem, auditId, data);
-    } else {
-      this.problem = problem;
-    }
-  }
-
   /** The save may or may not have been applied. Only its entry in the audit log, if there is one, can show which. */
-  private handleLostResponse(problem: Problem, auditId: number | null, data: Uint8Array): void {
-    const message = `${problem.message} ${problem.hint ?? ""}`.trim();
+  private handleLostResponse(message: string, auditId: number | null, data: Uint8Array): void {
     if (auditId === null) {
       this.unknownSave = { message, verdict: "undetermined" };
     } else {
       this.unknownSave = { message, verdict: "pending" };
       void this.resolveUnknownSave(auditId, data);
     }
-  }
-
-  private markSaved(saved: VersionedData): void {
-    this.phase = "saved";
-    this.replacedData = this.target?.data ?? null;
-    this.base = saved;
   }
 
   /** Waits until the audit log shows whether a save with a lost response was applied. */

@@ -36,7 +36,7 @@ export class EditorController implements ReactiveController {
 
   /** Holds the text and converts it between syntaxes. */
   private readonly buffer = new EditBuffer();
-  /** The text of the old value that `revertTo` has put in the editor, or null. */
+  /** The old value that `revertTo` has put in the editor. Null if there is none, or if it replaced a draft. */
   private earlierText: string | null = null;
   private unsubscribe: (() => void) | undefined;
   private isClosed = false;
@@ -98,28 +98,32 @@ export class EditorController implements ReactiveController {
     return this.codeEditor?.text ?? "";
   }
 
-  /** Whether the text is an unmodified earlier value, so that closing loses no input. */
+  /** Whether the text is an unmodified earlier value that did not replace a draft, so that closing loses no input. */
   get isUnmodifiedRevert(): boolean {
     return this.earlierText !== null && this.earlierText === this.text;
   }
 
-  /** Handles Escape and Cancel: leaves the review, toggles the close prompt, or closes the dialog. */
+  /** Handles Escape and Cancel, which go back one step. */
   cancel(): void {
     const { session, footer, saveWorkflow } = this;
     if (session.phase === "saving") return;
     if (this.isUnmodifiedRevert) return this.close();
 
-    const isClosePromptOpen = footer.prompt === "close";
-    if (saveWorkflow.review && !isClosePromptOpen) {
-      // If both sides of the diff are identical, there are no edits to return to.
-      return saveWorkflow.review.isIdentical ? this.close() : saveWorkflow.resumeEditing();
-    }
-
     const hasUnsavedEdits = this.changes.isDirty && session.phase === "editing";
-    if (!hasUnsavedEdits) return this.close();
-    if (isClosePromptOpen) return footer.dismissPrompt();
-    footer.prompt = "close";
-    this.host.requestUpdate();
+    if (footer.prompt === "close") {
+      // The footer is already asking "Close without saving?". Canceling that question keeps the edits.
+      if (hasUnsavedEdits) footer.dismissPrompt();
+      else this.close();
+    } else if (saveWorkflow.review) {
+      // If both sides of the diff are identical, there are no edits to return to.
+      if (saveWorkflow.review.isIdentical) this.close();
+      else saveWorkflow.resumeEditing();
+    } else if (hasUnsavedEdits) {
+      footer.prompt = "close";
+      this.host.requestUpdate();
+    } else {
+      this.close();
+    }
   }
 
   close({ keepDraft = false } = {}): void {
@@ -179,9 +183,10 @@ export class EditorController implements ReactiveController {
 
   private async revertTo(data: Uint8Array): Promise<void> {
     this.buffer.replaceValue(await this.decode(data));
-    // Setting `earlierText` lets `cancel` close without asking, which would delete a restored draft.
+    // Closing deletes the draft. If there is one, leave `earlierText` null, so that `cancel` does not close at once.
     if (!this.restoredDraft) this.earlierText = this.text;
     this.changes.refresh();
+    // The value has been stored before, so syntax errors in it do not block the review.
     await this.saveWorkflow.startReview({ ignoreIssues: true });
   }
 

@@ -48,7 +48,8 @@ export class EditorDialog extends Dialog {
     super.disconnectedCallback();
     window.removeEventListener("beforeunload", this.handleBeforeUnload);
     this.diffView?.destroy();
-    // A render failure in an ancestor also removes this element. Its editor is destroyed, so it must not return.
+    // This element is also removed, without being closed, if an ancestor fails to render. Close it, so that the next
+    // render does not show it again with a destroyed editor.
     this.close();
   }
 
@@ -59,10 +60,11 @@ export class EditorDialog extends Dialog {
   protected override render(): TemplateResult {
     const { editor } = this;
     const { review } = editor.saveWorkflow;
-    const { metadata, session } = editor;
+    const isLoading = !editor.metadata && !editor.session.problem;
+    // The first pane holds the code editor, and the second holds the diff. At most one of them is visible.
     return html`${renderEditorHeader(editor)} ${renderEditorNotices(editor)}
       <div class="edit-body">
-        ${metadata || session.problem ? nothing : html`<p class="edit-loading">Loading…</p>`}
+        ${isLoading ? html`<p class="edit-loading">Loading…</p>` : nothing}
         <div class="edit-pane" ?hidden=${review !== null}>${editor.container}</div>
         <div class="edit-pane" ?hidden=${!review || review.isIdentical}>
           ${review ? this.renderDiffLabels(review) : nothing}
@@ -72,18 +74,27 @@ export class EditorDialog extends Dialog {
       <footer class="edit-foot">${renderEditorFooter(editor)}</footer>`;
   }
 
+  /** Replaces the diff and moves the focus when a review starts, changes or ends. */
   protected override updated(): void {
-    const { review, overwritesChanges } = this.editor.saveWorkflow;
+    const { review } = this.editor.saveWorkflow;
     if (review === this.displayedReview) return;
     this.displayedReview = review;
     this.diffView?.destroy();
     this.diffView = review && !review.isIdentical ? this.createDiffView(review) : null;
-    // If saving would overwrite another client's changes, focus the first button instead of Save, so that pressing
-    // Enter does not overwrite them by accident.
+    this.focusReviewButton();
+  }
+
+  /**
+   * Focuses the main button in the footer of a review, which is usually Save. If saving would overwrite another
+   * client's changes, focuses the first button instead, so that pressing Enter does not overwrite them by accident.
+   */
+  private focusReviewButton(): void {
+    const { overwritesChanges } = this.editor.saveWorkflow;
     const buttonSelector = overwritesChanges ? ".edit-choices button" : ".edit-choices .btn-main";
     this.querySelector<HTMLElement>(buttonSelector)?.focus();
   }
 
+  /** `target` is the version that saving would replace. `isMerged` means that the edits include another client's. */
   private renderDiffLabels({ target, isMerged }: Review): TemplateResult {
     const editedLabel = isMerged ? "Merged" : "Your version";
     return html`<div class="edit-sides">

@@ -9,8 +9,8 @@ import type { VersionedData } from "./versioned_data";
 /**
  * Saves the editor's text in two steps: `startReview` shows a diff, and `confirmSave` writes exactly what it showed.
  *
- * If another client has written the znode during editing, that version is the `session.conflict`. The review then
- * compares with that version, and merges its changes if possible.
+ * The review normally compares with `session.base`, the version that the user is editing. If another client has
+ * written the znode since, it compares with that version, `session.conflict`, and merges its changes if possible.
  */
 export class SaveWorkflow {
   /** The diff on display. It compares `theirs`, the value in ZooKeeper, with `mine`, the value to save. */
@@ -33,25 +33,28 @@ export class SaveWorkflow {
     else if (!this.overwritesChanges) await this.confirmSave();
   }
 
-  /** Opens the review, unless nothing has changed or a syntax error needs the user's attention first. */
+  /**
+   * Opens the review, unless nothing has changed or a syntax error needs the user's attention first. `ignoreIssues`
+   * accepts text with syntax errors, provided that it can be converted to bytes.
+   */
   async startReview({ ignoreIssues = false } = {}): Promise<void> {
     const { session, buffer, changes, footer } = this.context;
     if (!buffer.codeEditor || this.review || session.phase !== "editing" || session.isDeleted) return;
+    // `changes` is updated with a delay, so it may not reflect the last keystrokes yet.
     if (changes.isRefreshPending) changes.refresh();
     if (!changes.isDirty) return footer.showMessage("There are no changes to save.");
 
     const canConvertToBytes = changes.byteLength !== null;
-    const isInvalid = !canConvertToBytes || (footer.issues.length > 0 && !ignoreIssues);
-    footer.prompt = isInvalid ? "syntax-error" : null;
+    const hasBlockingIssues = footer.issues.length > 0 && !ignoreIssues;
+    const isValid = canConvertToBytes && !hasBlockingIssues;
+    footer.prompt = isValid ? null : "syntax-error";
     footer.showMessage("");
-    if (isInvalid) return;
+    if (!isValid) return;
 
     // `remoteChange` announces a write by another client whose data has not been loaded yet.
     if (session.remoteChange) await session.loadConflict();
-    // `handleSessionChange` opens the review of a conflict.
-    if (session.conflict) return;
-    // `base` is the version that the user is editing.
-    if (session.base) await this.showReview(session.base);
+    // If there is a conflict, the session reports it to `handleSessionChange`, which opens the review instead.
+    if (session.base && !session.conflict) await this.showReview(session.base);
   }
 
   async confirmSave(): Promise<void> {
@@ -73,7 +76,10 @@ export class SaveWorkflow {
     });
   }
 
-  /** Returns from the review. After a conflict, editing continues with the value that would have been saved. */
+  /**
+   * Closes the review without saving. Acknowledging a conflict makes the other client's version the new base, and
+   * editing continues with the value that would have been saved.
+   */
   resumeEditing(): void {
     const { review } = this;
     const { session, buffer } = this.context;
@@ -109,19 +115,23 @@ export class SaveWorkflow {
 
   /** Whether `version` is no longer the one that a save would replace, because a newer one has been loaded. */
   private isOutdated(version: VersionedData): boolean {
-    return version !== this.context.session.target;
+    const newestLoadedVersion = this.context.session.newestLoaded;
+    return version !== newestLoadedVersion;
   }
 
   /** Shows the diff for saving over `target`, which is either the version being edited or a conflicting one. */
   private async showReview(target: VersionedData): Promise<void> {
     const { host, api, path, session, buffer } = this.context;
-    // `baseValue` is the value without the user's edits. In a conflict, it is the common ancestor for the merge.
+    // `baseValue` is the editor's value without the user's edits.
     const { editedValue, baseValue } = buffer;
     const isConflict = target !== session.base;
-    const theirs = isConflict ? await loadValue(api, path, target.data) : baseValue;
+    // A conflict needs a three-way merge. Otherwise, ZooKeeper still holds `baseValue`, and there is nothing to merge.
+    const { theirs, commonAncestor } = isConflict
+      ? { theirs: await loadValue(api, path, target.data), commonAncestor: baseValue }
+      : { theirs: baseValue, commonAncestor: null };
     if (!editedValue || !theirs) return;
-    const mergeBase = isConflict ? baseValue : null;
-    const review = await this.catchEncodeError(createReview(target, theirs, editedValue, mergeBase));
+
+    const review = await this.catchEncodeError(createReview(target, theirs, editedValue, commonAncestor));
     if (!review || this.isDisposed || this.isOutdated(target)) return;
     // Start over if the user typed while the review was being prepared.
     const currentText = buffer.codeEditor?.text ?? "";

@@ -33,7 +33,7 @@ export class MetricChart extends Component {
   /** The class that draws the chart. It is loaded on demand, and is undefined until then. */
   @property({ attribute: false }) chartClass: typeof TimeSeriesChart | undefined;
   @property({ attribute: false }) selectedServerId: string | null = null;
-  /** The index of the bucket under the cursor, or null if the cursor is hidden. */
+  /** The index of the bucket whose values the legend shows, or null if the cursor is hidden. */
   @property({ attribute: false }) cursorIndex: number | null = null;
   @property({ attribute: false }) onCursorMove: (bucketIndex: number | null) => void = () => {};
 
@@ -44,6 +44,7 @@ export class MetricChart extends Component {
     ([entry]) => (this.width = Math.floor(entry!.contentRect.width)),
   );
 
+  /** Moves the cursor in the plot, or hides it. The legend follows `cursorIndex`, which the parent sets separately. */
   moveCursor(bucketIndex: number | null): void {
     this.chart?.moveCursor(bucketIndex);
   }
@@ -76,7 +77,7 @@ export class MetricChart extends Component {
       data,
       series: metric.series,
       isFractional: FRACTIONAL_KINDS.has(metric.kind),
-      limit: null,
+      limit: null, // Draws no dashed line that marks a limit.
       lineStyles: getLineStyles(data),
       colors,
       width,
@@ -84,6 +85,7 @@ export class MetricChart extends Component {
     });
   }
 
+  /** `style` is undefined for a series that describes the whole ensemble. Such a series gets no label. */
   private renderLegendItem(series: TimeSeries, style: LineStyle | undefined): TemplateResult {
     const { cursorIndex } = this;
     const formatValue = getValueFormatter(this.metric.kind);
@@ -111,6 +113,7 @@ function renderLineSample({ hue, dash }: LineStyle): TemplateResult {
   </svg>`;
 }
 
+/** A server whose numeric ID (`myid`) is unknown has its address as its ID. */
 function formatServerName(serverId: string): string {
   return isNumericServerId(serverId) ? `server ${serverId}` : escapeInvisible(serverId).slice(0, MAX_ADDRESS_LENGTH);
 }

@@ -1,4 +1,5 @@
-// The part of the reconfiguration dialog that adds a server. Every change calls `onEdit` with a new copy of the draft.
+// The part of the reconfiguration dialog that adds a server. The draft holds the dialog's unsaved edits, and every
+// change calls `onEdit` with a new copy of it.
 import { html, type TemplateResult } from "lit";
 import type { Preview } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
@@ -42,6 +43,7 @@ function renderFields(
   onEdit: (draft: ReconfigDraft) => void,
 ): TemplateResult {
   const update = (newServer: NewServerInput) => onEdit(draft.with({ newServer }));
+  // `force` is the "Add anyway" checkbox for a new server that does not respond. It is reset with the server.
   const discard = () => onEdit(draft.with({ newServer: null, force: false }));
   const renderField = (field: NewServerField, label: string, hint: string) =>
     textField({
@@ -52,7 +54,7 @@ function renderFields(
       autofocus: field === "host",
       onInput: (value) => update(withFieldValue(server, field, value)),
     });
-  // Only a valid draft is previewed. The preview says whether the new server is in sync with the ensemble.
+  // The backend previews only a valid draft. The new server's status has a message such as "is a follower, in sync".
   const status = draft.isValid ? preview.member_status[server.values.id] : undefined;
   const statusNote = status
     ? html`<p class="reconfig-status">

@@ -13,6 +13,13 @@ import { type LabAction, renderActionButton } from "./action_button";
 import { ALL_SERVERS, formatEndpoint, formatPeer, getLinkId, getPeers, getServerEndpoints, isNode } from "./endpoints";
 import { getLinkState, LINK_STATE_LABELS } from "./link_state";
 import { getQuorumWarning } from "./partitions";
+import {
+  isFieldValid,
+  SLOWDOWN_FIELDS,
+  type SlowdownField,
+  type SlowdownParameters,
+  toSlowdownParameters,
+} from "./slowdown_fields";
 
 /** Each end is a node ("node-3"), a server ("server-2") or `ALL_SERVERS`. */
 export interface SelectedLink {
@@ -23,6 +30,15 @@ export interface SelectedLink {
 /** The traffic that a fault affects. "outbound" goes from `from` to `to`, and "inbound" goes the other way. */
 type LinkDirection = "both" | "outbound" | "inbound";
 
+interface ActionOptions {
+  /** The text next to the button. */
+  hint: string;
+  disabled?: boolean;
+  /** Adds an ellipsis to the label, which announces a confirmation dialog. The dialog is not opened by this form. */
+  needsConfirmation?: boolean;
+  parameters?: SlowdownParameters;
+}
+
 const DURATIONS = [
   { seconds: 10, label: "10 s" },
   { seconds: 30, label: "30 s" },
@@ -31,19 +47,10 @@ const DURATIONS = [
   { seconds: 3600, label: "1 h" },
 ];
 
-/** The parameters of the `link.slow` action. */
-const SLOWDOWN_FIELDS = [
-  { name: "latency", label: "Latency", unit: "ms", max: 60_000 },
-  { name: "jitter", label: "Jitter", unit: "ms", max: 60_000 },
-  { name: "rate", label: "Bandwidth", unit: "kB/s", max: 1_000_000 },
-  { name: "loss", label: "Packet loss", unit: "%", max: 90 },
-] as const;
-
-type SlowdownField = (typeof SLOWDOWN_FIELDS)[number];
-
 /** Returns the endpoints of a link action, in the direction of the affected packets. */
 export function toLinkRequest({ from, to }: SelectedLink, direction: LinkDirection): LinkActionRequest {
-  return direction === "inbound" ? { from: to, to: from, both: false } : { from, to, both: direction === "both" };
+  if (direction === "inbound") return { from: to, to: from, both: false };
+  return { from, to, both: direction === "both" };
 }
 
 /** Partitions, slows down or heals the selected link. */
@@ -68,6 +75,7 @@ export class LinkForm extends AppComponent {
     if (!this.linkExists(link))
       return renderPlaceholder(`The link between ${origin} and ${target} no longer exists. Select another one.`);
 
+    // A link between two servers is chosen outside this form, so it has no "To" menu.
     const joinsTwoServers = !isNode(link.from) && link.to !== ALL_SERVERS;
     return html`<aside class="link-form" aria-label="Selected link">
       <h3>${origin} <span aria-hidden="true">↔</span> ${target}</h3>
@@ -88,11 +96,6 @@ export class LinkForm extends AppComponent {
     const isRunningNode = this.view.diagram?.nodes[from]?.pid !== undefined;
     const originExists = isNode(from) ? isRunningNode : servers.includes(from);
     return originExists && (to === ALL_SERVERS || servers.includes(to));
-  }
-
-  private isValid({ name, max }: SlowdownField): boolean {
-    const input = this.inputs.value[name];
-    return input.trim() !== "" && Number(input) >= 0 && Number(input) <= max;
   }
 
   private renderState(link: SelectedLink): TemplateResult {
@@ -147,47 +150,40 @@ export class LinkForm extends AppComponent {
         max=${field.max}
         inputmode="numeric"
         .value=${live(this.inputs.value[field.name])}
-        aria-invalid=${!this.isValid(field)}
+        aria-invalid=${!isFieldValid(field, this.inputs.value)}
         @input=${handleInput}
       /><i>${field.unit}</i></label
     >`;
   }
 
   private renderPartitionAction(link: SelectedLink): TemplateResult | typeof nothing {
+    // The warning is "" unless the partition would make the ensemble lose its quorum.
     const warning = getQuorumWarning(this.view.lab, link);
     const hint = warning || "Blocks all traffic. Connections stay open but hang.";
     return this.renderAction("link.cut", link, { hint, needsConfirmation: warning !== "" });
   }
 
   private renderSlowdownAction(link: SelectedLink): TemplateResult | typeof nothing {
-    const invalidField = SLOWDOWN_FIELDS.find((field) => !this.isValid(field));
+    const invalidField = SLOWDOWN_FIELDS.find((field) => !isFieldValid(field, this.inputs.value));
     if (invalidField) {
       const hint = `${invalidField.label}: a number from 0 to ${formatCount(invalidField.max)} ${invalidField.unit}.`;
       return this.renderAction("link.slow", link, { hint, disabled: true });
     }
-    const entries = SLOWDOWN_FIELDS.map(({ name }) => [name, Number(this.inputs.value[name])] as const);
-    const nonZeroEntries = entries.filter(([, value]) => value > 0);
-    if (!nonZeroEntries.length)
+    const parameters = toSlowdownParameters(this.inputs.value);
+    if (!Object.keys(parameters).length)
       return this.renderAction("link.slow", link, { hint: "Enter at least one value.", disabled: true });
-    return this.renderAction("link.slow", link, {
-      hint: "Delays all traffic. Lost packets are retransmitted.",
-      parameters: Object.fromEntries(nonZeroEntries),
-    });
+    const hint = "Delays all traffic. Lost packets are retransmitted.";
+    return this.renderAction("link.slow", link, { hint, parameters });
   }
 
   private renderAction(
     method: "link.cut" | "link.slow",
     link: SelectedLink,
-    options: {
-      hint: string;
-      disabled?: boolean;
-      needsConfirmation?: boolean;
-      parameters?: Pick<LinkActionRequest, SlowdownField["name"]>;
-    },
+    options: ActionOptions,
   ): TemplateResult | typeof nothing {
     if (!this.view.permissions.has(method)) return nothing;
     const { hint, disabled = false, needsConfirmation, parameters } = options;
-    const action = findAction(method)!;
+    const { icon: iconName, label } = findAction(method)!;
     const body: LinkActionRequest = {
       ...toLinkRequest(link, this.direction.value),
       seconds: this.durationSeconds.value,
@@ -196,7 +192,7 @@ export class LinkForm extends AppComponent {
     const button = renderActionButton(
       this.view,
       { method, id: getLinkId(link.from, link.to), body, className: "btn-line", disabled },
-      html`${icon(action.icon)}${action.label}${needsConfirmation ? "…" : nothing}`,
+      html`${icon(iconName)}${label}${needsConfirmation ? "…" : nothing}`,
     );
     return html`<div class="action-row" aria-disabled=${disabled}>${button} <span>${hint}</span></div>`;
   }

@@ -1,7 +1,6 @@
 // The geometry of the arrow from a node (a client process) to the node that it watches. Each node is drawn as a ring.
 // Lengths are in SVG units, and the y axis points down.
 import { getBezierPoint, getDistance, type Point, roundPx } from "./geometry";
-import type { SlotGrid } from "./slot_grid";
 
 export interface ArcShape {
   path: string;
@@ -15,7 +14,7 @@ export interface ArcShape {
 }
 
 /** The distances from the rings to the start and to the tip of an arrow. */
-const START_GAP = 4;
+export const START_GAP = 4;
 const TIP_GAP = 5;
 const MAX_HEAD_LENGTH = 11;
 const HEAD_TO_RING_RATIO = 0.4;
@@ -25,9 +24,23 @@ const SAMPLE_POSITIONS = Array.from({ length: 24 }, (_, index) => 0.06 + 0.04 * 
 /** The minimum angle between the top of the leader's ring and the end of an arc, so that the arc misses the crown. */
 const CROWN_CLEARANCE_RADIANS = 0.6;
 
+// The shape depends on the span: the distance between the rings. Long arcs are higher and end nearer to the top
+// of the rings, so they pass over short arcs instead of crossing them. Angles are measured from the top of a ring.
+const SHORTEST_ARC_DEGREES = 52;
+const LONGEST_ARC_DEGREES = 18;
+/** The height of the shortest arc, as a fraction of the height of the longest. */
+const MIN_HEIGHT_RATIO = 0.26;
+/** Just below 1, so the height grows almost linearly with the span. */
+const HEIGHT_EXPONENT = 0.95;
+
 /**
- * Lays out the arc between the centers of two rings. If they are `maxSpan` or more apart, the arc rises `maxHeight`
- * above the rings. `targetHasCrown` keeps the arrowhead away from the crown on top of the leader's ring.
+ * Lays out an arc from one ring to another.
+ *
+ * @param from The center of the watcher's ring.
+ * @param to The center of the watched node's ring.
+ * @param maxHeight How far the longest arc rises above the rings.
+ * @param maxSpan The span at which an arc reaches `maxHeight`.
+ * @param targetHasCrown Whether the arc points at the leader, whose ring has a crown on top.
  */
 export function layoutArc(
   from: Point,
@@ -39,21 +52,13 @@ export function layoutArc(
 ): ArcShape {
   const relativeSpan = Math.min(1, getDistance(from, to) / Math.max(1, maxSpan));
   const direction = to.x < from.x ? -1 : 1;
-  // The angles say where the arc meets each ring, measured from the top of the ring: 52° for the shortest arcs and 18°
-  // for the longest. Long arcs therefore pass over short ones instead of crossing them.
-  const startAngle = ((52 - 34 * relativeSpan) * Math.PI) / 180;
+  const startDegrees = interpolate(SHORTEST_ARC_DEGREES, LONGEST_ARC_DEGREES, relativeSpan);
+  const startAngle = (startDegrees * Math.PI) / 180;
   const endAngle = targetHasCrown ? Math.max(startAngle, CROWN_CLEARANCE_RADIANS) : startAngle;
-  const start = {
-    x: from.x + direction * Math.sin(startAngle) * (ringRadius + START_GAP),
-    y: from.y - Math.cos(startAngle) * (ringRadius + START_GAP),
-  };
-  const tip = {
-    x: to.x - direction * Math.sin(endAngle) * (ringRadius + TIP_GAP),
-    y: to.y - Math.cos(endAngle) * (ringRadius + TIP_GAP),
-  };
+  const start = getPointOnCircle(from, ringRadius + START_GAP, direction * startAngle);
+  const tip = getPointOnCircle(to, ringRadius + TIP_GAP, -direction * endAngle);
 
-  // The height grows almost linearly with the span, from about a quarter of `maxHeight` to all of it.
-  const height = (0.26 + 0.74 * relativeSpan ** 0.95) * maxHeight;
+  const height = interpolate(MIN_HEIGHT_RATIO, 1, relativeSpan ** HEIGHT_EXPONENT) * maxHeight;
   const peakY = Math.min(from.y, to.y) - ringRadius - height;
   // The middle of a cubic Bézier curve is at 0.25 * endsY + 0.75 * controlY. Solve for the middle to be at `peakY`.
   const endsY = (start.y + tip.y) / 2;
@@ -78,42 +83,16 @@ export function layoutArc(
   };
 }
 
-const STUB_LENGTH = 14;
-const STUB_SHAFT_LENGTH = 7;
-/** If each node has more than this width, a stub's label is above the arrow instead of next to it. */
-const WIDE_SLOT_WIDTH = 90;
-const LABEL_ABOVE_RISE = 22;
-const LABEL_BESIDE_GAP = 6;
-const HALF_CHARACTER_WIDTH = 3.5;
-const LABEL_BESIDE_RISE = 7;
-
-/** Lays out a stub: a short upward arrow with a label, which replaces an arc to a node in another row. */
-export function layoutStub({ x, y }: Point, slots: SlotGrid, targetLabel: string): ArcShape {
-  const ringTop = y - slots.ringRadius;
-  const startY = ringTop - START_GAP;
-  const tip = { x, y: startY - STUB_LENGTH };
-  return {
-    path: `M${formatPoint({ x, y: startY })}V${roundPx(startY - STUB_SHAFT_LENGTH)}`,
-    // A triangle, 8 wide and 8 high, that points up.
-    head: `M${formatPoint(tip)}l-4 8h8z`,
-    tip,
-    // One point on the shaft and one on the arrowhead.
-    points: [
-      { x, y: startY - 6 },
-      { x, y: startY - 12 },
-    ],
-    // In a tight grid, there is space only next to the arrow.
-    label:
-      slots.slotWidth > WIDE_SLOT_WIDTH
-        ? { text: `watches ${targetLabel}`, x, y: ringTop - LABEL_ABOVE_RISE }
-        : {
-            text: targetLabel,
-            x: x - LABEL_BESIDE_GAP - HALF_CHARACTER_WIDTH * targetLabel.length,
-            y: ringTop - LABEL_BESIDE_RISE,
-          },
-  };
+/** `angle` is in radians, clockwise from the top of the circle. */
+function getPointOnCircle(center: Point, radius: number, angle: number): Point {
+  return { x: center.x + Math.sin(angle) * radius, y: center.y - Math.cos(angle) * radius };
 }
 
-function formatPoint({ x, y }: Point): string {
+function interpolate(start: number, end: number, fraction: number): number {
+  return start + (end - start) * fraction;
+}
+
+/** Formats a point for an SVG path. */
+export function formatPoint({ x, y }: Point): string {
   return `${roundPx(x)} ${roundPx(y)}`;
 }

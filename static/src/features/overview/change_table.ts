@@ -3,19 +3,16 @@ import { customElement, state } from "lit/decorators.js";
 import { ref } from "lit/directives/ref.js";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
-import { renderTruncatedName } from "../../format/render_truncated";
-import { formatZxid } from "../../format/numbers";
-import { formatDuration, formatPointInTime, formatTimeOfDay } from "../../format/times";
 import { describeChangeSource } from "../../live/cluster_status";
 import type { Change, Changes } from "../../live/protocol";
-import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { TopicController } from "../../ui/topic_controller";
 import { ChangeBuffer } from "./change_buffer";
-import { describeChange } from "./describe_change";
+import { getRowKey, renderChangeRow } from "./change_row";
 import "./change_table.css";
 
 const ROW_HEIGHT_PX = 24;
+/** This many extra rows are rendered above and below the viewport. */
 const OVERSCAN_ROWS = 6;
 /** Older changes are loaded when fewer rows than this remain below the viewport. */
 const PREFETCH_ROWS = 20;
@@ -27,14 +24,6 @@ export function getRenderedRange(rowCount: number, scrollTop: number, height: nu
   const start = Math.min(Math.floor(scrollTop / ROW_HEIGHT_PX) - OVERSCAN_ROWS, rowCount - 1);
   const end = Math.ceil((scrollTop + height) / ROW_HEIGHT_PX) + OVERSCAN_ROWS;
   return { start: Math.max(0, start), end: Math.min(rowCount, end) };
-}
-
-/** The ID of every change that was not observed, but inferred from a znode's modification time. */
-const INFERRED_CHANGE_ID = 0;
-
-/** Returns a row's unique key. Inferred changes share an ID, but there is at most one per path. */
-function getRowKey({ id, path }: Change): number | string {
-  return id === INFERRED_CHANGE_ID ? path : id;
 }
 
 /** A virtualized table of znode changes, newest first. It fills the height of its parent. */
@@ -63,6 +52,7 @@ export class ChangeTable extends AppComponent {
   }
 
   private loadOlderIfNearEnd(): void {
+    // `recording` is the client for the recorded history, if there is one.
     const { recording } = this.view;
     if (!recording || !this.topic.value || !this.buffer.canLoadOlder) return;
     const remainingRows = this.buffer.changes.length - (this.scrollOffset + this.viewportHeight) / ROW_HEIGHT_PX;
@@ -78,8 +68,10 @@ export class ChangeTable extends AppComponent {
     const inferredChanges = value.earlier ?? [];
     const changes = this.view.recording ? this.buffer.changes : [...this.buffer.changes, ...inferredChanges];
     if (!changes.length) {
-      return html`${this.renderSource(value)}
-      ${this.view.status?.data_directory?.loading ? nothing : html`<p class="log-empty">No changes recorded.</p>`}`;
+      // Zooscope can read changes from a ZooKeeper data directory. Until that has loaded, some may still appear.
+      const isLoadingFiles = this.view.status?.data_directory?.loading;
+      return html`${this.renderSourceNotes(value)}
+      ${isLoadingFiles ? nothing : html`<p class="log-empty">No changes recorded.</p>`}`;
     }
     return html`<div
       class="log"
@@ -89,12 +81,12 @@ export class ChangeTable extends AppComponent {
       @scroll=${this.handleScroll}
       ${ref(this.observeViewport)}
     >
-      ${this.renderSource(value)} ${this.renderTable(changes)}
+      ${this.renderSourceNotes(value)} ${this.renderTable(changes)}
     </div>`;
   }
 
   /** Explains how Zooscope observes changes. If it cannot stream transactions, `problem` says why. */
-  private renderSource({ problem }: Changes): TemplateResult {
+  private renderSourceNotes({ problem }: Changes): TemplateResult {
     const source = this.view.status && describeChangeSource(this.view.status);
     const problemNote =
       problem &&
@@ -107,11 +99,10 @@ export class ChangeTable extends AppComponent {
     const { start, end } = getRenderedRange(changes.length, this.scrollOffset, this.viewportHeight);
     const visibleChanges = changes.slice(start, end);
     const visiblePaths = visibleChanges.map(({ path }) => escapeInvisible(path));
-    const rows = repeat(
-      visibleChanges,
-      getRowKey,
-      // `aria-rowindex` starts at 1 and includes the header.
-      (change, index) => this.renderRow(change, visiblePaths, start + index + 2),
+    // `aria-rowindex` starts at 1 and includes the header.
+    const firstRowIndex = start + 2;
+    const rows = repeat(visibleChanges, getRowKey, (change, index) =>
+      renderChangeRow(this.view, change, visiblePaths, firstRowIndex + index),
     );
     return html`<table aria-rowcount=${changes.length + 1}>
       <thead>
@@ -128,32 +119,6 @@ export class ChangeTable extends AppComponent {
         ${renderSpacer(start)} ${rows} ${renderSpacer(changes.length - end)}
       </tbody>
     </table>`;
-  }
-
-  private renderRow(change: Change, visiblePaths: readonly string[], rowIndex: number): TemplateResult {
-    const { view } = this;
-    const isReadFromLogFiles = Boolean(view.status?.data_directory);
-    const { symbol, action, details } = describeChange(change, isReadFromLogFiles);
-    // Only the recent changes have positive IDs. Their times are shown with milliseconds.
-    const isRecent = change.id > 0;
-    const time = isRecent ? formatTimeOfDay(change.at, 3) : formatPointInTime(change.at, view.now);
-    const select = () => view.dispatch({ type: "select", selection: { kind: "znode", path: change.path } });
-    // A "gap" row stands for a period in which changes were not observed, so it has no znode to select.
-    const pathButton =
-      change.path && change.kind !== "gap"
-        ? html`<button @click=${select}>${renderTruncatedName(change.path, visiblePaths)}</button>`
-        : nothing;
-    return html`<tr class="is-${change.kind}" aria-rowindex=${rowIndex}>
-      <td class="log-time">${timeTravelLink(view, change.at, time, { exact: true })}</td>
-      <td class="log-delta">${change.delta === undefined ? "" : `+${formatDuration(change.delta)}`}</td>
-      ${renderZxidCell(change)}
-      <td>
-        <div class="log-description">
-          <b aria-hidden="true">${symbol}</b> ${pathButton} <span>${action}</span>
-          ${details ? html`<i>${details}</i>` : nothing}
-        </div>
-      </td>
-    </tr>`;
   }
 
   private readonly handleScroll = (event: Event): void => {
@@ -178,12 +143,4 @@ function renderSpacer(rowCount: number): unknown {
   return html`<tr aria-hidden="true">
     <td colspan="4" height=${rowCount * ROW_HEIGHT_PX}></td>
   </tr>`;
-}
-
-/** Renders a change's zxid. If `certain` is false, the zxid is only an upper bound. */
-function renderZxidCell({ zxid, certain = true }: Change): TemplateResult {
-  if (!zxid) return html`<td class="log-zxid"></td>`;
-  return html`<td class="log-zxid" data-tooltip=${certain ? zxid : `${zxid}, at most`}>
-    ${certain ? "" : "≤ "}${formatZxid(zxid)}
-  </td>`;
 }

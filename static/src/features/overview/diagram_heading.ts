@@ -13,9 +13,9 @@ import { renderGroupSelector } from "./group_selector";
 import { getRelevantFailover } from "./relevant_failover";
 
 /** In a narrower heading, the full failover bar does not fit next to the group selector. */
-const WIDE_HEADING_PX = 1012;
+const MIN_UNCROWDED_WIDTH_PX = 1012;
 /** The same limit for presentation mode, which uses larger text. */
-const WIDE_PRESENTATION_HEADING_PX = 1604;
+const MIN_UNCROWDED_PRESENTATION_WIDTH_PX = 1604;
 
 /** Renders the title of the diagram with a caption, the timing of the last failover, and the group selector. */
 export function renderDiagramHeading(view: ViewState, initialSize: Size): TemplateResult {
@@ -29,22 +29,21 @@ function renderContent(view: ViewState, width: number): TemplateResult {
   const { diagram } = view;
   const groups = Object.values(view.groups?.groups ?? {});
   const hasSelector = countSelectableGroups(view, groups) > 1;
-  const minUncrowdedWidth = view.presentationMode ? WIDE_PRESENTATION_HEADING_PX : WIDE_HEADING_PX;
+  const minUncrowdedWidth = view.presentationMode ? MIN_UNCROWDED_PRESENTATION_WIDTH_PX : MIN_UNCROWDED_WIDTH_PX;
   const isCrowded = hasSelector && width < minUncrowdedWidth;
 
-  const earlierEntry = getEarlierEntry(view);
+  // While the user reads about earlier events in the summary above, the heading omits the last failover.
+  const earlierEntry = getEarlierSummaryEntry(view);
   const failover = earlierEntry ? null : getRelevantFailover(view);
   // A brief caption leaves space for the failover bar.
-  const caption = getCaption(view, earlierEntry, { brief: failover !== null, now: view.now });
+  const captionOptions: CaptionOptions = { brief: failover !== null, now: view.now };
   // While the demo lab runs a workload, the caption reports its progress. In a crowded heading, that caption takes the
   // place of the failover bar.
-  const showsFailover = failover !== null && !(isCrowded && getActiveWorkload(view));
-  // The class "is-current" emphasizes the notice that the diagram shows the current state, not the earlier entry.
+  const captionReplacesFailover = isCrowded && Boolean(getActiveWorkload(view));
+  const hasShortLabel = isCrowded;
   return html`<h2>The application</h2>
-    ${
-      caption ? html`<p class="diagram-caption ${earlierEntry ? "is-current" : ""}"><bdi>${caption}</bdi></p>` : nothing
-    }
-    ${showsFailover ? renderFailoverBar(failover, isCrowded) : nothing}
+    ${renderCaption(view, earlierEntry, captionOptions)}
+    ${failover && !captionReplacesFailover ? renderFailoverBar(failover, hasShortLabel) : nothing}
     ${diagram && hasSelector ? renderGroupSelector(view, diagram.group ?? "", groups) : nothing}`;
 }
 
@@ -58,17 +57,27 @@ function getDisplayedGroup({ diagram, groups }: ViewState): Group | undefined {
   return diagram?.group ? groups?.groups[diagram.group] : undefined;
 }
 
-/**
- * The summary above the heading has one entry for each chain of related events. Returns the entry that the user has
- * selected (`eventChainId`), unless it is the latest.
- */
-function getEarlierEntry({ summary, eventChainId }: ViewState): SummaryEntry | null {
-  if (eventChainId === null || eventChainId === summary?.order.at(-1)) return null;
-  return summary?.entries[eventChainId] ?? null;
+/** Returns the entry that the user has selected in the summary of events, or null if that is the latest entry. */
+function getEarlierSummaryEntry({ summary, eventChainId: selectedId }: ViewState): SummaryEntry | null {
+  const latestId = summary?.order.at(-1);
+  if (selectedId === null || selectedId === latestId) return null;
+  return summary?.entries[selectedId] ?? null;
+}
+
+function renderCaption(
+  view: ViewState,
+  earlierEntry: SummaryEntry | null,
+  options: CaptionOptions,
+): TemplateResult | typeof nothing {
+  const text = getCaptionText(view, earlierEntry, options);
+  if (!text) return nothing;
+  // This class emphasizes the notice "The diagram shows the current state".
+  const noticeClass = earlierEntry ? "is-current" : "";
+  return html`<p class="diagram-caption ${noticeClass}"><bdi>${text}</bdi></p>`;
 }
 
 /** Returns the text next to the title, or "" if there is none. */
-function getCaption(view: ViewState, earlierEntry: SummaryEntry | null, options: CaptionOptions): string {
+function getCaptionText(view: ViewState, earlierEntry: SummaryEntry | null, options: CaptionOptions): string {
   // The caption is hidden while a class votes on a question, because it could reveal the answer.
   if (overviewHooks.hidesExplanations(view)) return "";
   if (earlierEntry) return `The diagram shows the current state, not ${formatTimeOfDay(earlierEntry.at)}.`;

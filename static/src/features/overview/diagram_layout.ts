@@ -25,7 +25,7 @@ export const REFERENCE_WIDTH = 912;
 const NATURAL_SCALE = 1;
 const MAX_SCALE = 1.7;
 /** The diagram is enlarged only if its scale would exceed this. */
-const SCALE_THRESHOLD = 1.04;
+const ENLARGEMENT_THRESHOLD = 1.04;
 
 /** Lays out the diagram for a container of `size`, in CSS pixels. A height of 0 means unconstrained. */
 export function layoutDiagram(
@@ -35,14 +35,10 @@ export function layoutDiagram(
   hasWorkload = false,
   presentationMode = false,
 ): DiagramLayout {
-  // A slot is the grid cell of one node. Empty slots between nodes are counted too.
-  const slotCount = Math.max(
-    1,
-    diagram?.slots ?? 0,
-    ...Object.values(diagram?.nodes ?? {}).map(({ slot }) => slot + 1),
-  );
+  const slotCount = countSlots(diagram);
   const arrange: Arranger = (width, scale, density) => {
     const slots = layoutSlots(width, slotCount, density, presentationMode);
+    // Under a single row, the gap to the ensemble holds the lines from the nodes to their servers.
     const gap = slots.hasSessionLines ? SINGLE_ROW_GAP : MULTI_ROW_GAP;
     return addEnsemble({ width, scale, slots: hasWorkload ? withWorkloadSpace(slots) : slots }, ensemble, gap);
   };
@@ -51,7 +47,13 @@ export function layoutDiagram(
   return { ...fit(natural, size, arrange, ensemble), naturalHeight: natural.height };
 }
 
-/** Arranges the current nodes and servers for a given width, scale and density. */
+/** A slot is the grid cell of one node. Empty slots between nodes count too, and there is always at least one. */
+function countSlots(diagram: Diagram | null): number {
+  const countsUpToEachNode = Object.values(diagram?.nodes ?? {}).map(({ slot }) => slot + 1);
+  return Math.max(1, diagram?.slots ?? 0, ...countsUpToEachNode);
+}
+
+/** Arranges the nodes and servers within `width` SVG units. Denser rows have smaller nodes and less text. */
 type Arranger = (width: number, scale: number, density?: RowDensity) => Arrangement;
 
 type FittedArrangement = Omit<DiagramLayout, "naturalHeight">;
@@ -65,12 +67,15 @@ function fitSingleRow(
 ): FittedArrangement {
   const minHeight = getMinSingleRowHeight(natural);
   if (size.height === UNCONSTRAINED_HEIGHT) return { ...natural, minHeight };
-  const scale = getScale(size, natural.height);
-  const scaled = scale > SCALE_THRESHOLD ? arrange(size.width / scale, scale) : natural;
+  const scale = getLargestScale(size, natural.height);
+  // At a larger scale, fewer SVG units fit into the same width.
+  const scaled = scale > ENLARGEMENT_THRESHOLD ? arrange(size.width / scale, scale) : natural;
   return { ...fitRowToHeight(scaled, ensemble, size.height / scaled.scale), minHeight };
 }
 
-/** Picks the largest scale and the lowest density that fit the height. Denser rows have smaller nodes and less text. */
+const DENSITIES: readonly RowDensity[] = ["relaxed", "compact", "dense"];
+
+/** Picks the first arrangement that fits the height. It tries each density enlarged, and then at the natural width. */
 function fitMultipleRows(
   natural: Arrangement,
   size: Size,
@@ -80,12 +85,13 @@ function fitMultipleRows(
   const { width } = natural;
   const minHeight = arrange(width, NATURAL_SCALE, "dense").height;
   if (size.height === UNCONSTRAINED_HEIGHT) return { ...natural, minHeight };
-  const arrangeAllDensities = (scaledWidth: number): Arrangement[] =>
-    (["relaxed", "compact", "dense"] as const).map((density) =>
-      arrange(scaledWidth, size.width / scaledWidth, density),
-    );
-  const scale = getScale(size, minHeight);
-  const enlarged = scale > SCALE_THRESHOLD ? arrangeAllDensities(width / scale) : [];
+  const arrangeAllDensities = (widthInUnits: number): Arrangement[] => {
+    const pixelsPerUnit = size.width / widthInUnits;
+    return DENSITIES.map((density) => arrange(widthInUnits, pixelsPerUnit, density));
+  };
+  // The densest arrangement is the shortest, so it determines how far the diagram can be enlarged.
+  const scale = getLargestScale(size, minHeight);
+  const enlarged = scale > ENLARGEMENT_THRESHOLD ? arrangeAllDensities(width / scale) : [];
   // An enlarged layout has narrower slots, which must still have room for the sequence numbers of the znodes.
   const legibleEnlarged = enlarged.filter(({ slots }) => slots.slotWidth >= MIN_INLINE_ZNODE_SLOT_WIDTH);
   const candidates = [...legibleEnlarged, ...arrangeAllDensities(width)];
@@ -95,6 +101,6 @@ function fitMultipleRows(
 }
 
 /** Returns the largest scale at which the diagram fits the container, from 1 to `MAX_SCALE`. */
-function getScale(size: Size, contentHeight: number): number {
+function getLargestScale(size: Size, contentHeight: number): number {
   return clamp(Math.min(size.width / REFERENCE_WIDTH, size.height / contentHeight), NATURAL_SCALE, MAX_SCALE);
 }

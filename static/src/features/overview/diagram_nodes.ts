@@ -4,7 +4,7 @@ import type { Diagram, Ensemble, Node } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { getShortLabels } from "./short_labels";
 import { renderNode } from "./node";
-import { getNodeAriaLabel } from "./node_status";
+import { getNodeAriaLabel } from "./node_aria_label";
 import type { DiagramScene } from "./scene";
 
 /**

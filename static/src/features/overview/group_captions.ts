@@ -1,10 +1,10 @@
 // The caption that explains the group in the diagram. A group is a znode whose children represent an application's
 // processes ("nodes"), such as the candidates of an election.
 import { escapeInvisible } from "../../format/names";
-import { formatAge, formatDuration } from "../../format/times";
+import { formatDuration } from "../../format/times";
 import type { Diagram, Group } from "../../live/protocol";
+import { describeWatches } from "./describe_watches";
 import { formatGroupKind, splitZnodeName } from "./labels";
-import { getWatchedNodes, hasUnknownWatches } from "./node_state";
 
 /** How long the caption reports that a member has left. */
 const DEPARTURE_CAPTION_MS = 60_000;
@@ -38,7 +38,15 @@ export function describeGroup(
     return departure || `Members of ${escapeInvisible(groupPath)}. This group has no leader.`;
   }
 
-  // The remaining kinds are locks and elections, in which the znode with the lowest sequence number normally wins.
+  return describeLockOrElection(diagram, group, { brief, now });
+}
+
+/** Explains a lock or an election, in which the znode with the lowest sequence number normally wins. */
+function describeLockOrElection(
+  diagram: Diagram,
+  group: Group | undefined,
+  { brief, now }: Required<CaptionOptions>,
+): string {
   // `blocked_by` is a persistent znode with the lowest number. No session expiry deletes it, so no candidate can win.
   if (diagram.blocked_by) {
     const role = group?.kind === "lock" ? "lock holder" : "leader";
@@ -51,37 +59,18 @@ export function describeGroup(
 
 /** Returns whether a lock or an election is described in its application's terms, instead of by sequence numbers. */
 function isApplicationSpecific(group: Group): boolean {
-  const isRankedBySequence = Boolean(group.line);
-  if (!isRankedBySequence) return true;
-  // The election of a recognized application is labeled with its name, such as "Kafka", instead of "election".
-  const applicationName = group.layout;
-  return formatGroupKind(group) === applicationName;
+  // `line` is set if the members wait in line, in the order of their sequence numbers.
+  if (!group.line) return true;
+  // A group's label is normally its kind, such as "election". If Zooscope has recognized the application, the label is
+  // the application's name instead, such as "Kafka". That name is in `layout`.
+  const label = formatGroupKind(group);
+  return label === group.layout;
 }
 
 function describeRule(group: Group | undefined): string {
-  // `certain` is false if the znodes' names fit both recipes.
+  // `certain` is false if the znodes' names fit both a lock and an election.
   if (group?.certain === false) return "A lock or an election. The lowest number wins";
   return group?.kind === "lock" ? "Lowest number holds the lock" : "Lowest number leads";
-}
-
-/** Describes the pattern of watches, such as "each node watches its predecessor". Returns "" if there are none. */
-export function describeWatches(diagram: Diagram, now = 0): string {
-  const nodes = Object.values(diagram.nodes);
-  const watches = nodes.flatMap((watcher) =>
-    getWatchedNodes(watcher, diagram).map((watched) => ({ watcher, watched })),
-  );
-  const isIncomplete = nodes.some((node) => !node.leads && hasUnknownWatches(node));
-  if (!watches.length) return isIncomplete ? "watches unknown" : "";
-  // `watches_listed_at` is set only if the list of watches is more than a few seconds old.
-  const age = diagram.watches_listed_at ? `, as of ${formatAge(now - diagram.watches_listed_at)} ago` : "";
-  if (isIncomplete) return `each arrow is a watch${age}; other watches are unknown`;
-  const isChain = watches.every(
-    ({ watcher, watched }) => watcher.position !== undefined && watched.position === watcher.position - 1,
-  );
-  if (isChain) return `each node watches its predecessor${age}`;
-  if (watches.every(({ watched }) => watched.id === diagram.leader))
-    return `all nodes watch the leader (herd effect)${age}`;
-  return `each arrow is a watch${age}`;
 }
 
 /** Describes the member that left last, or returns "" if none has left recently. */

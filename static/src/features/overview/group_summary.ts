@@ -1,17 +1,22 @@
-// Narrows the summary of recent events to one group, such as an election. A group is a znode whose children represent
-// an application's processes, which are called nodes.
-import type { Diagram, Summary, Timeline } from "../../live/protocol";
+// The summary lists recent events above the diagram. The diagram displays one group, such as an election: a znode whose
+// children represent an application's processes, which are called nodes.
+import type { Diagram, Summary, SummaryEntry, Timeline } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { showsApplicationList } from "./shows_application_list";
 import { overviewHooks } from "./extensions";
 import { anchorSteps } from "./step_anchors";
 
-/** Narrows the view's summary to the group in the diagram. The summary of the main group is left as it is. */
+/**
+ * The backend's summary is about one main group, but the user can display any other group in the diagram. In that case,
+ * this returns a copy of the view whose summary fits the displayed group.
+ */
 export function withGroupSummary<View extends ViewState>(view: View): View {
   const { diagram, summary, timeline } = view;
   if (!diagram?.group || !summary) return view;
   const { group: displayedGroup, followed: mainGroup } = diagram;
-  if (displayedGroup === mainGroup || showsApplicationList(view)) return view;
+  if (displayedGroup === mainGroup) return view;
+  // The list of all applications takes the place of the diagram, so no single group is displayed.
+  if (showsApplicationList(view)) return view;
   // Another feature, such as the classroom, can supply its own summary.
   return { ...view, summary: overviewHooks.getGroupSummary(view) ?? filterSummary(summary, diagram, timeline) };
 }
@@ -20,11 +25,19 @@ export function withGroupSummary<View extends ViewState>(view: View): View {
 function filterSummary(summary: Summary, diagram: Diagram, timeline: Timeline | null): Summary {
   const order = summary.order.filter((id) => {
     const entry = summary.entries[id]!;
-    const steps = entry.marks ?? [];
-    const involvesOnlyServers = steps.length > 0 && steps.every((step) => step.on === "server");
-    if (involvesOnlyServers) return true;
-    // `anchorSteps` locates each step in the diagram. Without server IDs, only a step at a node gets a `targetId`.
-    return anchorSteps(entry, diagram, timeline, /* serverIds */ []).some(({ targetId }) => targetId);
+    return involvesOnlyServers(entry) || involvesDisplayedNode(entry, diagram, timeline);
   });
   return { ...summary, order };
+}
+
+function involvesOnlyServers(entry: SummaryEntry): boolean {
+  const steps = entry.marks ?? [];
+  return steps.length > 0 && steps.every((step) => step.on === "server");
+}
+
+function involvesDisplayedNode(entry: SummaryEntry, diagram: Diagram, timeline: Timeline | null): boolean {
+  // `anchorSteps` sets each step's `targetId` to the node or server at which it happened. Given no servers, it finds
+  // only nodes.
+  const steps = anchorSteps(entry, diagram, timeline, /* serverIds */ []);
+  return steps.some(({ targetId }) => targetId);
 }

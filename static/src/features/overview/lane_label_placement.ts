@@ -10,13 +10,14 @@ export interface LabelRequest {
   /** Alternative texts, longest first. The first one that fits is used, and the label is dropped if none fits. */
   variants: LabelVariant[];
   preferredSide: "left" | "right";
-  /** Whether the symbol is unimportant enough for some labels to cover it. It then has no label itself. */
+  /** Whether the symbol is unimportant enough for another event's label to cover it. */
   isMinor?: boolean;
 }
 
 export interface LabelVariant {
   text: string;
   width: number;
+  /** Whether this text may be drawn over the symbols of requests that have `isMinor`. */
   canCoverMinorSymbols?: boolean;
 }
 
@@ -32,7 +33,9 @@ interface OccupiedRange {
   isMinorSymbol?: boolean;
 }
 
+/** The space between a label and its own symbol. */
 const SYMBOL_GAP_PX = 4;
+/** The space between a label and any other label or symbol. */
 const MIN_CLEARANCE_PX = 2;
 
 /**
@@ -49,8 +52,11 @@ export function placeLabels<Request extends LabelRequest>(
     occupiedByLane.get(y)!.push({ left: x - symbolRadius, right: x + symbolRadius, isMinorSymbol: isMinor });
   }
   const labels: (Request & LabelPlacement)[] = [];
-  for (const request of [...requests].sort((a, b) => b.priority - a.priority || a.x - b.x)) {
-    if (request.isMinor && labels.some((label) => coversSymbol(label, request))) continue;
+  const highestPriorityFirst = [...requests].sort((a, b) => b.priority - a.priority || a.x - b.x);
+  for (const request of highestPriorityFirst) {
+    // A symbol that is hidden under an earlier label gets no label of its own.
+    const isSymbolCovered = request.isMinor && labels.some((label) => coversSymbol(label, request));
+    if (isSymbolCovered) continue;
     const occupied = occupiedByLane.get(request.y)!;
     const placement = findPlacement(request, occupied, minX, maxX);
     if (!placement) continue;

@@ -4,7 +4,7 @@
 import type { BoundingBox, Point } from "./geometry";
 import type { AnchoredStep } from "./step_anchors";
 import { countHeaderLines } from "./node_text";
-import { getSlotCenter } from "./slot_grid";
+import { getSlotCenter, type SlotGrid } from "./slot_grid";
 import type { WatchArc } from "./watch_arcs";
 import { getTextBoxes } from "./node_text_boxes";
 import type { DiagramScene } from "./scene";
@@ -13,14 +13,14 @@ import type { DiagramScene } from "./scene";
 const RING_ANGLES_DEGREES = [225, 200, 245, 180, 160, 340, 315, 0, 20, 140, 40, 262];
 /** The possible positions on the top edge of a server's box, as distances from its right end. */
 const SERVER_INSETS = [18, 43, 68, 93];
-/** A watch arc is sampled at 24 points. A marker uses only those before this index, which are the first two thirds. */
-const ARC_CANDIDATES_END = 16;
+/** Of the 24 points along a watch arc, a marker uses these, which keep it away from the watcher and the arrowhead. */
+const USABLE_ARC_POINTS = { start: 1, end: 16 };
 /** The distance from a storage card's top right corner to its marker. */
 const CARD_CORNER_INSET = 6;
 /** The space between a line of text and its marker. */
 const TEXT_GAP = 3;
-/** The total space that a second marker leaves around the first one, if both follow the same line of text. */
-const SECOND_MARKER_GAP = 5;
+/** The space between two markers that follow the same line of text. */
+const MARKER_GAP = 2;
 
 /**
  * Returns the possible centers of a marker, best first. `targetId` identifies a server or a node, and `anchor` names
@@ -34,30 +34,26 @@ export function getCandidates({ anchor, targetId }: AnchoredStep, scene: Diagram
   const center = getSlotCenter(scene.slots, node.slot);
   const aroundRing = getPointsAroundRing(center, scene.slots.ringRadius, radius);
   const lineBoxes = getTextBoxes(center, text, scene.slots);
+  const maxOffset = getMaxOffsetFromCenter(scene.slots, radius);
+  const sticksOut = ({ x }: Point): boolean => Math.abs(x - center.x) > maxOffset;
+  const nextToLinesOrRing = (...lineIndexes: number[]): Point[] => {
+    const nextToLines = lineIndexes.flatMap((index) => getPointsNextToBox(lineBoxes[index], radius));
+    return [...nextToLines.filter((point) => !sticksOut(point)), ...aroundRing, ...nextToLines.filter(sticksOut)];
+  };
+
   // From the top, the lines are the header (the node's name, then its znode), the status and a detail of the status.
   const statusIndex = countHeaderLines(text);
+  const znodeIndex = statusIndex - 1;
   const detailIndex = statusIndex + 1;
-  const lastHeaderIndex = statusIndex - 1;
-  // A marker that sticks out of a narrow slot is wedged between the texts of two nodes, so the ring is a better place.
-  // With several rows of nodes, the ring is too crowded to take every marker.
-  const { detailLevel, rows, slotWidth } = scene.slots;
-  const maxOffset = detailLevel !== "full" && rows === 1 ? slotWidth / 2 - radius : Infinity;
-  const nextToLinesOrRing = (...indexes: number[]): Point[] => {
-    const points = indexes.flatMap((index) => getPointsNextToBox(lineBoxes[index], radius));
-    const sticksOut = ({ x }: Point): boolean => Math.abs(x - center.x) > maxOffset;
-    return [...points.filter((point) => !sticksOut(point)), ...aroundRing, ...points.filter(sticksOut)];
-  };
   switch (anchor) {
     case "status":
       return nextToLinesOrRing(statusIndex);
     case "detail":
       return nextToLinesOrRing(detailIndex, statusIndex);
     case "znode":
-      return nextToLinesOrRing(lastHeaderIndex, statusIndex);
+      return nextToLinesOrRing(znodeIndex, statusIndex);
     case "watch":
-      // Use only the arc of the watch that fired. After that arc has faded, the marker moves to the ring, because the
-      // node's current watch is not the one that the step describes.
-      return [...(findFiredArc(targetId, scene)?.points.slice(1, ARC_CANDIDATES_END) ?? []), ...aroundRing];
+      return [...getPointsOnFiredArc(targetId, scene), ...aroundRing];
     case "session":
       // On the line from the node to its server.
       return [...(scene.sessionLines.find((line) => line.node.id === targetId)?.points ?? []), ...aroundRing];
@@ -69,6 +65,23 @@ export function getCandidates({ anchor, targetId }: AnchoredStep, scene: Diagram
     default:
       return aroundRing;
   }
+}
+
+/** Returns how far to the side of a node's center a marker may be before a position on the ring is preferred. */
+function getMaxOffsetFromCenter({ detailLevel, rows, slotWidth }: SlotGrid, markerRadius: number): number {
+  const areSlotsWide = detailLevel === "full";
+  const isRingCrowded = rows > 1;
+  if (areSlotsWide || isRingCrowded) return Infinity;
+  // A marker that sticks out of a narrow slot (the node's grid cell) is wedged between the texts of two nodes.
+  return slotWidth / 2 - markerRadius;
+}
+
+/**
+ * Returns positions on the arc of the watch that fired, or none once that arc has faded. The arc of the node's current
+ * watch is no substitute, because the step does not describe that watch.
+ */
+function getPointsOnFiredArc(watcherId: string, scene: DiagramScene): Point[] {
+  return findFiredArc(watcherId, scene)?.points.slice(USABLE_ARC_POINTS.start, USABLE_ARC_POINTS.end) ?? [];
 }
 
 /** Returns the arc that shows that a node's watch has just fired. */
@@ -100,9 +113,10 @@ function getPointsAroundRing(center: Point, ringRadius: number, markerRadius: nu
 function getPointsNextToBox(box: BoundingBox | undefined, markerRadius: number): Point[] {
   if (!box) return [];
   const y = (box.top + box.bottom) / 2;
+  const secondMarkerOffset = 2 * markerRadius + MARKER_GAP;
   return [
     { x: box.right + markerRadius + TEXT_GAP, y },
     { x: box.left - markerRadius - TEXT_GAP, y },
-    { x: box.right + 3 * markerRadius + SECOND_MARKER_GAP, y },
+    { x: box.right + markerRadius + TEXT_GAP + secondMarkerOffset, y },
   ];
 }

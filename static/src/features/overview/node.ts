@@ -18,29 +18,26 @@ interface NodeOptions {
   /** The dimensions of the grid of nodes. Each node occupies one cell, or slot. */
   slots: SlotGrid;
   text: NodeText;
+  /** Shows the node's activity while a workload runs. */
   workloadBar: WorkloadBar | undefined;
   now: number;
   ariaLabel: string;
   isSelected: boolean;
   /** Only one node is a tab stop. The arrow keys lead to the others. */
   isTabStop: boolean;
+  /** Whether the user may remove the node from the diagram after its process has exited. */
   canDismiss: boolean;
   onSelect: () => void;
   onDismiss: () => void;
 }
 
-// The lower edge of a node, relative to the space for the workload bar or to the last baseline.
+/** A node with a workload bar ends this far above the bottom of the space that is reserved for the bar. */
 const WORKLOAD_BOTTOM_TRIM = 2;
 const TEXT_BOTTOM_PADDING = 8;
-// The clickable rectangle around a node.
-const HIT_AREA_INSET = 2;
-const HIT_AREA_TOP_PADDING = 8;
-const HIT_AREA_EXTRA_HEIGHT = 10;
-// The highlight of the selected node. It may be slightly wider than the slot.
-const SELECTION_TEXT_PADDING = 10;
-const SELECTION_RING_PADDING = 4;
-const SELECTION_OVERHANG = 1;
-const SELECTION_TOP_PADDING = 2;
+/** The clickable rectangle is slightly narrower than the slot, and extends above and below the node. */
+const HIT_AREA = { sideInset: 2, topPadding: 8, bottomPadding: 2 };
+/** The highlight of the selected node. It may extend past each side of the slot by `maxOverhang`. */
+const SELECTION = { textPadding: 10, ringPadding: 4, maxOverhang: 1, topPadding: 2, bottomPadding: 1 };
 
 /** Renders a node in its slot, as a button that selects it. */
 export function renderNode(node: Node, options: NodeOptions): SVGTemplateResult {
@@ -48,18 +45,20 @@ export function renderNode(node: Node, options: NodeOptions): SVGTemplateResult 
   const { x, y } = getSlotCenter(slots, node.slot);
   const radius = slots.ringRadius;
   const displayState = getDisplayState(node);
+  const hasSessionEnded = node.state === "dead";
   const hasExited = displayState === "dead";
   const bottom = getContentBottom(options);
+  const hitAreaHeight = radius + bottom + (HIT_AREA.topPadding + HIT_AREA.bottomPadding);
   // The name and the znode are the header lines, above the status lines. The znode comes last.
   const znodeLineIndex = countHeaderLines(text) - 1;
   // If the layout has no lines from nodes to their servers, a small label (the chip) names the node's server instead.
-  const chipServerId = !slots.hasSessionLines && node.state !== "dead" ? node.server : undefined;
+  const chipServerId = slots.hasSessionLines || hasSessionEnded ? undefined : node.server;
   return svg`<g class="node is-${displayState}" transform="translate(${x} ${y})">
     <g class="diagram-button" role="button" tabindex=${options.isTabStop ? 0 : -1}
       aria-label=${options.ariaLabel} aria-pressed=${isSelected} data-x=${x} data-y=${y}
       @click=${onSelect} @keydown=${activateOnKey(onSelect)}>
-      <rect class="hit-area" x=${-slots.slotWidth / 2 + HIT_AREA_INSET} y=${-radius - HIT_AREA_TOP_PADDING}
-        width=${slots.slotWidth - 2 * HIT_AREA_INSET} height=${radius + bottom + HIT_AREA_EXTRA_HEIGHT} rx="8"></rect>
+      <rect class="hit-area" x=${-slots.slotWidth / 2 + HIT_AREA.sideInset} y=${-radius - HIT_AREA.topPadding}
+        width=${slots.slotWidth - 2 * HIT_AREA.sideInset} height=${hitAreaHeight} rx="8"></rect>
       ${isSelected ? renderSelection(text, slots, bottom) : nothing}
       ${renderNodeSymbol(node, options.diagram, radius, options.now)}
       ${text.name ? renderName(text, slots) : nothing}
@@ -80,21 +79,23 @@ function getContentBottom({ slots, text, workloadBar }: NodeOptions): number {
   return getBaseline(slots, getLastLineIndex(text)) + TEXT_BOTTOM_PADDING;
 }
 
-/**
- * Returns the suffix of the node's `is-*` CSS class. The state "dead" means only that the session has ended, so a dead
- * node whose process still exists gets a different class.
- */
+/** Returns the suffix of the node's `is-*` CSS class. */
 function getDisplayState(node: Node): string {
+  const hasSessionEnded = node.state === "dead";
+  if (!hasSessionEnded) return node.leads ? "leader" : node.state;
+  // A process can outlive its session. It is drawn as dead only once it has exited too.
   if (isPausedWithoutSession(node)) return "frozen";
   if (isRunningWithoutSession(node)) return "sessionless";
-  return node.leads && node.state !== "dead" ? "leader" : node.state;
+  return "dead";
 }
 
 /** Renders the highlight behind the text of the selected node. */
 function renderSelection(text: NodeText, slots: SlotGrid, bottom: number): SVGTemplateResult {
-  const paddedTextWidth = 2 * (text.halfWidth + SELECTION_TEXT_PADDING);
-  const paddedRingWidth = 2 * (slots.ringRadius + SELECTION_RING_PADDING);
-  const width = Math.min(slots.slotWidth + 2 * SELECTION_OVERHANG, Math.max(paddedTextWidth, paddedRingWidth));
-  const top = slots.firstBaseline - slots.nameFontSize - SELECTION_TOP_PADDING;
-  return svg`<rect class="selection-background" x=${-width / 2} y=${top} width=${width} height=${bottom - top + 1} rx="8"></rect>`;
+  const paddedTextWidth = 2 * (text.halfWidth + SELECTION.textPadding);
+  const paddedRingWidth = 2 * (slots.ringRadius + SELECTION.ringPadding);
+  const maxWidth = slots.slotWidth + 2 * SELECTION.maxOverhang;
+  const width = Math.min(maxWidth, Math.max(paddedTextWidth, paddedRingWidth));
+  const top = slots.firstBaseline - slots.nameFontSize - SELECTION.topPadding;
+  const height = bottom - top + SELECTION.bottomPadding;
+  return svg`<rect class="selection-background" x=${-width / 2} y=${top} width=${width} height=${height} rx="8"></rect>`;
 }

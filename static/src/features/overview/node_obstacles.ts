@@ -8,8 +8,8 @@ import { getWorkloadBarHalfWidth, getWorkloadBarTop } from "./workload_bar";
 import { getTextBoxes } from "./node_text_boxes";
 import type { DiagramScene } from "./scene";
 
-// These ratios are fractions of the ring's radius.
-const DISC_RATIO = 0.78;
+// These ratios are fractions of the ring's radius. Offsets are measured from the node's center.
+const DISC_RADIUS_RATIO = 0.78;
 const CORNER_OFFSET_RATIO = 0.78;
 const CHIP_OFFSET_Y_RATIO = 0.72;
 
@@ -21,8 +21,10 @@ const CHIP_HALF_HEIGHT = 8;
 const CROWN_DISTANCE = 16;
 const CROWN_HALF_WIDTH = 16;
 const CROWN_HALF_HEIGHT = 11;
-const WORKLOAD_BAR_OFFSET_Y = -4;
+/** The workload bar's obstacle starts this far above the bar, in the gap below the node's text. */
+const WORKLOAD_BAR_TOP_CLEARANCE = 4;
 
+/** Appends the node's shapes to the lists. Markers never cover `boxes` or `circles`, and avoid `rings` if they can. */
 export function addNodeObstacles(
   { boxes, circles, rings }: Required<Obstacles>,
   node: Node,
@@ -30,19 +32,23 @@ export function addNodeObstacles(
 ): void {
   const text = scene.texts.get(node.id);
   if (!text) return;
+  // The nodes are laid out in a grid of equally sized slots.
   const { slots } = scene;
   const { ringRadius, workloadHeight } = slots;
   const center = getSlotCenter(slots, node.slot);
   const offset = (dx: number, dy: number): Point => ({ x: center.x + dx, y: center.y + dy });
-  circles.push({ center, radius: ringRadius * DISC_RATIO });
+
+  // Every node has a disc, a ring and text.
+  circles.push({ center, radius: ringRadius * DISC_RADIUS_RATIO });
   rings.push({ nodeId: node.id, center, radius: ringRadius + RING_CLEARANCE });
   boxes.push(...getTextBoxes(center, text, slots));
 
-  // While the demo lab runs a workload, a node can have a bar below its text.
+  // While the demo lab runs a workload, a bar below the text can show the node's queued tasks.
   const bar = scene.workloadBars?.get(node.id);
   if (bar && workloadHeight) {
-    const barCenter = offset(0, getWorkloadBarTop(slots) + workloadHeight / 2 + WORKLOAD_BAR_OFFSET_Y);
-    boxes.push(boxAround(barCenter, getWorkloadBarHalfWidth(bar, slots), workloadHeight / 2));
+    const top = getWorkloadBarTop(slots) - WORKLOAD_BAR_TOP_CLEARANCE;
+    const halfHeight = workloadHeight / 2;
+    boxes.push(boxAround(offset(0, top + halfHeight), getWorkloadBarHalfWidth(bar, slots), halfHeight));
   }
 
   const cornerOffset = ringRadius * CORNER_OFFSET_RATIO;

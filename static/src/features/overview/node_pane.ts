@@ -19,7 +19,8 @@ import { getClockIntervalMs } from "./clock_interval";
 import { overviewHooks } from "./extensions";
 import { describeNodeAction } from "./node_consequences";
 import { explainTimeout } from "./explain_timeout";
-import { describeNode, formatNodeRole, type SentencePart } from "./node_description";
+import { describeNode, formatNodeRole } from "./node_description";
+import type { SentencePart } from "./sentence_part";
 import { getSelfReport } from "./self_report";
 import { getWatchedNodes, hasUnknownWatches } from "./node_state";
 

@@ -1,71 +1,46 @@
 // Chooses the lines of status text under a node in the diagram. A node is a client process, typically a candidate in a
-// leader election.
-//
-// A node is "dead" once its session has ended, even if its process still runs. An "orphaned" node is a candidate whose
-// znode is persistent, and which has no process.
-//
-// Zooscope derives `node.leads` and `node.position` from the znodes. The node itself reports `node.connection` and
-// `node.acknowledges`, which is the ID of the node that it believes to be the leader.
-import { escapeInvisible } from "../../format/names";
+// leader election. `line(tone, ...variants)` takes alternative wordings, longest first. The first that fits is shown.
 import { formatOrdinal } from "../../format/numbers";
-import { formatList } from "../../format/text";
-import { formatAge, formatCountdown, formatDuration, formatTimeOfDay } from "../../format/times";
-import type { Diagram, Ensemble, Node } from "../../live/protocol";
-import {
-  claimsToLead,
-  getPartition,
-  getWatchedNodes,
-  hasJustJoined,
-  hasUnknownWatches,
-  isMissingHeartbeats,
-  isPausedWithoutSession,
-  isRunningWithoutSession,
-} from "./node_state";
-
-export interface StatusLine {
-  /**
-   * Alternative texts, longest first. The diagram shows the first one that fits. If the list ends with "", the line is
-   * omitted when no text fits.
-   */
-  variants: string[];
-  tone: "plain" | "strong" | "new" | "lead" | "fail";
-  /** Whether the line shows a position among the candidates, such as "2nd in line". */
-  showsPosition?: boolean;
-  /** Whether the first variant ends with the time since the node joined, as in "2nd in line · 5 min". */
-  showsAge?: boolean;
-}
-
-function line(tone: StatusLine["tone"], ...variants: string[]): StatusLine {
-  return { variants, tone };
-}
+import { formatAge } from "../../format/times";
+import type { Diagram, Node } from "../../live/protocol";
+import { claimsToLead, getPartition, hasJustJoined, isMissingHeartbeats, isPausedWithoutSession } from "./node_state";
+import { getEndedSessionLines, getExpiringLines } from "./session_status_lines";
+import { formatLeaderRole, line, type StatusLine } from "./status_line";
 
 /**
  * Returns one or two lines that describe a node's state. The first matching case wins: problems with the process or the
  * session, then with the network, then the node's part in the election.
- *
- * `node.link` names a fault on the node's network links to the servers, such as "partitioned". `node.problem` describes
- * a bug in the node's election logic, which Zooscope has found by tracing its requests.
  */
 export function getNodeStatusLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
+  // A node is "dead" once its session has ended, even if its process still runs.
   if (node.state === "dead") return getEndedSessionLines(node);
+  // An "orphaned" candidate is a persistent znode that has no process.
   if (node.state === "orphaned") return [line("fail", "persistent", "persists"), getPositionLine(node)];
   if (node.state === "starting") return [line("new", "starting"), line("plain", "no session yet", "no session", "")];
   if (isMissingHeartbeats(node)) return getExpiringLines(node, diagram, now);
-  if (node.connection === "lost")
-    return [line("fail", "session lost", "lost"), ...(node.link ? [line("fail", node.link)] : [])];
+  if (node.connection === "lost") return getLostSessionLines(node);
   if (node.connection === "suspended") return getDisconnectedLines(node, diagram, now);
   return node.leads ? getConnectedLeaderLines(node, diagram, now) : getConnectedFollowerLines(node, diagram, now);
 }
 
+/** Describes a node that reports the loss of its session, and names any network fault, such as "partitioned". */
+function getLostSessionLines({ link: linkFault }: Node): StatusLine[] {
+  const lostLine = line("fail", "session lost", "lost");
+  return linkFault ? [lostLine, line("fail", linkFault)] : [lostLine];
+}
+
 /** Describes a node that has lost its connection, but may still have its session. */
 function getDisconnectedLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
-  const partition = getPartition(node);
-  const connectionLine = partition ? line("fail", partition) : line("fail", "connection lost", "conn. lost", "lost");
+  const networkPartition = getPartition(node);
+  const connectionLine = networkPartition
+    ? line("fail", networkPartition)
+    : line("fail", "connection lost", "conn. lost", "lost");
   return [connectionLine, node.leads ? line("lead", formatLeaderRole(diagram)) : getPositionAndAgeLine(node, now)];
 }
 
 function getConnectedLeaderLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
   const roleLine = line("lead", formatLeaderRole(diagram));
+  // `node.problem` is a bug in the node's election logic, which Zooscope has found by tracing its requests.
   if (node.problem) return [roleLine, line("fail", "election bug", "bug")];
   if (node.link) return [roleLine, getLinkFaultLine(node.link)];
   return [roleLine, ...getLeaderTermLines(node, now)];
@@ -74,6 +49,7 @@ function getConnectedLeaderLines(node: Node, diagram: Diagram, now: number): Sta
 function getConnectedFollowerLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
   if (node.link) return [getLinkFaultLine(node.link), getPositionAndAgeLine(node, now)];
   if (node.problem) return [getPositionLine(node), line("fail", "election bug", "bug")];
+  // `node.acknowledges` is the leader that the node reports, whereas `diagram.leader` is derived from the znodes.
   const namesItselfAsLeader = node.acknowledges === node.id;
   const hasOtherLeader = Boolean(diagram.leader) && diagram.leader !== node.id;
   if (namesItselfAsLeader && hasOtherLeader)
@@ -84,11 +60,6 @@ function getConnectedFollowerLines(node: Node, diagram: Diagram, now: number): S
 
 function getLinkFaultLine(fault: string): StatusLine {
   return line("fail", fault === "slow" ? "slow link" : fault, fault);
-}
-
-/** Returns "LEADER", or the application's own name for that role, in uppercase. */
-function formatLeaderRole(diagram: Diagram): string {
-  return escapeInvisible(diagram.role || "leader").toUpperCase();
 }
 
 /** Returns the leader's second line, which normally says for how long it has led. */
@@ -109,42 +80,6 @@ export function selectSingleStatusLine(node: Node, lines: readonly StatusLine[])
   return lines.find(({ tone }) => tone === "fail") ?? lines[0]!;
 }
 
-function getEndedSessionLines(node: Node): StatusLine[] {
-  if (isPausedWithoutSession(node))
-    return [line("fail", "paused"), line("fail", "session expired", "no session", "expired", "lost")];
-  if (isRunningWithoutSession(node)) {
-    const problem = getPartition(node) || "no session";
-    return [
-      line("fail", `running, ${problem}`, problem),
-      claimsToLead(node) ? line("lead", "claims to lead", "“I lead”") : line("fail", "session expired", "expired"),
-    ];
-  }
-  const cause = escapeInvisible(node.cause || "down");
-  const causeLine = line("strong", `${cause} at ${formatTimeOfDay(node.ended_at ?? node.since)}`, cause, "down");
-  // `detection_ms` is the time from the node's failure until ZooKeeper ended its session.
-  if (node.detection_ms === undefined) return [causeLine];
-  const delay = formatDuration(node.detection_ms);
-  return [causeLine, line("plain", `detected after ${delay}`, `after ${delay}`, delay)];
-}
-
-/** Describes a node that has stopped sending heartbeats, with a countdown to the expiry of its session. */
-function getExpiringLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
-  const cause = node.state === "paused" ? "paused" : escapeInvisible(node.cause || "unresponsive");
-  const causeLine = node.leads ? line("fail", `${formatLeaderRole(diagram)}, ${cause}`, cause) : line("fail", cause);
-  // Sessions cannot expire while the ZooKeeper ensemble has no leader.
-  if (diagram.leaderless) return [causeLine, line("fail", "no quorum: cannot expire", "cannot expire", "on hold")];
-  if (node.expires_at === undefined) return [causeLine];
-  return [causeLine, line("fail", ...getCountdownVariants(node, node.expires_at - now))];
-}
-
-function getCountdownVariants(node: Node, remainingMs: number): string[] {
-  if (remainingMs <= 0) return ["expires now", "due"];
-  const countdown = formatCountdown(remainingMs);
-  if (node.expiry === "estimated") return [`about ${countdown} left`, `~${countdown} left`, `~${countdown}`];
-  const variants = [`${countdown} left`, countdown];
-  return node.timeout ? [`${countdown} left of ${formatDuration(node.timeout)}`, ...variants] : variants;
-}
-
 /** Returns the line with the node's position among the candidates. */
 function getPositionLine(node: Node): StatusLine {
   const { position } = node;
@@ -161,19 +96,4 @@ function getPositionAndAgeLine(node: Node, now: number): StatusLine {
   variants.unshift(`${variants[0]} · ${formatAge(now - node.joined_at)}`);
   positionLine.showsAge = true;
   return positionLine;
-}
-
-/** Returns everything that the diagram shows about a node, for screen readers. */
-export function getNodeAriaLabel(node: Node, diagram: Diagram, ensemble: Ensemble | null, now: number): string {
-  const status = getNodeStatusLines(node, diagram, now).map(({ variants }) => variants[0]!);
-  const parts = [escapeInvisible(node.name), ...status];
-  if (node.znode) parts.push(`znode ${escapeInvisible(node.znode)}`);
-  const watchedNames = getWatchedNodes(node, diagram).map(({ name }) => escapeInvisible(name));
-  if (watchedNames.length) parts.push(`watches ${formatList(watchedNames)}`);
-  else if (hasUnknownWatches(node)) parts.push("watches unknown");
-  if (node.server && node.state !== "dead") {
-    parts.push(`session on server ${escapeInvisible(node.server)}`);
-    if (ensemble?.leader === node.server) parts.push("the quorum leader");
-  }
-  return parts.join(", ");
 }

@@ -6,7 +6,7 @@ import type { SequentialName } from "../../format/sequential_names";
 import { nameOf } from "../../format/paths";
 import type { Diagram, Node } from "../../live/protocol";
 import { textWidth, truncateNameToWidth } from "../../ui/text_width";
-import type { StatusLine } from "./node_status";
+import type { StatusLine } from "./status_line";
 import type { SlotGrid } from "./slot_grid";
 import { fitStatusLine, selectStatusLines } from "./status_line_layout";
 import type { AnchoredStep } from "./step_anchors";

@@ -1,7 +1,7 @@
 // A node (a client process) reports its own view of the election, which can disagree with the tree of znodes.
 import { formatTimeOfDay } from "../../format/times";
 import type { Diagram, Node } from "../../live/protocol";
-import { getNodeName } from "./node_description";
+import { getNodeName } from "./sentence_part";
 import { claimsToLead, isRunningWithoutSession } from "./node_state";
 
 export interface SelfReport {
@@ -16,23 +16,37 @@ export function getSelfReport(node: Node, diagram: Diagram): SelfReport | null {
   // A node is "dead" once its session has ended, but it can still report while its process runs.
   const hasStopped = node.state === "dead" && !isRunningWithoutSession(node);
   if (hasStopped || node.state === "starting") return null;
-  const claims: string[] = [];
-  // `acknowledges` is the ID of the node that this one considers the leader.
-  if (node.elected_at !== undefined) claims.push(`“I am the leader”, since ${formatTimeOfDay(node.elected_at)}`);
-  else if (node.acknowledges) claims.push(`“${getNodeName(node.acknowledges, diagram)} leads”`);
-  if (node.connection === "suspended") claims.push("connection suspended");
-  if (node.connection === "lost") claims.push("session lost");
-  return claims.length ? { report: claims.join("; "), conflict: describeConflict(node, diagram) } : null;
+  const claims = [describeLeaderClaim(node, diagram), describeConnectionClaim(node)].filter(Boolean);
+  if (!claims.length) return null;
+  return {
+    report: claims.join("; "),
+    conflict: isContradictedByTree(node, diagram) ? describeActualLeader(diagram) : "",
+  };
 }
 
-/** Compares the node's claims with `node.leads` and `diagram.leader`, which both come from the tree. */
-function describeConflict(node: Node, diagram: Diagram): string {
+function describeLeaderClaim(node: Node, diagram: Diagram): string {
+  const { elected_at: electedAt, acknowledges: believedLeaderId } = node;
+  if (electedAt !== undefined) return `“I am the leader”, since ${formatTimeOfDay(electedAt)}`;
+  return believedLeaderId ? `“${getNodeName(believedLeaderId, diagram)} leads”` : "";
+}
+
+function describeConnectionClaim({ connection }: Node): string {
+  if (connection === "suspended") return "connection suspended";
+  return connection === "lost" ? "session lost" : "";
+}
+
+function isContradictedByTree(node: Node, diagram: Diagram): boolean {
+  // `node.leads` and `diagram.leader` both come from the tree.
+  if (claimsToLead(node)) return !node.leads;
+  const actualLeaderId = diagram.leader;
+  const believedLeaderId = node.acknowledges;
+  if (!actualLeaderId || !believedLeaderId) return false;
+  // A node that has not noticed its own promotion yet does not count as a conflict.
+  if (actualLeaderId === node.id) return false;
+  return believedLeaderId !== actualLeaderId;
+}
+
+function describeActualLeader(diagram: Diagram): string {
   const { leader } = diagram;
-  const actualState = leader
-    ? `The tree shows that ${getNodeName(leader, diagram)} leads.`
-    : "The tree shows no leader.";
-  if (claimsToLead(node)) return node.leads ? "" : actualState;
-  const hasOtherLeader = Boolean(leader) && leader !== node.id;
-  const acknowledgesWrongLeader = Boolean(node.acknowledges) && node.acknowledges !== leader;
-  return hasOtherLeader && acknowledgesWrongLeader ? actualState : "";
+  return leader ? `The tree shows that ${getNodeName(leader, diagram)} leads.` : "The tree shows no leader.";
 }

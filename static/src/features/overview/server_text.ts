@@ -4,13 +4,7 @@ import { firstFit, textWidth, truncateToWidth } from "../../ui/text_width";
 import { getTextInset, hasShortId, type ServerBox } from "./server_layout";
 import { formatRole } from "./server_status";
 import { getServerStatusLines } from "./server_status_lines";
-
-interface ServerTextLine {
-  text: string;
-  bold: boolean;
-  /** The CSS class that colors the line, or "" for the default color. */
-  tone: "fail" | "of-leader" | "";
-}
+import { fitLine, type LineSpace, type LineStyle, type ServerTextLine, textLine } from "./server_text_line";
 
 export interface ServerText {
   /** The heading consists of the title and the role. Either can be empty. */
@@ -21,23 +15,18 @@ export interface ServerText {
   lineFontSize: number;
 }
 
-type LineStyle = Partial<Omit<ServerTextLine, "text">>;
-
 /** Everything that a box could show, and the space for it. */
-interface BoxContent {
+interface BoxContent extends LineSpace {
   id: string;
   title: string;
   role: string;
-  /** Alternative texts for the first status line, longest first: the load, or what is wrong. */
-  status: string[];
-  /** Alternative texts for the second status line: the replication progress, or how long the problem has lasted. */
-  detail: string[];
+  /** Alternative texts, longest first, for the server's load or, if something is wrong, for the problem. */
+  loadOrProblem: string[];
+  /** Alternative texts, longest first, for the replication progress or for how long the problem has lasted. */
+  progressOrDuration: string[];
   isLeader: boolean;
   isFailing: boolean;
   isLagging: boolean;
-  /** The width available for text. */
-  width: number;
-  lineFontSize: number;
 }
 
 const TEXT_RIGHT_PADDING = 6;
@@ -48,48 +37,44 @@ const HEADING_FONT_SIZES = [FONT_SIZES.large, FONT_SIZES.medium];
 const MIN_WIDTH_FOR_MEDIUM_FONT = 160;
 const LEADER_STYLE: LineStyle = { bold: true, tone: "of-leader" };
 
-/**
- * Returns the most detailed heading and status lines that fit into a box.
- *
- * The preferred heading has both the title and the role, as in "server 1 follower". If that is too wide, the heading
- * keeps one of them, and the role may take the place of a status line.
- */
+/** Returns the most detailed heading and status lines that fit into a box. */
 export function layoutServerText(box: ServerBox, now: number): ServerText {
   const { server } = box;
-  const [status, detail] = getServerStatusLines(server, now);
+  const [loadOrProblem, progressOrDuration] = getServerStatusLines(server, now);
   const content: BoxContent = {
     id: server.id,
     title: `server ${escapeInvisible(server.id)}`,
     role: formatRole(server),
-    status,
-    detail,
+    loadOrProblem,
+    progressOrDuration,
     isLeader: box.isLeader,
     isFailing: server.role === "down" || server.role === "looking", // "looking" for a leader.
     isLagging: (server.lag ?? 0) > 0,
     width: box.width - getTextInset(box) - TEXT_RIGHT_PADDING,
     lineFontSize: box.width < MIN_WIDTH_FOR_MEDIUM_FONT ? FONT_SIZES.small : FONT_SIZES.medium,
   };
+  // If a server's numeric ID is unknown, `id` holds its address, which is long.
   if (!hasShortId(server)) return layoutWithAddressHeading(content);
   const fullText = layoutWithFullHeading(content);
   if (fullText) return fullText;
-  // A badge (the square with the id) already identifies the server. Without one, the heading must do so.
+  // The heading has room for only the title or the role. The title is redundant next to a badge, which shows the ID.
   return box.badgeSize > 0 ? layoutWithRoleHeading(content) : layoutWithTitleHeading(content);
 }
 
 /** Shows "server 1 follower" above both status lines. Returns null if that heading does not fit. */
 function layoutWithFullHeading(content: BoxContent): ServerText | null {
-  const { title, role, status, detail, isFailing, isLagging, width, lineFontSize } = content;
+  const { title, role, loadOrProblem, progressOrDuration, isFailing, isLagging, width, lineFontSize } = content;
   const headingFontSize = HEADING_FONT_SIZES.find((size) => {
     const headingWidth = textWidth(`${title} `, size, { bold: true }) + textWidth(role, size, { bold: true });
     return headingWidth + FULL_HEADING_SLACK <= width;
   });
   if (!headingFontSize) return null;
-  const statusLine = fitLine(status, content, { bold: isFailing, tone: getFailureTone(content) });
-  const detailLine = fitLine(detail, content, { bold: isLagging });
-  return { title, role, headingFontSize, lines: [statusLine, detailLine], lineFontSize };
+  const firstLine = fitLine(loadOrProblem, content, { bold: isFailing, tone: getFailureTone(content) });
+  const secondLine = fitLine(progressOrDuration, content, { bold: isLagging });
+  return { title, role, headingFontSize, lines: [firstLine, secondLine], lineFontSize };
 }
 
-/** Shows the address that stands in for an unknown id, above the role and the more important status line. */
+/** Shows the server's address above the role and the more important status line. */
 function layoutWithAddressHeading(content: BoxContent): ServerText {
   const { id: address, role, isLeader, width, lineFontSize } = content;
   const headingFontSize = FONT_SIZES.large;
@@ -112,26 +97,27 @@ function layoutWithTitleHeading(content: BoxContent): ServerText {
   return { title, role: "", headingFontSize, lines, lineFontSize };
 }
 
-/** Shows the role above the more important status line. The second line shows the load of a healthy server. */
+/** Shows "follower" above the more important status line and, unless the server is failing, its load. */
 function layoutWithRoleHeading(content: BoxContent): ServerText {
-  const { role, status, isFailing, width, lineFontSize } = content;
-  const priorityLine = fitPriorityLine(content);
+  const { role, width, lineFontSize } = content;
   if (mustWrapLeaderRole(content)) {
-    const lines: ServerText["lines"] = [textLine("leader", LEADER_STYLE), priorityLine];
+    // The role starts in the heading and continues on the first line.
+    const lines: ServerText["lines"] = [textLine("leader", LEADER_STYLE), fitPriorityLine(content)];
     return { title: "", role: "quorum", headingFontSize: FONT_SIZES.large, lines, lineFontSize };
   }
   const headingFontSize =
     HEADING_FONT_SIZES.find((size) => textWidth(role, size, { bold: true }) <= width) ?? FONT_SIZES.small;
-  const loadLine = fitLine(status, content);
-  const isRepeat = loadLine.text === priorityLine.text;
-  const secondLine = isFailing || isRepeat ? textLine("") : loadLine;
-  return {
-    title: "",
-    role: truncateToWidth(role, width, headingFontSize, { bold: true }),
-    headingFontSize,
-    lines: [{ ...priorityLine, tone: getFailureTone(content) }, secondLine],
-    lineFontSize,
-  };
+  const fittedRole = truncateToWidth(role, width, headingFontSize, { bold: true });
+  return { title: "", role: fittedRole, headingFontSize, lines: fitLinesUnderRole(content), lineFontSize };
+}
+
+function fitLinesUnderRole(content: BoxContent): ServerText["lines"] {
+  const priorityLine = fitPriorityLine(content);
+  if (content.isFailing) return [{ ...priorityLine, tone: "fail" }, textLine("")];
+  const loadLine = fitLine(content.loadOrProblem, content);
+  // The first line falls back to the load if the replication progress does not fit.
+  const isLoadAlreadyShown = loadLine.text === priorityLine.text;
+  return [priorityLine, isLoadAlreadyShown ? textLine("") : loadLine];
 }
 
 /**
@@ -146,32 +132,16 @@ function getFailureTone({ isFailing }: BoxContent): ServerTextLine["tone"] {
   return isFailing ? "fail" : "";
 }
 
-/**
- * Returns the more important status line: what is wrong (`status`) if the server is failing, and otherwise the
- * replication progress (`detail`). If that does not fit, the other text is tried.
- */
+/** Returns the more important status line: the problem of a failing server, and otherwise the replication progress. */
 function fitPriorityLine(content: BoxContent): ServerTextLine {
-  const { status, detail, isFailing, isLagging, width, lineFontSize } = content;
+  const { loadOrProblem, progressOrDuration, isFailing, isLagging, width, lineFontSize } = content;
   const style = { bold: isLagging };
   if (isFailing) {
-    const { text: failureText } = fitLine([...status, ...detail], content);
-    return textLine(failureText, style);
+    // If no description of the problem fits, fall back to its duration.
+    const { text } = fitLine([...loadOrProblem, ...progressOrDuration], content);
+    return textLine(text, style);
   }
-  const untruncatedText = firstFit([...detail, ...status], width, lineFontSize, style);
-  if (untruncatedText) return textLine(untruncatedText, style);
-  // Neither text fits, so truncate `detail`.
-  return fitLine(detail, content, style);
-}
-
-/** Returns a line with the first variant that fits. If none does, the last one is truncated. */
-function fitLine(variants: string[], { width, lineFontSize }: BoxContent, style: LineStyle = {}): ServerTextLine {
-  const { bold = false } = style;
-  const text =
-    firstFit(variants, width, lineFontSize, { bold }) ||
-    truncateToWidth(variants.at(-1) ?? "", width, lineFontSize, { bold });
-  return textLine(text, style);
-}
-
-function textLine(text: string, { bold = false, tone = "" }: LineStyle = {}): ServerTextLine {
-  return { text, bold, tone };
+  // If the progress does not fit, fall back to the load. If neither fits, truncate the progress.
+  const untruncatedText = firstFit([...progressOrDuration, ...loadOrProblem], width, lineFontSize, style);
+  return untruncatedText ? textLine(untruncatedText, style) : fitLine(progressOrDuration, content, style);
 }

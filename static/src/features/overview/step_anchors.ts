@@ -48,13 +48,14 @@ export function anchorSteps(
   serverIds: readonly string[],
 ): AnchoredStep[] {
   const steps = entry?.marks ?? [];
-  const involvesServer = steps.some((step) => step.on === "server");
+  const chainInvolvesServer = steps.some((step) => step.on === "server");
   return steps.flatMap((step): AnchoredStep[] => {
+    // `event` is the ID of the timeline event that the step describes.
     const eventKind = timeline?.events[step.event ?? ""]?.kind ?? "";
     // `also` lists the further subjects of a step that has several.
     const otherRefs = step.also ?? [];
     // When a server fails, many clients reconnect at once. Show that step once, at the ensemble.
-    const isMassReconnect = involvesServer && eventKind === "reconnected" && otherRefs.length > 0;
+    const isMassReconnect = chainInvolvesServer && eventKind === "reconnected" && otherRefs.length > 0;
     if (isMassReconnect) return [{ step, anchor: "ensemble", targetId: "" }];
 
     const stepsBySubject = [step, ...otherRefs.map((ref) => ({ ...step, ref }))];
@@ -64,8 +65,9 @@ export function anchorSteps(
 }
 
 function anchorServerStep(step: SummaryStep, eventKind: string, serverIds: readonly string[]): AnchoredStep {
-  // A "gap" is a period in which Zooscope was disconnected, which cannot be attributed to one server.
-  const concernsEnsemble = !serverIds.includes(step.ref) || eventKind === "gap" || eventKind === "reconnected";
+  // These events report that Zooscope itself lost ("gap") or regained its connection, so they concern no single server.
+  const concernsOwnConnection = eventKind === "gap" || eventKind === "reconnected";
+  const concernsEnsemble = concernsOwnConnection || !serverIds.includes(step.ref);
   return concernsEnsemble ? { step, anchor: "ensemble", targetId: "" } : { step, anchor: "server", targetId: step.ref };
 }
 
@@ -80,6 +82,7 @@ function anchorNodeStep(step: SummaryStep, eventKind: string, diagram: Diagram |
 
 /** The diagram shows one group of nodes at a time. A group is identified by the parent path of its members' znodes. */
 function isInOtherGroup(step: SummaryStep, { group: displayedGroup, followed: defaultGroup }: Diagram): boolean {
+  // `path` is the znode that the step concerns. A step without one belongs to the group that is shown by default.
   const stepGroup = step.path ? parentOf(step.path) : defaultGroup;
   return Boolean(stepGroup && displayedGroup && stepGroup !== displayedGroup);
 }
@@ -87,10 +90,13 @@ function isInOtherGroup(step: SummaryStep, { group: displayedGroup, followed: de
 /** Finds the node that a step refers to, by node id, by session id or by a znode that the node owns. */
 function findStepNode(diagram: Diagram, step: SummaryStep): Node | undefined {
   const nodes = Object.values(diagram.nodes);
-  const nodeById = diagram.nodes[step.ref] ?? nodes.find((node) => node.session && node.session === step.ref);
+  const nodeById = diagram.nodes[step.ref];
   if (nodeById) return nodeById;
+  const nodeBySession = nodes.find((node) => node.session && node.session === step.ref);
+  if (nodeBySession) return nodeBySession;
   const path = step.path || (step.on === "znode" ? step.ref : "");
   if (!path) return undefined;
+  // Prefer the znode that represents a node in its group to the node's other ephemeral znodes.
   return nodes.find((node) => node.znode === path) ?? nodes.find((node) => node.ephemerals?.includes(path));
 }
 
@@ -98,7 +104,8 @@ function getNodeAnchor(node: Node, step: SummaryStep, eventKind: string): StepAn
   if (step.on === "session") return getSessionAnchor(node, step);
   if (step.on === "znode") return "znode";
   // If several watches fired, their arcs converge and a marker on one arc would be ambiguous, so use the discs.
-  if (eventKind === "watch") return step.also?.length ? "disc" : "watch";
+  const hasSeveralSubjects = Boolean(step.also?.length);
+  if (eventKind === "watch") return hasSeveralSubjects ? "disc" : "watch";
   if (step.on === "storage") return "storage";
   // The first status line shows that a node has become the leader, or has acknowledged a new leader.
   return eventKind === "leads" || eventKind === "acknowledged" ? "status" : "disc";

@@ -16,9 +16,12 @@ import { fitHeadline } from "./fit_headline";
 import { getNextEntryId, getSummaryPosition, type SummaryPosition } from "./summary_entries";
 import { getSentenceLength, renderSentence } from "./summary_sentence";
 import "./summary.css";
+import "./summary_header.css";
+import "./summary_headline.css";
+import "./summary_actions.css";
 
-/** The maximum number of characters for each length class. See `classifyLength`. */
-const MAX_CHARACTERS = { short: 150, long: 240 };
+const MAX_SHORT_SENTENCE_LENGTH = 150;
+const MAX_LONG_SENTENCE_LENGTH = 240;
 const MIN_DISPLAYED_AGE_MS = 1_000;
 
 /** The headline of the overview: one sentence about what has just happened. */
@@ -26,6 +29,7 @@ const MIN_DISPLAYED_AGE_MS = 1_000;
 export class SummaryPanel extends AppComponent {
   constructor() {
     super();
+    // Renders every second, which keeps the entry's age up to date.
     new ClockController(this);
   }
 
@@ -34,6 +38,7 @@ export class SummaryPanel extends AppComponent {
   }
 
   protected override updated(): void {
+    // On a phone, the headline has a fixed height, so its font shrinks until the sentence fits.
     if (matchMedia(BREAKPOINTS["up-to-phone"]).matches) fitHeadline(this.querySelector(".headline")!);
   }
 }
@@ -57,8 +62,8 @@ export function renderSummary(view: ViewState): TemplateResult {
 
 /** Returns a sentence's length class. The style sheet sets longer sentences in smaller type, so that they fit. */
 function classifyLength(characters: number): string {
-  if (characters > MAX_CHARACTERS.long) return "very-long";
-  return characters > MAX_CHARACTERS.short ? "long" : "short";
+  if (characters > MAX_LONG_SENTENCE_LENGTH) return "very-long";
+  return characters > MAX_SHORT_SENTENCE_LENGTH ? "long" : "short";
 }
 
 function renderTime(view: ViewState, { entry, nextId }: SummaryPosition): TemplateResult {
@@ -67,7 +72,7 @@ function renderTime(view: ViewState, { entry, nextId }: SummaryPosition): Templa
   const time = entry.open ? entry.at : (entry.end ?? entry.at);
   const ageMs = view.now - time;
   const link = timeTravelLink(view, time);
-  // During playback, "now" and "ago" would be read as relative to the present.
+  // During the playback of recorded history, "now" and "ago" would be read as relative to the present.
   if (view.playback)
     return html`<b>${link}</b>
       <span>${ageMs < MIN_DISPLAYED_AGE_MS ? nothing : `${formatDuration(ageMs)} earlier`}</span>`;
@@ -79,31 +84,28 @@ function renderTime(view: ViewState, { entry, nextId }: SummaryPosition): Templa
 
 /** Renders the buttons that step through the entries. Their keyboard shortcuts are `[` and `]`. */
 function renderNavigation(view: ViewState, { index, count, previousId, nextId }: SummaryPosition): TemplateResult {
-  // A null ID shows whichever entry is the latest. `getNextEntryId` returns null for the step onto that entry.
-  const show = (id: string | null): void => view.dispatch({ type: "show-event-chain", id });
+  // Selecting null clears the selection. The panel then shows the latest entry, and follows new ones as they arrive.
+  const select = (id: string | null): void => view.dispatch({ type: "show-event-chain", id });
+  // Unlike `nextId`, `getNextEntryId` is null if the next entry is the latest, so that the panel follows again.
+  const selectNext = (): void => select(getNextEntryId(view));
   const isLatest = nextId === null;
   return html`
     <button
       aria-label="Previous event"
       data-tooltip="Previous event ([)"
       ?disabled=${!previousId}
-      @click=${() => show(previousId)}
+      @click=${() => select(previousId)}
     >
       ${icon("i-left")}
     </button>
-    <button
-      aria-label="Next event"
-      data-tooltip="Next event (])"
-      ?disabled=${!nextId}
-      @click=${() => show(getNextEntryId(view))}
-    >
+    <button aria-label="Next event" data-tooltip="Next event (])" ?disabled=${!nextId} @click=${selectNext}>
       ${icon("i-right")}
     </button>
     ${
       isLatest
         ? nothing
         : html`<span>${index + 1} of ${count}</span>
-            <button class="back-to-live" @click=${() => show(null)}>Latest</button>`
+            <button class="back-to-live" @click=${() => select(null)}>Latest</button>`
     }
   `;
 }

@@ -29,7 +29,7 @@ export function toPlainText(parts: readonly Part[]): string {
     .trim();
 }
 
-/** Returns the number of characters in a sentence or phrase. A step number counts as two. */
+/** Returns the length of a sentence or phrase in characters. A step number, drawn in a circle, counts as two. */
 export function getSentenceLength(tokens: readonly SentenceToken[]): number {
   let length = 0;
   for (const token of tokens) {
@@ -39,35 +39,44 @@ export function getSentenceLength(tokens: readonly SentenceToken[]): number {
   return length;
 }
 
-/** Renders a phrase: a few words (strings) and other parts that should stay on one line, such as "crashed ①, ". */
+/**
+ * Renders a phrase that should stay on one line, such as "crashed ①, ". Each token is either a string, which is a word
+ * with its trailing space, or the `Part` for a name or step number.
+ */
 function renderPhrase(view: ViewState, phrase: readonly SentenceToken[]): unknown {
   const isPlainText = phrase.every((token) => typeof token === "string");
   if (isPlainText) return phrase.join("");
   const content = phrase.map((token, index) => {
     if (typeof token !== "string") return renderPart(view, token);
-    // Spaces within the phrase must not break. The space after the last word moves outside the <span>.
-    const hasInnerSpace = token.endsWith(" ") && index < phrase.length - 1;
-    return token.trimEnd() + (hasInnerSpace ? NO_BREAK_SPACE : "");
+    const word = token.trimEnd();
+    const isLast = index === phrase.length - 1;
+    return endsWithSpace(token) && !isLast ? word + NO_BREAK_SPACE : word;
   });
-  const lastToken = phrase.at(-1);
-  const separator = typeof lastToken === "string" && lastToken.endsWith(" ") ? " " : "";
-  return html`<span class=${getSentenceLength(phrase) <= MAX_NOWRAP_LENGTH ? "nowrap" : ""}>${content}</span
-    >${separator}`;
+  const wrapClass = getSentenceLength(phrase) <= MAX_NOWRAP_LENGTH ? "nowrap" : "";
+  // The phrase's final space goes outside the <span>, so that the line can break there.
+  const finalSpace = endsWithSpace(phrase.at(-1)) ? " " : "";
+  return html`<span class=${wrapClass}>${content}</span>${finalSpace}`;
+}
+
+function endsWithSpace(token: SentenceToken | undefined): boolean {
+  return typeof token === "string" && token.endsWith(" ");
 }
 
 /** Renders a step number or a name. A name is a link if it has a `ref`, which is the ID or path of what it names. */
 function renderPart(view: ViewState, part: Part): TemplateResult {
   const { kind, text, ref } = part;
   if (isStepNumber(part)) return html`<span class="step-number" role="img" aria-label="step ${text}">${text}</span>`;
+  const isZnode = kind === "znode";
   const isApplication = kind === "system";
-  const name = kind === "znode" && parseSequentialName(text) ? renderZnodeName(text) : renderTruncatedName(text);
-  const kindClass = kind === "znode" ? "znode" : "";
+  const isSequentialZnode = isZnode && Boolean(parseSequentialName(text));
+  const name = isSequentialZnode ? renderZnodeName(text) : renderTruncatedName(text);
+  const kindClass = isZnode ? "znode" : "";
   if (!ref) return html`<b class=${kindClass}>${name}</b>`;
   // Whitespace inside the button would become part of the sentence.
   // prettier-ignore
   return html`<button
     class="name ${kindClass}"
-    data-tooltip=${kind === "znode" || isApplication ? escapeInvisible(ref) : nothing}
+    data-tooltip=${isZnode || isApplication ? escapeInvisible(ref) : nothing}
     @click=${() => view.dispatch(getLinkCommand(kind, ref))}
   >${name}</button>`;
 }

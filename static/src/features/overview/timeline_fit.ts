@@ -7,11 +7,12 @@ import type { ViewState } from "../../live/view";
 import { clamp } from "./geometry";
 import { limitLanes } from "./lane_order";
 import { getSelectedEntry } from "./summary_entries";
-import { NARROW_TIMELINE_WIDTH_PX } from "./timeline_axis";
-import { LANES_PADDING_PX, layoutTimeline, type TimelineLayout, type TimelineViewport } from "./timeline_layout";
+import { LANES_PADDING_PX, layoutTimeline, type TimelineLayout } from "./timeline_layout";
 import { getTimelineRange } from "./timeline_range";
+import { countLanes, createViewport, estimateVisibleLaneCount, getLaneHeight } from "./timeline_viewport";
 
 const MIN_WIDTH_PX = 240;
+const MIN_VISIBLE_LANES = 2;
 const PRESENTATION_ZOOM = 1.25;
 const PRESENTATION_MAX_LANES = 6;
 /** While the page shows a past time, the playback controls take some of the height. */
@@ -35,21 +36,6 @@ export interface FittedTimeline {
   preferredHeight: number;
 }
 
-// Until the panel has been measured, the number of lanes that fit is estimated from the height of the window.
-const SHORT_WINDOW_HEIGHT_PX = 850;
-const SHORT_WINDOW_LANE_ESTIMATE = 5;
-const DEFAULT_LANE_ESTIMATE = 10;
-/** The gutter is the column of lane names. */
-const NARROW_GUTTER_PX = 66;
-const GUTTER_PX = 92;
-const MIN_VISIBLE_LANES = 2;
-/** Lanes get shorter as their number grows. The first entry whose `minLanes` is reached applies. */
-const LANE_HEIGHTS = [
-  { minLanes: 10, heightPx: 16 },
-  { minLanes: 9, heightPx: 18 },
-];
-const DEFAULT_LANE_HEIGHT_PX = 20;
-
 /** Lays out the timeline for the available space. `availableHeight` is null until it has been measured. */
 export function fitTimeline(
   view: ViewState,
@@ -68,12 +54,18 @@ function fitWithScrolling(
   availableWidth: number,
   availableHeight: number | null,
 ): FittedTimeline {
-  const { eventChain, range, endsNow } = getFocus(view);
+  const { eventChain, range, endsNow } = getDisplayedEvents(view);
   const width = Math.max(MIN_WIDTH_PX, availableWidth);
   const laneHeight = getLaneHeight(timeline.lanes.length);
   const visibleLaneCount =
-    availableHeight === null ? estimateVisibleLaneCount(view.height, width) : countLanes(availableHeight, laneHeight);
-  const viewport = createViewport(width, laneHeight, Math.max(visibleLaneCount, MIN_VISIBLE_LANES));
+    availableHeight === null
+      ? estimateVisibleLaneCount({ windowHeight: view.height, timelineWidth: width })
+      : countLanes(availableHeight, laneHeight);
+  const viewport = createViewport({
+    width,
+    laneHeight,
+    visibleLaneCount: Math.max(visibleLaneCount, MIN_VISIBLE_LANES),
+  });
   const layout = layoutTimeline(timeline, range, eventChain, viewport);
   const rowCount = layout.rows.length + (layout.collapsedRow ? 1 : 0);
   const overflows = rowCount > visibleLaneCount;
@@ -87,7 +79,7 @@ function fitForPresentation(
   availableWidth: number,
   availableHeight: number | null,
 ): FittedTimeline {
-  const { eventChain, range, endsNow } = getFocus(view);
+  const { eventChain, range, endsNow } = getDisplayedEvents(view);
   const zoom = PRESENTATION_ZOOM;
   const width = Math.max(MIN_WIDTH_PX, availableWidth / zoom);
 
@@ -100,41 +92,24 @@ function fitForPresentation(
   // The page may grant less height, so drop the lanes that do not fit.
   const visibleLaneCount =
     availableHeight === null
-      ? estimateVisibleLaneCount(view.height, width)
+      ? estimateVisibleLaneCount({ windowHeight: view.height, timelineWidth: width })
       : countLanes(availableHeight / zoom, laneHeight);
-  const limitedTimeline = limitLanes(timeline, range, eventChain, clamp(visibleLaneCount, 1, maxLanes));
+  const keptLaneCount = clamp(visibleLaneCount, 1, maxLanes);
+  const limitedTimeline = limitLanes(timeline, range, eventChain, keptLaneCount);
 
-  // The layout can treat all remaining lanes, plus the collapsed row, as visible.
-  const viewport = createViewport(width, laneHeight, PRESENTATION_MAX_LANES + 1);
+  // Nothing scrolls, so give the layout a viewport that holds the most lanes possible, plus the collapsed row.
+  const maxRowCount = PRESENTATION_MAX_LANES + 1;
+  const viewport = createViewport({ width, laneHeight, visibleLaneCount: maxRowCount });
   const layout = layoutTimeline(limitedTimeline, range, eventChain, viewport);
   return { layout, width, zoom, endsNow, visibleLaneCount, overflows: false, preferredHeight };
 }
 
 /** Returns the selected (or else the latest) chain of related events, and the time range to show. */
-function getFocus({ summary, eventChainId, now }: ViewState) {
+function getDisplayedEvents({ summary, eventChainId, now }: ViewState) {
   const eventChain = getSelectedEntry(summary, eventChainId);
   const isSelectedByUser = eventChainId !== null;
   const range = getTimelineRange(eventChain, isSelectedByUser, now);
-  return { eventChain, range, endsNow: now - range.end < 1 };
-}
-
-/** The layout moves important lanes up, so that they are among the first `visibleLaneCount`. */
-function createViewport(width: number, laneHeight: number, visibleLaneCount: number): TimelineViewport {
-  const isNarrow = width < NARROW_TIMELINE_WIDTH_PX;
-  return { width, gutter: isNarrow ? NARROW_GUTTER_PX : GUTTER_PX, laneHeight, isNarrow, visibleLaneCount };
-}
-
-/** Returns how many lanes fit into a height. */
-function countLanes(height: number, laneHeight: number): number {
-  return Math.floor((height - 2 * LANES_PADDING_PX) / laneHeight);
-}
-
-function estimateVisibleLaneCount(windowHeight: number, timelineWidth: number): number {
-  const isNarrow = timelineWidth < NARROW_TIMELINE_WIDTH_PX;
-  return windowHeight < SHORT_WINDOW_HEIGHT_PX && !isNarrow ? SHORT_WINDOW_LANE_ESTIMATE : DEFAULT_LANE_ESTIMATE;
-}
-
-/** Returns the height of a lane in pixels. Each value needs a `data-lane-height` rule in timeline_scroll_area.css. */
-function getLaneHeight(laneCount: number): number {
-  return LANE_HEIGHTS.find(({ minLanes }) => laneCount >= minLanes)?.heightPx ?? DEFAULT_LANE_HEIGHT_PX;
+  // Times are in ms and can be fractional, so a difference of less than 1 ms is ignored.
+  const endsNow = now - range.end < 1;
+  return { eventChain, range, endsNow };
 }

@@ -5,7 +5,6 @@ import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
 import type { TimelineEvent } from "../../live/protocol";
-import { truncateNameToWidth, truncateToWidth } from "../../ui/text_width";
 import { roundPx } from "./geometry";
 import { isNodeLane } from "./lane_activity";
 import { renderStepMarker } from "./step_marker";
@@ -14,7 +13,8 @@ import { renderEventSymbol } from "./timeline_event_symbol";
 import { LABEL_FONT_SIZE_PX } from "./timeline_label_request";
 import type { TimelineLabel } from "./timeline_labels";
 import type { GapLabel } from "./gap_labels";
-import type { LaneRow, TimelineLayout } from "./timeline_layout";
+import { renderCollapsedRow, renderLaneRow } from "./timeline_lane_row";
+import type { TimelineLayout } from "./timeline_layout";
 import type { PlacedEvent } from "./timeline_placement";
 import type { MagnifiedBurst } from "./timeline_scale";
 import { renderSpan, SPAN_PATTERNS } from "./timeline_span";
@@ -27,33 +27,25 @@ export interface LaneOptions {
   onClick: (event: TimelineEvent) => void;
 }
 
-const TEXT_MARGIN_PX = 8;
-/** Centers a line of text vertically in its lane. */
-const BASELINE_OFFSET_PX = 4.5;
+const NOT_A_STEP = 0;
 const STEP_MARKER_RADIUS_PX = 8.5;
 
-// The boxes behind labels, and the position of the text in them.
+// The boxes behind labels. `padding` is left of the text, and `baseline` is the text's offset below the box's center.
 const EVENT_LABEL_PX = { height: 16, padding: 2, baseline: 4.6 };
 const GAP_LABEL_PX = { height: 24, padding: 8, baseline: 4.8 };
 
 /** Renders everything below the axis, from back to front. */
 export function renderTimelineLanes(layout: TimelineLayout, options: LaneOptions): SVGTemplateResult {
   const { scale, height, rows } = layout;
-  const names = rows.map(({ lane }) => escapeInvisible(lane.name));
-  // A span is a period in one state. The ensemble's "alive" spans are replaced by the line from `renderLaneLine`.
-  const ensembleY = rows.find(({ lane }) => lane.id === "ensemble")?.y;
-  const spans = layout.spans.filter(({ kind, y }) => {
-    const isEnsembleAliveSpan = kind === "alive" && y === ensembleY;
-    return !isEnsembleAliveSpan;
-  });
-  // The text summary numbers the events that it mentions, starting at 1. Those events are drawn as
-  // numbered markers instead of symbols.
-  const plainEvents = layout.events.filter(({ stepNumber }) => stepNumber === 0);
-  const steps = layout.events.filter(({ stepNumber }) => stepNumber);
+  const allNames = rows.map(({ lane }) => escapeInvisible(lane.name));
+  const spans = getVisibleSpans(layout);
+  // A "step" is an event that the summary above the timeline mentions. It is drawn as its number instead of a symbol.
+  const plainEvents = layout.events.filter(({ stepNumber }) => stepNumber === NOT_A_STEP);
+  const steps = layout.events.filter(({ stepNumber }) => stepNumber !== NOT_A_STEP);
   return svg`
     ${SPAN_PATTERNS}
     ${scale.bursts.map((burst) => renderBurstBand(burst, height))}
-    ${rows.map((row) => renderRow(row, layout, names, row.lane.id === options.selectedLaneId))}
+    ${rows.map((row) => renderLaneRow(row, layout, allNames, options.selectedLaneId))}
     ${renderCollapsedRow(layout)}
     ${repeat(
       spans,
@@ -72,40 +64,18 @@ export function renderTimelineLanes(layout: TimelineLayout, options: LaneOptions
     ${options.endsNow ? svg`<path class="live-edge" d="M${scale.right - 1} 0V${height}"></path>` : nothing}`;
 }
 
+/** A span is a period in one state. The ensemble's "alive" spans are omitted, because its lane has a line instead. */
+function getVisibleSpans({ rows, spans }: TimelineLayout): TimelineLayout["spans"] {
+  // A span belongs to the lane that has the same `y`.
+  const ensembleY = rows.find(({ lane }) => lane.id === "ensemble")?.y;
+  return spans.filter(({ kind, y }) => !(kind === "alive" && y === ensembleY));
+}
+
 /** Shades a burst: a series of nearly simultaneous events, during which the time axis is magnified. */
 function renderBurstBand({ left, right }: MagnifiedBurst, height: number): SVGTemplateResult {
   return svg`
     <rect class="burst-band" x=${roundPx(left)} y="0" width=${roundPx(right - left)} height=${height}></rect>
     <path class="burst-edge" d="M${roundPx(left)} 0V${height}M${roundPx(right)} 0V${height}"></path>`;
-}
-
-/** Renders a lane's name to the left of the time axis, and its line. */
-function renderRow(row: LaneRow, layout: TimelineLayout, allNames: string[], isSelected: boolean): SVGTemplateResult {
-  const maxWidth = layout.scale.left - TEXT_MARGIN_PX;
-  const name = truncateNameToWidth(escapeInvisible(row.lane.name), allNames, maxWidth, LABEL_FONT_SIZE_PX, {
-    bold: isSelected,
-  });
-  const className = isSelected ? "lane-name selected" : "lane-name";
-  return svg`
-    <text class=${className} x="0" y=${row.y + BASELINE_OFFSET_PX} font-size=${LABEL_FONT_SIZE_PX}>${name}</text>
-    ${renderLaneLine(row, layout)}`;
-}
-
-/** Renders the horizontal line along the lane of the ensemble or of the znodes. */
-function renderLaneLine({ lane, y }: LaneRow, { scale, spans }: TimelineLayout): unknown {
-  if (isNodeLane(lane.id)) return nothing;
-  // The ensemble's line starts when one of its servers first responded.
-  const left = lane.id === "ensemble" ? spans.find((span) => span.kind === "alive" && span.y === y)?.left : scale.left;
-  if (left === undefined) return nothing;
-  return svg`<path class="lane-baseline ${lane.id}" d="M${roundPx(left)} ${y}H${scale.right}"></path>`;
-}
-
-/** Renders the line of text that stands in for the lanes that have nothing to show. */
-function renderCollapsedRow({ collapsedRow, scale }: TimelineLayout): unknown {
-  if (!collapsedRow) return nothing;
-  const text = truncateToWidth(collapsedRow.text, scale.right - TEXT_MARGIN_PX, LABEL_FONT_SIZE_PX);
-  const y = collapsedRow.y + BASELINE_OFFSET_PX;
-  return svg`<text class="lanes-collapsed" x="0" y=${y} font-size=${LABEL_FONT_SIZE_PX}>${text}</text>`;
 }
 
 function renderEvent({ event, x, y }: PlacedEvent, { onHover, onClick }: LaneOptions): SVGTemplateResult {

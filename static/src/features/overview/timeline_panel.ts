@@ -62,8 +62,8 @@ export class TimelinePanel extends AppComponent {
   protected override render(): TemplateResult {
     // `sized` renders the content with the size of its parent element, and again whenever that size changes.
     const initialSize = { width: this.view.width, height: 0 };
-    const createEmptyState = () => ({});
-    const content = sized(initialSize, createEmptyState, ({ width }) => this.renderContent(width));
+    const createUnusedState = () => ({}); // `sized` can keep state between renders, but the timeline needs none.
+    const content = sized(initialSize, createUnusedState, ({ width }) => this.renderContent(width));
     return html`<div class="timeline">${content}</div>`;
   }
 
@@ -72,6 +72,7 @@ export class TimelinePanel extends AppComponent {
     if (!timeline) {
       return html`<p class="timeline-empty">${connection.state === "LIVE" ? "Loading events." : nothing}</p>`;
     }
+    // `fitted` has the positions of the lanes and events, and a `zoom` factor that enlarges them in presentation mode.
     const fitted = fitTimeline(this.view, timeline, width, this.lanesHeight);
     const showsLog = this.mode.value === "log" && !presentationMode;
     const activeEvent = fitted.layout.events.find(({ event }) => event.id === this.activeEventId);
@@ -96,6 +97,8 @@ export class TimelinePanel extends AppComponent {
   }
 
   private renderAxis({ layout, width, zoom, endsNow }: FittedTimeline): TemplateResult {
+    // During playback, "now" is a past time, so the axis must not label its end as the present.
+    const isLive = endsNow && !this.view.playback;
     return html`<svg
       class="timeline-svg axis"
       width=${width * zoom}
@@ -103,13 +106,13 @@ export class TimelinePanel extends AppComponent {
       viewBox="0 0 ${width} ${AXIS_HEIGHT_PX}"
       aria-hidden="true"
     >
-      ${renderTimelineAxis(layout.scale, endsNow && !this.view.playback)}
+      ${renderTimelineAxis(layout.scale, isLive)}
     </svg>`;
   }
 
   /**
-   * Renders the scrollable lanes. The scroll container is positioned absolutely and has no height of its own, so an
-   * invisible spacer requests the height of all lanes from the page.
+   * Renders the scrollable lanes. `.lanes-box` scrolls, but is positioned absolutely and adds no height to its parent.
+   * The invisible `.lanes-spacer` requests that height instead. The page may grant less.
    */
   private renderLanes(fitted: FittedTimeline, timeline: Timeline): TemplateResult {
     const { layout, visibleLaneCount, overflows, preferredHeight } = fitted;
@@ -119,13 +122,13 @@ export class TimelinePanel extends AppComponent {
       data-too-short=${visibleLaneCount < MIN_VISIBLE_LANES}
       ${ref(this.observeLanes)}
     >
-      <div class="lanes-box" @scroll=${this.handleScroll}>${this.renderDrawing(fitted, timeline)}</div>
+      <div class="lanes-box" @scroll=${this.handleScroll}>${this.renderLanesSvg(fitted, timeline)}</div>
       <svg class="lanes-spacer" width="1" height=${preferredHeight} aria-hidden="true"></svg>
       ${overflows ? this.renderScrollButton(fitted) : nothing}
     </div>`;
   }
 
-  private renderDrawing(fitted: FittedTimeline, timeline: Timeline): TemplateResult {
+  private renderLanesSvg(fitted: FittedTimeline, timeline: Timeline): TemplateResult {
     const { layout, width, zoom, endsNow } = fitted;
     const { selection } = this.view;
     const selectedLaneId = selection?.kind === "node" ? selection.id : null;
@@ -153,11 +156,12 @@ export class TimelinePanel extends AppComponent {
 
   private renderScrollButton({ layout, visibleLaneCount }: FittedTimeline): TemplateResult {
     // The button takes the place of the last visible lane.
-    const label = this.isScrolledToEnd ? "▴ Back to top" : `▾ ${describeHiddenLanes(layout, visibleLaneCount - 1)}`;
+    const uncoveredLaneCount = visibleLaneCount - 1;
+    const label = this.isScrolledToEnd ? "▴ Back to top" : `▾ ${describeHiddenLanes(layout, uncoveredLaneCount)}`;
     return html`<button class="lanes-more" @click=${this.scrollToNextPage}>${label}</button>`;
   }
 
-  /** Reports that the server left out older events, and links to the time of the oldest one that it sent. */
+  /** Reports that the backend left out older events, and links to the time of the oldest one that it sent. */
   private renderOmittedNote({ omitted_count: omittedCount = 0, events }: Timeline): TemplateResult {
     const oldestEventMs = Math.min(...Object.values(events).map(({ at }) => at));
     const link = timeTravelLink(this.view, oldestEventMs, "Time travel to them", { exact: true });

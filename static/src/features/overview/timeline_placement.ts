@@ -7,7 +7,8 @@
 import type { Span, SummaryEntry, Timeline, TimelineEvent } from "../../live/protocol";
 import type { Point } from "./geometry";
 import type { TimelineRange } from "./timeline_range";
-import { type Burst, createTimelineScale, findBurstAt, findBursts, type TimelineScale } from "./timeline_scale";
+import { type Burst, findBursts } from "./timeline_bursts";
+import { createTimelineScale, findBurstAt, type TimelineScale } from "./timeline_scale";
 
 export interface PlacedEvent extends Point {
   event: TimelineEvent;

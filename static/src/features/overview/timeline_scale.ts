@@ -1,12 +1,8 @@
 // Maps times to x coordinates. `start` and `end` are always times in milliseconds, and `left` and `right` are pixels.
+import { allocateBurstWidths, type BurstAllocation } from "./burst_allocation";
+import type { Burst } from "./timeline_bursts";
 
-/** Events that follow each other so closely that they would be drawn on top of each other. */
-export interface Burst {
-  start: number;
-  end: number;
-  eventCount: number;
-}
-
+/** Events in quick succession, which get more width than their duration would give them. */
 export interface MagnifiedBurst extends Burst {
   left: number;
   right: number;
@@ -30,48 +26,6 @@ interface ScaleSegment {
   width: number;
 }
 
-interface BurstAllocation {
-  burst: Burst;
-  width: number;
-  /** Time that is magnified on either side, so that the first and last event are not on the edge. */
-  paddingMs: number;
-}
-
-/** Consecutive events belong to the same burst if they are at most this far apart. */
-const MAX_BURST_GAP_MS = 50;
-/** A longer run of events is a steady stream of writes rather than a burst. */
-const MAX_BURST_DURATION_MS = 1_000;
-const MAX_MAGNIFIED_BURSTS = 3;
-const MIN_BURST_WIDTH_PX = 56;
-/** The preferred width of a burst is this base width, plus a fixed width for each of its events. */
-const BURST_BASE_WIDTH_PX = 40;
-const BURST_WIDTH_PER_EVENT_PX = 42;
-/** A burst is magnified only if that makes it at least this many times as wide. */
-const MIN_MAGNIFICATION = 1.5;
-/** The maximum fraction of the width for all bursts together, for the top-priority burst, and for any other burst. */
-const MAX_WIDTH_SHARE = { total: 0.58, first: 0.42, other: 0.22 };
-
-/** The padding on each side of a burst is a fraction of its duration plus a fixed time. */
-const BURST_PADDING_RATIO = 0.12;
-const BURST_BASE_PADDING_MS = 0.5;
-/** Simultaneous events have no interval to magnify. */
-const MIN_BURST_DURATION_MS = 1;
-
-/** Groups timestamps, which may be unsorted, into bursts. */
-export function findBursts(timesMs: readonly number[]): Burst[] {
-  const runs: Burst[] = [];
-  for (const timeMs of [...timesMs].sort((a, b) => a - b)) {
-    const run = runs.at(-1);
-    if (run && timeMs - run.end <= MAX_BURST_GAP_MS) {
-      run.end = timeMs;
-      run.eventCount += 1;
-    } else {
-      runs.push({ start: timeMs, end: timeMs, eventCount: 1 });
-    }
-  }
-  return runs.filter(({ start, end }) => end - start >= MIN_BURST_DURATION_MS && end - start <= MAX_BURST_DURATION_MS);
-}
-
 /**
  * Creates a scale that maps the times from `start` to `end` onto the pixels from `left` to `right`. The bursts with
  * the highest priority get extra width, and the remaining time shares the remaining pixels evenly.
@@ -86,36 +40,13 @@ export function createTimelineScale(
 ): TimelineScale {
   const durationMs = Math.max(1, end - start);
   const width = Math.max(1, right - left);
+  // Among bursts of equal priority, the latest comes first.
   const candidates = bursts
     .filter((burst) => burst.start >= start && burst.end <= end)
     .sort((a, b) => getPriority(b) - getPriority(a) || b.start - a.start);
-  const allocations = allocateWidth(candidates, durationMs, width);
+  const allocations = allocateBurstWidths(candidates, durationMs, width);
   const pixelsPerMs = getUnmagnifiedPixelsPerMs(allocations, durationMs, width);
-
-  // Build the segments from left to right, alternating between normal time and magnified bursts.
-  const segments: ScaleSegment[] = [];
-  const magnifiedBursts: MagnifiedBurst[] = [];
-  let cursorMs = start;
-  let cursorX = left;
-  const appendSegment = (segmentEnd: number, segmentWidth: number): void => {
-    segments.push({ start: cursorMs, end: segmentEnd, left: cursorX, width: segmentWidth });
-    cursorMs = segmentEnd;
-    cursorX += segmentWidth;
-  };
-  for (const { burst, paddingMs, width: burstWidth } of allocations) {
-    const paddedStart = burst.start - paddingMs;
-    if (paddedStart > cursorMs) appendSegment(paddedStart, (paddedStart - cursorMs) * pixelsPerMs);
-    magnifiedBursts.push({ ...burst, left: cursorX, right: cursorX + burstWidth });
-    appendSegment(Math.min(end, burst.end + paddingMs), burstWidth);
-  }
-  if (cursorMs < end || !segments.length) {
-    appendSegment(end, right - cursorX);
-  } else {
-    // The last burst reaches the end of the range. Stretch it, so that the scale ends exactly at the right edge.
-    const burstSegment = segments.at(-1)!;
-    burstSegment.width = right - burstSegment.left;
-    magnifiedBursts.at(-1)!.right = right;
-  }
+  const { segments, magnifiedBursts } = buildSegments({ start, end, left, right }, allocations, pixelsPerMs);
 
   const toX = (timeMs: number): number => {
     if (timeMs <= start) return left;
@@ -138,6 +69,41 @@ function getUnmagnifiedPixelsPerMs(
   return (totalWidth - magnifiedWidth) / Math.max(1, durationMs - magnifiedMs);
 }
 
+/** Divides the scale from left to right into unmagnified time and bursts. `allocations` must be in order of time. */
+function buildSegments(
+  { start, end, left, right }: Pick<TimelineScale, "start" | "end" | "left" | "right">,
+  allocations: readonly BurstAllocation[],
+  pixelsPerMs: number,
+): { segments: ScaleSegment[]; magnifiedBursts: MagnifiedBurst[] } {
+  const segments: ScaleSegment[] = [];
+  const magnifiedBursts: MagnifiedBurst[] = [];
+  // The time and position at which the next segment starts.
+  let cursorMs = start;
+  let cursorX = left;
+  const appendSegment = (segmentEnd: number, segmentWidth: number): void => {
+    segments.push({ start: cursorMs, end: segmentEnd, left: cursorX, width: segmentWidth });
+    cursorMs = segmentEnd;
+    cursorX += segmentWidth;
+  };
+  for (const { burst, paddingMs, width: burstWidth } of allocations) {
+    const paddedStart = burst.start - paddingMs;
+    if (paddedStart > cursorMs) appendSegment(paddedStart, (paddedStart - cursorMs) * pixelsPerMs);
+    magnifiedBursts.push({ ...burst, left: cursorX, right: cursorX + burstWidth });
+    appendSegment(Math.min(end, burst.end + paddingMs), burstWidth);
+  }
+
+  const endsWithBurst = magnifiedBursts.length > 0 && cursorMs >= end;
+  if (endsWithBurst) {
+    // Stretch the last burst, so that the scale ends exactly at the right edge.
+    const burstSegment = segments.at(-1)!;
+    burstSegment.width = right - burstSegment.left;
+    magnifiedBursts.at(-1)!.right = right;
+  } else {
+    appendSegment(end, right - cursorX);
+  }
+  return { segments, magnifiedBursts };
+}
+
 function interpolateX(segments: readonly ScaleSegment[], timeMs: number): number {
   const segment = segments.find(({ end }) => timeMs <= end) ?? segments.at(-1)!;
   const fraction = (timeMs - segment.start) / (segment.end - segment.start);
@@ -146,25 +112,4 @@ function interpolateX(segments: readonly ScaleSegment[], timeMs: number): number
 
 export function findBurstAt({ bursts }: TimelineScale, timeMs: number): MagnifiedBurst | undefined {
   return bursts.find(({ start, end }) => timeMs >= start && timeMs <= end);
-}
-
-/**
- * Assigns a width to each burst that is worth magnifying, and returns the results in order of time. `candidates` must
- * be sorted by priority, because the width can run out.
- */
-function allocateWidth(candidates: readonly Burst[], durationMs: number, totalWidth: number): BurstAllocation[] {
-  const allocations: BurstAllocation[] = [];
-  let remainingWidth = totalWidth * MAX_WIDTH_SHARE.total;
-  for (const burst of candidates) {
-    if (allocations.length === MAX_MAGNIFIED_BURSTS) break;
-    const burstMs = burst.end - burst.start;
-    const maxWidth = totalWidth * (allocations.length ? MAX_WIDTH_SHARE.other : MAX_WIDTH_SHARE.first);
-    const desiredWidth = BURST_BASE_WIDTH_PX + BURST_WIDTH_PER_EVENT_PX * burst.eventCount;
-    const width = Math.min(maxWidth, remainingWidth, desiredWidth);
-    const unmagnifiedWidth = (burstMs / durationMs) * totalWidth;
-    if (width < MIN_BURST_WIDTH_PX || width < unmagnifiedWidth * MIN_MAGNIFICATION) continue;
-    allocations.push({ burst, width, paddingMs: burstMs * BURST_PADDING_RATIO + BURST_BASE_PADDING_MS });
-    remainingWidth -= width;
-  }
-  return allocations.sort((a, b) => a.burst.start - b.burst.start);
 }

@@ -8,34 +8,41 @@ const SPAN_LABEL_MARGIN_PX = 10;
 const FAILURE_SPAN_PRIORITY = 5.2;
 const LEADER_SPAN_PRIORITY = 5.1;
 
-/**
- * Returns the label request for a span, or null if it needs no label. An unresponsive or paused span shows its
- * duration. A leader's span needs no label if the election event is visible, because that event has its own.
- */
+/** Returns the text and position to pass to the label layout, or null if the span needs no label. */
 export function requestSpanLabel(span: PlacedSpan, events: readonly PlacedEvent[]): StyledLabelRequest | null {
   const isFailure = span.kind === "unresponsive" || span.kind === "paused";
-  const showsElection = events.some(
-    ({ event, x, y }) => event.kind === "leads" && y === span.y && x >= span.left && x <= span.right,
-  );
-  const needsLeaderLabel = span.kind === "leading" && !showsElection;
+  // An election event has its own label, so a leader's span that contains one does not need another.
+  const needsLeaderLabel = span.kind === "leading" && !containsElectionEvent(span, events);
   if (!isFailure && !needsLeaderLabel) return null;
-  const variant = measureLabel(getSpanText(span), { bold: true });
+
+  const label = measureLabel(getSpanText(span), { bold: true });
+  // The label starts at the span's left end, after the space for the symbol of the event that began the span.
   const symbolRadius = isFailure ? SYMBOL_RADIUS_PX.failure : SYMBOL_RADIUS_PX.event;
-  const fitsInSpan = variant.width + symbolRadius + SPAN_LABEL_MARGIN_PX < span.right - span.left;
+  const fitsInSpan = label.width + symbolRadius + SPAN_LABEL_MARGIN_PX < span.right - span.left;
   return {
     id: `span ${span.id}`,
     x: span.left,
     y: span.y,
     symbolRadius,
     priority: isFailure ? FAILURE_SPAN_PRIORITY : LEADER_SPAN_PRIORITY,
-    variants: fitsInSpan ? [variant] : [],
+    // The texts that the layout may choose from. With none, it draws no label but still keeps the symbol uncovered.
+    variants: fitsInSpan ? [label] : [],
     preferredSide: "right",
     isBold: true,
     isFailure,
   };
 }
 
+function containsElectionEvent(span: PlacedSpan, events: readonly PlacedEvent[]): boolean {
+  return events.some(({ event, x, y }) => {
+    const isInSameRow = y === span.y;
+    return event.kind === "leads" && isInSameRow && x >= span.left && x <= span.right;
+  });
+}
+
 function getSpanText({ kind, durationMs, endsAfterRange }: PlacedSpan): string {
+  // The present tense means that it is still the leader at the end of the displayed time range.
   if (kind === "leading") return endsAfterRange ? "leads" : "led";
-  return kind === "unresponsive" ? `no heartbeat ${formatDuration(durationMs)}` : formatDuration(durationMs);
+  if (kind === "unresponsive") return `no heartbeat ${formatDuration(durationMs)}`;
+  return formatDuration(durationMs);
 }

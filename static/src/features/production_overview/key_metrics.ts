@@ -17,38 +17,47 @@ import { getDataSizeTile, getLatencyTile, getSessionsTile, getWritesTile, getZno
 import { NO_VALUE, renderTile, type Tile } from "./tile";
 import { TREND_DURATION_MS } from "./trends";
 
-/** The first page of sessions in the default order. No other page is recorded for time travel. */
+/** The sessions tile uses the first page in the default order, because no other page is recorded for time travel. */
 const SESSIONS_TOPIC = sessionsTopic({ offset: 0, order: "name", reverse: false, filter: "", show: "all" });
 
 /** The row of tiles. Each has a current value and its trend, and links to the page that explains it. */
 @customElement("zs-key-metrics")
 export class KeyMetrics extends AppComponent {
+  /** The metrics that each ZooKeeper server reports, by server ID. */
   @property({ attribute: false }) details: Servers["details"] = {};
 
   private readonly sessions = new TopicController(this, () => SESSIONS_TOPIC);
-  /** Charts are not recorded. During time travel, the live series are cut off at the displayed time. */
+  /** The data for the trends. It is not recorded, so time travel uses the live data up to the displayed time. */
   private readonly charts = new TopicController(this, () => `charts?span=${this.chartSpan}` as const, { live: true });
-  /** The charts are parsed again only when the topic changes or the clock enters a new time bucket. */
-  private chartCache: { value: Charts; bucket: number; data: ChartData } | null = null;
+  /** The result of parsing `source`, and the time bucket in which it was parsed. */
+  private parsedCharts: { source: Charts; bucket: number; data: ChartData } | null = null;
 
-  /** The time span of chart data to load. Time travel far into the past needs the longer span. */
+  /**
+   * How much chart data to load, counted back from the present. A trend covers the hour before the displayed time, so
+   * two hours are enough unless that time is itself more than an hour ago.
+   */
   private get chartSpan(): Charts["span"] {
     const { playback, serverNow, now } = this.view;
     return playback && serverNow - now > TREND_DURATION_MS ? "24h" : "2h";
   }
 
+  /** Parses the charts again if new data has arrived, or if the clock has entered a new time bucket. */
   protected override willUpdate(): void {
-    const { value } = this.charts;
+    const source = this.charts.value;
+    if (!source) {
+      this.parsedCharts = null;
+      return;
+    }
     const { serverNow } = this.view;
     // A chart has one point per bucket, which lasts `step` ms.
-    const bucket = value ? Math.floor(serverNow / value.step) : 0;
-    if (value === this.chartCache?.value && bucket === this.chartCache.bucket) return;
-    this.chartCache = value && { value, bucket, data: parseChartData(value, serverNow) };
+    const bucket = Math.floor(serverNow / source.step);
+    const isUpToDate = this.parsedCharts?.source === source && this.parsedCharts.bucket === bucket;
+    if (!isUpToDate) this.parsedCharts = { source, bucket, data: parseChartData(source, serverNow) };
   }
 
   protected override render(): TemplateResult {
     const { view } = this;
-    const charts = this.chartCache?.data ?? null;
+    const charts = this.parsedCharts?.data ?? null;
     const metrics = [
       getLatencyTile(view, charts),
       getWritesTile(view, charts),

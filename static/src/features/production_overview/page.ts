@@ -19,44 +19,55 @@ import "./page.css";
  */
 @customElement("zs-production-overview")
 export class ProductionOverview extends AppComponent {
-  /** Subscribes to the server metrics. Returning null skips the subscription when there are no servers. */
+  /** Subscribes to the server metrics. A data directory that is viewed offline has no servers to subscribe to. */
   private readonly servers = new TopicController(this, () =>
     this.view.status?.data_directory ? null : ("servers" as const),
   );
-  /** Whether the full change log replaces the tables and the recent events. */
-  private readonly changes = new QueryParam(this, "changes", "hidden", ["shown", "hidden"]);
+  /** The URL parameter `?changes=shown` replaces the tables and the recent events with the full change log. */
+  private readonly changeLogParam = new QueryParam(this, "changes", "hidden", ["shown", "hidden"]);
 
   constructor() {
     super();
+    // Renders the page every second, so that ages and durations stay current.
     new ClockController(this);
   }
 
   protected override render(): TemplateResult {
     const directory = this.view.status?.data_directory;
-    if (directory) return this.renderDataDirectory(directory);
+    return directory ? this.renderDataDirectory(directory) : this.renderCluster();
+  }
+
+  private renderCluster(): TemplateResult {
     const { ensemble, connection } = this.view;
+    // If the data is stale, the ensemble may have regained its quorum in the meantime.
     const isOutage = !connection.stale && ensemble?.quorum.has_quorum === false;
-    const details = this.servers.value?.details ?? {};
-    const showsChangeLog = this.changes.value === "shown";
+    const serverDetails = this.servers.value?.details ?? {};
+    const showsChangeLog = this.changeLogParam.value === "shown";
+    const toggleChangeLog = () => (this.changeLogParam.value = showsChangeLog ? "hidden" : "shown");
     const title = showsChangeLog ? "Change log" : "Recent events";
     const tables = html`<div class="overview-tables">
-      <zs-application-list></zs-application-list>${renderServerList(this, details)}
+      <zs-application-list></zs-application-list>${renderServerList(this, serverDetails)}
     </div>`;
+    const events = showsChangeLog
+      ? html`<div class="overview-log"><zs-change-table></zs-change-table></div>`
+      : html`<zs-recent-events></zs-recent-events>`;
+    // CSS shows this only on narrow screens, where the list of events is far down the page.
+    const latestEvent = showsChangeLog || isOutage ? nothing : html`<zs-recent-events latestOnly></zs-recent-events>`;
     return html`<div class="production-overview ${isOutage ? "is-outage" : ""}">
       <h1 class="visually-hidden">Overview</h1>
       ${renderStatusBanner(this)}
-      <zs-key-metrics .details=${details}></zs-key-metrics>
-      ${showsChangeLog || isOutage ? nothing : html`<zs-recent-events latestOnly></zs-recent-events>`}
+      <zs-key-metrics .details=${serverDetails}></zs-key-metrics>
+      ${latestEvent}
       <div class="overview-columns">
         ${showsChangeLog ? nothing : tables}
         <section class="overview-events" aria-label=${title}>
           <header class="status-header">
             <h2>${title}</h2>
-            <button class="overview-action" @click=${() => (this.changes.value = showsChangeLog ? "hidden" : "shown")}>
+            <button class="overview-action" @click=${toggleChangeLog}>
               ${showsChangeLog ? "Close change log" : "Change log"}
             </button>
           </header>
-          ${showsChangeLog ? html`<div class="overview-log"><zs-change-table></zs-change-table></div>` : html`<zs-recent-events></zs-recent-events>`}
+          ${events}
         </section>
       </div>
     </div>`;

@@ -10,6 +10,7 @@ import { openTarget, renderLink } from "./links";
 import { NO_VALUE } from "./tile";
 import "./server_list.css";
 
+/** The overview shows only these columns of the table on the Servers page. */
 const COLUMN_KEYS = ["lag", "latency", "outstanding", "connections", "watches", "uptime"];
 const COLUMNS = SERVER_COLUMNS.filter(({ key }) => COLUMN_KEYS.includes(key));
 
@@ -48,12 +49,13 @@ function getDistinctVersions(servers: readonly Server[]): string[] {
 
 function renderRow(host: AppComponent, server: Server, detail: ServerDetail): TemplateResult {
   const { now, selection } = host.view;
-  const target = { server: server.id };
+  const linkTarget = { server: server.id };
   const state = getServerState(server);
-  const id = server.id === server.address ? nothing : html`<b>${escapeInvisible(server.id)}</b>`;
-  const name = html`${id} <span class="mono">${formatServerAddress(server)}</span>`;
+  const name = renderName(server);
   const hasFailed = state === "down" || state === "not-serving";
+  // `formatRole` returns the longer "quorum leader".
   const role = server.role === "leading" ? "leader" : formatRole(server);
+  // The reason, such as "connection refused", is also shown if the state is unknown, which is not a failure.
   const reason = isServing(server) ? "" : escapeInvisible(server.reason ?? "");
   const cells = COLUMNS.map(({ key, getCell }) => {
     const { value, isWarning } = getCell(server, detail, now);
@@ -61,14 +63,20 @@ function renderRow(host: AppComponent, server: Server, detail: ServerDetail): Te
   });
   const open = (event: Event): void => {
     // The link handles its own clicks, including those that open a new tab.
-    if (!(event.target as Element).closest("a")) openTarget(host, target);
+    if (!(event.target as Element).closest("a")) openTarget(host, linkTarget);
   };
   return html`<tr data-selected=${selection?.kind === "server" && selection.id === server.id} @click=${open}>
-    <th scope="row">${renderLink(host, target, name)}</th>
+    <th scope="row">${renderLink(host, linkTarget, name)}</th>
     <td class="is-${state}">
       ${role} ${hasFailed ? html`<small>${formatRoleDuration(server, now)}</small>` : nothing}
       ${reason ? html`<small class="server-list-reason">${reason}</small>` : nothing}
     </td>
     ${cells}
   </tr>`;
+}
+
+/** Renders the ID and the address. A server whose `myid` is unknown has its address as its ID, which is shown once. */
+function renderName(server: Server): TemplateResult {
+  const id = server.id === server.address ? nothing : html`<b>${escapeInvisible(server.id)}</b>`;
+  return html`${id} <span class="mono">${formatServerAddress(server)}</span>`;
 }

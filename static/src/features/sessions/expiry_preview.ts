@@ -11,31 +11,35 @@ const MAX_LISTED_ITEMS = 8;
 
 /** Renders what expiring a session would do: the znodes that it deletes, and the groups that it affects. */
 export function renderPreview(sessionId: string, preview: ExpiryPreview): TemplateResult {
-  const { session, warnings = [] } = preview;
-  const identity = [
-    escapeInvisible(sessionId),
-    session?.client && `client ${escapeInvisible(session.client)}`,
-    session?.server && `on ${formatServer(session.server)}`,
-  ];
-  // If Zooscope cannot see the whole tree, it knows only a lower bound for what the session owns.
-  const isTreePartial = preview.close_bytes_is_lower_bound;
+  const { warnings = [], close_bytes_is_lower_bound: isTreePartial } = preview;
   const partialTreeNote = html`<p>
     Part of the tree is not visible, so it may own more. Zooscope checks the full size with the server before closing
     the session.
   </p>`;
-  // The first warning is omitted, because it counts the ephemeral znodes, which `renderDeletions` already does.
+  // The backend's first warning always states the number of ephemeral znodes, which `renderDeletions` already shows.
   const otherWarnings = warnings.slice(1);
-  return html`<p class="dialog-subject">${identity.filter(Boolean).join(", ")}</p>
+  return html`<p class="dialog-subject">${describeSession(sessionId, preview)}</p>
     <p>Zooscope takes over the session and closes it. You cannot undo this.</p>
     ${renderDeletions(preview)} ${isTreePartial ? partialTreeNote : nothing} ${renderImpacts(preview)}
     ${warnings.length ? html`<p class="sessions-warnings">${otherWarnings.join(" ")}</p>` : nothing}`;
 }
 
-/** Lists the ephemeral znodes. `close_bytes` is the size of the transaction that closes the session. */
+/** Returns the session's ID, followed by its client and its server if they are known. */
+function describeSession(sessionId: string, { session }: ExpiryPreview): string {
+  const details = [
+    escapeInvisible(sessionId),
+    session?.client && `client ${escapeInvisible(session.client)}`,
+    session?.server && `on ${formatServer(session.server)}`,
+  ];
+  return details.filter(Boolean).join(", ");
+}
+
+/** Lists the session's ephemeral znodes, and the size of the transaction that deletes them. */
 function renderDeletions(preview: ExpiryPreview): TemplateResult {
-  const { ephemerals = [], close_bytes: closeBytes = 0, close_bytes_is_lower_bound: isLowerBound } = preview;
+  // If Zooscope cannot see the whole tree, the count and the size are only lower bounds.
+  const { ephemerals = [], close_bytes: transactionBytes = 0, close_bytes_is_lower_bound: isTreePartial } = preview;
   const count = preview.session?.ephemeral_count ?? ephemerals.length;
-  if (count === 0 && isLowerBound) return html`<p>It owns no visible ephemeral znodes.</p>`;
+  if (count === 0 && isTreePartial) return html`<p>It owns no visible ephemeral znodes.</p>`;
   if (count === 0) return html`<p>It owns no ephemeral znodes, so the tree does not change.</p>`;
   const items = ephemerals
     .slice(0, MAX_LISTED_ITEMS)
@@ -47,19 +51,20 @@ function renderDeletions(preview: ExpiryPreview): TemplateResult {
     );
   return html`<h3 class="sessions-subheading">${pluralize(count, "ephemeral znode")} will be deleted</h3>
     <ul class="sessions-deletions">
-      ${items}${renderOverflowItem(count, items.length)}
+      ${items}${renderOverflowItem({ total: count, listed: items.length })}
     </ul>
-    <p>Transaction size: ${isLowerBound ? "at least " : ""}${formatCount(closeBytes)} bytes.</p>`;
+    <p>Transaction size: ${isTreePartial ? "at least " : ""}${formatCount(transactionBytes)} bytes.</p>`;
 }
 
 /** Lists the effects on the groups (elections, locks and registries) in which the session takes part. */
 function renderImpacts({ impacts = [], group_count: groupCount = 0 }: ExpiryPreview): unknown {
   if (!impacts.length) return nothing;
+  const overflowItem = renderOverflowItem({ total: groupCount, listed: MAX_LISTED_ITEMS });
   return html`<h3 class="sessions-subheading">${pluralize(groupCount, "group")} affected</h3>
-    ${renderImpactList(impacts.slice(0, MAX_LISTED_ITEMS), renderOverflowItem(groupCount, MAX_LISTED_ITEMS))}`;
+    ${renderImpactList(impacts.slice(0, MAX_LISTED_ITEMS), overflowItem)}`;
 }
 
 /** Renders the last item of a list that was too long to show in full. */
-function renderOverflowItem(total: number, listedCount: number): unknown {
-  return total > MAX_LISTED_ITEMS ? html`<li class="more">and ${formatCount(total - listedCount)} more</li>` : nothing;
+function renderOverflowItem({ total, listed }: { total: number; listed: number }): unknown {
+  return total > MAX_LISTED_ITEMS ? html`<li class="more">and ${formatCount(total - listed)} more</li>` : nothing;
 }

@@ -20,7 +20,7 @@ const BULK_ACTION_LABELS: Record<string, string> = {
   delete: "Delete…",
 };
 
-/** The znode tree with its search box, bulk actions and legend. `VirtualTree` renders the rows. */
+/** The znode tree with its search box, bulk actions and legend. `TreeRenderer` renders the rows. */
 @customElement("zs-tree-panel")
 export class TreePanel extends AppComponent {
   /**
@@ -106,7 +106,7 @@ export class TreePanel extends AppComponent {
     // Rows have checkboxes for bulk actions only if the user may change at least one path.
     const canCheck = permissions.paths.canDoMoreThanRead;
     const checked = znodeSelection.size ? "some" : "none";
-    return html`<div class="tree-rows" @scroll=${{ handleEvent: tree.handleScroll, passive: true }}>
+    return html`<div class="tree-rows" @scroll=${{ handleEvent: tree.renderer.handleScroll, passive: true }}>
       <div class="tree-canvas">
         <div
           class="tree-block"

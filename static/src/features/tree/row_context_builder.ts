@@ -10,18 +10,17 @@ export class RowContextBuilder {
   highlights: ViewHighlights = { selectedPath: null, ownedPaths: [], summaryZnodes: [] };
 
   private view: ViewState | null = null;
+  /** When `view` arrived, according to `performance.now()`. */
   private viewReceivedAt = 0;
+  /** The parts of `view` that affect the rows, as JSON for comparison. */
   private viewFingerprint = "";
-  /**
-   * A changed row is tinted, and the tint fades with this clock. The clock stands still during scrolling, because each
-   * step of the fade repaints the rows.
-   */
+  /** The time that the rows take as the present. A changed row is tinted, and the tint fades as this time advances. */
   private fadeTime = 0;
 
   constructor(
     private readonly services: Pick<Services, "permissions" | "znodeSelection">,
     private readonly tree: Pick<RowContext, "isExpanded" | "activeLine">,
-    private readonly scrollSpeed: Pick<PrefetchScheduler, "isScrolling">,
+    private readonly prefetcher: Pick<PrefetchScheduler, "isScrolling">,
   ) {}
 
   /** Stores the new view state. Returns whether it changes how the rows look. */
@@ -30,18 +29,17 @@ export class RowContextBuilder {
     this.viewReceivedAt = performance.now();
     this.highlights = getViewHighlights(view, isSummaryVisible);
     // While a recording is played back, tints fade with the playback time, so each new second counts as a change.
-    const playbackSecond = view.playback && Math.floor(view.now / 1000);
+    const playbackSecond = view.playback ? Math.floor(view.now / 1000) : null;
     const previousFingerprint = this.viewFingerprint;
     this.viewFingerprint = JSON.stringify([this.highlights, playbackSecond]);
     return this.viewFingerprint !== previousFingerprint;
   }
 
   build(): RowContext {
-    const { view, highlights, tree } = this;
+    const { highlights, tree } = this;
     const { permissions, znodeSelection } = this.services;
-    // `view.now` is the time at which the view state arrived, so advance it unless the view is frozen.
-    const viewAgeMs = view?.frozen ? 0 : performance.now() - this.viewReceivedAt;
-    if (!this.scrollSpeed.isScrolling(performance.now())) this.fadeTime = (view?.now ?? 0) + viewAgeMs;
+    // Each step of the fade repaints the rows, so the fade pauses during scrolling.
+    if (!this.prefetcher.isScrolling(performance.now())) this.fadeTime = this.getDisplayedTime();
     return {
       now: this.fadeTime,
       selectedPath: highlights.selectedPath,
@@ -52,5 +50,13 @@ export class RowContextBuilder {
       // Null hides the checkboxes, which are useless to a user who can only read.
       checkedPaths: permissions.paths.canDoMoreThanRead ? znodeSelection : null,
     };
+  }
+
+  /** Returns the time of the displayed state. `view.now` does not advance by itself, so this adds the view's age. */
+  private getDisplayedTime(): number {
+    const { view } = this;
+    // Time stands still while the view is frozen.
+    const viewAgeMs = view?.frozen ? 0 : performance.now() - this.viewReceivedAt;
+    return (view?.now ?? 0) + viewAgeMs;
   }
 }

@@ -37,12 +37,14 @@ export class TreeSearchBox extends AppComponent {
 
   private readonly deletedZnodes = new DeletedZnodeSearch(this, {
     getQuery: () => this.deletionQuery,
+    // The count changes when the same text is searched again.
     getRunCount: () => this.search.runCount,
     getApi: () => this.services.api,
   });
 
   constructor() {
     super();
+    // Render again whenever the search or the path finder changes.
     this.observe(() => this.search);
     this.observe(() => this.finder);
     // An interval of 0 stops the clock while there are no ages to update.
@@ -118,20 +120,28 @@ export class TreeSearchBox extends AppComponent {
   private readonly handleSubmit = async (event: Event): Promise<void> => {
     event.preventDefault();
     const { search } = this;
-    const areHitsOutdated = search.text !== search.submittedText;
-    if (areHitsOutdated) {
-      // The user pressed Enter before the debounced search started. Only a path can be opened without its results.
+    const isWaitingForDebounce = search.text !== search.submittedText;
+    if (isWaitingForDebounce) {
+      // The listed hits belong to an earlier text, so none of them is opened. A path does not need hits.
       search.run();
-      if (!search.isPath) return;
+      if (search.isPath) await this.goToEnteredPath();
+    } else {
+      await this.openBestMatch();
     }
+  };
+
+  /** Opens the highlighted hit, or else the entered path, or else the first hit. */
+  private async openBestMatch(): Promise<void> {
+    const { search } = this;
     const hasHighlightedHit = search.activeIndex >= 0;
     if (hasHighlightedHit) return this.openHit(search.activeIndex);
     // An empty field is treated as an invalid path, so that the user sees an error message.
     if (search.isPath || !search.text) return this.goToEnteredPath();
     if (search.hits.length) return this.openHit(0);
-    // There is nothing to open. Retry if the search of names has not responded, as opposed to having found nothing.
-    if (!search.results.name) search.run();
-  };
+    // `results` has an entry for "name" and one for "data" once the backend has responded, even with zero hits.
+    const hasNameSearchResponded = Boolean(search.results.name);
+    if (!hasNameSearchResponded) search.run();
+  }
 
   private async goToEnteredPath(): Promise<void> {
     const wasFound = await this.finder.goTo(this.search.text);
@@ -209,7 +219,8 @@ export class TreeSearchBox extends AppComponent {
 
   private renderResults(hits: readonly SearchHit[]): TemplateResult {
     const { search } = this;
-    // `hits` is a new array on every render, so `guard` compares the values from which it is derived.
+    // `hits` is a new array on every render, so `guard` compares its sources instead: the regular results, those of
+    // the optional search through complete values (`fullData`), and the choice of name or data (`fieldFilter`).
     const options = guard([search.results, search.fullData, search.fieldFilter, search.activeIndex], () =>
       repeat(
         hits,

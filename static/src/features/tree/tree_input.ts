@@ -20,7 +20,7 @@ const ACTION_KEYS: Record<string, ZnodeActionId> = { Delete: "delete", F2: "rena
  * Handles pointer and keyboard input on the tree's rows.
  *
  * A plain click opens a znode in the inspector (the details pane). Ctrl-click, Shift-click and Space tick the
- * checkboxes of znodes, which selects them for a bulk action. The "active" line is the one that has the keyboard focus.
+ * checkboxes of znodes, for a bulk action. The "active" line is the one that has the keyboard focus.
  */
 export class TreeInput {
   private longPress: AbortController | undefined;
@@ -34,10 +34,13 @@ export class TreeInput {
     return this.host.services.tree;
   }
 
-  /** Null if the user has read-only access, and so can neither check znodes nor run actions on them. */
-  private get checkedZnodes(): ZnodeSelection | null {
-    const { permissions, znodeSelection } = this.host.services;
-    return permissions.paths.canDoMoreThanRead ? znodeSelection : null;
+  /** A user with read-only access can neither check znodes nor run actions on them. */
+  private get isReadOnly(): boolean {
+    return !this.host.services.permissions.paths.canDoMoreThanRead;
+  }
+
+  private get checkedZnodes(): ZnodeSelection {
+    return this.host.services.znodeSelection;
   }
 
   readonly handleClick = (event: MouseEvent): void => {
@@ -54,18 +57,26 @@ export class TreeInput {
     const previouslyActiveLine = tree.layout.at(tree.activeLine);
     tree.setActiveLine(lineNumber, line.path);
     if (target.closest("[data-expander]")) return tree.toggle(line.path);
-    if (checkedZnodes && isLoaded(line)) {
+    if (!this.isReadOnly && isLoaded(line)) {
+      // Shift-click checks the znodes from the previous click, or else from the previously active line, to this line.
       if (event.shiftKey) return selectRange(this.host, checkedZnodes, previouslyActiveLine, lineNumber);
       const togglesCheckbox = event.ctrlKey || event.metaKey || target.closest(".row-checkbox");
       if (togglesCheckbox) return checkedZnodes.toggle(toSelectedZnode(line));
     }
-    // A plain click clears the checked znodes, except on touch screens, where a tap can easily miss a checkbox.
-    if (!matchMedia("(pointer: coarse)").matches) checkedZnodes?.clear();
-    // A later Shift-click selects the range from this znode.
-    checkedZnodes?.setAnchor(line.path);
-    // This opens the znode in the inspector.
-    tree.select(line.path);
+    this.handlePlainClick(line.path);
   };
+
+  private handlePlainClick(path: string): void {
+    if (!this.isReadOnly) {
+      // On a touch screen, a tap can easily miss a checkbox, so it does not uncheck the znodes.
+      const isTouchScreen = matchMedia("(pointer: coarse)").matches;
+      if (!isTouchScreen) this.checkedZnodes.clear();
+      // A later Shift-click checks the range from this znode.
+      this.checkedZnodes.setAnchor(path);
+    }
+    // This opens the znode in the inspector.
+    this.tree.select(path);
+  }
 
   readonly handleDoubleClick = (event: MouseEvent): void => {
     const line = this.tree.layout.at(getLineNumber(event));
@@ -127,7 +138,7 @@ export class TreeInput {
   /** Handles the keys that check or uncheck znodes. Returns whether the key was handled. */
   private handleCheckboxKey(event: KeyboardEvent): boolean {
     const { checkedZnodes, tree } = this;
-    if (!checkedZnodes) return false;
+    if (this.isReadOnly) return false;
     const { key, shiftKey } = event;
     const line = tree.layout.at(tree.activeLine);
     if (key === " " && isLoaded(line)) {
@@ -150,7 +161,7 @@ export class TreeInput {
   /** Handles the keys that run an action or open the context menu. Returns whether the key was handled. */
   private handleActionKey({ key, shiftKey }: KeyboardEvent): boolean {
     const { tree, host } = this;
-    if (!this.checkedZnodes) return false;
+    if (this.isReadOnly) return false;
     if (key === "ContextMenu" || (shiftKey && key === "F10")) {
       const { left = 0, top = 0 } = document.getElementById(getRowId(tree.activeLine))?.getBoundingClientRect() ?? {};
       return this.openMenu(tree.activeLine, left + KEYBOARD_MENU_INDENT_PX, top + ROW_HEIGHT_PX);
@@ -167,7 +178,7 @@ export class TreeInput {
   private openMenu(lineNumber: number, x: number, y: number): boolean {
     const { tree, host } = this;
     const line = tree.layout.at(lineNumber);
-    if (!this.checkedZnodes || !isLoaded(line)) return false;
+    if (this.isReadOnly || !isLoaded(line)) return false;
     tree.setActiveLine(lineNumber, line.path);
     return host.services.znodeActions.openMenu(host.view, this.getTargets(line), { x, y }, tree.treeElement);
   }
@@ -176,11 +187,11 @@ export class TreeInput {
   private getTargets(line: TreeLine): ActionTarget[] {
     const { checkedZnodes } = this;
     // As in a file manager, an action on an unchecked znode ignores the checked ones.
-    if (isLoaded(line) && !checkedZnodes?.has(line.path)) {
+    if (isLoaded(line) && !checkedZnodes.has(line.path)) {
       const { children = 0, kind, unreadable = false, redacted = false } = line.row;
       return [{ path: line.path, children, ephemeral: kind === "ephemeral", unreadable, redacted }];
     }
-    return checkedZnodes?.size ? currentTargets(this.host.view, checkedZnodes) : [];
+    return checkedZnodes.size ? currentTargets(this.host.view, checkedZnodes) : [];
   }
 }
 

@@ -54,21 +54,32 @@ export class TreeModel {
     this.cache.lists.get(parentOf(path))?.rememberIndex(nameOf(path), index);
   }
 
-  /** Rebuilds `layout` from the expanded znodes and the children that have loaded so far. */
+  /**
+   * Rebuilds `layout` from the expanded znodes and the children that have loaded so far. `highlights` has the znodes
+   * that the summary of recent events mentions.
+   */
   buildLayout(highlights: ViewHighlights): void {
     this.cache.setParents(new Map([...this.expandedPaths.paths].map((path) => [path, this.getChildQuery(path)])));
     const { znodeSelection } = this.services;
     for (const [path, list] of this.cache.lists) {
-      const parentRow = path === ROOT ? undefined : this.findRow(path);
-      // The list uses the child count from its parent's row until its first page has loaded.
-      const expectedChildCount = parentRow ? (parentRow.children ?? 0) : undefined;
+      // Until its first page has loaded, the list takes its length from this count.
+      const expectedChildCount = this.findChildCount(path);
       // A deleted child keeps a row, its tombstone, for a while. It stays longer if the event summary mentions it.
-      list.refresh(expectedChildCount, getSummaryChildren(highlights, path));
+      const childrenInSummary = getSummaryChildren(highlights, path);
+      list.refresh(expectedChildCount, childrenInSummary);
       if (!znodeSelection.size) continue;
       // Deleted znodes must not stay checked for a bulk action.
       for (const { tombstone } of list.tombstones) znodeSelection.remove(joinPath(path, tombstone.name));
     }
     this.layout = new TreeLayout(this.cache.lists);
+  }
+
+  /** Returns the number of children according to a znode's own row, or undefined if no such row has loaded. */
+  private findChildCount(path: string): number | undefined {
+    if (path === ROOT) return undefined;
+    const row = this.findRow(path);
+    if (!row) return undefined;
+    return row.children ?? 0;
   }
 
   private findRow(path: string): Row | undefined {

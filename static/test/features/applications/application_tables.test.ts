@@ -6,9 +6,16 @@ import "../../../src/features/applications/application_tables";
 import type { Group } from "../../../src/live/protocol";
 import { mount } from "../../support/mount";
 
+const REFRESH_INTERVAL_MS = 3_000;
+/** Long enough for the component's next check of whether a refresh is due. It checks every 250 ms. */
+const NEXT_CHECK_MS = 300;
+/** A table with more rows than this gets controls for filtering and sorting. */
+const SHORT_TABLE_ROWS = 10;
+
+/** An application, which the protocol calls a group. `message` is its status. */
 const GROUP: Group = { path: "/db", kind: "election", layout: "Patroni", members: [], message: "pg1 is the primary." };
 /** The API's response with one page of a table. `matching` is the number of rows on all pages. */
-const PAGE: ApplicationTable = {
+const ONE_ROW_RESPONSE: ApplicationTable = {
   table: "members",
   tables: [{ id: "members", title: "Members", counts: { ok: 1 } }],
   columns: [
@@ -22,7 +29,7 @@ const PAGE: ApplicationTable = {
 
 const renderTables = (group: Group) => html`<zs-application-tables .group=${group}></zs-application-tables>`;
 
-function mountTables(handler: RequestHandler = () => PAGE, url = "/") {
+function mountTables(handler: RequestHandler = () => ONE_ROW_RESPONSE, url = "/") {
   const server = new FakeApi();
   server.handlers.push(handler);
   return mount(renderTables(GROUP), { server, url });
@@ -44,24 +51,25 @@ it("sorts a column of sizes in descending order first, and keeps the order in th
   expect(page.text("[aria-sort=ascending]")).toBe("Lag");
 });
 
-it("shows only the rows of a single short table, even after sorting it", async () => {
+it("shows no controls for a short table, even after a click on a column header", async () => {
   const page = await mountTables();
   await page.click("Lag");
   expect(page.texts(".table-toolbar, .table-note")).toEqual([]);
 });
 
 it.each([
-  ["a long table", 11, "/"],
-  ["a filter in the URL", 1, "/?filter=pg2"],
-  ["a sort order in the URL", 1, "/?sort=-lag"],
-])("shows the controls for %s", async (_, matching, url) => {
-  const page = await mountTables(() => ({ ...PAGE, matching }), url);
+  { reason: "a long table", matching: SHORT_TABLE_ROWS + 1, url: "/" },
+  { reason: "a filter in the initial URL", matching: 1, url: "/?filter=pg2" },
+  { reason: "a sort order in the initial URL", matching: 1, url: "/?sort=-lag" },
+])("shows the controls for $reason", async ({ matching, url }) => {
+  const page = await mountTables(() => ({ ...ONE_ROW_RESPONSE, matching }), url);
   expect(page.text(".table-toolbar")).toMatch(/Filter rows.*Problems only.*Sort by/);
 });
 
 it("keeps the controls of a short table when its filter is cleared", async () => {
-  const page = await mountTables(() => PAGE, "/?problems=yes");
-  page.find(".table-option input").click();
+  const page = await mountTables(() => ONE_ROW_RESPONSE, "/?problems=yes");
+  const problemsOnlyCheckbox = page.find(".table-option input");
+  problemsOnlyCheckbox.click();
   await page.settle();
   expect(location.search).toBe("");
   expect(page.text(".table-toolbar")).toContain("Problems only");
@@ -69,36 +77,35 @@ it("keeps the controls of a short table when its filter is cleared", async () =>
 
 it("refreshes at once when the application's status changes", async () => {
   const page = await mountTables();
-  // The periodic refresh comes only after 3 s.
-  await page.settle(1_000);
+  // The whole test ends before the first periodic refresh.
+  await page.settle(REFRESH_INTERVAL_MS / 3);
   expect(page.server.requests).toHaveLength(1);
   await page.render(renderTables({ ...GROUP, message: "There is no primary." }));
-  await page.settle(300);
+  await page.settle(NEXT_CHECK_MS);
   expect(page.server.requests).toHaveLength(2);
 });
 
 it("shows the progress of the first update instead of an empty table", async () => {
   // The first response says that the table is 40% built. The second one is complete.
-  const responses = [{ ...PAGE, rows: [], matching: 0, progress: 0.4 }];
-  const page = await mountTables(() => responses.pop() ?? PAGE);
+  const responses = [{ ...ONE_ROW_RESPONSE, rows: [], matching: 0, progress: 0.4 }];
+  const page = await mountTables(() => responses.pop() ?? ONE_ROW_RESPONSE);
   expect(page.text()).toContain("Analyzing znodes…");
   expect(page.text()).not.toContain("No rows");
-  await page.settle(300);
+  await page.settle(NEXT_CHECK_MS);
   expect(page.texts("tbody th")).toEqual(["pg2"]);
 });
 
 it("dims the rows and shows their time when a refresh fails", async () => {
   const page = await mountTables();
   page.server.handlers.unshift(() => [503, { problem: { code: "not-live", message: "Zooscope is disconnected." } }]);
-  // The table refreshes every 3 s.
-  await page.settle(3_500);
+  await page.settle(REFRESH_INTERVAL_MS + NEXT_CHECK_MS);
   expect(page.text()).toMatch(/Zooscope is disconnected\..*These rows are from \d\d:\d\d/);
   expect(page.texts("[data-stale=true] tbody th")).toEqual(["pg2"]);
 });
 
 it("returns to the last page when the URL's page no longer exists", async () => {
   const page = await mountTables(
-    ({ query }) => (query.get("offset") === "0" ? PAGE : { ...PAGE, rows: [] }),
+    ({ query }) => (query.get("offset") === "0" ? ONE_ROW_RESPONSE : { ...ONE_ROW_RESPONSE, rows: [] }),
     "/?page=9",
   );
   // The only page is the first one, which needs no parameter in the URL.

@@ -1,13 +1,13 @@
-// In the classroom, each student's phone has a ZooKeeper session and takes part in a leader election. A bare number in
-// the summary, as in "fern crashed 1.", is a step number, which the diagram also shows on that phone.
+// In the classroom, each student's phone has a ZooKeeper session and takes part in a leader election.
 import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import { describeLatestEvent } from "../../../src/features/classroom/latest_event";
 import type { Classroom, Departure, Phone } from "../../../src/live/protocol";
 
+/** Returns the summary as text. A step number, which the diagram also shows on that phone, is put in parentheses. */
 function summarize(classroom: Classroom, now = NOW): string {
   return describeLatestEvent(classroom, now)
-    .parts.map((part) => part.text)
+    .parts.map((part) => (part.kind === "numeral" ? `(${part.text})` : part.text))
     .join("");
 }
 
@@ -23,10 +23,10 @@ describe("after the leader has crashed", () => {
     number: 0,
     reason: "crashed",
     was_leader: true,
-    silent_since: expiredAt - 4_100,
+    silent_since: expiredAt - 4_100, // The crash.
     at: expiredAt,
     notified: ["otter"],
-    remaining_count: 3,
+    remaining_count: 3, // otter, maple and heron
   };
   const phones: Record<string, Phone> = {
     fern: { state: "gone", since: expiredAt, number: 0, reason: "crashed" },
@@ -34,12 +34,13 @@ describe("after the leader has crashed", () => {
     maple: connectedPhone(2),
     heron: connectedPhone(3),
   };
+  // `last` is the latest departure, and `timeout` is the session timeout in milliseconds.
   const classroom: Classroom = { admission: "open", timeout: 4_000, phones, leader: "otter", last: fernDeparture };
 
   it("describes the departure, the session expiry and the notified phone", () => {
     expect(summarize(classroom)).toBe(
-      "fern crashed 1. Its session expired 4.1 s later and its znode was deleted. otter was notified and took" +
-        " over 2. The other 2 were not notified.",
+      "fern crashed (1). Its session expired 4.1 s later and its znode was deleted. otter was notified and took" +
+        " over (2). The other 2 were not notified.",
     );
     expect([...describeLatestEvent(classroom, NOW).steps]).toEqual([
       ["fern", 1],
@@ -49,12 +50,13 @@ describe("after the leader has crashed", () => {
 
   it("drops the step numbers when the departed phone leaves the diagram, after 10 s", () => {
     const later = NOW + 10_000;
-    expect(summarize(classroom, later).split(".")[0]).toBe("fern crashed");
+    const [firstSentence] = summarize(classroom, later).split(".");
+    expect(firstSentence).toBe("fern crashed");
     expect(describeLatestEvent(classroom, later).steps.size).toBe(0);
   });
 
   it("gives no step number to a phone that has rejoined", () => {
-    // fern's position is its rank among the four phones, not its new sequence number.
+    // fern's new znode has a higher sequence number than those of the other three phones, so fern is 4th.
     const afterRejoin = { ...classroom, phones: { ...phones, fern: connectedPhone(30) } };
     expect(describeLatestEvent(afterRejoin, NOW).steps.has("fern")).toBe(false);
     expect(summarize(afterRejoin)).toMatch(/fern has rejoined and is 4th in line\.$/);
@@ -63,18 +65,30 @@ describe("after the leader has crashed", () => {
   it("describes the new leader if it becomes unresponsive too", () => {
     const otter: Phone = { state: "unresponsive", since: NOW, number: 1, reason: "crashed" };
     expect(summarize({ ...classroom, phones: { ...phones, otter } })).toBe(
-      "otter crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone " +
+      "otter crashed (1). Its session expires about 4 s after its last heartbeat. Until then, no other phone " +
         "can take over.",
     );
   });
+});
 
-  it("aggregates a wave, which is a series of departures in quick succession", () => {
-    const slowWave = { departed_count: 61, notified_count: 30, since: NOW - 2_100, until: NOW };
-    expect(summarize({ ...classroom, wave: slowWave })).toBe(
-      "61 phones left within 2.1 s. 30 others lost their predecessors and were notified. otter leads 1.",
+describe("after a wave, which is a series of departures in quick succession", () => {
+  const classroom: Classroom = {
+    admission: "open",
+    phones: { otter: connectedPhone(70) },
+    leader: "otter",
+    last: { name: "fern", number: 0, at: NOW, reason: "crashed" },
+  };
+
+  it("reports the totals, the duration and the leader instead of the last departure", () => {
+    const wave = { departed_count: 61, notified_count: 30, since: NOW - 2_100, until: NOW };
+    expect(summarize({ ...classroom, wave })).toBe(
+      "61 phones left within 2.1 s. 30 others lost their predecessors and were notified. otter leads (1).",
     );
-    const instantWave = { departed_count: 5, notified_count: 1, since: NOW, until: NOW };
-    expect(summarize({ ...classroom, wave: instantWave })).toContain(
+  });
+
+  it("omits the duration if the departures were simultaneous", () => {
+    const wave = { departed_count: 5, notified_count: 1, since: NOW, until: NOW };
+    expect(summarize({ ...classroom, wave })).toContain(
       "5 phones left at about the same time. 1 other lost its predecessor and was notified.",
     );
   });

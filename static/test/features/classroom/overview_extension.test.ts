@@ -10,33 +10,39 @@ import { renderSummary } from "../../../src/features/overview/summary_panel";
 import type { Classroom, Diagram, Node, Summary } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 
-/** Returns a phone as the diagram knows it: by its session ID and the sequence number of its znode. */
-function diagramNode(id: string, { number }: { number: number }): Node {
+// The classroom knows a phone by its name, and the diagram by its session ID. Both know the sequence number of its
+// znode, which is how they are matched.
+const EMBER = { sessionId: "0xa", sequenceNumber: 0 };
+const BASIL = { sessionId: "0xb", sequenceNumber: 1 };
+
+function diagramNode({ sessionId: id, sequenceNumber: number }: typeof EMBER): Node {
   const irrelevantFields = { slot: 0, numeral: "", state: "alive", since: 0 } as const;
   return { ...irrelevantFields, id, name: id, group: "/class", number, znode: `/class/c_${number}` };
 }
 
-/** Returns the overview just after the leader, ember, has crashed. Equal numbers link ember to the node 0xa. */
+/** Returns the state of the overview just after the leader, the phone named ember, has crashed. */
 function viewAfterCrash(): ViewState {
   const classroom: Classroom = {
     admission: "open",
     timeout: 4_000,
     leader: "ember",
     phones: {
-      ember: { state: "unresponsive", since: 9_000, number: 0, reason: "crashed" },
-      basil: { state: "in", since: 1_000, number: 1 },
+      ember: { state: "unresponsive", since: 9_000, number: EMBER.sequenceNumber, reason: "crashed" },
+      basil: { state: "in", since: 1_000, number: BASIL.sequenceNumber },
     },
   };
   const diagram: Diagram = {
     group: "/class",
     followed: "/election", // The election that the ordinary summary describes.
-    nodes: { "0xa": diagramNode("0xa", { number: 0 }), "0xb": diagramNode("0xb", { number: 1 }) },
+    nodes: { [EMBER.sessionId]: diagramNode(EMBER), [BASIL.sessionId]: diagramNode(BASIL) },
   };
+  // This summary is about a server. The tests expect it to be replaced.
   const ordinarySummary: Summary = {
     entries: { server: { id: "server", at: 0, parts: [], marks: [{ n: 1, at: 0, on: "server", ref: "1" }] } },
     order: ["server"],
   };
-  return withGroupSummary({ ...sample("five"), now: 9_500, classroom, diagram, summary: ordinarySummary });
+  const otherViewFields = sample("five");
+  return withGroupSummary({ ...otherViewFields, now: 9_500, classroom, diagram, summary: ordinarySummary });
 }
 
 it("shows the classroom's own summary", () => {
@@ -50,6 +56,7 @@ it("shows the classroom's own summary", () => {
 });
 
 it("marks step 1 at the crashed phone's node in the diagram", () => {
+  // The classroom's summary has a single entry, "class". A mark draws the step number `n` at the node `ref`.
   const { marks } = viewAfterCrash().summary!.entries["class"]!;
-  expect(marks).toMatchObject([{ n: 1, ref: "0xa", path: "/class/c_0" }]);
+  expect(marks).toMatchObject([{ n: 1, ref: EMBER.sessionId, path: `/class/c_${EMBER.sequenceNumber}` }]);
 });

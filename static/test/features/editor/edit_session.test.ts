@@ -1,5 +1,8 @@
 // Tests how an `EditSession` opens and saves the data of the znode /a. Its `base` is the version that the edit started
 // from, and `conflict` is a newer version by another client, which the user must review.
+//
+// The fake server returns `server.znode` for reads and `server.writeResponse` for writes, unless a function at the
+// front of `server.handlers` returns a response first.
 import { describe, expect, test, vi } from "vitest";
 import { createSession, openSession, stat, utf8, versionConflict } from "./edit_session_fixture";
 
@@ -60,15 +63,17 @@ describe("failed saves", () => {
     await session.save(utf8("new"));
     expect(session.phase).toEqual("editing");
     expect(session.problem?.code).toEqual("protected");
+    // The user can try again, which sends a second request.
     await session.save(utf8("new"));
     expect(server.writeRequests).toHaveLength(2);
   });
 
+  // `storedText` is the znode's data after the attempt to replace "old" with "new".
   test.each([
     { verdict: "applied", storedText: "new", phase: "saved" },
     { verdict: "not-applied", storedText: "old", phase: "editing" },
     { verdict: "undetermined", storedText: "old", phase: "editing" },
-  ])("never retries after an unknown outcome that turns out to be $verdict", async ({ verdict, storedText, phase }) => {
+  ])("never retries a timed-out save whose verdict is $verdict", async ({ verdict, storedText, phase }) => {
     const { server, session } = await openSession({ text: "old", version: 3, mzxid: "0x10" });
     // The write times out. The session then polls its entry in the audit log, which tells whether it was applied.
     server.writeResponse = [504, { problem: { code: "unknown", message: "No response.", hint: "" }, audit_id: 12 }];
@@ -79,6 +84,8 @@ describe("failed saves", () => {
     );
     await session.save(utf8("new"));
     expect(session.unknownSave).toMatchObject({ verdict: "pending" });
+
+    // Only after the verdict "applied" does the session read the znode, to confirm that it has the saved text.
     server.znode = { text: storedText, version: 4, mzxid: "0x11" };
     await vi.advanceTimersByTimeAsync(1500); // The first poll is after 1 s.
     expect(server.writeRequests).toHaveLength(1);
@@ -94,6 +101,8 @@ describe("failed saves", () => {
     });
     await session.save(utf8("new"));
     expect(session.unknownSave?.verdict).toBe("undetermined");
+
+    // The write did arrive. The session cannot tell who wrote version 4, so it presents that version as a conflict.
     server.znode = { text: "new", version: 4, mzxid: "0x11" };
     await session.loadConflict();
     expect(session.conflict?.data).toEqual(utf8("new"));

@@ -14,6 +14,7 @@ test("shows a conflict instead of writing if it already knows of a concurrent ch
   await session.save(utf8("new"));
   expect(server.writeRequests).toEqual([]);
   expect(session.conflict?.data).toEqual(utf8("theirs"));
+  // The change has been loaded, so `conflict` replaces `remoteChange`.
   expect(session.remoteChange).toBeNull();
 });
 
@@ -23,11 +24,10 @@ test("detects a change by its mzxid even if the version is the same", async () =
   expect(session.remoteChange?.version).toBe(3);
 });
 
-// A re-created znode is recognized by its creation (czxid 0x99) being later than the edited data (mzxid 0x10).
-const recreatedStat = { ...stat({ version: 0, mzxid: "0x99" }), czxid: "0x99" };
-
 test("recognizes a re-creation in a subscription update", async () => {
   const { session } = await openSession({ text: "old", version: 3, mzxid: "0x10" });
+  // The znode was created (czxid 0x99) after the edited data was written (mzxid 0x10), so it must be a new znode.
+  const recreatedStat = { ...stat({ version: 0, mzxid: "0x99" }), czxid: "0x99" };
   session.handleUpdate({ path: "/a", exists: true, stat: recreatedStat } as Znode, RECEIVED_AT_MS);
   expect(session.remoteChange).toEqual({ version: 0, noticedAtMs: RECEIVED_AT_MS, isRecreated: true });
 });
@@ -35,9 +35,11 @@ test("recognizes a re-creation in a subscription update", async () => {
 test("recognizes a re-creation after resuming a saved draft", async () => {
   const { server, session } = createSession();
   session.resume({ version: 3, mzxid: "0x10", data: utf8("old") });
-  server.handlers.unshift(({ method }) =>
-    method === "GET" ? { exists: true, kind: "persistent", data: btoa("new"), stat: recreatedStat } : undefined,
-  );
+  // The znode was created (czxid 0x99) after the draft's data was written (mzxid 0x10).
+  const recreatedStat = { ...stat({ version: 0, mzxid: "0x99" }), czxid: "0x99" };
+  const readResponse = { exists: true, kind: "persistent", data: btoa("new"), stat: recreatedStat };
+  // The first handler takes precedence over the fake server's default response.
+  server.handlers.unshift(({ method }) => (method === "GET" ? readResponse : undefined));
   await session.checkForChanges();
   expect(session.remoteChange).toMatchObject({ version: 0, isRecreated: true });
 });
@@ -48,7 +50,7 @@ test.each(["0x5", "0x20"])("detects that a draft is stale if the current mzxid i
   server.znode = { text: "other", version: 3, mzxid };
   session.resume({ version: 3, mzxid: "0x10", data: utf8("old") });
   await session.checkForChanges();
-  // A later update with the same revision must not clear the change that the check has found.
+  // The subscription then reports the same mzxid, which must not clear the change that the check has found.
   session.handleUpdate(subscriptionUpdate({ version: 3, mzxid }), RECEIVED_AT_MS);
   expect(session.remoteChange?.version).toBe(3);
   // Saving loads the other data for review instead of writing.
@@ -67,7 +69,7 @@ test("keeps the overwritten data for undo", async () => {
   expect(session.replacedData).toEqual(utf8("theirs"));
 });
 
-test("ignores subscription updates that lag behind", async () => {
+test("ignores subscription updates that are not newer than the opened version", async () => {
   const { session } = await openSession({ text: "old", version: 3, mzxid: "0x10" });
   session.handleUpdate(subscriptionUpdate({ version: 2, mzxid: "0xf" }), RECEIVED_AT_MS);
   session.handleUpdate(subscriptionUpdate({ version: 3, mzxid: "0x10" }), RECEIVED_AT_MS);

@@ -1,14 +1,17 @@
-// Saving takes two steps. The first Ctrl+S opens the "review", a diff that labels the stored value "Current: version
-// N". The second Ctrl+S writes the value. `page.writes` lists the requests other than GET.
+// Saving takes two steps. The first Ctrl+S opens the "review", a diff of the stored and edited values. The second
+// Ctrl+S writes the value. `page.writes` lists the requests other than GET.
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { openEditor } from "../../../src/features/editor";
 import { waitFor } from "../../support/clock";
 import { EditorDialogHarness } from "./editor_dialog_harness";
 
 const STAT_V0 = { version: 0, mzxid: "0x600000010", czxid: "0x1" };
+/** The label of the stored value in the review. It is visible only while the review is open. */
+const REVIEW_LABEL = "Current: version 0";
 
 let harness: EditorDialogHarness;
 beforeEach(async () => {
+  // Stores "first" in the znode /a, and opens the editor for it.
   harness = await EditorDialogHarness.create({ text: "first", stat: STAT_V0 });
 });
 afterEach(() => harness.close());
@@ -21,7 +24,8 @@ it("does not save unchanged text", async () => {
 
 it("does not save text that was changed back", async () => {
   harness.typeAtEnd("x");
-  harness.codeMirror.dispatch({ changes: { from: "first".length, to: "firstx".length } });
+  const deleteLastCharacter = { from: "first".length, to: "firstx".length };
+  harness.codeMirror.dispatch({ changes: deleteLastCharacter });
   await harness.pressCtrlS();
   expect(harness.page.writes).toEqual([]);
 });
@@ -29,7 +33,7 @@ it("does not save text that was changed back", async () => {
 it("does not confirm the review while the save shortcut is held down", async () => {
   harness.typeAtEnd("x");
   await harness.pressCtrlS();
-  await waitFor(() => expect(harness.dialogText).toContain("Current: version 0"));
+  await waitFor(() => expect(harness.dialogText).toContain(REVIEW_LABEL));
   await harness.press("s", { ctrlKey: true, repeat: true });
   expect(harness.page.writes).toEqual([]);
 });
@@ -37,9 +41,9 @@ it("does not confirm the review while the save shortcut is held down", async () 
 it("saves the edits that were made after leaving an earlier review", async () => {
   harness.typeAtEnd("x");
   await harness.pressCtrlS();
-  await waitFor(() => expect(harness.dialogText).toContain("Current: version 0"));
+  await waitFor(() => expect(harness.dialogText).toContain(REVIEW_LABEL));
   await harness.press("Escape");
-  expect(harness.dialogText).not.toContain("Current: version 0");
+  expect(harness.dialogText).not.toContain(REVIEW_LABEL);
   harness.typeAtEnd("y");
   await harness.pressCtrlS();
   await waitFor(() => expect(harness.dialog.editor.saveWorkflow.review).not.toBeNull());
@@ -58,11 +62,11 @@ it("closes the review when the draft is discarded", async () => {
   harness.dialog.close();
   await harness.open();
   await harness.pressCtrlS();
-  await waitFor(() => expect(harness.dialogText).toContain("Current: version 0"));
+  await waitFor(() => expect(harness.dialogText).toContain(REVIEW_LABEL));
   expect(harness.dialogText).toContain("Discard draft");
   await harness.dialog.editor.discardDraft();
   await harness.page.settle();
-  expect(harness.dialogText).not.toContain("Current: version 0");
+  expect(harness.dialogText).not.toContain(REVIEW_LABEL);
   expect(harness.dialog.editor.text).toBe("first");
 });
 
@@ -72,9 +76,9 @@ async function openEarlierValue(): Promise<void> {
   await harness.open(new TextEncoder().encode("earlier"));
 }
 
-it("opens an earlier value in the review", async () => {
+it("opens an earlier value in the review, next to the stored value", async () => {
   await openEarlierValue();
-  expect(harness.dialogText).toContain("Current: version 0 Earlier value (unsaved)");
+  expect(harness.dialogText).toContain(`${REVIEW_LABEL} Earlier value (unsaved)`);
 });
 
 it("closes without asking if the earlier value was not edited", async () => {
@@ -100,13 +104,20 @@ it("keeps a draft if the browser closes the dialog", async () => {
   expect(harness.dialog.editor.text).toBe("firstx");
 });
 
-it("postpones an undo until the open editor has closed", async () => {
+it("refuses a revert while an editor is open, and offers it again in a toast", async () => {
   const { dialogs, toasts } = harness.page.services;
+  // The editor from `beforeEach` is still open, so no second one opens.
   openEditor(harness.page.services, "/a", new TextEncoder().encode("earlier"));
   expect(dialogs.overlays).toHaveLength(1);
+
   await harness.close();
-  toasts.items.at(-1)!.undo!();
-  await waitFor(() => expect(harness.page.texts(".is-mine")).toEqual(["Earlier value (unsaved)"]));
+  // The toast says "Cannot revert /a yet." Its Undo button repeats the `openEditor` call.
+  const retryRevert = toasts.items.at(-1)!.undo!;
+  retryRevert();
+  const unsavedSideLabel = ".is-mine";
+  await waitFor(() => expect(harness.page.texts(unsavedSideLabel)).toEqual(["Earlier value (unsaved)"]));
+
+  // The harness did not open this editor, so `afterEach` would not close it.
   dialogs.close(dialogs.topmost);
 });
 

@@ -27,6 +27,16 @@ function stubCopyJobs(page: OperatorPage, counts: { create: number; overwrite: n
   return requests;
 }
 
+/** Answers the checks that the dialogs make before they start a job. */
+function stubPathChecks(page: OperatorPage): void {
+  // The diff dialog requires that the other path exists in the fake znode tree (`forest`).
+  page.forest.add("/b");
+  // The copy dialog counts the znodes to copy.
+  page.server.handlers.unshift(({ pathname }) =>
+    pathname === "/api/subtree" ? { exists: true, znodes: 2 } : undefined,
+  );
+}
+
 it("copies all differences after a dry run", async () => {
   // The fake server compares /a (left) with /b (right). "x" differs, and "new" exists only on the left.
   const page = await openDiff({
@@ -35,15 +45,12 @@ it("copies all differences after a dry run", async () => {
     "/a/new": { data: "", version: 0 },
   });
   const copyRequests = stubCopyJobs(page, { create: 1, overwrite: 1 });
-  // The page also looks up the size of a subtree, and checks the fake znode tree (`forest`) for the other path.
-  page.server.handlers.unshift(({ pathname }) =>
-    pathname === "/api/subtree" ? { exists: true, znodes: 2 } : undefined,
-  );
-  page.forest.add("/b");
+  stubPathChecks(page);
 
   await page.open(new DiffDialog("/a"));
   await page.fill("Other path", "/b");
   await page.click("Diff");
+  // "x" differs, so the report offers to copy in either direction. The test then copies /a to /b.
   expect(page.text(".button-row")).toContain("Copy all to the left…");
 
   await page.click("Copy all to the right…");

@@ -4,7 +4,7 @@ import { loadLab } from "../../../src/app/lab_loader";
 import { renderClassroom } from "../../../src/features/classroom/projector_view";
 import { renderFeaturedTables } from "../../../src/features/classroom/scenario_table";
 import { renderDiagram } from "../../../src/features/overview/diagram_panel";
-import type { Write } from "../../../src/live/protocol";
+import type { ScenarioRun, Write } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 import { step, withKillLeaderRun } from "./scenario_builders";
 import { createView, renderToElement } from "./scenario_helpers";
@@ -12,6 +12,12 @@ import { text } from "./scenario_queries";
 
 await loadLab();
 
+/** Returns a view in which a scenario is running. The diagram depends on `progress`, not on the scenario's name. */
+function createViewWithRun(progress: Partial<ScenarioRun>): ViewState {
+  return createView(withKillLeaderRun({ ...progress, state: "running" }));
+}
+
+/** Returns a view of a run whose first step has produced a table of results, and whose second step is in progress. */
 function createViewWithTable({ shown }: { shown: boolean }): ViewState {
   const table = {
     title: "Events by watch type and operation",
@@ -21,7 +27,7 @@ function createViewWithTable({ shown }: { shown: boolean }): ViewState {
     shown,
   };
   const steps = [step("Set the watches", "done"), step("Compare the watch types", "running")];
-  return createView(withKillLeaderRun({ state: "running", steps, tables: [table] }));
+  return createViewWithRun({ steps, tables: [table] });
 }
 
 it("features a table in place of the diagram only if the run marks it as shown", () => {
@@ -37,17 +43,17 @@ it("describes the current step on the projector while a table is featured", () =
 });
 
 it("draws accepted and rejected storage writes in the diagram", () => {
-  // In the fencing scenario, a storage service refuses writes with an outdated token. It replaces the servers in the
-  // diagram.
+  // With fencing, a storage service refuses the writes of a client whose token is outdated.
   const writes: Write[] = [
     { node: "node-2", token: "0x10000000f", verdict: "refused" },
     { node: "node-3", token: "0x100000010", verdict: "accepted" },
   ];
-  const root = renderToElement(createView(withKillLeaderRun({ state: "running", writes })), renderDiagram);
+  const root = renderToElement(createViewWithRun({ writes }), renderDiagram);
   expect([...root.querySelectorAll(".storage-write")].map(text)).toEqual([
     "node-2 token 0x10000000f refused",
     "node-3 token 0x100000010 accepted",
   ]);
-  expect(root.querySelectorAll(".storage-write .line")).toHaveLength(2);
+  expect(root.querySelectorAll(".storage-write .line")).toHaveLength(writes.length);
+  // The storage service takes the place of the ZooKeeper servers.
   expect(root.querySelector(".server-box")).toBeNull();
 });

@@ -1,7 +1,9 @@
 // Tests the list of scenarios, which are scripted experiments in the demo lab.
 import { expect, it } from "vitest";
+import { NOW } from "../../../gallery/samples";
 import { loadLab } from "../../../src/app/lab_loader";
-import { IDLE_SCENARIOS, listScenarios, scenario, withKillLeaderRun } from "./scenario_builders";
+import type { Scenarios } from "../../../src/live/protocol";
+import { listScenarios, scenario } from "./scenario_builders";
 import { createView, renderScenarioSection } from "./scenario_helpers";
 import { button, text } from "./scenario_queries";
 
@@ -20,7 +22,7 @@ it("shows the scenarios in order with their descriptions", () => {
     "The herd effect",
   ]);
   expect(text(root.querySelector(".scenario-list li:nth-child(2) p"))).toBe("How many clients are notified?");
-  expect(root.querySelector(".run-details")).toBeNull();
+  expect(root.querySelector(".run-details"), "no scenario has been run").toBeNull();
 });
 
 it("runs a scenario", () => {
@@ -28,8 +30,8 @@ it("runs a scenario", () => {
     listScenarios(scenario("quorum", "Quorum and consensus"), scenario("kill-leader", "Kill the leader")),
   );
   const root = renderScenarioSection(view);
-  // In the request, `hold` postpones the reset of the lab, and `slow` adds pauses for the viewers.
   button(root, "Run: Kill the leader").click();
+  // The button always sets `hold`, which postpones the reset of the lab, and `slow`, which adds pauses for the viewers.
   expect(view.commands).toEqual([
     { type: "run-action", method: "scenario.run", id: "kill-leader", body: { hold: true, slow: true } },
   ]);
@@ -42,37 +44,43 @@ it("explains why a scenario is blocked", () => {
   expect(text(root.querySelector(".scenario-blocked"))).toBe("This lab has 3 servers.");
 });
 
+const KILL_LEADER_RUN = { run: "r1", name: "kill-leader", title: "Kill the leader", user: "ann", started_at: NOW };
+
+/** Returns a list of two scenarios, of which "Kill the leader" is running. */
+function whileKillLeaderRuns(): Scenarios {
+  return {
+    ...listScenarios(scenario("kill-leader", "Kill the leader"), scenario("herd-chain", "The herd effect")),
+    current: { ...KILL_LEADER_RUN, state: "running" },
+  };
+}
+
 it("runs only one scenario at a time", () => {
-  const root = renderScenarioSection(createView(withKillLeaderRun({ state: "running" })));
+  const root = renderScenarioSection(createView(whileKillLeaderRuns()));
   expect(button(root, "Run: Kill the leader").getAttribute("aria-busy")).toBe("true");
   expect(button(root, "Run: The herd effect").disabled).toBe(true);
 });
 
 it("shows the result of a run next to its scenario as soon as the run has ended", () => {
-  const killLeader = scenario("kill-leader", "Kill the leader");
-  const { name, title } = killLeader;
-  const lastRun = { run: "r1", name, title, state: "failed", user: "ann", started_at: 1, ended_at: 2 } as const;
+  const failedRun = { ...KILL_LEADER_RUN, state: "failed", ended_at: NOW } as const;
   const scenarios = {
+    ...listScenarios(scenario("quorum", "Quorum and consensus"), scenario("kill-leader", "Kill the leader")),
     // A run remains the current one after it has ended.
-    ...withKillLeaderRun({ state: "failed" }),
-    ...listScenarios(scenario("quorum", "Quorum and consensus"), killLeader),
-    past: [lastRun],
+    current: failedRun,
+    past: [failedRun],
   };
   const root = renderScenarioSection(createView(scenarios));
-  expect(root.querySelector(".scenario-list li:nth-child(1) .scenario-last")).toBeNull();
-  expect(text(root.querySelector(".scenario-list li:nth-child(2) .scenario-last"))).toBe("failed");
+  const [quorumItem, killLeaderItem] = root.querySelectorAll(".scenario-list li");
+  expect(quorumItem!.querySelector(".scenario-last")).toBeNull();
+  expect(text(killLeaderItem!.querySelector(".scenario-last"))).toBe("failed");
 });
 
-it("has no buttons without the permission", () => {
-  expect(
-    renderScenarioSection(
-      createView(withKillLeaderRun({ state: "running" }), { permissions: new Set() }),
-    ).querySelector("button"),
-  ).toBeNull();
+it("has no buttons for a user without permissions", () => {
+  const view = createView(whileKillLeaderRuns(), { permissions: new Set() });
+  expect(renderScenarioSection(view).querySelector("button")).toBeNull();
 });
 
 it("is empty outside the lab and before the scenarios have loaded", () => {
-  const view = createView(IDLE_SCENARIOS);
+  const view = createView(listScenarios(scenario("quorum", "Quorum and consensus")));
   expect(renderScenarioSection({ ...view, status: { ...view.status!, lab: false } }).textContent).toBe("");
   expect(renderScenarioSection(createView(null)).textContent).toBe("");
 });

@@ -9,7 +9,8 @@ import {
   describeNodeAction,
   describeNodeStop,
 } from "../../../src/features/overview/node_consequences";
-import { formatNodeRole, type SentencePart, describeNode } from "../../../src/features/overview/node_description";
+import { formatNodeRole, describeNode } from "../../../src/features/overview/node_description";
+import type { SentencePart } from "../../../src/features/overview/sentence_part";
 import { getSelfReport } from "../../../src/features/overview/self_report";
 import { renderExpireAction } from "../../../src/features/sessions";
 import type { Diagram, Node } from "../../../src/live/protocol";

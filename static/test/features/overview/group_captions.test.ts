@@ -2,7 +2,8 @@
 // (client processes).
 import { expect, it } from "vitest";
 import { buildDiagram, chain, node, NOW } from "../../../gallery/samples";
-import { describeGroup, describeWatches } from "../../../src/features/overview/group_captions";
+import { describeWatches } from "../../../src/features/overview/describe_watches";
+import { describeGroup } from "../../../src/features/overview/group_captions";
 import { layoutSlots } from "../../../src/features/overview/slot_grid";
 import { layoutWatchArcs } from "../../../src/features/overview/watch_arcs";
 import type { Group, Node } from "../../../src/live/protocol";

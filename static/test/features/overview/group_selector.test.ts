@@ -9,19 +9,14 @@ import type { Group } from "../../../src/live/protocol";
 function renderGroupMenuLabels(paths: string[]): string[] {
   const groups = paths.map((path): [string, Group] => [path, { path, kind: "election", layout: "", members: [] }]);
   const root = document.createElement("div");
-  render(renderDiagram({ ...sample("five"), groups: { groups: Object.fromEntries(groups) } }), root);
+  // Any sample of a running cluster would do, because its groups are replaced.
+  const view = { ...sample("five"), groups: { groups: Object.fromEntries(groups) } };
+  render(renderDiagram(view), root);
   return [...root.querySelectorAll(".diagram-group-select option")].map((option) => option.textContent);
 }
 
-/** Returns the part of a label that is visible in a closed menu with room for 17 characters. */
-const getVisiblePart = (label: string): string => label.slice(0, 17);
-
-const SHORT_PATHS = ["/election", "/election_herd", "/election-ann"];
-const LONG_PATH = "/services/production/election";
-
 it("starts each label with the path, followed by the kind of group", () => {
-  const labels = renderGroupMenuLabels([...SHORT_PATHS, LONG_PATH]);
-  expect(labels.slice(0, SHORT_PATHS.length)).toEqual([
+  expect(renderGroupMenuLabels(["/election", "/election_herd", "/election-ann"])).toEqual([
     "/election (election)",
     "/election_herd (election)",
     "/election-ann (election)",
@@ -29,7 +24,8 @@ it("starts each label with the path, followed by the kind of group", () => {
 });
 
 it("keeps the labels distinct even if the closed menu cuts off their ends", () => {
-  const paths = [...SHORT_PATHS, LONG_PATH];
-  const visibleParts = renderGroupMenuLabels(paths).map(getVisiblePart);
+  const visibleCharacters = 17;
+  const paths = ["/election", "/election_herd", "/election-ann", "/services/production/election"];
+  const visibleParts = renderGroupMenuLabels(paths).map((label) => label.slice(0, visibleCharacters));
   expect(new Set(visibleParts).size).toBe(paths.length);
 });

@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { placeLabels, type LabelRequest } from "../../../src/features/overview/lane_label_placement";
 
 // The horizontal range that is available for labels.
@@ -45,22 +45,34 @@ it("never covers a symbol or another label, for random requests", () => {
 });
 
 it("places the label with the highest priority first", () => {
+  const requests = [createRequest("low", 200), createRequest("high", 240, { priority: 9 })];
   // The result is in order of placement. Both long variants fit: "high" on the right, and "low" on the left.
-  const placed = placeLabels([createRequest("low", 200), createRequest("high", 240, { priority: 9 })], MIN_X, MAX_X);
+  const placed = placeLabels(requests, MIN_X, MAX_X);
   expect(placed.map((label) => label.text)).toEqual(["a long label high", "a long label low"]);
 });
 
 it("shortens a label rather than dropping it", () => {
-  // Between x = 110 and x = 230, the long variant, which is 90 wide, fits on neither side of x = 170.
-  const tight = placeLabels([createRequest("low", 130), createRequest("high", 170, { priority: 9 })], 110, 230);
-  expect(tight.find((label) => label.id === "high")!.text).toBe("high");
+  // "high" has 60 px on each side, which is too little for its long variant (90 px). Its short variant is its ID.
+  const [minX, maxX] = [170 - 60, 170 + 60];
+  const placed = placeLabels([createRequest("low", 130), createRequest("high", 170, { priority: 9 })], minX, maxX);
+  expect(placed.find((label) => label.id === "high")!.text).toBe("high");
 });
 
-it("covers only minor symbols with a variant that allows it, and drops their labels", () => {
-  const variants = [{ text: "leads /election", width: 90, canCoverMinorSymbols: true }];
-  const step = createRequest("step", MIN_X + 10, { priority: 9, variants });
-  const placeNextTo = (isMinor: boolean) =>
-    placeLabels([step, createRequest("other", MIN_X + 108, { isMinor })], MIN_X, MAX_X).map(({ id }) => id);
-  expect(placeNextTo(true)).toEqual(["step"]);
-  expect(placeNextTo(false)).toEqual(["other"]);
+describe("a label that may cover minor symbols, with another symbol in its way", () => {
+  function getPlacedIds({ isObstacleMinor }: { isObstacleMinor: boolean }): string[] {
+    const variants = [{ text: "leads /election", width: 90, canCoverMinorSymbols: true }];
+    // There is no room between MIN_X (90) and this symbol, so its label can only go to the right, from 110 to 200.
+    const important = createRequest("important", 100, { priority: 9, variants });
+    // This symbol lies just within that range. Its own label would have room on the right.
+    const obstacle = createRequest("obstacle", 198, { isMinor: isObstacleMinor });
+    return placeLabels([important, obstacle], MIN_X, MAX_X).map(({ id }) => id);
+  }
+
+  it("covers a minor symbol, which then gets no label", () => {
+    expect(getPlacedIds({ isObstacleMinor: true })).toEqual(["important"]);
+  });
+
+  it("is dropped if the symbol is not minor", () => {
+    expect(getPlacedIds({ isObstacleMinor: false })).toEqual(["obstacle"]);
+  });
 });

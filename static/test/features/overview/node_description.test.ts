@@ -2,7 +2,8 @@
 import { expect, it } from "vitest";
 import { buildDiagram, node } from "../../../gallery/samples";
 import { explainTimeout } from "../../../src/features/overview/explain_timeout";
-import { describeNode, formatNodeRole, type SentencePart } from "../../../src/features/overview/node_description";
+import { describeNode, formatNodeRole } from "../../../src/features/overview/node_description";
+import type { SentencePart } from "../../../src/features/overview/sentence_part";
 import { getSelfReport } from "../../../src/features/overview/self_report";
 import type { Node } from "../../../src/live/protocol";
 

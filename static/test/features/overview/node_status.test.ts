@@ -1,7 +1,8 @@
 // A node is a ZooKeeper client that is a candidate in a leader election.
 import { describe, expect, it } from "vitest";
 import { buildDiagram, node, NOW } from "../../../gallery/samples";
-import { getNodeAriaLabel, getNodeStatusLines } from "../../../src/features/overview/node_status";
+import { getNodeAriaLabel } from "../../../src/features/overview/node_aria_label";
+import { getNodeStatusLines } from "../../../src/features/overview/node_status";
 import type { Node } from "../../../src/live/protocol";
 
 const MINUTE_MS = 60_000;

@@ -16,6 +16,9 @@ import type { Mark, Node } from "../../../src/live/protocol";
 /** The step that a marker stands for. Its content does not affect the marker's position. */
 const step: Mark = { n: 2, at: NOW - 10_000, on: "session", ref: "node-1", label: "session expired" };
 const MARKER_RADIUS = 8;
+const DESKTOP_WIDTH = 812;
+const PHONE_WIDTH = 358;
+const NO_SELECTED_NODE = "";
 
 const deadNode = (slot: number): Node =>
   node(slot, { state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_200, actions: ["dismiss"] });
@@ -24,9 +27,11 @@ const deadNode = (slot: number): Node =>
 const eightNodes = [node(0), deadNode(1), node(2), deadNode(3), node(4), deadNode(5), node(6), deadNode(7)];
 
 /** Lays out a diagram in which each living node watches its predecessor. */
-const buildScene = (nodes: Node[], width = 812): DiagramScene => {
+const buildScene = (nodes: Node[], { width = DESKTOP_WIDTH } = {}): DiagramScene => {
   const diagram = buildDiagram(chain(nodes));
-  const layout = layoutDiagram(diagram, sample("failover").ensemble, { width, height: 460 });
+  // The servers are drawn below the nodes. No test places a marker on them.
+  const { ensemble } = sample("failover");
+  const layout = layoutDiagram(diagram, ensemble, { width, height: 460 });
   const texts = new Map(
     Object.values(diagram.nodes).map((member) => [member.id, layoutNodeText(member, diagram, layout.slots, NOW)]),
   );
@@ -36,7 +41,7 @@ const buildScene = (nodes: Node[], width = 812): DiagramScene => {
     texts,
     serverBoxes: layout.serverBoxes,
     now: NOW,
-    watchArcs: layoutWatchArcs(diagram, layout.slots, "", NOW),
+    watchArcs: layoutWatchArcs(diagram, layout.slots, NO_SELECTED_NODE, NOW),
     sessionLines: [],
     // Markers may extend slightly beyond the diagram.
     bounds: { left: -10, right: width + 10, top: -8, bottom: layout.height },
@@ -44,7 +49,7 @@ const buildScene = (nodes: Node[], width = 812): DiagramScene => {
 };
 
 it("places a marker lower for the second status line ('detail') than for the first ('status')", () => {
-  const diagramScene = buildScene(eightNodes.slice(0, 4));
+  const diagramScene = buildScene([node(0), deadNode(1), node(2), deadNode(3)]);
   // The first candidate is the preferred position.
   const candidateY = (anchor: "status" | "detail") =>
     getCandidates({ step, anchor, targetId: "node-2" }, diagramScene, MARKER_RADIUS)[0]!.y;
@@ -53,10 +58,13 @@ it("places a marker lower for the second status line ('detail') than for the fir
 });
 
 it("places a marker on the ring rather than between the texts of two nodes", () => {
-  const diagramScene = buildScene(eightNodes.slice(0, 7), 358);
+  // Seven nodes are so close together on a phone that a marker does not fit next to a status line.
+  const diagramScene = buildScene(eightNodes.slice(0, 7), { width: PHONE_WIDTH });
   const { slots } = diagramScene;
   const marker = layoutStepMarkers([{ step, anchor: "detail", targetId: "node-2" }], diagramScene)[0]!;
-  expect(marker.center.y).toBeLessThan(getSlotCenter(slots, 1).y + slots.ringRadius);
+  // node-2 is in slot 1. Its text is below its ring, and y grows downward.
+  const ringBottom = getSlotCenter(slots, 1).y + slots.ringRadius;
+  expect(marker.center.y).toBeLessThan(ringBottom);
 });
 
 it("keeps a marker off the rings of neighboring nodes if possible", () => {

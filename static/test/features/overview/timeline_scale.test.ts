@@ -1,7 +1,8 @@
 // A burst is a series of events so close together that the timeline magnifies it.
 // `createTimelineScale(start, end, left, right, bursts)` maps a time range in ms onto a range of pixels.
 import { describe, expect, it } from "vitest";
-import { createTimelineScale, findBursts } from "../../../src/features/overview/timeline_scale";
+import { findBursts } from "../../../src/features/overview/timeline_bursts";
+import { createTimelineScale } from "../../../src/features/overview/timeline_scale";
 
 const START_MS = 1_700_000_000_000;
 

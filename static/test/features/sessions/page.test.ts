@@ -15,7 +15,7 @@ const SAMPLE_SESSION_COUNT = 3;
 
 async function mountPage(backend: SessionsBackend, options: MountOptions = {}): Promise<Fixture> {
   const page = await mount(PAGE, { ...backend.mountOptions, url: "/sessions", ...options });
-  // The header has a second paragraph once the sessions have loaded.
+  // Once the sessions have loaded, the header has two paragraphs: the totals, and the churn (how often sessions end).
   await waitFor(() => page.find(".sessions-header .explanation + .explanation"));
   return page;
 }
@@ -98,7 +98,7 @@ describe("sessions table", () => {
   });
 
   it("explains missing data and names the setting that provides it", async () => {
-    // Without AdminServer, the expiry times are unknown. So is the churn, the number of sessions that recently ended.
+    // Without AdminServer, the expiry times and the churn are unknown.
     const page = await mountPage(new SessionsBackend(SAMPLE_SESSION_COUNT, { hasAdminServer: false }));
     expect(page.text(".sessions-missing")).toContain("admin.enableServer=true");
     expect(page.text()).toContain("unknown");
@@ -107,11 +107,12 @@ describe("sessions table", () => {
 
   it("does not blame the configuration for missing churn while there is no leader", async () => {
     const backend = new SessionsBackend(SAMPLE_SESSION_COUNT, { hasAdminServer: false });
-    // Serve the usual session list, but report that the ensemble has no leader.
+    // Only the leader measures churn. Serve the usual session list, but report that the ensemble has no leader.
     backend.topics.getOtherTopic = (topicName, query) => {
       if (topicName !== "sessions") return null;
       return { ...querySessions(backend.sessions, query, { hasAdminServer: false }), has_leader: false };
     };
+    // `mountPage` would wait for the paragraph about churn, so wait for the totals instead.
     const page = await mount(PAGE, { ...backend.mountOptions, url: "/sessions" });
     await waitForText(page, ".sessions-header", "ephemeral znodes");
     expect(page.text(".sessions-header")).not.toContain("Session churn");
@@ -124,14 +125,16 @@ describe("sessions table", () => {
     expect(page.text(".sessions-pagination")).toContain("1–50 of 121");
     await page.click("Next");
     await waitForText(page, ".sessions-pagination", "51–100 of 121");
+
     await page.click("With ephemerals"); // Sets show=owning.
-    await page.click("Expires in");
+    await page.click("Expires in"); // Sorts by this column.
     await page.click("Expires in"); // The second click reverses the order.
     await page.fill("Search sessions", "node-121");
     await waitFor(() => expect(page.texts(".sessions-row")).toHaveLength(1));
     const query = Object.fromEntries(backend.queries.at(-1)!);
     // The offset is back at 0, because changing the query returns to the first page.
     expect(query).toMatchObject({ offset: "0", show: "owning", order: "expires", reverse: "yes", filter: "node-121" });
+    // The URL has the same parameters, except that `order` is called `sort` and the first page is implied.
     expect(location.search).toBe("?show=owning&sort=expires&reverse=yes&filter=node-121");
   });
 
@@ -147,6 +150,7 @@ describe("sessions table", () => {
     const backend = backendWith(nodeSessions(3));
     const node3 = backend.sessions[2]!;
     const page = await mount(null, backend.mountOptions);
+    // With `history: false`, the link leads to the session's row instead of its writes.
     page.services.navigation.showSession({ id: node3.id, history: false });
     await page.render(PAGE);
     await waitForDetails(page, "node-3");

@@ -49,7 +49,9 @@ describe("top writers", () => {
   });
 
   it("shows why a session ended, followed by the time", async () => {
-    expect((await mountWriters(WRITERS)).text()).toMatch(/expired, \d/);
+    const session: SessionActivity = { ...EXPIRED_SESSION, cause: "expired", ended_at: NOW - 50_000 };
+    const page = await mountWriters({ ...WRITERS, sessions: [session] });
+    expect(page.text()).toMatch(/expired, \d/);
   });
 
   it("identifies a session without a name by its ID", async () => {
@@ -97,16 +99,16 @@ describe("top writers", () => {
     expect(changesRequest.query.get("session")).toBe("0x7");
   });
 
-  it("explains writes that have no known session", async () => {
-    const text = (await mountWriters({ ...WRITERS, writes: 9_000, unknown: 8_000 })).text();
+  // With the --learner option, Zooscope receives every transaction, including the start of each session. The page
+  // therefore assumes that the option is in use if any session has a start time.
+  it("attributes writes with no known session to late detection if --learner is in use", async () => {
+    const sessions = [{ ...EXPIRED_SESSION, started_at: NOW - 3_600_000 }, SESSION_WITHOUT_START_TIME];
+    const text = (await mountWriters({ ...WRITERS, writes: 9_000, unknown: 8_000, sessions })).text();
     expect(text).toContain("The session is unknown for 8,000 of 9,000 writes");
-    // A session has a start time, so Zooscope does receive transactions, and must have missed these.
     expect(text).toContain("detected the changes later");
   });
 
   it("recommends --learner for writes with no known session if that option is not in use", async () => {
-    // With --learner, Zooscope receives every transaction, including the start of each session. If no session has a
-    // start time, the page concludes that the option is not in use.
     const page = await mountWriters({ ...WRITERS, unknown: 8_000, sessions: [SESSION_WITHOUT_START_TIME] });
     expect(page.text()).toContain("--learner");
   });

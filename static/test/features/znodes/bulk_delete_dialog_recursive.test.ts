@@ -1,0 +1,105 @@
+import { describe, expect, it } from "vitest";
+import type { RequestHandler } from "../../../gallery/fake_api";
+import { acceptDeletions, openBulkDelete, reportSubtree, selected, writeRequests } from "./bulk_delete_support";
+
+const finishedJob = (path: string) => ({
+  id: `j${path}`,
+  kind: "subtree.delete",
+  path,
+  user: "ann",
+  state: "done",
+  done: 1,
+  total: 1,
+  message: "Removed.",
+  problem: null,
+  parameters: {},
+  report: null,
+  canceling: false,
+  ended_at: 1,
+});
+
+/** A subtree is deleted by a background job. This handler reports that each job has finished immediately. */
+const acceptDeleteJobs: RequestHandler = ({ pathname, body }) =>
+  pathname === "/api/jobs/delete" ? [202, { job: finishedJob((body as { path: string }).path) }] : undefined;
+
+describe("deleting several znodes, some with children", () => {
+  it("shows the total size, and the size of each subtree", async () => {
+    const page = await openBulkDelete(
+      [selected("/a", { children: 3 }), selected("/a/x"), selected("/b", { children: 9 }), selected("/c")],
+      reportSubtree("/a", { znodes: 4, bytes: 400, ephemerals: 2, sessions: { "0xbeef": 2 } }),
+      reportSubtree("/b", { znodes: 451, bytes: 45_100, ephemerals: 1, sessions: { "0xbeef": 1 } }),
+      reportSubtree("/c", { znodes: 1, bytes: 100 }),
+    );
+    // 4 + 451 + 1 = 456. /a/x is not counted separately, because it is under /a.
+    expect(page.text()).toContain("Delete 456 znodes?");
+    // 400 + 45,100 + 100 bytes are 44.5 KiB.
+    expect(page.text(".subtree-size")).toBe(
+      "456 znodes with 44.5 KiB of data. 3 are ephemeral, owned by these sessions: session 0xbeef 3 znodes",
+    );
+    expect(page.text()).toContain("2 selected znodes have children, which will also be deleted.");
+    expect(page.text()).toContain("A znode with children is deleted recursively");
+    // The path and the size are adjacent elements, with no space between them.
+    expect(page.text(".batch")).toContain(["/b", "451 znodes, 44 KiB"].join(""));
+  });
+
+  it("requires typing the total number of znodes, not the number selected", async () => {
+    const page = await openBulkDelete(
+      [selected("/a", { children: 3 }), selected("/b", { children: 9 }), selected("/c")],
+      reportSubtree("/a", { znodes: 4 }),
+      reportSubtree("/b", { znodes: 451 }),
+      reportSubtree("/c", { znodes: 1 }),
+    );
+    expect(page.button("Delete 456 znodes").disabled).toBe(true);
+    await page.type("Confirmation", "delete 3");
+    expect(page.button("Delete 456 znodes").disabled).toBe(true);
+    await page.type("Confirmation", "delete 456");
+    expect(page.button("Delete 456 znodes").disabled).toBe(false);
+  });
+
+  it("limits each recursive deletion to the count that was shown, even if the subtree has grown", async () => {
+    let znodesInA = 4;
+    const page = await openBulkDelete(
+      // /a/x needs no request of its own, because it is under /a.
+      [selected("/a", { children: 3 }), selected("/a/x"), selected("/b", { children: 9 }), selected("/c")],
+      (request) => reportSubtree("/a", { znodes: znodesInA })(request),
+      reportSubtree("/b", { znodes: 451 }),
+      reportSubtree("/c", { znodes: 1 }),
+      acceptDeleteJobs,
+      acceptDeletions,
+    );
+    await page.type("Confirmation", "delete 456");
+    znodesInA = 400;
+    await page.click("Delete 456 znodes");
+    await page.settle();
+    expect(writeRequests(page).map(({ method, path, body }) => [method, path, body])).toEqual([
+      // Each subtree is deleted by a job, whose path is in the body rather than in the query.
+      ["POST", "", { path: "/a", confirm: "/a", znodes: 4, max_znodes: 4 }],
+      ["POST", "", { path: "/b", confirm: "/b", znodes: 451, max_znodes: 451 }],
+      ["DELETE", "/c", undefined],
+    ]);
+    expect(page.text()).toContain("3 of 3 done.");
+  });
+
+  it("omits the rule for znodes without children if all selected znodes have children", async () => {
+    const page = await openBulkDelete(
+      [selected("/a", { children: 3 }), selected("/b", { children: 9 })],
+      reportSubtree("/a", { znodes: 4 }),
+      reportSubtree("/b", { znodes: 10 }),
+    );
+    expect(page.text()).toContain("A znode with children");
+    expect(page.text()).not.toContain("A znode without children");
+  });
+
+  it("accepts the confirmation with or without a thousands separator", async () => {
+    const page = await openBulkDelete(
+      [selected("/a", { children: 3 }), selected("/b", { children: 9 })],
+      reportSubtree("/a", { znodes: 1_000 }),
+      reportSubtree("/b", { znodes: 500 }),
+    );
+    expect(page.text()).toContain("Type delete 1,500");
+    for (const text of ["delete 1,500", "delete 1500"]) {
+      await page.type("Confirmation", text);
+      expect(page.button("Delete 1,500 znodes").disabled).toBe(false);
+    }
+  });
+});

@@ -1,0 +1,40 @@
+// Helpers for testing the dialog that deletes several selected znodes.
+import type { RequestHandler } from "../../../gallery/fake_api";
+import { mountAsOperator, OK, type ZnodeFixture } from "./fixture";
+
+/** Returns a znode as it was when the user selected it. `czxid` is the transaction that created it. */
+export function selected(path: string, { children = 0, version = 2, czxid = "0x2a" } = {}) {
+  return { path, version, czxid, children };
+}
+
+interface SubtreeCounts {
+  znodes: number;
+  bytes?: number;
+  ephemerals?: number;
+  /** The number of ephemerals that each session owns. */
+  sessions?: Record<string, number>;
+}
+
+/** Responds to the dialog's request to count the subtree at `path`. By default, each znode has 100 bytes. */
+export function reportSubtree(path: string, counts: SubtreeCounts): RequestHandler {
+  return ({ pathname, path: requestedPath }) =>
+    pathname === "/api/subtree" && requestedPath === path
+      ? { exists: true, bytes: 100 * counts.znodes, ephemerals: 0, unreadable: 0, sessions: {}, ...counts }
+      : undefined;
+}
+
+export const acceptDeletions: RequestHandler = ({ method }) => (method === "DELETE" ? OK : undefined);
+
+/** Selects the znodes and opens the dialog. Each request goes to the first of `handlers` that responds to it. */
+export async function openBulkDelete(
+  znodes: readonly ReturnType<typeof selected>[],
+  ...handlers: RequestHandler[]
+): Promise<ZnodeFixture> {
+  const page = await mountAsOperator(...handlers);
+  for (const znode of znodes) page.services.znodeSelection.toggle(znode);
+  await page.runAction("delete", ...znodes.map(({ path }) => path));
+  await page.settle();
+  return page;
+}
+
+export const writeRequests = (page: ZnodeFixture) => page.server.requests.filter(({ method }) => method !== "GET");
