@@ -8,6 +8,7 @@ import { AppComponent } from "../../ui/app_component";
 import { icon } from "../../ui/icons";
 import { onPlainClick } from "../../ui/on_plain_click";
 import { formatLayout, getApplicationName } from "./application";
+import "./application_list";
 import "./application_pane";
 import { renderStateIcon, renderStatusMessage } from "./application_status";
 import "./application_tables";
@@ -15,8 +16,8 @@ import "./application_page.css";
 import "./table_controls.css";
 
 /**
- * The page of one application that uses ZooKeeper, such as Kafka. It shows the status, tables of application-specific
- * data, the members and the failovers.
+ * The page of one application that uses ZooKeeper, such as Kafka. It shows the status, the members, the failovers
+ * and tables of application-specific data, followed by the list of all applications.
  */
 @customElement("zs-application-page")
 export class ApplicationPage extends AppComponent {
@@ -44,8 +45,11 @@ export class ApplicationPage extends AppComponent {
         <p class="explanation">${renderStatusMessage(group)}</p>
       </header>
       <div class="application-page-columns">
-        <div class="application-tables">${view.playback ? liveOnlyNotice(view) : keyed(group.path, tables)}</div>
         <zs-application-pane .path=${group.path} withoutHeading></zs-application-pane>
+        <div>
+          <div class="application-tables">${view.playback ? liveOnlyNotice(view) : keyed(group.path, tables)}</div>
+          <zs-application-list></zs-application-list>
+        </div>
       </div>
     </div>`;
   }

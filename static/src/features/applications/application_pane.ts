@@ -65,11 +65,9 @@ export class ApplicationPane extends AppComponent {
     const entries = group.line ? getMemberEntries(group) : sortByImportance(getMemberEntries(group));
     const hiddenCount = entries.length - MAX_LISTED_MEMBERS;
     const missingSuffix = group.missing?.length ? `, ${formatCount(group.missing.length)} missing` : "";
-    return html`<h3 class="pane-heading application-member-count">
-        ${pluralize(group.members.length, "member")}${missingSuffix}
-      </h3>
+    return html`<h3 class="pane-heading">${pluralize(group.members.length, "member")}${missingSuffix}</h3>
       <ul class="application-members">
-        ${entries.slice(0, MAX_LISTED_MEMBERS).map((entry) => html`<li data-missing=${!entry.member}>${this.renderMember(group, entry)}</li>`)}
+        ${entries.slice(0, MAX_LISTED_MEMBERS).map((entry) => html`<li>${this.renderMember(group, entry)}</li>`)}
       </ul>
       ${hiddenCount > 0 ? html`<p class="pane-note">and ${formatCount(hiddenCount)} more</p>` : nothing}`;
   }

@@ -71,7 +71,6 @@ export class ApplicationTables extends AppComponent {
       ${response.progress === undefined ? nothing : renderProgress(response.progress)}
       <div
         class="table-frame"
-        data-table-id=${response.table}
         data-stale=${staleSince !== null}
         @pointermove=${this.loader.recordInteraction}
         @keydown=${this.loader.recordInteraction}
@@ -83,12 +82,13 @@ export class ApplicationTables extends AppComponent {
 
   private renderToolbar(response: ApplicationTable): unknown {
     const hasTabs = response.tables.length > 1;
-    if (!hasTabs && !this.showsControls) return nothing;
+    // A single table has a title instead of tabs.
+    const title = html`<h2 class="pane-heading">${response.tables[0]?.title}</h2>`;
     const tabs = html`<div class="segments" role="group" aria-label="Table">
       ${response.tables.map((summary) => this.renderTab(summary, summary.id === response.table))}
     </div>`;
     return html`<div class="table-toolbar">
-      ${hasTabs ? tabs : nothing} ${this.showsControls ? this.renderControls(response) : nothing}
+      ${hasTabs ? tabs : title} ${this.showsControls ? this.renderControls(response) : nothing}
     </div>`;
   }
 

@@ -54,7 +54,8 @@ it("sorts a column of sizes in descending order first, and keeps the order in th
 it("shows no controls for a short table, even after a click on a column header", async () => {
   const page = await mountTables();
   await page.click("Lag");
-  expect(page.texts(".table-toolbar, .table-note")).toEqual([]);
+  expect(page.text(".table-toolbar")).toBe("Members"); // Only the table's title.
+  expect(page.texts(".table-note")).toEqual([]);
 });
 
 it.each([
