@@ -5,10 +5,10 @@
 import type { Hit, Search } from "../src/live/protocol";
 import type { StoredZnode } from "./fake_znode";
 
-/** This fake searches only the start of each znode's data, and returns that text in the hit. */
+/** How much of each znode's data the result claims to have searched. The page displays this number. */
+const REPORTED_SEARCH_BYTES = 1024;
+/** The fake really searches less than it claims. A hit contains all of the searched text, so this keeps hits short. */
 const SEARCHED_DATA_BYTES = 200;
-/** A sample value for the result's `preview` field, in which the backend reports how many bytes it searches. */
-const SAMPLE_PREVIEW_BYTES = 1024;
 
 /** Returns the results after `progress` (0 to 1) of the znodes have been searched. */
 export function searchZnodes(
@@ -45,7 +45,7 @@ export function searchZnodes(
     total: znodes.length,
     ...(isDone ? { done: true } : {}),
     ...(isDone && matchCount > limit ? { truncated: true } : {}),
-    ...(inData ? { preview: SAMPLE_PREVIEW_BYTES } : {}),
+    ...(inData ? { preview: REPORTED_SEARCH_BYTES } : {}),
   };
 }
 

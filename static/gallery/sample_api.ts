@@ -65,7 +65,7 @@ export const JOBS = [
         "docs/operations/clusters.md).",
     },
   }),
-  // A dry run, whose report lists what would change.
+  // A dry run, whose report lists what would change. A report's paths are relative, so "" is the subtree's root.
   job("w5", "import", "/config", {
     done: 431,
     total: 431,
@@ -120,7 +120,7 @@ export const JOBS = [
   }),
 ];
 
-/** Each handler returns a response body, or undefined to leave the request to the next handler. */
+/** A handler returns a body (for status 200), `[status, body]`, or undefined to leave the request to the next one. */
 const handlers: RequestHandler[] = [
   operatorHandler,
   ({ pathname, method }) => (pathname === "/api/jobs" && method === "GET" ? { jobs: JOBS } : undefined),

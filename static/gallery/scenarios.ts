@@ -180,7 +180,7 @@ export const SCENARIO_SAMPLES: Record<string, () => Scenarios> = {
       current: finishedRun({
         name: "herd-chain",
         title: "The herd effect",
-        message: "4 checks passed.",
+        message: "2 checks passed.",
         steps: [
           step("Wait for the herd to elect a new leader", {
             offsetMs: 0,

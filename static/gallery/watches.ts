@@ -26,6 +26,8 @@ export const watchesHandler: RequestHandler = ({ pathname, query }) => {
   const requestedPath = query.get("path");
   // The extra watch is Zooscope's. Each watch has its own session and its own znode, so all three totals are equal.
   const watchCount = CANDIDATE_WATCHES.length + 1;
+  // The total is split arbitrarily between the two servers that respond.
+  const firstServerWatchCount = 3;
   return {
     at: NOW - 4_000,
     duration_ms: 21,
@@ -33,8 +35,8 @@ export const watchesHandler: RequestHandler = ({ pathname, query }) => {
     watchers: watchCount,
     watches: watchCount,
     servers: [
-      { server: "1", source: "AdminServer", watches: 3 },
-      { server: "2", source: "AdminServer", watches: 4 },
+      { server: "1", source: "AdminServer", watches: firstServerWatchCount },
+      { server: "2", source: "AdminServer", watches: watchCount - firstServerWatchCount },
       {
         server: "3",
         problem:

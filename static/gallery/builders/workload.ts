@@ -24,11 +24,11 @@ export function workload(diagram: Diagram | null, overrides: Partial<Workload> =
     done: created - waiting - assigned,
     reassigned: 24,
     work: 20, // The duration of a task, in ms.
-    oldest: NOW - 2_400,
+    oldest: NOW - 2_400, // When the oldest waiting task was created.
     rate: 142.4,
     rates: workloadRates(),
     workers,
-    checked: created,
+    checked: created, // The number of tasks whose location is known. Here, none is missing.
     ...overrides,
   };
 }

@@ -13,11 +13,14 @@ import { FIRST_SEQUENCE_NUMBER } from "./healthy_election";
 /** The positions of the dead nodes in the diagram. */
 const DEAD_SLOTS = [3, 8];
 
+const KILLED_AT = NOW - 90_000;
+const SESSION_EXPIRED_AT = KILLED_AT + 4_000;
+
 const KILLED: Overrides<Node> = {
   state: "dead",
   cause: "kill -9",
-  ended_at: NOW - 90_000,
-  since: NOW - 86_000,
+  ended_at: KILLED_AT,
+  since: SESSION_EXPIRED_AT,
   server: "",
   connection: "",
   actions: ["dismiss"],
@@ -63,7 +66,7 @@ function newcomerEvents(newcomerId: string, newcomerPath: string): TimelineEvent
       lane: newcomerId,
       at: CREATED_AT,
       kind: "created",
-      label: "c_ created",
+      label: "c_ created", // The name of a candidate's znode starts with "c_".
       path: newcomerPath,
     },
     {
@@ -96,6 +99,7 @@ function newcomerSummary(newcomerId: string, newcomerPath: string): Summary {
     },
     { n: 3, at: WATCHING_AT, on: "node", ref: newcomerId, event: "j3", label: "watches" },
     { n: 4, at: RECONNECTED_AT, on: "server", ref: "1", event: "j4", label: "reconnected" },
+    // This extra step is in neither the sentence nor the timeline. It marks a znode outside the election.
     { n: 5, at: RECONNECTED_AT, on: "znode", ref: "/lab", path: "/lab", label: "changes" },
   ];
   const entry: SummaryEntry = {

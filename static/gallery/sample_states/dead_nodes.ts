@@ -6,13 +6,16 @@ import { rankCandidates } from "../builders/rank_candidates";
 import { quietTimeline } from "../builders/timeline";
 import type { SampleParts } from "../builders/view";
 
-/** Returns the fields of a node that died a minute ago. Its znodes were deleted `detectionMs` after its death. */
+/**
+ * Returns the fields of a node whose session has ended. `detectionMs` is how long ZooKeeper took to delete its znodes.
+ * The two timestamps are arbitrary, and do not depend on `detectionMs`.
+ */
 function died({ cause, detectionMs }: { cause: string; detectionMs: number }): Partial<Node> {
   return {
     state: "dead",
     cause,
-    ended_at: NOW - 60_000,
-    since: NOW - 56_000,
+    ended_at: NOW - 60_000, // When the process exited.
+    since: NOW - 56_000, // When the state became "dead".
     connection: "",
     server: "",
     actions: ["dismiss"],
@@ -26,6 +29,7 @@ export function deadNodes(): SampleParts {
     node(0, died({ cause: "kill -9", detectionMs: 4_212 })),
     node(1, died({ cause: "stopped", detectionMs: 9 })),
     node(2),
+    // Its session has expired, but the paused process still exists. The actions show that, regardless of `ended_at`.
     node(3, { ...died({ cause: "paused too long", detectionMs: 4_800 }), actions: ["resume", "kill"] }),
     node(4),
     // This node was killed, but its session has not expired yet.

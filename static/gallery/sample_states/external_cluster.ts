@@ -1,3 +1,4 @@
+import type { Node, Server } from "../../src/live/protocol";
 import { buildDiagram } from "../builders/diagram";
 import { ensemble } from "../builders/ensemble";
 import { node } from "../builders/node";
@@ -12,19 +13,25 @@ const LOCK_PATH = "/app/lock";
 /** kazoo's two recipes create the same znodes, so they cannot be told apart. */
 const LOCK_RECIPE = "kazoo Lock or Election";
 
+const INCOMPLETE_SESSIONS_NOTICE =
+  "Sessions without ephemeral znodes are missing, and expiry times are unknown: connection refused. Set" +
+  " admin.enableServer=true and make admin.serverPort reachable from Zooscope. To list only the missing" +
+  " sessions, add cons to 4lw.commands.whitelist.";
+
 /** A real cluster, not the lab. Three clients compete for a lock, and server 3 refuses monitoring commands. */
 export function externalCluster(): SampleParts {
   const names = ["10.0.3.17:8080", "10.0.3.18:8080", "10.0.3.21:8080"];
+  // Outside the lab, Zooscope can neither see nor control the processes of clients and servers.
+  const unmanagedClient: Partial<Node> = { lab: false, actions: [], pid: 0 };
+  const unmanagedServer: Partial<Server> = { actions: [], process: "" };
   const nodes = rankCandidates(
     names.map((name, i) =>
       node(i, {
         id: `s${i}`,
         name,
         number: 104 + i, // The sequence number of the client's znode.
-        lab: false,
-        actions: [],
-        pid: 0,
-        server: "",
+        ...unmanagedClient,
+        server: "", // The server that the client is connected to is unknown.
         group: LOCK_PATH,
         znode: `${LOCK_PATH}/3f2a9c1d5e6b47f08a1c2d3e4f5a6b7c__lock__${pad(104 + i)}`,
       }),
@@ -34,7 +41,8 @@ export function externalCluster(): SampleParts {
     diagram: buildDiagram(nodes, { group: LOCK_PATH, layout: LOCK_RECIPE }),
     timeline: quietTimeline(nodes),
     status: status({ lab: false, cluster: "zk1:2181" }),
-    // The detected applications. `layout` names the recipe that each one uses.
+    // The detected applications. `layout` names the recipe that each one uses. Their `members` are left empty, because
+    // the diagram draws the lock's clients from `nodes`.
     groups: {
       groups: {
         [LOCK_PATH]: {
@@ -56,21 +64,15 @@ export function externalCluster(): SampleParts {
     },
     ensemble: ensemble(
       [
-        server(1, { actions: [], process: "" }),
-        server(2, { role: "leading", actions: [], process: "" }),
+        server(1, unmanagedServer),
+        server(2, { ...unmanagedServer, role: "leading" }),
         server(3, {
+          ...unmanagedServer,
           role: "unknown",
           reason: "srvr is not allowed: add it to 4lw.commands.whitelist",
-          actions: [],
-          process: "",
         }),
       ],
-      {
-        missing:
-          "Sessions without ephemeral znodes are missing, and expiry times are unknown: connection refused. Set" +
-          " admin.enableServer=true and make admin.serverPort reachable from Zooscope. To list only the missing" +
-          " sessions, add cons to 4lw.commands.whitelist.",
-      },
+      { missing: INCOMPLETE_SESSIONS_NOTICE },
     ),
   };
 }

@@ -31,6 +31,11 @@ export function failoverTimeline(nodes: Node[]): Timeline {
     ...backgroundWrites(TIMELINE_START, KILLED_AT - 700),
     ...expiryEvents(),
     ...electionEvents(),
+    // The sample has both forms of an event's details, which name the `cause` or else the start of the burst of events.
+    acknowledgment({ id: "m7", lane: "node-3", at: EXPIRED_AT + 19, cause: "m5" }),
+    acknowledgment({ id: "m8", lane: "node-4", at: EXPIRED_AT + 21, cause: "m5" }),
+    acknowledgment({ id: "m9", lane: "node-6", at: EXPIRED_AT + 24 }),
+    acknowledgment({ id: "m10", lane: "node-7", at: LAST_ACKNOWLEDGED_AT }),
     ...laterEvents(),
   ];
   return buildTimeline(nodes, events, nodeSpans());
@@ -64,7 +69,7 @@ function expiryEvents(): TimelineEvent[] {
     {
       id: "m3b",
       lane: "znodes",
-      at: ZNODE_DELETED_AT + 0.4,
+      at: ZNODE_DELETED_AT + 0.4, // The fraction places this event just after the other deletion.
       kind: "deleted",
       label: "n_…3 deleted",
       zxid: zxid(0x26),
@@ -75,7 +80,7 @@ function expiryEvents(): TimelineEvent[] {
   ];
 }
 
-/** node-5 takes over and leaves the registry of workers. The other nodes acknowledge it as their leader. */
+/** node-5 takes over and leaves the registry of workers. */
 function electionEvents(): TimelineEvent[] {
   return [
     {
@@ -100,28 +105,12 @@ function electionEvents(): TimelineEvent[] {
       cause: "m5",
       path: registrationPath(NEW_LEADER_NUMBER),
     },
-    // The `delta` of an acknowledgment is measured from the session's expiry.
-    {
-      id: "m7",
-      lane: "node-3",
-      at: EXPIRED_AT + 19,
-      kind: "acknowledged",
-      label: "acknowledged",
-      delta: 19,
-      cause: "m5",
-    },
-    {
-      id: "m8",
-      lane: "node-4",
-      at: EXPIRED_AT + 21,
-      kind: "acknowledged",
-      label: "acknowledged",
-      delta: 21,
-      cause: "m5",
-    },
-    { id: "m9", lane: "node-6", at: EXPIRED_AT + 24, kind: "acknowledged", label: "acknowledged", delta: 24 },
-    { id: "m10", lane: "node-7", at: LAST_ACKNOWLEDGED_AT, kind: "acknowledged", label: "acknowledged", delta: 26 },
   ];
+}
+
+/** A node acknowledges that node-5 leads (event m5). Its `delta` is measured from the session's expiry. */
+function acknowledgment(event: Pick<TimelineEvent, "id" | "lane" | "at" | "cause">): TimelineEvent {
+  return { ...event, kind: "acknowledged", label: "acknowledged", delta: event.at - EXPIRED_AT };
 }
 
 /** node-1 joins the election, and node-6 is paused. */

@@ -35,20 +35,24 @@ export function srvrOnly(): SampleParts {
       { latency_min: 0, latency_max: 12 + i, missing: [MNTR_NOT_WHITELISTED, ADMIN_PORT_UNKNOWN] },
     ]),
   );
+  // A term is the time in office of one leader, and its key is a running number. `first_observed` means that the term
+  // was the first that Zooscope saw, so it may have begun before `since`.
+  const terms = { 1: { epoch: 5, leader: "1", since: NOW - 400_000, first_observed: true } };
   return {
     ...ensembleSample(
       servers,
       ["A quorum is 2 of 3: more than half of the voters.", "The quorum survives the failure of any one server."],
-      {
-        serversTopic: { details, terms: { 1: { epoch: 5, leader: "1", since: NOW - 400_000, first_observed: true } } },
-      },
+      { serversTopic: { details, terms } },
     ),
     // The default status would mark the cluster as the demo lab.
     status: null,
   };
 }
 
-/** Server 1's ports return unexpected responses, and server 3's AdminServer does not respond. */
+/**
+ * Server 1's ports return unexpected responses, and server 3's AdminServer does not respond. Independently of that,
+ * server 3 is close to its limit of open files.
+ */
 export function invalidResponses(): SampleParts {
   const sample = healthyEnsemble();
   const topic = sample.topics!["servers"] as Servers;

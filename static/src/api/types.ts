@@ -29,7 +29,7 @@ export type RequestOf<Method extends HttpMethod, Path extends ApiPath<Method>> =
  */
 export type BodyOf<Path extends ApiPath<"POST">> = Path extends unknown
   ? "body" extends keyof RequestOf<"POST", Path>
-    ? NonNullable<RequestOf<"POST", Path>["body"]> & object
+    ? NonNullable<RequestOf<"POST", Path>["body"]>
     : never
   : never;
 
@@ -45,7 +45,10 @@ type Success<Value> = { ok: true; problem: null; value: Value; auditId: null };
 
 export interface Failure {
   ok: false;
-  /** The code "unknown" means that the change may or may not have been applied. */
+  /**
+   * The code "unknown" means that the change may or may not have been applied. The API client always sets a problem.
+   * A dialog replaces it with null if it presents the failure in its own way, such as a conflict with another client.
+   */
   problem: Problem | null;
   /** The other fields of the error response. */
   value: Omit<ErrorResponse, "problem">;

@@ -74,7 +74,8 @@ export class App {
   labController: LabController | null = null;
   /** Whether to follow the lecturer once the lab code has loaded. After that, `labController` holds this state. */
   followOnLoad = false;
-  permissions: ReadonlySet<string> = new Set();
+  /** The user's permissions, such as "znode.set". `services.permissions` has the znode paths at which they apply. */
+  permissionNames: ReadonlySet<string> = new Set();
   /** Runs the actions that change the cluster or the lab, such as stopping a server. */
   private readonly actionRunner: ActionRunner;
   private unsubscribeFromSecurity: (() => void) | null = null;
@@ -90,7 +91,8 @@ export class App {
       clock,
       getSocketState,
       onHello: (hello) => this.handleHello(hello),
-      // The bridge is the backend process that connects to ZooKeeper.
+      // The bridge is the backend process that connects to ZooKeeper. Transient toasts report actions that failed
+      // because of an outage, so they are obsolete once it has recovered.
       onBridgeRecovered: toasts.dismissTransient,
       onChange,
     });
@@ -236,9 +238,11 @@ export class App {
 
   /** Handles the first frame of a connection, which describes the user and the installation. */
   private handleHello(hello: Hello): void {
-    this.permissions = new Set(hello.permissions ?? []);
+    this.permissionNames = new Set(hello.permissions ?? []);
+    // The hello has no paths, so load them. With several clusters even a read-only user needs them, because that user
+    // may be allowed to copy znodes to another cluster.
     const hasSeveralClusters = (hello.clusters ?? []).length > 1;
-    void this.options.services.permissions.load(this.permissions, hasSeveralClusters);
+    void this.options.services.permissions.load(this.permissionNames, hasSeveralClusters);
     this.updateSecuritySubscription();
     if (hello.lab) this.startLab();
   }
@@ -246,7 +250,7 @@ export class App {
   /** Subscribes to the "security" topic only while the user is allowed to read it. */
   private updateSecuritySubscription(): void {
     const { services, onChange } = this.options;
-    if (this.permissions.has("health.security")) {
+    if (this.permissionNames.has("health.security")) {
       this.unsubscribeFromSecurity ??= services.store.subscribe("security", onChange);
     } else {
       this.unsubscribeFromSecurity?.();
@@ -267,7 +271,7 @@ export class App {
       services,
       navigation: this.navigation,
       timeTravel: this.timeTravel,
-      isLecturer: () => this.permissions.has("scenario.run"),
+      isLecturer: () => this.permissionNames.has("scenario.run"),
       getServerNow: () => this.connection.serverNow,
       applyRoute: (route) => this.applyRoute(route),
       onChange,

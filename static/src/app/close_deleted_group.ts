@@ -1,4 +1,4 @@
-import { showsApplicationList } from "../features/overview";
+import { hasApplicationList } from "../features/overview";
 import type { ViewState } from "../live/view";
 import type { Services } from "../ui/services";
 import { DEFAULT_GROUP, type Navigation } from "./navigation";
@@ -12,6 +12,6 @@ export function closeDeletedGroup(navigation: Navigation, toasts: Services["toas
   if (!isDeleted) return;
   navigation.switchGroup(DEFAULT_GROUP);
   // The overview now shows either the list of applications or the default group, which the UI calls the main group.
-  const hint = showsApplicationList(getView()) ? "" : "Showing the main group instead.";
+  const hint = hasApplicationList(getView()) ? "" : "Showing the main group instead.";
   toasts.add("done", `${path} no longer exists.`, hint);
 }

@@ -4,7 +4,7 @@
 // either lists all groups as applications, or shows one of them as a diagram.
 import { type TemplateResult, html, nothing } from "lit-html";
 import { formatApplicationSummary } from "../features/applications";
-import { showsApplicationList, countVoters, formatGroupKind } from "../features/overview";
+import { hasApplicationList, countVoters, formatGroupKind } from "../features/overview";
 import { escapeInvisible } from "../format/names";
 import { renderTruncatedName } from "../format/render_truncated";
 import { pluralize } from "../format/numbers";
@@ -15,7 +15,7 @@ import { renderOverheadNote } from "./overhead_note";
 
 const MAX_LISTED_GROUPS = 12;
 
-/** A layout is the name of a group's application or recipe. That of the demo lab's election is not shown. */
+/** `diagram.layout` names the application in the diagram. The demo lab's election has this name, which is hidden. */
 const LAB_LAYOUT = "course";
 
 /** Renders the inspector's content while nothing is selected: facts about the cluster, and its groups. */
@@ -78,20 +78,20 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
 
 /** Returns the name of the application that the diagram shows, or "" if there is none to mention. */
 function getDiagramApplicationName(view: ViewState): string {
-  if (showsApplicationList(view)) return "";
+  if (hasApplicationList(view)) return "";
   const layout = view.diagram?.layout ?? "";
   return layout === LAB_LAYOUT ? "" : layout;
 }
 
 function getExplanation(view: ViewState, groups: Group[]): unknown {
-  if (!showsApplicationList(view)) return describeLeadership(view);
+  if (!hasApplicationList(view)) return describeLeadership(view);
   if (!groups.length) return nothing;
   return formatApplicationSummary(view, groups);
 }
 
 /** Renders a button that opens a group. `paths` are those of all groups, from which a truncated path must differ. */
 function renderGroupRow(view: ViewState, group: Group, paths: readonly string[]): TemplateResult {
-  const switchesDiagram = view.page !== "znodes" && !showsApplicationList(view);
+  const switchesDiagram = view.page !== "znodes" && !hasApplicationList(view);
   return html`<li>
     <button
       aria-pressed=${switchesDiagram ? view.diagram?.group === group.path : nothing}
@@ -107,7 +107,7 @@ function renderGroupRow(view: ViewState, group: Group, paths: readonly string[])
 /** On the znodes page, selects the group's znode. Elsewhere, opens the group as an application or in the diagram. */
 function openGroup(view: ViewState, path: string): void {
   if (view.page === "znodes") return view.dispatch({ type: "select", selection: { kind: "znode", path } });
-  const opensAsApplication = showsApplicationList(view);
   view.dispatch({ type: "open-group", path });
-  if (opensAsApplication) view.dispatch({ type: "navigate", page: "overview" });
+  // An application opens on the overview page. Switching the diagram's group does not leave the current page.
+  if (hasApplicationList(view)) view.dispatch({ type: "navigate", page: "overview" });
 }

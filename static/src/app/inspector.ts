@@ -6,7 +6,7 @@ import "./inspector_responsive.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { getApplicationName } from "../features/applications";
-import { showsApplicationList, showsApplicationPage } from "../features/overview";
+import { hasApplicationList, showsApplicationPage } from "../features/overview";
 import { escapeInvisible } from "../format/names";
 import { renderTruncatedName } from "../format/render_truncated";
 import { nameOf } from "../format/paths";
@@ -19,7 +19,10 @@ import "../features/ensemble";
 import { renderClusterSummary } from "./cluster_summary";
 import { type InspectorTabs, NO_TABS } from "./inspector_tabs";
 
-/** The right column, which shows the details of the selected server, znode or node (a client process). */
+/**
+ * The right column, which shows the details of the selected server, znode or node (a client process). Without a
+ * selection, it shows the open application or else a summary of the cluster.
+ */
 @customElement("zs-inspector")
 export class Inspector extends AppComponent {
   /** The last selected znode, and the last selection in the diagram. If both exist, each gets a tab. */
@@ -28,8 +31,8 @@ export class Inspector extends AppComponent {
   protected override render(): TemplateResult {
     const { view, tabs } = this;
     const { selection } = view;
-    // `view.group` is the path of the application that the user has opened, or "" if there is none.
-    const application = isOnApplicationList(view) ? view.groups?.groups[view.group] : undefined;
+    const applicationPath = getOpenApplicationPath(view);
+    const application = applicationPath ? view.groups?.groups[applicationPath] : undefined;
     return html`
       <div class="inspector-header">
         ${selection?.kind === "node" && application ? renderBackButton(view, getApplicationName(application)) : nothing}
@@ -48,10 +51,18 @@ export class Inspector extends AppComponent {
   }
 }
 
-function isOnApplicationList(view: ViewState): boolean {
-  return view.page === "overview" && showsApplicationList(view);
+/**
+ * Outside the demo lab, the overview page lists the applications that use ZooKeeper, and the user can open one of them.
+ * Returns the path of that application's znode, or "" if none is open.
+ */
+function getOpenApplicationPath(view: ViewState): string {
+  return view.page === "overview" && hasApplicationList(view) ? view.group : "";
 }
 
+/**
+ * Leads from a node back to its application. Like the close button, it dispatches "close-inspector", which only clears
+ * the selection if there is one. The application stays open, so its details are shown again.
+ */
 function renderBackButton(view: ViewState, applicationName: string): TemplateResult {
   return html`<button class="back-to-application" @click=${() => view.dispatch({ type: "close-inspector" })}>
     ${icon("i-left")}${renderTruncatedName(applicationName)}
@@ -93,9 +104,10 @@ function renderPane(view: ViewState): unknown {
 }
 
 function renderPaneWithoutSelection(view: ViewState): unknown {
-  // An application with a page of its own shows its details there.
+  const applicationPath = getOpenApplicationPath(view);
+  if (!applicationPath) return renderClusterSummary(view);
+  // An application with tables of details needs more space, so it is shown as a page that replaces the list.
   if (showsApplicationPage(view)) return nothing;
-  const isApplicationOpen = Boolean(view.group) && isOnApplicationList(view);
-  if (isApplicationOpen) return html`<zs-application-pane .path=${view.group}></zs-application-pane>`;
-  return renderClusterSummary(view);
+  // Any other application is shown here, next to the list.
+  return html`<zs-application-pane .path=${applicationPath}></zs-application-pane>`;
 }

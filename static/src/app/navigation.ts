@@ -1,4 +1,4 @@
-import { showsApplicationList } from "../features/overview";
+import { hasApplicationList } from "../features/overview";
 import type { PageName, Selection } from "../live/location";
 import type { ViewState } from "../live/view";
 import { BREAKPOINTS } from "../ui/breakpoints";
@@ -41,9 +41,9 @@ export class Navigation {
     return hasGroupInUrl ? { page, selection, group: group.path } : { page, selection };
   }
 
-  /** Whether one application is open in place of the application list. */
+  /** Whether the user has opened an application from the list. It is shown in the inspector or as a page. */
   get isApplicationOpen(): boolean {
-    return this.page === "overview" && this.group.path !== DEFAULT_GROUP && showsApplicationList(this.getView());
+    return this.page === "overview" && this.group.path !== DEFAULT_GROUP && hasApplicationList(this.getView());
   }
 
   /** Shows the state that a URL describes. */
@@ -88,7 +88,7 @@ export class Navigation {
 
   /** Opens a group that the user has chosen. `path` is the parent znode of its members. */
   openGroup(path: string): void {
-    if (showsApplicationList(this.getView())) {
+    if (hasApplicationList(this.getView())) {
       // Empty the inspector to make room for the application.
       this.selection = null;
       this.tabs = NO_TABS;
@@ -152,7 +152,7 @@ export class Navigation {
 
   private openApplicationOf(nodeId: string): void {
     const view = this.getView();
-    if (this.page !== "overview" || !showsApplicationList(view)) return;
+    if (this.page !== "overview" || !hasApplicationList(view)) return;
     const isAlreadyInDiagram = view.diagram?.nodes[nodeId];
     if (isAlreadyInDiagram) return;
     // Outside the lab, a node's ID is its session ID.

@@ -1,5 +1,5 @@
 // Decides which panels surround the current page: the inspector, the znode tree, the banner and the time bar.
-import { showsApplicationList, showsApplicationPage } from "../features/overview";
+import { hasApplicationList, showsApplicationPage } from "../features/overview";
 import type { PageName } from "../live/location";
 import type { ViewState } from "../live/view";
 
@@ -13,7 +13,7 @@ type Layout = PageName | "production" | "application";
 
 export function getLayout(view: ViewState): Layout {
   if (showsApplicationPage(view)) return "application";
-  return view.page === "overview" && showsApplicationList(view) ? "production" : view.page;
+  return view.page === "overview" && hasApplicationList(view) ? "production" : view.page;
 }
 
 export function isDiagramLayout(view: ViewState): boolean {

@@ -1,5 +1,5 @@
 // The keyboard shortcuts: the command that each key runs, and how the shortcuts dialog lists it.
-import { getSummaryPosition, getNextEntryId, showsApplicationList } from "../features/overview";
+import { getSummaryPosition, getNextEntryId, hasApplicationList } from "../features/overview";
 import type { Command, ZnodeActionId } from "../live/command";
 import type { ViewState } from "../live/view";
 import { lab } from "./lab_loader";
@@ -29,7 +29,7 @@ const GLOBAL_SHORTCUTS: readonly Shortcut[] = [
     keys: ["[", "]"],
     description: "Show the previous or next event",
     getCommand: stepThroughSummary,
-    isAvailable: (view) => !showsApplicationList(view),
+    isAvailable: (view) => !hasApplicationList(view),
   },
   {
     ...bind("a", "Add a node", () => ({ type: "run-action", method: "node.add", id: "" })),

@@ -24,7 +24,7 @@ interface AppState {
   labController: LabController | null;
   /** Whether a student's page will follow (mirror) the lecturer's page as soon as `labController` exists. */
   followOnLoad: boolean;
-  permissions: ReadonlySet<string>;
+  permissionNames: ReadonlySet<string>;
   /** Whether the page is a standalone HTML export, which has no server. */
   isRecordingFile: boolean;
   hasRecording: boolean;
@@ -61,8 +61,9 @@ export function buildViewState(app: AppState, { services, recording, role, label
     // The protocol calls an application, such as an election or a lock, a group.
     groups: store.value("groups"),
     summary: getEventSummary(store, player.at),
-    // `group` is the application that the user has opened. Time travel may go back to before it existed, and then falls
-    // back to the recording of the default application. In the live view, `recordedValue` returns null.
+    // `group` is the application that the user has opened. The one that the overview shows by default, such as the main
+    // election, is recorded under the plain topic name instead of its path. So if time travel finds nothing for
+    // `group`, it shows that recording. In the live view, `recordedValue` returns null.
     diagram: group.value("diagram") ?? player.recordedValue<Diagram>("diagram"),
     timeline: group.value("timeline") ?? player.recordedValue<Timeline>("timeline"),
 
@@ -100,7 +101,7 @@ export function buildViewState(app: AppState, { services, recording, role, label
     user: hello?.user ?? "",
     role: hello?.role || role,
     readOnly: hello?.read_only ?? false,
-    permissions: isLive ? app.permissions : NO_PERMISSIONS,
+    permissions: isLive ? app.permissionNames : NO_PERMISSIONS,
     pathPermissions: services.permissions.paths,
     availableZnodeActions: getAvailableZnodeActions(services, app.navigation),
     runningActions: services.api.busy,
@@ -119,7 +120,8 @@ function getEventSummary(store: TopicStore, displayedAt: number | null): Summary
   const recordedSummary = store.value("summary");
   const liveSummary = store.latest("summary");
   const scenarioRun = store.latest("scenario")?.current;
-  // The key event of a lab scenario is summarized only afterward, so a replay takes that entry from the live summary.
+  // A lab scenario offers a replay of its key moment, such as a failover. The entry that describes that moment was
+  // written after it, so the recorded summary lacks the entry, and the replay copies it from the live summary.
   return getSummaryAt(displayedAt, recordedSummary, liveSummary, scenarioRun);
 }
 

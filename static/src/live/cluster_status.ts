@@ -10,6 +10,7 @@ export function statusFromTopic(status: Status | null): ConnectionStatus {
     state: STATE_LABELS[status.state],
     since: status.since,
     reason: describeStatus(status),
+    // This flag means that the backend's updates do not reach the browser. They do, even if they report "STALE".
     stale: false,
   };
   // A problem is only a warning as long as the cluster is live.
@@ -27,6 +28,7 @@ export const STATE_LABELS = {
   "read-only": "READ-ONLY",
   "no-quorum": "NO QUORUM",
   "data-directory": "DATA DIRECTORY",
+  // The `status` topic never has this state. Heartbeats report it for the list of clusters.
   down: "BRIDGE DOWN",
 } as const;
 

@@ -11,7 +11,13 @@ import type { Classroom, Ensemble, Groups, Lab, Diagram, Status, Summary, Timeli
 export type ConnectionStatus = ConnectionState & ConnectionDetails;
 
 type ConnectionState =
-  | { state: "CONNECTING" | "CATCHING UP" | "STALE" | "READ-ONLY" | "NO QUORUM" | "BRIDGE DOWN" }
+  | { state: "CONNECTING" | "NO QUORUM" | "BRIDGE DOWN" }
+  /** The bridge's copy of the tree lags behind ZooKeeper after a burst of changes. */
+  | { state: "CATCHING UP" }
+  /** Either the bridge has lost its connection to ZooKeeper, or the browser hears nothing from the bridge. */
+  | { state: "STALE" }
+  /** The bridge is connected to a ZooKeeper server that has no quorum and is in read-only mode. */
+  | { state: "READ-ONLY" }
   /** The browser has no WebSocket connection. `retryAt` is the time of the next attempt, if one is scheduled. */
   | { state: "OFFLINE"; retryAt: number | null }
   /** With `hasWarning`, the data is live, but `reason` describes a problem. */
@@ -24,13 +30,16 @@ interface ConnectionDetails {
   since: number;
   /** Explains the state to the user. */
   reason: string;
-  /** True if no updates arrive. The page then shows the data as it was at `since`. */
+  /** True if the bridge's updates do not reach the browser, whatever `state` is. The page shows the data at `since`. */
   stale: boolean;
 }
 
 export interface ClusterSummary {
+  /** Identifies the cluster in URLs. */
   name: string;
+  /** The name that users see. */
   title: string;
+  /** A tag next to the title, such as "production", or "". */
   label: string;
   /** "CRITICAL" replaces "LIVE" while a health check reports a critical problem in the cluster. */
   state: ConnectionStatus["state"] | "CRITICAL";

@@ -9,7 +9,13 @@ const PLAYBACK_LOAD_INTERVAL_MS = 400;
 /** After a seek, the previous values stay on screen for this long while the new ones load. */
 const STALE_VALUE_GRACE_MS = 300;
 
-const TRANSIENT_ERROR_CODES = new Set(["unknown", "failed", "not-live", "not-recorded"]);
+/** A topic that fails to load with one of these codes is retried. */
+const TRANSIENT_ERROR_CODES = new Set([
+  "unknown",
+  "failed",
+  "not-live", // The server has lost its connection to ZooKeeper.
+  "not-recorded", // The server's history is unavailable at the moment.
+]);
 const RETRY_DELAY_MS = 3_000;
 
 /**
@@ -21,7 +27,7 @@ const HISTORY_TOPICS = /^(children|znode|changes)\?/;
 const LIVE_ONLY_RESULT = {
   value: null,
   problem: {
-    code: "unrecorded",
+    code: "live-only",
     message: "Not available during time travel.",
     hint: "End time travel to see it.",
   },

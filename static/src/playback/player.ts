@@ -154,6 +154,7 @@ export class Player {
       if (hasGoneLive) break;
       if (!isSuperseded()) this.seekTarget = null;
       if (segment) {
+        // A superseded target is shown too, so that the page keeps updating while the user drags through time.
         this.showSeekTarget(segment, target);
       } else if (!this.isShowingRecording) {
         // Loading failed, and there is no previous position in the recording to stay at.
@@ -194,6 +195,8 @@ export class Player {
       if (!hasJumped) this.show(segment, nextAt, { isJump: false });
       const isNearSegmentEnd = nextAt + PREFETCH_WINDOW_MS * this.speed >= segment.data.end;
       if (isNearSegmentEnd) this.segments.prefetchAfter(segment);
+      // The recording normally lags behind the present by less than `LIVE_EDGE_MS`. If it lags more, `load` returns the
+      // segment that is still being recorded, which ends before `nextAt`. Wait for the recording to catch up.
       const isAheadOfRecording = segment.data.end < nextAt;
       await sleep(isAheadOfRecording ? RECORDING_POLL_INTERVAL_MS : FRAME_INTERVAL_MS);
     }

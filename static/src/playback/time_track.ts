@@ -155,8 +155,9 @@ export class TimeTrack extends AppComponent {
   /** Seeks while the pointer is dragged. A click on a marker instead shows the state just after its event. */
   private startDrag(down: PointerEvent, width: number): void {
     if (down.button !== 0) return; // Only the primary button (0) drags.
-    // Capture the time range now, so that the scale stays fixed for the whole drag.
+    // Capture the time range and the present, so that the scale stays fixed for the whole drag.
     const { visibleRange, view } = this;
+    const nowAtPress = view.serverNow;
     // During the drag, the player previews each time. Only the release dispatches a command to the app.
     const { player } = this.model;
     const track = down.currentTarget as SVGElement;
@@ -172,7 +173,7 @@ export class TimeTrack extends AppComponent {
       const { at } = this.getPointerTarget(up, width, visibleRange);
       const isAtRightEdge = at === visibleRange.to;
       // The right edge is in the past if the user has zoomed in on an earlier range.
-      const isAtPresent = isAtRightEdge && at >= view.serverNow;
+      const isAtPresent = isAtRightEdge && at >= nowAtPress;
       if (snappedMarker && !hasMoved) view.dispatch({ type: "seek", at: snappedMarker.at, after: true });
       else if (isAtPresent) view.dispatch({ type: "go-live" });
       else view.dispatch({ type: "seek", at });

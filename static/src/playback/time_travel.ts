@@ -128,7 +128,8 @@ export class TimeTravel {
   private async stepOnce(direction: -1 | 1): Promise<boolean> {
     const startAt = this.player.at;
     const wasLive = startAt === null;
-    // Several events can share one frame, so continue until the displayed time changes.
+    // Several events can share one frame, so continue until the displayed time changes. Each pass finds a new event,
+    // because `findEvent` searches from `player.eventAt`, which `seekTo` sets to its target.
     while (this.player.at === startAt) {
       const event = await this.timeBar.findEvent(direction, this.options.getServerNow());
       if (!event) {

@@ -15,8 +15,9 @@ export interface DialogContent extends LitElement {
 /**
  * Tracks the open dialogs, which `DialogHost` displays.
  *
- * There is at most one regular dialog, `current`. Overlays, such as the data editor, are stacked on top of it. `open`
- * and `close` never affect an overlay, so a request that completes late cannot discard the overlay's input.
+ * There is at most one regular dialog, `current`. Overlays, such as the data editor, are stacked on top of it. An
+ * overlay closes only when it is passed to `close`, so a request that completes late and opens or closes a regular
+ * dialog cannot discard the overlay's input.
  */
 export class DialogManager extends Observable {
   current: DialogContent | null = null;

@@ -13,8 +13,8 @@ export type ZnodeRequest = { path: string } & ({ range: TimeRange } | { match: S
 
 export interface SessionRequest {
   id: string;
-  /** Whether to show the session's history instead of its row in the table. */
-  history: boolean;
+  /** Whether to show the session's recorded writes instead of its details. */
+  showWrites: boolean;
 }
 
 /**

@@ -10,6 +10,7 @@ it("hides the next leader while students vote on a question, so as not to reveal
   const { app, backend } = startApp();
   backend.sendHello({ role: "operator", permissions: OPERATOR_PERMISSIONS, lab: true });
   const nextLeader = "node-2";
+  // `seq` numbers a topic's values, and defaults to 1. `startApp` has already sent the first diagram.
   backend.sendSnapshot("diagram", { ...diagramOf("node-1", "node-2"), next: nextLeader }, { seq: 2 });
   const question = { id: "q", text: "Who is the next leader?", options: { a: "node-2" } };
   // The vote starts.
@@ -52,7 +53,7 @@ it("shares the lecturer's URL with the students once when playback starts and on
     sharedUrls.push((body as { url: string }).url);
     return new Promise(() => {}); // The test needs no response.
   });
-  backend.sendHello({ lab: true });
+  backend.sendHello({ role: "operator", permissions: OPERATOR_PERMISSIONS, lab: true });
   await loadRecording(app);
   const at = Date.now() - HOUR_MS;
   // Taking the lead shares the live view, "/". The seek then shares its time.

@@ -1,7 +1,14 @@
 // Tests the subscriptions and the connection state of `App`. The bridge is the backend process that talks to ZooKeeper.
-// `startApp` opens the overview with a live connection.
+//
+// `startApp` opens the overview with a live connection, and sends values for only two topics: "status" and "diagram".
+// After an interruption, the page is live again once every topic that had a value has been resent, so here these two.
 import { expect, it } from "vitest";
-import { diagramOf, OPERATOR_PERMISSIONS, startApp } from "./app_fixture";
+import { diagramOf, type FakeBackend, OPERATOR_PERMISSIONS, startApp } from "./app_fixture";
+
+/** Sends the "status" topic, in which the bridge reports the state of its own connection to ZooKeeper. */
+function sendStatus(backend: FakeBackend, state: "connecting" | "live"): void {
+  backend.sendSnapshot("status", { state, since: Date.now(), cluster: "demo" });
+}
 
 it("subscribes to its topics", () => {
   const { backend } = startApp();
@@ -37,7 +44,7 @@ it("stops the displayed time when no data arrives", () => {
   // The time stops only if the data was once current. Reading the view while it is live records that it was.
   app.view();
   const lastHeartbeatAt = Date.now() - 60_000;
-  backend.sendHeartbeat({ at: lastHeartbeatAt });
+  backend.sendHeartbeat({ receivedAt: lastHeartbeatAt });
   expect(app.view().connection).toMatchObject({ state: "STALE", stale: true });
   // `serverNow` keeps running, while `now` stays at the last heartbeat, 60 s earlier.
   const toleranceMs = 10_000;
@@ -49,11 +56,14 @@ it("is not live after a reconnect until the status and the diagram have been rec
   backend.socketState = { kind: "waiting", since: Date.now(), retryAt: Date.now() + 300, reason: "Gone." };
   app.connection.handleClose();
   expect(app.view().connection.state).toBe("OFFLINE");
+
+  // The socket reconnects.
   backend.socketState = { kind: "open", since: Date.now() };
   store.opened();
   backend.sendHeartbeat();
   expect(app.view().connection.state).toBe("CONNECTING");
-  backend.sendSnapshot("status", { state: "live", since: 0, cluster: "demo", epoch: 2 });
+
+  sendStatus(backend, "live");
   expect(app.view().connection).toMatchObject({ state: "CONNECTING", stale: true });
   backend.sendSnapshot("diagram", diagramOf("node-1"));
   expect(app.view().connection).toMatchObject({ state: "LIVE", stale: false });
@@ -63,24 +73,28 @@ it("is not live after a bridge restart until the new bridge reports that it is",
   const { app, backend } = startApp();
   app.connection.handleFrame({ type: "heartbeat", at: Date.now(), bridge: "down", since: Date.now() });
   expect(app.view().connection.state).toBe("BRIDGE DOWN");
-  // A different `run` ID means that the bridge has restarted.
+
+  // A `run` ID that differs from the one in the first hello means that the bridge has restarted.
   backend.sendHello({ run: "r2", role: "operator", permissions: OPERATOR_PERMISSIONS });
   backend.sendHeartbeat();
   expect(app.view().connection).toMatchObject({ state: "CONNECTING", stale: true });
   backend.sendSnapshot("diagram", diagramOf("node-1"));
   expect(app.view().connection.state).toBe("CONNECTING");
-  backend.sendSnapshot("status", { state: "connecting", since: Date.now(), cluster: "demo", epoch: 0 });
+
+  // Both topics have now been resent, but the new bridge is still connecting to ZooKeeper.
+  sendStatus(backend, "connecting");
   expect(app.view().connection.state).toBe("CONNECTING");
-  backend.sendSnapshot("status", { state: "live", since: Date.now(), cluster: "demo", epoch: 1 }, { seq: 2 });
+  sendStatus(backend, "live");
   expect(app.view().connection.state).toBe("LIVE");
 });
 
 it("is not live after a bridge outage until the status and the diagram have been received again", () => {
   const { app, backend } = startApp();
   app.connection.handleFrame({ type: "heartbeat", at: Date.now(), bridge: "down", since: Date.now() });
+  // An ordinary heartbeat means that the bridge is reachable again.
   backend.sendHeartbeat();
   expect(app.view().connection.state).toBe("CONNECTING");
-  backend.sendSnapshot("status", { state: "live", since: Date.now(), cluster: "demo", epoch: 1 });
+  sendStatus(backend, "live");
   backend.sendSnapshot("diagram", diagramOf("node-1"));
   expect(app.view().connection.state).toBe("LIVE");
 });

@@ -46,8 +46,8 @@ export class FakeBackend {
     this.getApp().connection.handleFrame({ type: "hello", run: "r", cluster: "demo", at: Date.now(), ...fields });
   }
 
-  sendHeartbeat({ at = Date.now(), viewers = 4 } = {}): void {
-    this.getApp().connection.handleFrame({ type: "heartbeat", at, viewers }, at);
+  sendHeartbeat({ receivedAt = Date.now(), viewers = 4 } = {}): void {
+    this.getApp().connection.handleFrame({ type: "heartbeat", at: receivedAt, viewers }, receivedAt);
   }
 }
 
@@ -84,7 +84,7 @@ export function startApp({ recordedFrames, recordedEvents, onChange = () => {} }
     getSocketState: () => backend.socketState,
     theme: new ThemeSwitcher(document.documentElement),
     onChange,
-    role: "",
+    role: "", // The hello frame below sets the role.
   };
   const app: App = new App(options);
   app.start();

@@ -37,7 +37,9 @@ it("keeps the accept button if the connection is live but still warns of the los
 });
 
 it("has no accept button if the connection to ZooKeeper is merely lost", () => {
-  expect(renderBanner(sample("stale"))).toBeNull();
+  // The user has the permission and the page receives updates, but this sample's status reports no lost changes.
+  const zookeeperUnreachable = sample("stale");
+  expect(renderBanner(zookeeperUnreachable)).toBeNull();
 });
 
 it("shows the age of the data while catching up", () => {

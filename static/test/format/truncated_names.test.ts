@@ -45,7 +45,12 @@ describe("a long name", () => {
 
   it("remains complete for screen readers and the clipboard", () => {
     expect(renderText(renderTruncatedName(pods[0]!, pods))).toBe(pods[0]);
-    // CSS truncates the name, and always shows the part in `data-end`. By default, that is the last ten characters.
+  });
+
+  // CSS truncates a rendered name, and always shows the part in `data-end`.
+  it("keeps its last ten characters visible if it differs from its neighbors near the start", () => {
+    // The pods differ within the first 16 characters, which are assumed to stay visible anyway.
+    renderText(renderTruncatedName(pods[0]!, pods));
     expect(root.querySelector("[data-end]")!.getAttribute("data-end")).toBe("ster.local");
   });
 
@@ -57,6 +62,7 @@ describe("a long name", () => {
 
   it("keeps a distinct part in the middle visible when it is rendered", () => {
     const similarNames = ["blue", "green"].map((color) => `${"x".repeat(40)}-${color}-${"y".repeat(40)}`);
+    // These names differ only after the first 16 characters, so `data-end` starts at the difference.
     renderText(renderTruncatedName(similarNames[0]!, similarNames));
     expect(root.querySelector("[data-end]")!.getAttribute("data-end")).toMatch(/^blue-y/);
   });

@@ -75,6 +75,7 @@ describe("PathPermissions", () => {
     const actionsFor = (selectedPaths: string[]) => permittedActions(writer, selectedPaths).map(({ id }) => id);
     // "copy-path" and "compare" change nothing. "rename" and "move" both use the permission "subtree.move".
     expect(actionsFor(["/a"])).toEqual(["copy-path", "compare", "create", "rename", "move", "delete"]);
+    // Of these, only "copy-path" and "delete" accept several znodes.
     expect(actionsFor(["/a", "/b"])).toEqual(["copy-path", "delete"]);
     expect(actionsFor(["/zookeeper/quota"])).toEqual(["copy-path", "compare"]);
   });

@@ -80,8 +80,20 @@ describe("pinned values", () => {
     ]);
     expect(liveValues).toEqual([{ a: 3 }, { a: 4 }]);
   });
+
+  it("clears the pinned value with a single null if the store unfreezes before the first snapshot", () => {
+    store.subscribe("diagram", listener);
+    store.freeze();
+    store.pin("diagram", { a: 1 }, /* problem */ null, { isJump: false });
+    store.unfreeze({ isJump: true });
+    expect(receivedValues).toEqual([
+      { a: 1 }, // The pinned value.
+      null, // The jump. Nothing follows, because there is no latest value yet.
+    ]);
+  });
 });
 
+// Playback passes a callback to `freeze`, in order to pin past values for topics that are subscribed to later.
 describe("the callback of `freeze`", () => {
   it("is called for each topic that is first displayed while the store is frozen", () => {
     const newTopics: string[] = [];
@@ -99,8 +111,5 @@ describe("the callback of `freeze`", () => {
     store.subscribe("summary", listener);
     // The callback ran before the listener was added, so no null has announced the jump.
     expect(receivedValues).toEqual([{ pinnedFor: "summary" }]);
-    // The server has sent no snapshot, so the latest value is null.
-    store.unfreeze({ isJump: true });
-    expect(receivedValues).toEqual([{ pinnedFor: "summary" }, null]);
   });
 });

@@ -29,7 +29,7 @@ describe("a TopicStore whose WebSocket closes", () => {
     expect(requests).toEqual(["subscribe diagram", "subscribe summary"]);
     expect(store.value("diagram")).toEqual({ a: 1 });
     expect(store.isFresh("diagram")).toBe(false);
-    store.handleFrame(snapshot({ a: 2 }, { seq: 1, epoch: 5 }));
+    store.handleFrame(snapshot({ a: 2 }));
     expect(store.isFresh("diagram")).toBe(true);
   });
 
@@ -46,7 +46,7 @@ describe("a TopicStore after a backend restart", () => {
   it("treats values as outdated after a backend restart until every topic has a new snapshot", () => {
     store.subscribe("diagram", listener);
     store.subscribe("status", listener);
-    store.handleFrame(snapshot({ a: 1 }));
+    store.handleFrame(snapshot({ a: 1 }, { seq: 1 }));
     store.handleFrame(snapshot({ s: 1 }, { topic: "status" }));
     expect(store.outdated).toBe(false);
 
@@ -55,7 +55,7 @@ describe("a TopicStore after a backend restart", () => {
     expect(store.isFresh("status")).toBe(false);
     expect(store.outdated).toBe(true);
     expect(store.value("diagram")).toEqual({ a: 1 });
-    // A delta cannot update an outdated value.
+    // A delta cannot update an outdated value, even if it has the next sequence number.
     store.handleFrame(delta({ a: 2 }, { seq: 2 }));
     expect(store.value("diagram")).toEqual({ a: 1 });
 

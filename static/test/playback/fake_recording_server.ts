@@ -27,10 +27,10 @@ export class FakeRecordingServer {
     if (pathname.endsWith("topic")) {
       this.historyRequestCount += 1;
       if (this.historyLatencyMs) await new Promise((resolve) => setTimeout(resolve, this.historyLatencyMs));
-      return jsonResponse({ value: { topic: searchParams.get("topic"), at: offsetMs } });
+      return Response.json({ value: { topic: searchParams.get("topic"), at: offsetMs } });
     }
     this.segmentRequests.push(offsetMs);
-    return jsonResponse(segmentAt(offsetMs, this.recordedUntil));
+    return Response.json(segmentAt(offsetMs, this.recordedUntil));
   };
 }
 
@@ -51,5 +51,3 @@ function segmentAt(offsetMs: number, recordedUntil: number): object {
     frames,
   };
 }
-
-const jsonResponse = (body: object) => Object.assign(new Response(), { json: async () => body });

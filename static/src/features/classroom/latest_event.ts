@@ -65,6 +65,8 @@ function describeUnresponsive(classroom: Classroom, names: readonly string[], qu
     const parts = text`${count} phones are silent. Their sessions expire about ${timeout} after their last heartbeats.`;
     return { parts, steps: NO_STEPS, at: since, isOngoing: true };
   }
+  // An unresponsive phone has the same reasons as a departed one, and only its session has yet to expire. For example,
+  // the reason "asleep" gives "Ada fell asleep", and "" (no reason was recorded) gives "Ada left".
   const cause = text`${namePart(name)} ${DEPARTURE_VERBS[reason]}${stepPart(1)}`;
   const effect = name === classroom.leader ? "no other phone can take over" : "its znode stays";
   const parts = text`${cause}. Its session expires about ${timeout} after its last heartbeat. Until then, ${effect}.`;

@@ -17,7 +17,7 @@ export class LecturerSync {
   isFollowing = false;
   /** The lecturer's URL, or "" if there is no presentation. */
   url = "";
-  /** The URL that this browser displays. */
+  /** The URL that this browser displays, or "" until the app first calls `setLocalUrl` during startup. */
   private localUrl = "";
   /** The URL that the class is assumed to have, so that it is not sent twice. */
   private publishedUrl = "";
@@ -62,8 +62,9 @@ export class LecturerSync {
 
   private endPresentation(): void {
     this.publishedUrl = "";
-    // Any browser that displays a page can end the presentation, even if another one started it.
-    if (this.localUrl) this.options.publish("");
+    // Publish even if another browser started the presentation. A browser that is still starting up sends nothing.
+    const hasStartedUp = this.localUrl !== "";
+    if (hasStartedUp) this.options.publish("");
   }
 
   private publishIfChanged(url: string): void {

@@ -16,7 +16,7 @@ export class EditBuffer {
   codeEditor: CodeEditor | null = null;
   /** Has the current layout and encodings. Null until `open` is called. */
   metadata: ValueMetadata | null = null;
-  /** The value without the user's edits. Edits are detected by comparing with it. */
+  /** The value without the user's edits. Edits are detected by comparing with it. Null until `open` is called. */
   baseValue: EditableValue | null = null;
   /** Whether saving reapplies the encodings that were removed for editing. */
   keepsEncodings = true;
@@ -50,9 +50,8 @@ export class EditBuffer {
 
   get hasChanges(): boolean {
     const { editedValue, metadata, baseValue } = this;
-    if (!editedValue || !metadata) return false;
-    // Without a base value to compare with, any content counts as a change.
-    const hasNewContent = !baseValue || !hasSameContent(editedValue, baseValue);
+    if (!editedValue || !metadata || !baseValue) return false;
+    const hasNewContent = !hasSameContent(editedValue, baseValue);
     const removesEncodings = metadata.encodings.length > 0 && !this.keepsEncodings;
     return hasNewContent || removesEncodings;
   }
@@ -78,7 +77,8 @@ export class EditBuffer {
 
   /** Chooses whether JSON that is indented for editing is saved on one line. */
   setSavesOnOneLine(isEnabled: boolean): void {
-    // `originalLine` is the JSON as it was stored. Its spacing is reused when the lines are joined.
+    // `originalLine` is the JSON as it was stored. Its spacing is reused when the lines are joined. Otherwise it is
+    // unused and must be "", so that it does not count as a difference in `hasSameContent`.
     const originalLine = this.baseValue?.layout?.originalLine ?? "";
     this.updateLayout({ savesOnOneLine: isEnabled, originalLine: isEnabled ? originalLine : "" });
   }
@@ -111,7 +111,10 @@ export class EditBuffer {
   }
 }
 
-/** Whether two values have the same text, the same syntax and the same way of saving on one line. */
+/**
+ * Whether two values have the same text and syntax, and are joined into one line in the same way. `originalLine`
+ * determines the spacing of that line, so it affects the saved bytes.
+ */
 function hasSameContent(a: EditableValue, b: EditableValue): boolean {
   return (
     a.text === b.text &&

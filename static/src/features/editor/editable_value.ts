@@ -8,8 +8,9 @@ export interface EditableValue {
   text: string;
   syntax: Syntax;
   /**
-   * How the text is stored: its byte order mark (`bom`), its line endings, and whether it is one-line JSON that is
-   * indented only for editing. `layout.text` is the text before the user's edits. Null if the syntax is hex.
+   * How the text is stored, such as its byte order mark (`bom`) and line endings. Null if the syntax is hex.
+   * `layout.text` is the text as it was loaded or last converted. For one-line JSON that is indented only for editing,
+   * `savesOnOneLine` is true, and `originalLine` holds the stored line, whose spacing is reused on save.
    */
   layout: TextLayout | null;
   /**
@@ -55,6 +56,6 @@ function toStoredForm(value: ValueText): TextLayout | null {
   }
   // Join JSON that was indented for editing into one line again. Invalid JSON cannot be joined, so it stays as typed.
   const storedText = toStoredText(text, layout) ?? text;
-  // The text needs no further joining, so reset the two fields that control it.
+  // The text is now in its stored form, so saving must not join it again.
   return { ...layout, text: storedText, savesOnOneLine: false, originalLine: "" };
 }

@@ -36,7 +36,7 @@ export class EditorController implements ReactiveController {
 
   /** Holds the text and converts it between syntaxes. */
   private readonly buffer = new EditBuffer();
-  /** The old value that `revertTo` has put in the editor. Null if there is none, or if it replaced a draft. */
+  /** The old value that `revertTo` has put in the editor, if any. */
   private earlierText: string | null = null;
   private unsubscribe: (() => void) | undefined;
   private isClosed = false;
@@ -98,9 +98,10 @@ export class EditorController implements ReactiveController {
     return this.codeEditor?.text ?? "";
   }
 
-  /** Whether the text is an unmodified earlier value that did not replace a draft, so that closing loses no input. */
+  /** Whether the user is reverting to an earlier value and has typed nothing, so that closing needs no confirmation. */
   get isUnmodifiedRevert(): boolean {
-    return this.earlierText !== null && this.earlierText === this.text;
+    // A draft holds what the user typed before, and closing would delete it.
+    return !this.restoredDraft && this.text === this.earlierText;
   }
 
   /** Handles Escape and Cancel, which go back one step. */
@@ -111,7 +112,8 @@ export class EditorController implements ReactiveController {
 
     const hasUnsavedEdits = this.changes.isDirty && session.phase === "editing";
     if (footer.prompt === "close") {
-      // The footer is already asking "Close without saving?". Canceling that question keeps the edits.
+      // The footer is already asking "Close without saving?". Canceling that question keeps the edits, unless they have
+      // gone since it was asked, for example because the user has clicked "Discard draft".
       if (hasUnsavedEdits) footer.dismissPrompt();
       else this.close();
     } else if (saveWorkflow.review) {
@@ -183,8 +185,7 @@ export class EditorController implements ReactiveController {
 
   private async revertTo(data: Uint8Array): Promise<void> {
     this.buffer.replaceValue(await this.decode(data));
-    // Closing deletes the draft. If there is one, leave `earlierText` null, so that `cancel` does not close at once.
-    if (!this.restoredDraft) this.earlierText = this.text;
+    this.earlierText = this.text;
     this.changes.refresh();
     // The value has been stored before, so syntax errors in it do not block the review.
     await this.saveWorkflow.startReview({ ignoreIssues: true });

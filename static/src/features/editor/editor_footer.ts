@@ -64,7 +64,8 @@ function renderClosePrompt(editor: EditorController): TemplateResult {
 function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor): TemplateResult {
   const [issue] = editor.footer.issues;
   const { savesOnOneLine } = editor;
-  // Invalid hex cannot be converted to bytes, and invalid JSON cannot be joined into one line.
+  // Invalid hex cannot be converted to bytes. Invalid JSON cannot be joined into one line, so "Save anyway" appears
+  // only after the user has cleared the toolbar's "Save on one line" checkbox.
   const canSaveAnyway = codeEditor.syntax !== "hex" && !savesOnOneLine;
   const saveAnyway = () => void editor.saveWorkflow.startReview({ ignoreIssues: true });
   const goToError = (): void => {
@@ -99,6 +100,7 @@ function renderReview(editor: EditorController, review: Review): TemplateResult 
   const { version } = review.target;
   const isSaving = session.phase === "saving";
   const quietButton = (label: unknown, onClick: () => void) => renderButton("quiet", label, onClick, isSaving);
+  // Saving overwrites the other client's changes entirely if they could not be merged, or else on conflicting lines.
   const overwriteLabel = review.isMerged ? "Save my changes" : `Overwrite version ${version}`;
   const saveLabel = overwritesChanges ? overwriteLabel : html`Save ${SAVE_KEY}`;
   return html`<p class="edit-status">${session.conflict ? describeMerge(review) : nothing}</p>

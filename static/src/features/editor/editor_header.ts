@@ -31,18 +31,22 @@ function summarize(editor: EditorController): string {
   return [`Version ${base.version}`, ...describeValue(editor, metadata)].join(" · ");
 }
 
-/** Lists how the value will be saved. `encodings` are the layers, such as gzip, that were removed for editing. */
+/**
+ * Lists how the value will be saved, as in ["gzip", "UTF-8, CRLF line endings", "12 bytes decoded"]. `encodings` are
+ * the layers, such as gzip, that were removed for editing.
+ */
 function describeValue({ keepsEncodings, changes }: EditorController, { encodings, layout }: ValueMetadata): string[] {
   const { byteLength } = changes;
-  // `layout` holds the properties of text, such as its line endings. Binary data has none.
-  const describeContent = (charset: string) => (layout ? describeLayout(layout, charset) : "bytes");
+  // `describeLayout` appends the text's properties, such as its line endings, to the label. Binary data has no layout.
+  const describeContent = (label: string) => (layout ? describeLayout(layout, label) : "bytes");
   const describeSize = (suffix = "") => (byteLength === null ? [] : [pluralize(byteLength, "byte") + suffix]);
   if (encodings.length === 0) return [describeContent("UTF-8"), ...describeSize()];
 
   const encodingNames = describeEncodings(encodings);
   if (!keepsEncodings) return [`${encodingNames} (removed on save)`, describeContent("UTF-8"), ...describeSize()];
 
-  // A charset other than UTF-8 counts as an encoding, so it is already named. `byteLength` assumes UTF-8, so omit it.
+  // A charset other than UTF-8 counts as an encoding, so it is already named, and the label is just "text".
+  // `byteLength` assumes UTF-8, so omit the size.
   const hasOtherCharset = encodings.some(({ name }) => name.startsWith(TEXT_DECODER_PREFIX));
   if (hasOtherCharset) return [encodingNames, describeContent("text")];
 

@@ -72,9 +72,10 @@ function decodeCharset(data: Uint8Array, decoder: string, encodeCharset: Charset
   const charset = decoder.slice(TEXT_DECODER_PREFIX.length);
   const text = new TextDecoder(charset, { fatal: true, ignoreBOM: true }).decode(data);
   const encode = async (bytes: Uint8Array): Promise<Uint8Array> => {
-    const editedText = decodeText(bytes);
-    if (!editedText) throw new EncodeError("the bytes are not valid text.");
-    return encodeCharset(textWithBom(editedText), decoder);
+    const decoded = decodeText(bytes);
+    if (decoded === null) throw new EncodeError("the bytes are not valid text.");
+    // `decodeText` separates a byte order mark (BOM) from the text. `textWithBom` restores it if there was one.
+    return encodeCharset(textWithBom(decoded), decoder);
   };
   return { bytes: toUtf8(text), encode };
 }

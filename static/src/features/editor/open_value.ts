@@ -38,12 +38,13 @@ export async function openValue(
   const isEncodedBinaryFormat = encodingLayers.length > 0 && formatLayer && !TEXT_DECODERS.has(formatLayer.name);
   const contentText = isEncodedBinaryFormat ? null : decodePrintableText(content.bytes);
   if (!contentText) {
-    // The data may still be text in its encoded form, such as base64.
+    // The data may still be text in its encoded form, such as base64. The user then edits the encoded data, as above,
+    // and gets the same notice, although the cause here is the binary content.
     const encodedText = openAsPlainText(data, encodedNotice(encodingLayers));
     return encodedText ?? openAsHex(data, readOnlyNotice(formatLayer, "the raw bytes"));
   }
 
-  const syntax = detectSyntax(decoded);
+  const syntax = detectSyntax(formatLayer?.name, decoded?.language);
   const layout = syntax === "json" ? expandSingleLineJson(contentText) : contentText;
   const notice = readOnlyNotice(formatLayer, "the raw text");
   return { text: layout.text, syntax, layout, encodings: content.encodings, notice };
@@ -65,10 +66,10 @@ function decodePrintableText(bytes: Uint8Array): TextLayout | null {
   return layout && isPrintable(layout) ? layout : null;
 }
 
-function detectSyntax(decoded: DecodedData | null): Syntax {
+function detectSyntax(formatName: string | undefined, language: string | undefined): Syntax {
   // `language` describes the decoded form, but a URL is edited in its original form.
-  if (decoded?.decoder === "url") return "text";
-  return SYNTAXES.find((syntax) => syntax === decoded?.language) ?? "text";
+  if (formatName === "url") return "text";
+  return SYNTAXES.find((syntax) => syntax === language) ?? "text";
 }
 
 /**

@@ -53,7 +53,7 @@ export class SaveWorkflow {
 
     // `remoteChange` announces a write by another client whose data has not been loaded yet.
     if (session.remoteChange) await session.loadConflict();
-    // If there is a conflict, the session reports it to `handleSessionChange`, which opens the review instead.
+    // The review of a conflict is opened by `handleSessionChange`, as soon as the session finds that conflict.
     if (session.base && !session.conflict) await this.showReview(session.base);
   }
 
@@ -67,8 +67,9 @@ export class SaveWorkflow {
   useTheirVersion(): void {
     const { review } = this;
     const { session, buffer } = this.context;
+    if (!review) return;
     const conflict = session.acknowledgeConflict();
-    if (!review || !conflict) return;
+    if (!conflict) return;
     buffer.replaceValue(review.theirs);
     this.closeReview({
       baseValue: review.theirs,
@@ -83,8 +84,8 @@ export class SaveWorkflow {
   resumeEditing(): void {
     const { review } = this;
     const { session, buffer } = this.context;
-    const conflict = session.acknowledgeConflict();
     if (!review) return;
+    const conflict = session.acknowledgeConflict();
     if (!conflict) return this.closeReview({ baseValue: buffer.baseValue, message: "" });
     buffer.replaceValue(review.mine);
     const action = review.isMerged ? "Merged the changes from" : "Saving will overwrite";

@@ -36,8 +36,15 @@ export class ToolbarCommands {
     const { host, buffer, changes, footer } = this.context;
     const { codeEditor } = buffer;
     if (!codeEditor || syntax === codeEditor.syntax) return;
-    if (buffer.trySetSyntax(syntax)) footer.issues = [];
-    else footer.message = codeEditor.syntax === "hex" ? "These bytes are not valid UTF-8 text." : "";
+    if (buffer.trySetSyntax(syntax)) {
+      footer.issues = [];
+    } else if (codeEditor.syntax === "hex") {
+      footer.message = "These bytes are not valid UTF-8 text.";
+    } else {
+      // The text is invalid JSON that must be saved on one line, so it has no bytes to show as hex. The syntax error is
+      // reported in `footer.issues`.
+      footer.message = "";
+    }
     changes.refresh();
     void renderAndFocus(host, buffer);
   }

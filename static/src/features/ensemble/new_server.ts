@@ -26,6 +26,7 @@ export function createNewServer(members: readonly ServerSpec[]): NewServerInput 
   const values = {
     id: String(highestId + 1),
     host: "",
+    // The client port is optional in a server's configuration line, and is 0 if it is missing.
     client: String(lastMember?.client || DEFAULT_PORTS.client),
     quorum: String(lastMember?.quorum ?? DEFAULT_PORTS.quorum),
     election: String(lastMember?.election ?? DEFAULT_PORTS.election),

@@ -29,20 +29,26 @@ export class ServersPage extends AppComponent {
   protected override render(): TemplateResult {
     const { view } = this;
     const { value: servers, problem } = this.servers;
-    // The fault tolerance, the server cards and past elections could reveal the answer to an open classroom question.
-    const hidesExplanations = overviewHooks.hidesExplanations(view);
     const details = servers?.details ?? {};
     const charts = html`<zs-metric-charts .details=${details}></zs-metric-charts>`;
+
     // Put the table above the charts during playback, because charts are not recorded. Do the same during an outage,
     // when the charts have no current values but the table has the last seen zxids.
     const members = Object.values(view.ensemble?.servers ?? {});
     const showsTableFirst = view.playback !== null || (members.length > 0 && !members.some(isServing));
+    const chartsAboveTable = showsTableFirst ? nothing : charts;
+    const chartsBelowTable = showsTableFirst ? charts : nothing;
+
+    // These three sections could reveal the answer to an open classroom question.
+    const hidesExplanations = overviewHooks.hidesExplanations(view);
     const serverCards = showsTableFirst || hidesExplanations ? nothing : renderServerCards(view);
+    const maintenanceActions = hidesExplanations ? nothing : this.renderActions();
+    const leaderHistory = hidesExplanations ? nothing : renderLeaderHistory(view, servers);
+
     return html`<div class="status-page">
-      ${renderQuorumSummary(view, servers, problem, serverCards)} ${showsTableFirst ? nothing : charts}
-      ${renderServerTable(view, details)} ${renderRollingRestart(view, servers?.restart)}
-      ${hidesExplanations ? nothing : this.renderActions()} ${showsTableFirst ? charts : nothing}
-      ${renderConfiguration(view, servers)} ${hidesExplanations ? nothing : renderLeaderHistory(view, servers)}
+      ${renderQuorumSummary(view, servers, problem, serverCards)} ${chartsAboveTable}
+      ${renderServerTable(view, details)} ${renderRollingRestart(view, servers?.restart)} ${maintenanceActions}
+      ${chartsBelowTable} ${renderConfiguration(view, servers)} ${leaderHistory}
     </div>`;
   }
 

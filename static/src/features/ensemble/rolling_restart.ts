@@ -14,6 +14,7 @@ interface RestartRequest {
 }
 
 // One API method starts and controls a rolling restart. A request without a body starts it.
+const METHOD = "ensemble.restart";
 const START_REQUEST: RestartRequest = {};
 const CANCEL_REQUEST: RestartRequest = { body: { action: "cancel" } };
 const skipRequest = (serverId: string): RestartRequest => ({ body: { action: "skip", id: serverId } });
@@ -24,7 +25,7 @@ const NO_TARGET = "";
 /** Renders the progress and the next step of a running rolling restart, with buttons for users who may control it. */
 export function renderRollingRestart(view: ViewState, restart: RollingRestart | undefined): unknown {
   if (!restart || restart.ended_at !== undefined) return nothing;
-  const canControl = view.permissions.has(ROLLING_RESTART.method) && !view.connection.stale;
+  const canControl = view.permissions.has(METHOD) && !view.connection.stale;
   const startedPrefix = restart.user ? `started by ${escapeInvisible(restart.user)} at` : "since";
   const servers = Object.entries(restart.servers).map(
     ([id, server]) =>
@@ -51,7 +52,7 @@ export function renderRollingRestart(view: ViewState, restart: RollingRestart | 
 /** Renders the start button, unless a restart is running. */
 export function renderRollingRestartButton(view: ViewState, lastRestart: RollingRestart | undefined): unknown {
   const isRunning = lastRestart && lastRestart.ended_at === undefined;
-  if (isRunning || !view.permissions.has(ROLLING_RESTART.method)) return nothing;
+  if (isRunning || !view.permissions.has(METHOD)) return nothing;
   // Zooscope controls the server processes only in the demo lab.
   const description = view.status?.lab
     ? "Zooscope restarts the servers one at a time, the leader last."
@@ -77,9 +78,9 @@ function renderControls(view: ViewState, { next }: RollingRestart): TemplateResu
 
 function renderButton(view: ViewState, label: unknown, request: RestartRequest): unknown {
   // The keys of `runningActions` are "<method> <target ID>".
-  const isBusy = view.runningActions.has(`${ROLLING_RESTART.method} ${NO_TARGET}`);
+  const isBusy = view.runningActions.has(`${METHOD} ${NO_TARGET}`);
   const run = () => {
-    if (!isBusy) view.dispatch({ type: "run-action", method: "ensemble.restart", id: NO_TARGET, ...request });
+    if (!isBusy) view.dispatch({ type: "run-action", method: METHOD, id: NO_TARGET, ...request });
   };
   return html`<button class="btn-small" ?disabled=${view.connection.stale} aria-busy=${isBusy} @click=${run}>
     ${label}

@@ -29,6 +29,7 @@ export class ServerPane extends AppComponent {
 
   constructor() {
     super();
+    // Advances `view.now` every second, which keeps the displayed durations current.
     new ClockController(this);
   }
 
@@ -92,6 +93,7 @@ function describeRole(server: Server, ensemble: Ensemble): string {
 
 function describeLeader(ensemble: Ensemble): string {
   const { required, size } = ensemble.quorum;
+  // A server whose role Zooscope cannot determine is presumed to receive the leader's writes too.
   const learners = Object.values(ensemble.servers).filter(({ role }) =>
     ["following", "observing", "unknown"].includes(role),
   );

@@ -84,7 +84,7 @@ function renderRow(
 ): TemplateResult {
   const select = () => view.dispatch({ type: "select", selection: { kind: "server", id: server.id } });
   const status = formatStatus(server, detail, view.now);
-  // The button is for keyboard users. Its click bubbles up to the row.
+  // `renderServerName` renders a button for keyboard users. Its click bubbles up to the row.
   return html`<tr
     role="row"
     class="is-${getServerState(server)}"

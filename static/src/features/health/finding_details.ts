@@ -116,7 +116,7 @@ export class FindingDetails extends AppComponent {
     const { subject_kind: kind, subject } = this.finding;
     const { dispatch } = this.view;
     if (kind === "session") {
-      this.services.navigation.showSession({ id: subject, history: false });
+      this.services.navigation.showSession({ id: subject, showWrites: false });
     } else if (kind === "znode") {
       dispatch({ type: "navigate", page: "znodes" });
       this.services.navigation.showZnode(subject);

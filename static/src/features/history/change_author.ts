@@ -15,7 +15,7 @@ export function renderChangeAuthor(
   const isZooscopeSession = session === host.view.status?.session;
   if (name && isZooscopeSession) return html`${name}, via Zooscope`;
   if (!session) return name;
-  const showSession = () => host.services.navigation.showSession({ id: session, history: true });
+  const showSession = () => host.services.navigation.showSession({ id: session, showWrites: true });
   // prettier-ignore
   const link = html`<button type="button" class="link" data-tooltip="View session activity" @click=${showSession}
     >session ${session}</button>`;

@@ -39,6 +39,7 @@ export class HistoryTab extends AppComponent {
     this.observe(() => this.services.permissions);
   }
 
+  /** The URL stores the range together with its znode's path, so that it does not apply to the next selected znode. */
   private get range(): TimeRange | null {
     return parseHistoryRange(this.rangeParam.value, this.path);
   }

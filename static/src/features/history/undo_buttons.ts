@@ -22,7 +22,9 @@ export function renderRevertButton(host: HistoryHost, change: RecordedChange): T
   const znode = getLiveZnode(host);
   // The write's value must be available (no `missing_reason`), and it must not be the znode's latest write.
   const isRevertible = isDataWrite(change) && !change.missing_reason && change.zxid !== znode?.stat?.mzxid;
-  if (!isRevertible || !znode?.exists || !editor.open || !permissions.paths.allows("znode.set", host.path))
+  // A standalone HTML export of the dashboard does not include the editor.
+  const hasEditor = editor.open !== null;
+  if (!isRevertible || !znode?.exists || !hasEditor || !permissions.paths.allows("znode.set", host.path))
     return nothing;
   return renderButton(host, "Revert", () => editor.open?.(host.path, fromBase64(change.data ?? "")));
 }

@@ -36,9 +36,13 @@ export class BackupController implements ReactiveController {
     host.addController(this);
   }
 
+  get isRunning(): boolean {
+    return this.state.phase === "running";
+  }
+
   /** The label for the dialog's submit button while it must wait for the export. It is "" if no export is running. */
   get pendingLabel(): string {
-    return this.state.phase === "running" ? "Exporting…" : "";
+    return this.isRunning ? "Exporting…" : "";
   }
 
   hostDisconnected(): void {

@@ -45,14 +45,16 @@ export async function readExportOrigin(file: Blob): Promise<ExportOrigin | null>
 /** Returns null unless `text` is the start of an export from Zooscope, zkui or ZooNavigator. */
 export function parseExportOrigin(text: string): ExportOrigin | null {
   const [firstLine = ""] = text.split("\n", 1);
-  const zkuiMatch = ZKUI_LINE.exec(text);
+  // A Zooscope export is identified by its first line, so its other lines are not searched for the zkui format.
+  const startsWithJsonObject = firstLine.startsWith("{");
+  const zkuiMatch = startsWithJsonObject ? null : ZKUI_LINE.exec(text);
   const zooNavigatorPath = ZOONAVIGATOR_START.exec(text)?.[1];
   try {
     if (zooNavigatorPath) {
       const firstPath = JSON.parse(zooNavigatorPath) as string;
       return { root: parentOf(firstPath), firstPath, cluster: "", exportedAtMs: null };
     }
-    if (zkuiMatch && !firstLine.startsWith("{")) {
+    if (zkuiMatch) {
       const [, parent, name] = zkuiMatch;
       return { root: ROOT, firstPath: joinPath(parent!, name!), cluster: "", exportedAtMs: null };
     }

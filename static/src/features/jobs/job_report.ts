@@ -156,7 +156,12 @@ export class JobReport extends AppComponent {
     this.writeNotices = [...this.writeNotices, notice].slice(-MAX_WRITE_NOTICES);
   };
 
-  /** Runs the whole diff again, because resolving one difference may have resolved those of its descendants. */
+  /**
+   * Runs the whole diff again, because resolving one difference may have resolved those of its descendants.
+   *
+   * Only a diff of two subtrees, or of a subtree and an export file, gets here. A write cannot resolve a difference
+   * between two past times, and the preview of a zip import offers no writes.
+   */
   private async rerunDiff(resolvedPath: string): Promise<void> {
     const { api, toasts, jobs } = this.services;
     const { id, path, parameters } = this.job;

@@ -46,6 +46,7 @@ export class TransferDialog extends Dialog {
 
   private readonly destination: DestinationField;
   private readonly writeOptions = new WriteOptions(this);
+  /** Warns about ACLs that cannot be copied, because ZooKeeper hides their password digests from Zooscope. */
   private readonly hiddenAcls = new HiddenAclCheck(this, () => this.path);
   /** Counts the source's znodes. The count is refreshed until the user edits the destination or starts to confirm. */
   private readonly counter: SubtreeCounter = new SubtreeCounter(this, () => [this.path], {
@@ -189,6 +190,7 @@ export class TransferDialog extends Dialog {
     const { jobs } = this.services;
     const { path: to, cluster } = this.destination;
     const body = { path: this.path, to, ...this.writeOptions.values, parents: true };
+    // Both endpoints treat an omitted `dry_run` as false, so the two ways of sending it are equivalent.
     return this.isCopy
       ? jobs.start("/api/jobs/copy", { body: { ...body, cluster, dry_run: isDryRun } })
       : jobs.start("/api/jobs/move", { body: { ...body, confirm: this.confirmation, dry_run: isDryRun || undefined } });

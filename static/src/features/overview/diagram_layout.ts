@@ -82,19 +82,20 @@ function fitMultipleRows(
   arrange: Arranger,
   ensemble: Ensemble | null,
 ): FittedArrangement {
-  const { width } = natural;
-  const minHeight = arrange(width, NATURAL_SCALE, "dense").height;
+  const naturalWidth = natural.width;
+  const minHeight = arrange(naturalWidth, NATURAL_SCALE, "dense").height;
   if (size.height === UNCONSTRAINED_HEIGHT) return { ...natural, minHeight };
   const arrangeAllDensities = (widthInUnits: number): Arrangement[] => {
+    // `naturalWidth` is the container's width, but at least `MIN_WIDTH`. In a narrower container, this is below 1.
     const pixelsPerUnit = size.width / widthInUnits;
     return DENSITIES.map((density) => arrange(widthInUnits, pixelsPerUnit, density));
   };
   // The densest arrangement is the shortest, so it determines how far the diagram can be enlarged.
   const scale = getLargestScale(size, minHeight);
-  const enlarged = scale > ENLARGEMENT_THRESHOLD ? arrangeAllDensities(width / scale) : [];
+  const enlarged = scale > ENLARGEMENT_THRESHOLD ? arrangeAllDensities(naturalWidth / scale) : [];
   // An enlarged layout has narrower slots, which must still have room for the sequence numbers of the znodes.
   const legibleEnlarged = enlarged.filter(({ slots }) => slots.slotWidth >= MIN_INLINE_ZNODE_SLOT_WIDTH);
-  const candidates = [...legibleEnlarged, ...arrangeAllDensities(width)];
+  const candidates = [...legibleEnlarged, ...arrangeAllDensities(naturalWidth)];
   const smallest = candidates.at(-1)!;
   const best = candidates.find((candidate) => candidate.height * candidate.scale <= size.height) ?? smallest;
   return { ...spreadRows(best, ensemble, size.height / best.scale), minHeight };

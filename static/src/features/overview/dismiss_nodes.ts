@@ -5,7 +5,7 @@ import { reportOutcome } from "../../api/outcomes";
 import type { Node } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import type { ToastQueue } from "../../ui/toasts";
-import { showsApplicationList } from "./shows_application_list";
+import { hasApplicationList } from "./has_application_list";
 import { isPausedWithoutSession } from "./node_state";
 
 /** Returns the nodes whose session has ended (the state "dead"), except paused ones, which can still be resumed. */
@@ -17,7 +17,7 @@ export function getDismissibleNodeIds(nodes: Readonly<Record<string, Node>>): st
 
 /** Renders the button that removes all exited nodes from the diagram. It appears only if there are at least two. */
 export function renderDismissButton(view: ViewState): TemplateResult | typeof nothing {
-  if (!view.permissions.has("node.dismiss") || showsApplicationList(view)) return nothing;
+  if (!view.permissions.has("node.dismiss") || hasApplicationList(view)) return nothing;
   const ids = getDismissibleNodeIds(view.diagram?.nodes ?? {});
   if (ids.length < 2) return nothing;
   const isBusy = ids.some((id) => view.runningActions.has(`node.dismiss ${id}`));

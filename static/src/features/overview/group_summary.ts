@@ -2,7 +2,7 @@
 // children represent an application's processes, which are called nodes.
 import type { Diagram, Summary, SummaryEntry, Timeline } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
-import { showsApplicationList } from "./shows_application_list";
+import { hasApplicationList } from "./has_application_list";
 import { overviewHooks } from "./extensions";
 import { anchorSteps } from "./step_anchors";
 
@@ -16,7 +16,7 @@ export function withGroupSummary<View extends ViewState>(view: View): View {
   const { group: displayedGroup, followed: mainGroup } = diagram;
   if (displayedGroup === mainGroup) return view;
   // The list of all applications takes the place of the diagram, so no single group is displayed.
-  if (showsApplicationList(view)) return view;
+  if (hasApplicationList(view)) return view;
   // Another feature, such as the classroom, can supply its own summary.
   return { ...view, summary: overviewHooks.getGroupSummary(view) ?? filterSummary(summary, diagram, timeline) };
 }

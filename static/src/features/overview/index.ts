@@ -31,7 +31,7 @@ export { forecastQuorum } from "./quorum_forecast";
 export { getConfirmationParagraphs } from "./server_confirmation";
 export { describeServerAction, getRemovalBlocker } from "./server_consequences";
 export { formatRole, formatRoleDuration, formatServerAddress, ROLE_LABELS, sortServers } from "./server_status";
-export { showsApplicationList, showsApplicationPage } from "./shows_application_list";
+export { hasApplicationList, showsApplicationPage } from "./has_application_list";
 export { withGroupSummary } from "./group_summary";
 export { getSummaryAt, HIGHLIGHT_LEAD_MS } from "./playback_summary";
 export { getNextEntryId, getSummaryPosition } from "./summary_entries";

@@ -9,7 +9,11 @@ import type { WatchArc } from "./watch_arcs";
 import { getTextBoxes } from "./node_text_boxes";
 import type { DiagramScene } from "./scene";
 
-/** Directions from a node's center, clockwise from 3 o'clock. The upper left is preferred. */
+/**
+ * Directions from a node's center, clockwise from 3 o'clock. The upper left is preferred, and then
+ * the sides. The bottom is omitted, because the node's text is there. The top (262) is the last resort, because watch
+ * arcs and the leader's crown are there.
+ */
 const RING_ANGLES_DEGREES = [225, 200, 245, 180, 160, 340, 315, 0, 20, 140, 40, 262];
 /** The possible positions on the top edge of a server's box, as distances from its right end. */
 const SERVER_INSETS = [18, 43, 68, 93];
@@ -70,8 +74,9 @@ export function getCandidates({ anchor, targetId }: AnchoredStep, scene: Diagram
 /** Returns how far to the side of a node's center a marker may be before a position on the ring is preferred. */
 function getMaxOffsetFromCenter({ detailLevel, rows, slotWidth }: SlotGrid, markerRadius: number): number {
   const areSlotsWide = detailLevel === "full";
+  // With several rows, the watch arcs are squeezed into a thin strip above the rings, where a marker would cover them.
   const isRingCrowded = rows > 1;
-  if (areSlotsWide || isRingCrowded) return Infinity;
+  if (areSlotsWide || isRingCrowded) return Infinity; // Always prefer a position next to the text.
   // A marker that sticks out of a narrow slot (the node's grid cell) is wedged between the texts of two nodes.
   return slotWidth / 2 - markerRadius;
 }

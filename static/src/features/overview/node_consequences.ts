@@ -15,6 +15,7 @@ const NO_QUORUM_CONSEQUENCE =
 
 /** Returns the line next to an action's button: what the action would do, or why it is unavailable. */
 export function describeNodeAction(action: Action, node: Node, diagram: Diagram): string {
+  // The backend lists the available actions in `node.actions`.
   const available = isAvailable(action, node.actions);
   switch (action.method) {
     case "node.pause":
@@ -68,6 +69,7 @@ export function describeNodeKill(node: Node, diagram: Diagram): string {
 
 /** Returns the text of the dialog that confirms stopping a node. */
 export function describeNodeStop(node: Node, diagram: Diagram): string {
+  // TODO: A dead node whose process still runs gets the second text, although its znodes are already deleted.
   const consequence =
     node.state !== "dead" && diagram.leaderless
       ? `The process exits. ${NO_QUORUM_CONSEQUENCE}`
@@ -81,6 +83,7 @@ function formatExpiryRange(diagram: Diagram): string {
 }
 
 function explainUnavailable(node: Node, verb: "stopped" | "killed"): string {
+  // A paused process can never be stopped. It can be killed only if the lab has started it.
   if (node.state === "paused" || isPausedWithoutSession(node)) return `A paused process cannot be ${verb}.`;
   return node.state === "starting" ? "It is still starting." : "Its process has exited.";
 }

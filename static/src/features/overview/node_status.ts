@@ -1,5 +1,6 @@
 // Chooses the lines of status text under a node in the diagram. A node is a client process, typically a candidate in a
 // leader election. `line(tone, ...variants)` takes alternative wordings, longest first. The first that fits is shown.
+// If the last wording is "", the line is omitted when no other fits.
 import { formatOrdinal } from "../../format/numbers";
 import { formatAge } from "../../format/times";
 import type { Diagram, Node } from "../../live/protocol";
@@ -9,7 +10,7 @@ import { formatLeaderRole, line, type StatusLine } from "./status_line";
 
 /**
  * Returns one or two lines that describe a node's state. The first matching case wins: problems with the process or the
- * session, then with the network, then the node's part in the election.
+ * session, then a lost connection. A connected node is described as a leader or a follower.
  */
 export function getNodeStatusLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
   // A node is "dead" once its session has ended, even if its process still runs.
@@ -38,6 +39,7 @@ function getDisconnectedLines(node: Node, diagram: Diagram, now: number): Status
   return [connectionLine, node.leads ? line("lead", formatLeaderRole(diagram)) : getPositionAndAgeLine(node, now)];
 }
 
+/** The first line is always the role. The second has room for one fault: an election bug, or else a network fault. */
 function getConnectedLeaderLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
   const roleLine = line("lead", formatLeaderRole(diagram));
   // `node.problem` is a bug in the node's election logic, which Zooscope has found by tracing its requests.
@@ -46,6 +48,7 @@ function getConnectedLeaderLines(node: Node, diagram: Diagram, now: number): Sta
   return [roleLine, ...getLeaderTermLines(node, now)];
 }
 
+/** Unlike a leader, a follower shows a network fault on its first line, and in preference to an election bug. */
 function getConnectedFollowerLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
   if (node.link) return [getLinkFaultLine(node.link), getPositionAndAgeLine(node, now)];
   if (node.problem) return [getPositionLine(node), line("fail", "election bug", "bug")];
@@ -75,7 +78,7 @@ function getLeaderTermLines(node: Node, now: number): StatusLine[] {
 
 /** Reduces a node's status lines to one. A failure takes precedence. */
 export function selectSingleStatusLine(node: Node, lines: readonly StatusLine[]): StatusLine {
-  // Merge the two lines of such a node, because "paused" alone would suggest that it still has its session.
+  // A paused node whose session has expired gets a combined line. "paused" alone would suggest that it has a session.
   if (isPausedWithoutSession(node)) return line("fail", "paused, session expired", "paused, no session", "paused");
   return lines.find(({ tone }) => tone === "fail") ?? lines[0]!;
 }

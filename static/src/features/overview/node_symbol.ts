@@ -58,7 +58,10 @@ function shrinkFontToFit(label: string, maxFontSize: number, discRadius: number)
   return Math.min(maxFontSize, (maxFontSize * discRadius * LABEL_FIT_RATIO) / labelWidth);
 }
 
-/** Neither has a session: a starting node has not connected yet, and an orphan is a znode without a process. */
+/**
+ * Neither has a session to draw. A starting node has not connected yet. An orphaned node is a placeholder for a
+ * candidate znode that is persistent instead of ephemeral. No session ever owned that znode, so the node is not "dead".
+ */
 function isStartingOrOrphaned(node: Node): boolean {
   return node.state === "starting" || node.state === "orphaned";
 }

@@ -8,6 +8,7 @@ import type { ScenarioRun, Summary, SummaryEntry } from "../../live/protocol";
 export const HIGHLIGHT_LEAD_MS = 100;
 /** The summary entry about a highlight is published at most this long after it. */
 const MAX_HIGHLIGHT_DELAY_MS = 5_000;
+/** The highlight can be the last event of its entry. Times are fractional, so their comparison allows for rounding. */
 const ENTRY_END_TOLERANCE_MS = 1;
 
 /**

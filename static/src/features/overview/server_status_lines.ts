@@ -20,7 +20,7 @@ export function getServerStatusLines(server: Server, now: number): [Variants, Va
     const explanation = [escapeInvisible(server.reason || "no leader elected"), "no leader"];
     return [explanation, [formatRoleDuration(server, now)]];
   }
-  return [getLoadVariants(server), getReplicationVariants(server)];
+  return [getLoadVariants(server) ?? getReachabilityVariants(server), getReplicationVariants(server)];
 }
 
 function getUnknownVariants(server: Server): Variants {
@@ -48,14 +48,19 @@ function getLinkVariants(link: string): Variants {
   return link.endsWith(" partition") ? [link, link.replace(" partition", "")] : [link];
 }
 
-function getLoadVariants(server: Server): Variants {
+/** Returns null if the server has reported neither its latency nor its connections. */
+function getLoadVariants(server: Server): Variants | null {
   const lifetimeAverage = server.latency === undefined ? "" : `avg ${formatDuration(server.latency)}`;
   const latency = server.recent_latency === undefined ? lifetimeAverage : formatDuration(server.recent_latency);
   const count = server.connections;
   const connections = count === undefined ? [] : [pluralize(count, "connection"), `${count} conn.`];
   if (latency) return [...connections.map((variant) => `${latency} · ${variant}`), latency];
-  if (connections.length) return connections;
-  // A server that does not respond to Zooscope can still have a known role. `contact` is then "lost" or "never".
+  return connections.length ? connections : null;
+}
+
+/** Describes a server that is serving. If Zooscope cannot reach it, the leader has reported it as a synced follower. */
+function getReachabilityVariants(server: Server): Variants {
+  // `contact` is absent while the server responds to Zooscope. Otherwise, it is "lost" or "never".
   const isResponding = !server.contact;
   return isResponding ? ["responding"] : ["in sync, unreachable", "unreachable"];
 }

@@ -26,6 +26,7 @@ interface BoxContent extends LineSpace {
   progressOrDuration: string[];
   isLeader: boolean;
   isFailing: boolean;
+  /** Only a following or observing server has a lag, so a failing server is never lagging. */
   isLagging: boolean;
 }
 
@@ -69,6 +70,7 @@ function layoutWithFullHeading(content: BoxContent): ServerText | null {
     return headingWidth + FULL_HEADING_SLACK <= width;
   });
   if (!headingFontSize) return null;
+  // Only this layout makes a problem bold. In every layout, the progress of a lagging server is bold.
   const firstLine = fitLine(loadOrProblem, content, { bold: isFailing, tone: getFailureTone(content) });
   const secondLine = fitLine(progressOrDuration, content, { bold: isLagging });
   return { title, role, headingFontSize, lines: [firstLine, secondLine], lineFontSize };
@@ -90,6 +92,7 @@ function layoutWithAddressHeading(content: BoxContent): ServerText {
 function layoutWithTitleHeading(content: BoxContent): ServerText {
   const { id, role, width, lineFontSize } = content;
   const headingFontSize = FONT_SIZES.medium;
+  // `firstFit` returns "" if no alternative fits, whereas `fitLine` truncates the last one.
   const title = firstFit([content.title, id], width, headingFontSize, { bold: true });
   const lines: ServerText["lines"] = mustWrapLeaderRole(content)
     ? [textLine("quorum", LEADER_STYLE), textLine("leader", LEADER_STYLE)]
@@ -113,6 +116,7 @@ function layoutWithRoleHeading(content: BoxContent): ServerText {
 
 function fitLinesUnderRole(content: BoxContent): ServerText["lines"] {
   const priorityLine = fitPriorityLine(content);
+  // The other layouts with a priority line color the role's line instead. Here, the role is in the heading.
   if (content.isFailing) return [{ ...priorityLine, tone: "fail" }, textLine("")];
   const loadLine = fitLine(content.loadOrProblem, content);
   // The first line falls back to the load if the replication progress does not fit.
@@ -135,12 +139,9 @@ function getFailureTone({ isFailing }: BoxContent): ServerTextLine["tone"] {
 /** Returns the more important status line: the problem of a failing server, and otherwise the replication progress. */
 function fitPriorityLine(content: BoxContent): ServerTextLine {
   const { loadOrProblem, progressOrDuration, isFailing, isLagging, width, lineFontSize } = content;
+  // If no description of the problem fits, fall back to its duration.
+  if (isFailing) return fitLine([...loadOrProblem, ...progressOrDuration], content);
   const style = { bold: isLagging };
-  if (isFailing) {
-    // If no description of the problem fits, fall back to its duration.
-    const { text } = fitLine([...loadOrProblem, ...progressOrDuration], content);
-    return textLine(text, style);
-  }
   // If the progress does not fit, fall back to the load. If neither fits, truncate the progress.
   const untruncatedText = firstFit([...progressOrDuration, ...loadOrProblem], width, lineFontSize, style);
   return untruncatedText ? textLine(untruncatedText, style) : fitLine(progressOrDuration, content, style);

@@ -54,7 +54,8 @@ export function anchorSteps(
     const eventKind = timeline?.events[step.event ?? ""]?.kind ?? "";
     // `also` lists the further subjects of a step that has several.
     const otherRefs = step.also ?? [];
-    // When a server fails, many clients reconnect at once. Show that step once, at the ensemble.
+    // "reconnected" is reported for clients, and also for Zooscope's own connection. Only clients reconnect in numbers,
+    // which happens when their server fails. Show that step once, at the ensemble.
     const isMassReconnect = chainInvolvesServer && eventKind === "reconnected" && otherRefs.length > 0;
     if (isMassReconnect) return [{ step, anchor: "ensemble", targetId: "" }];
 
@@ -65,7 +66,7 @@ export function anchorSteps(
 }
 
 function anchorServerStep(step: SummaryStep, eventKind: string, serverIds: readonly string[]): AnchoredStep {
-  // These events report that Zooscope itself lost ("gap") or regained its connection, so they concern no single server.
+  // In a server step, these events mean that Zooscope itself lost ("gap") or regained its connection to the ensemble.
   const concernsOwnConnection = eventKind === "gap" || eventKind === "reconnected";
   const concernsEnsemble = concernsOwnConnection || !serverIds.includes(step.ref);
   return concernsEnsemble ? { step, anchor: "ensemble", targetId: "" } : { step, anchor: "server", targetId: step.ref };

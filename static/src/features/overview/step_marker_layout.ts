@@ -39,6 +39,7 @@ function createRequest(anchoredStep: AnchoredStep, scene: DiagramScene): MarkerR
     step,
     radius,
     candidates: getCandidates(anchoredStep, scene, radius),
+    // The marker may overlap this node's ring. A server's ID matches no node, so its marker avoids all rings.
     nodeId: targetId,
     lineId: getLineId(anchoredStep, scene),
     // Only the left and right edges limit the marker, so the box needs no height.
@@ -46,7 +47,10 @@ function createRequest(anchoredStep: AnchoredStep, scene: DiagramScene): MarkerR
   };
 }
 
-/** Returns the id of the watch arc or session line on which a marker belongs, or "" if it is not on a line. */
+/**
+ * Returns the ID of the line on which a marker belongs, or "" if there is none. It is either the arc that shows that
+ * the node's watch has just fired, or the line from the node to the server that holds its session.
+ */
 function getLineId({ anchor, targetId }: AnchoredStep, scene: DiagramScene): string {
   if (anchor === "watch") return findFiredArc(targetId, scene)?.id ?? "";
   return anchor === "session" ? getSessionLineId(targetId) : "";

@@ -1,5 +1,6 @@
 // Describes the label that each event in the timeline needs: its possible texts, its style and its priority. A later
-// step places the labels. A burst is a group of nearly simultaneous events, which the timeline magnifies.
+// step places the labels. A burst is a group of nearly simultaneous events, which the timeline magnifies. A numbered
+// step is an event to which the summary above the diagram refers by a number.
 import type { TimelineEvent } from "../../live/protocol";
 import type { LabelVariant } from "./lane_label_placement";
 import type { Burst } from "./timeline_bursts";
@@ -12,6 +13,7 @@ import { findBurstAt } from "./timeline_scale";
 /** Outside bursts, an event has no label if a more important event in its row is closer than this. */
 const MIN_LABELED_DISTANCE_PX = 26;
 
+/** "leads" means that a client became its application's leader, and "leading" that a server became the ensemble's. */
 const BOLD_KINDS = new Set<TimelineEvent["kind"]>(["leads", "leading", "killed", "expired", "paused", "cut"]);
 /** The labels of these events go to the left of their symbol if there is space. */
 const LEFT_SIDE_KINDS = new Set<TimelineEvent["kind"]>([
@@ -52,6 +54,7 @@ function requestEventLabel(placed: PlacedEvent, burst: Burst | undefined, isNarr
     preferredSide: LEFT_SIDE_KINDS.has(event.kind) ? "left" : "right",
     isMinor: hasLowestPriority(placed),
     isBold,
+    // This flag colors a label red. Only the labels of time spans use it, such as the time that a node was paused.
     isFailure: false,
   };
 }

@@ -97,7 +97,8 @@ function fitForPresentation(
   const keptLaneCount = clamp(visibleLaneCount, 1, maxLanes);
   const limitedTimeline = limitLanes(timeline, range, eventChain, keptLaneCount);
 
-  // Nothing scrolls, so give the layout a viewport that holds the most lanes possible, plus the collapsed row.
+  // If the rows overflow the viewport, the layout sorts the lanes by importance. To keep their order, pass a viewport
+  // that always has room for every kept lane, plus the collapsed row.
   const maxRowCount = PRESENTATION_MAX_LANES + 1;
   const viewport = createViewport({ width, laneHeight, visibleLaneCount: maxRowCount });
   const layout = layoutTimeline(limitedTimeline, range, eventChain, viewport);

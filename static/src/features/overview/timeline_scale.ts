@@ -44,6 +44,7 @@ export function createTimelineScale(
   const candidates = bursts
     .filter((burst) => burst.start >= start && burst.end <= end)
     .sort((a, b) => getPriority(b) - getPriority(a) || b.start - a.start);
+  // The result has the bursts that get extra width, sorted by time. `paddingMs` is also magnified on each side of them.
   const allocations = allocateBurstWidths(candidates, durationMs, width);
   const pixelsPerMs = getUnmagnifiedPixelsPerMs(allocations, durationMs, width);
   const { segments, magnifiedBursts } = buildSegments({ start, end, left, right }, allocations, pixelsPerMs);

@@ -40,6 +40,7 @@ export function estimateVisibleLaneCount({
   windowHeight: number;
   timelineWidth: number;
 }): number {
+  // A narrow timeline suggests a phone, where the lanes do not shrink to fit the window's height.
   if (timelineWidth < NARROW_TIMELINE_WIDTH_PX) return DEFAULT_LANE_ESTIMATE;
   return windowHeight < SHORT_WINDOW_HEIGHT_PX ? SHORT_WINDOW_LANE_ESTIMATE : DEFAULT_LANE_ESTIMATE;
 }

@@ -1,4 +1,4 @@
-// Lays out each watch as an arc between two nodes (client processes): from the watcher to the owner of the watched znode.
+// Lays out each watch as an arc between two nodes (client processes): from the watcher to the watched znode's owner.
 // The nodes are arranged in a grid, whose cells are called slots and are numbered row by row.
 import { escapeInvisible } from "../../format/names";
 import type { Diagram, Node } from "../../live/protocol";
@@ -8,7 +8,6 @@ import { getWatchedNodes } from "./node_state";
 import { getSlotCenter, type SlotGrid } from "./slot_grid";
 
 const FIRED_WATCH_FADE_MS = 10_000;
-/** An arc across fewer columns stays low even if it is the longest one, unless it spans the whole row. */
 const MIN_COLUMNS_FOR_FULL_HEIGHT = 4;
 const MAX_LABEL_LENGTH = 4;
 /** The space above the highest arc, in SVG units. */
@@ -69,7 +68,10 @@ export function layoutWatchArcs(diagram: Diagram, slots: SlotGrid, selectedId: s
   return arcs.toSorted((a, b) => PAINT_ORDER[a.emphasis] - PAINT_ORDER[b.emphasis]);
 }
 
-/** Arcs get higher with their width. Returns the width at which an arc has the full height. */
+/**
+ * Arcs get higher with their width. Returns the width at which an arc has the full height, which is normally that of
+ * the longest arc. If all arcs are short, a minimum width applies instead, so that they stay low.
+ */
 function getFullHeightSpan(diagram: Diagram, slots: SlotGrid): number {
   const wholeRowSpan = slots.columns - 1;
   const minSpan = Math.min(MIN_COLUMNS_FOR_FULL_HEIGHT, wholeRowSpan);
@@ -101,6 +103,7 @@ function layoutArrow(watcher: Node, watched: Node, slots: SlotGrid, fullHeightSp
     return layoutStub(from, slots, escapeInvisible(watched.numeral).slice(0, MAX_LABEL_LENGTH));
   }
   const maxHeight = slots.arcHeight - (slots.rows === 1 ? SINGLE_ROW_TOP_MARGIN : MULTI_ROW_TOP_MARGIN);
+  // The leader is drawn with a crown, which the end of the arc must avoid.
   const targetHasCrown = watched.leads;
   return layoutArc(from, to, slots.ringRadius, maxHeight, fullHeightSpan, targetHasCrown);
 }

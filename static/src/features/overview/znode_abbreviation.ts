@@ -20,7 +20,7 @@ export function fitZnodeName(path: string, width: number, fontSize: number): Seq
   const fullName = splitZnodeName(path);
   const { prefix, zeros, digits } = fullName;
   if (!digits) return { prefix: truncateNameToWidth(prefix, [], width, fontSize), zeros: "", digits: "" };
-  // For "c_0000000012": "c_…0000000012", "c_…0012" and "c_…12", and then the same without "c_".
+  // "member_0000000012" becomes "…0000000012", "…0012" or "…12". A short prefix is kept if possible, as in "c_…0012".
   const abbreviations = [abbreviatePrefix(prefix), "…"].flatMap((shortPrefix) =>
     [zeros, zeros.slice(0, 2), ""].map((shortZeros) => ({ prefix: shortPrefix, zeros: shortZeros, digits })),
   );
@@ -46,16 +46,18 @@ export function fitInlineZnodeName(
   const shortPrefixes = [abbreviatePrefix(fullName.prefix), "…", ""];
   const candidates =
     slotWidth < MIN_SLOT_WIDTH_FOR_ZNODE_PREFIX ? [withPrefix("")] : [fullName, ...shortPrefixes.map(withPrefix)];
-  const digitsWidth = textWidth(digits, fontSize, { bold: true });
+  const digitsWidth = textWidth(digits, fontSize, { bold: true }); // The digits are drawn in bold.
   const fits = ({ prefix, zeros }: SequentialName): boolean =>
     textWidth(prefix + zeros, fontSize) + digitsWidth + ZNODE_PADDING <= width;
   return candidates.find(fits) ?? null;
 }
 
+/** Returns the approximate width of a name. It ignores that the digits are drawn in bold. */
 export function getZnodeWidth({ prefix, zeros, digits }: SequentialName, fontSize: number): number {
   return textWidth(prefix + zeros + digits, fontSize);
 }
 
+/** The ellipsis stands for a long prefix, and for any leading zeros that the caller omits. */
 function abbreviatePrefix(prefix: string): string {
   return prefix.length > MAX_RETAINED_PREFIX_LENGTH ? "…" : `${prefix}…`;
 }

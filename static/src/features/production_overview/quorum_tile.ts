@@ -31,7 +31,8 @@ export function getQuorumTile({ ensemble, connection, now }: ViewState): Tile {
   const chart = html`<span class="tile-servers" aria-hidden="true">${icons}</span>`;
   const quorumTile = { ...tile, ...describeQuorum(ensemble.quorum), chart };
   if (!connection.stale) return quorumTile;
-  // The data is out of date, so keep the last known value, but replace the note with a timestamp.
+  // The data is out of date, so keep the last known value, but replace the note with a timestamp. `now` is the time of
+  // the displayed data, which stops advancing while the connection is stale.
   return { ...quorumTile, note: `as of ${formatTimeOfDay(now)}`, tone: "stale" };
 }
 

@@ -29,8 +29,10 @@ export interface SessionColumn {
   needsServers?: boolean;
   /** Hides the column unless this is true for at least one session on the page. */
   hasValue?: (session: Session) => boolean;
-  /** A CSS class for cells that have their own layout. On phones, such cells are not prefixed with the label. */
+  /** A CSS class for cells that have their own layout. */
   className?: string;
+  /** On phones, each row is a card in which the label precedes the value. This omits the label. */
+  hidesLabelInCard?: boolean;
 }
 
 /** The columns of the sessions table, from left to right. The first one is the row header. */
@@ -47,6 +49,7 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
     render: expiryCell,
     sort: { order: "expires", label: "expiry time" },
     className: "sessions-expires",
+    hidesLabelInCard: true,
   },
   {
     label: "Server",
@@ -101,6 +104,7 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
     label: "Roles",
     render: rolesCell,
     className: "sessions-roles",
+    hidesLabelInCard: true,
   },
 ];
 

@@ -21,7 +21,7 @@ export function renderPreview(sessionId: string, preview: ExpiryPreview): Templa
   return html`<p class="dialog-subject">${describeSession(sessionId, preview)}</p>
     <p>Zooscope takes over the session and closes it. You cannot undo this.</p>
     ${renderDeletions(preview)} ${isTreePartial ? partialTreeNote : nothing} ${renderImpacts(preview)}
-    ${warnings.length ? html`<p class="sessions-warnings">${otherWarnings.join(" ")}</p>` : nothing}`;
+    ${otherWarnings.length ? html`<p class="sessions-warnings">${otherWarnings.join(" ")}</p>` : nothing}`;
 }
 
 /** Returns the session's ID, followed by its client and its server if they are known. */
@@ -59,12 +59,13 @@ function renderDeletions(preview: ExpiryPreview): TemplateResult {
 /** Lists the effects on the groups (elections, locks and registries) in which the session takes part. */
 function renderImpacts({ impacts = [], group_count: groupCount = 0 }: ExpiryPreview): unknown {
   if (!impacts.length) return nothing;
-  const overflowItem = renderOverflowItem({ total: groupCount, listed: MAX_LISTED_ITEMS });
+  const listedImpacts = impacts.slice(0, MAX_LISTED_ITEMS);
+  const overflowItem = renderOverflowItem({ total: groupCount, listed: listedImpacts.length });
   return html`<h3 class="sessions-subheading">${pluralize(groupCount, "group")} affected</h3>
-    ${renderImpactList(impacts.slice(0, MAX_LISTED_ITEMS), overflowItem)}`;
+    ${renderImpactList(listedImpacts, overflowItem)}`;
 }
 
 /** Renders the last item of a list that was too long to show in full. */
 function renderOverflowItem({ total, listed }: { total: number; listed: number }): unknown {
-  return total > MAX_LISTED_ITEMS ? html`<li class="more">and ${formatCount(total - listed)} more</li>` : nothing;
+  return total > listed ? html`<li class="more">and ${formatCount(total - listed)} more</li>` : nothing;
 }

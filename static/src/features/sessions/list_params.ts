@@ -53,6 +53,10 @@ export class SessionListParams {
     this.goToPage(1);
   }
 
+  setFilter(text: string): void {
+    this.changeQuery(this.filter, text);
+  }
+
   sortBy(order: SessionOrder, { reverse }: { reverse: boolean }): void {
     this.reverse.value = reverse ? "yes" : "no";
     this.changeQuery(this.order, order);

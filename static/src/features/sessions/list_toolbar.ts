@@ -37,7 +37,7 @@ export class SessionListToolbar {
         .label=${"Search sessions"}
         .placeholder=${isDataDirectory ? "Name, session ID or path" : "Name, address, session ID or path"}
         .value=${this.params.filter.value}
-        .onChange=${(text: string) => this.params.changeQuery(this.params.filter, text)}
+        .onChange=${(text: string) => this.params.setFilter(text)}
       ></zs-filter-field>
       <div class="segments sessions-segments" role="group" aria-label="Session filter">
         ${subsets.map((subset) => this.renderSubsetButton(subset, sessions))}

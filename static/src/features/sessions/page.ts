@@ -60,9 +60,8 @@ export class SessionsPage extends AppComponent {
   protected override willUpdate(): void {
     const request = this.services.navigation.takeSessionRequest();
     if (!request) return;
-    const { id, history: wantsWrites } = request;
-    if (wantsWrites) this.showWrites(id);
-    else this.showDetails(id);
+    if (request.showWrites) this.showWrites(request.id);
+    else this.showDetails(request.id);
   }
 
   private showDetails(sessionId: string): void {
@@ -70,7 +69,7 @@ export class SessionsPage extends AppComponent {
     this.tab.value = "sessions";
     listParams.subset.value = "all";
     listParams.expandedId.value = sessionId;
-    listParams.changeQuery(listParams.filter, sessionId);
+    listParams.setFilter(sessionId);
   }
 
   private showWrites(sessionId: string): void {

@@ -74,6 +74,8 @@ export class SessionDetails extends AppComponent {
   /** Renders the "Expire session" button. If the backend would refuse the request, renders its reason instead. */
   private renderExpireButton({ refusal }: ExpiryPreview): unknown {
     if (!this.view.permissions.has("session.expire")) return nothing;
+    // "too-large" is a danger that the user must fix: the session owns so many ephemeral znodes that the transaction
+    // that closes it could take the ensemble down, even if the session just times out.
     if (refusal?.code === "too-large") return note("problem", `${refusal.message} ${refusal.hint ?? ""}`);
     if (refusal) return renderMutedNote(refusal.message);
     const isDisconnected = this.view.connection.stale;

@@ -87,11 +87,11 @@ function renderRow(row: SessionRow, columns: readonly SessionColumn[], options: 
 }
 
 function renderCell(column: SessionColumn, cell: CellContext, isRowHeader: boolean): TemplateResult {
-  const { label, className } = column;
+  const { label, className, hidesLabelInCard } = column;
   const classes = classMap({ ...getLayoutClasses(column), ...(className ? { [className]: true } : {}) });
   if (isRowHeader) return html`<th scope="row" class=${classes}>${column.render(cell)}</th>`;
-  // Cards have no header row, so CSS prefixes each value with `data-name`. A cell with its own class has no prefix.
-  return html`<td class=${classes} data-name=${className ? nothing : label}>${column.render(cell)}</td>`;
+  // Cards have no header row, so CSS prefixes each value with `data-name`.
+  return html`<td class=${classes} data-name=${hidesLabelInCard ? nothing : label}>${column.render(cell)}</td>`;
 }
 
 function getLayoutClasses({ isNumeric = false, isSecondary = false }: SessionColumn): Record<string, boolean> {

@@ -109,6 +109,7 @@ export class ChildList implements ChildSource {
   /** Records the index of a child whose page is not loaded, so that the tree can scroll to it. */
   rememberIndex(name: string, index: number): void {
     this.lastKnownIndexes.set(name, index);
+    // Once a page is subscribed, it supplies the total. Until then, raise the estimate so that this child has a row.
     if (this.pages.size === 0) this.total = Math.max(this.total, index + 1);
   }
 

@@ -73,7 +73,9 @@ export class TreePanel extends AppComponent {
     services.tree.setView(view, this.isSummaryVisible);
     const inputs = [
       view.page,
+      // `rootBar` passes the rendered view to its menu, which disables write actions while the connection is stale.
       view.connection.stale,
+      // The store is frozen while the page is paused or shows the past. `znodeActions` then offers no actions.
       services.store.frozen,
       services.permissions.paths,
       services.znodeSelection.paths.join("\0"),

@@ -17,6 +17,9 @@ import type { Tombstone } from "./layout";
 
 const LARGE_CHILD_COUNT = 1_000;
 
+/** Truncation can keep the part of a name that differs from its siblings, but a row is rendered without them. */
+const NO_SIBLING_NAMES: readonly string[] = [];
+
 /** The signs that mark a row as recently changed, with their descriptions for screen readers. */
 const CHANGE_LABELS = { "": "", "+": "just created", "~": "data just changed", "±": "children just changed" } as const;
 export type ChangeSign = keyof typeof CHANGE_LABELS;
@@ -92,7 +95,7 @@ function renderName(name: string, depth: number, isSequential: boolean, tooltip:
   // The children of the root are shown with a leading slash.
   const text = depth === 1 ? `/${name}` : name;
   if (isSequential || escapeInvisible(text) !== text) return renderZnodeName(text, { sequential: isSequential });
-  return renderTruncatedName(text, [], tooltip);
+  return renderTruncatedName(text, NO_SIBLING_NAMES, tooltip);
 }
 
 /** Renders the most relevant fact about a znode: its owner, its child count or its size. */

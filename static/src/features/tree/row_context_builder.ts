@@ -44,6 +44,7 @@ export class RowContextBuilder {
       now: this.fadeTime,
       selectedPath: highlights.selectedPath,
       ownedPaths: new Set(highlights.ownedPaths),
+      // The event summary numbers its steps, and a row shows the numbers of those that mention its znode.
       stepsByPath: getStepsByPath(highlights),
       isExpanded: tree.isExpanded,
       activeLine: tree.activeLine,
@@ -55,7 +56,7 @@ export class RowContextBuilder {
   /** Returns the time of the displayed state. `view.now` does not advance by itself, so this adds the view's age. */
   private getDisplayedTime(): number {
     const { view } = this;
-    // Time stands still while the view is frozen.
+    // The view is frozen while playback is paused, or while the live data is stale.
     const viewAgeMs = view?.frozen ? 0 : performance.now() - this.viewReceivedAt;
     return (view?.now ?? 0) + viewAgeMs;
   }

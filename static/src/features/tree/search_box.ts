@@ -130,7 +130,7 @@ export class TreeSearchBox extends AppComponent {
     }
   };
 
-  /** Opens the highlighted hit, or else the entered path, or else the first hit. */
+  /** Opens the highlighted hit, or else the entered path, or else the first hit. Otherwise, it may retry the search. */
   private async openBestMatch(): Promise<void> {
     const { search } = this;
     const hasHighlightedHit = search.activeIndex >= 0;
@@ -138,7 +138,8 @@ export class TreeSearchBox extends AppComponent {
     // An empty field is treated as an invalid path, so that the user sees an error message.
     if (search.isPath || !search.text) return this.goToEnteredPath();
     if (search.hits.length) return this.openHit(0);
-    // `results` has an entry for "name" and one for "data" once the backend has responded, even with zero hits.
+    // Retry a search that failed or was canceled before it had a result. One that found nothing is not repeated: it has
+    // a result with zero hits. Names are always searched unless the text is a path, so checking them is enough.
     const hasNameSearchResponded = Boolean(search.results.name);
     if (!hasNameSearchResponded) search.run();
   }
@@ -217,6 +218,7 @@ export class TreeSearchBox extends AppComponent {
     </div>`;
   }
 
+  /** The results end with the heading "All znodes", which labels the tree that the panel renders below them. */
   private renderResults(hits: readonly SearchHit[]): TemplateResult {
     const { search } = this;
     // `hits` is a new array on every render, so `guard` compares its sources instead: the regular results, those of

@@ -15,7 +15,7 @@ interface ChildListing {
 
 /**
  * Positions tombstones among the loaded pages of children, and returns them in display order. Drops a tombstone if it
- * does not match the filter, if its child exists, or if its neighbors are not loaded.
+ * does not match the filter, if its child exists, or if no single loaded page contains its neighbors.
  */
 export function placeTombstones(
   tombstones: readonly Tombstone[],
@@ -37,11 +37,15 @@ export function placeTombstones(
   });
 }
 
-/** Returns the index that a deleted child would have among all children, or undefined if no page covers it. */
+/**
+ * Returns the index that a deleted child would have among all children, or undefined if no page covers it. Pages can
+ * overlap, so a name at the edge of one may lie inside another. A name between two adjacent pages is not covered.
+ */
 function findInsertionIndex(name: string, pages: readonly Children[], listing: ChildListing): number | undefined {
+  const sortOrder = listing.order;
   // A page lists the names of consecutive children, starting with the child at index `offset`.
   for (const { offset = 0, order: names } of pages) {
-    const position = findPosition(name, names, listing.order);
+    const position = findPosition(name, names, sortOrder);
     const mayBeInEarlierPage = position === 0 && offset > 0;
     const mayBeInLaterPage = position === names.length && offset + position < listing.total;
     if (!mayBeInEarlierPage && !mayBeInLaterPage) return offset + position;

@@ -62,7 +62,8 @@ export class TreeDom {
     for (let lineNumber = from; lineNumber < to; lineNumber += 1) lines.push([lineNumber, layout.at(lineNumber)!]);
     this.hasPlaceholders = lines.some(([, line]) => line.kind === "znode" && !line.row);
 
-    // `shift` is the distance from a line's position in the list to its position on the canvas.
+    // Browsers limit an element's height, so the canvas can be shorter than a huge list. `shift` is then the distance
+    // from a line's position in the list to its position on the canvas.
     const { canvasHeight, shift } = this.viewport;
     this.setHeight(canvasHeight);
     this.rows.render(lines, context, shift);

@@ -109,10 +109,11 @@ export class TreeRenderer {
     const didReveal = this.tree.revealPendingPath();
     if (didReveal) return;
 
-    // Children are loaded in pages, and a layout uses the pages that were in view when it was built.
+    // Children are loaded in pages, and the layout is built around the page that is in view. If scrolling has brought
+    // another page into view, the layout may lack its rows, so rebuild it.
     const { from, to } = viewport.getLineRange();
-    const areOtherPagesInView = model.cache.setVisibleRanges(model.layout.getRangesByParent(from, to));
-    if (areOtherPagesInView) this.buildLayoutInPlace();
+    const hasVisiblePageChanged = model.cache.setVisibleRanges(model.layout.getRangesByParent(from, to));
+    if (hasVisiblePageChanged) this.buildLayoutInPlace();
 
     this.writeDom(dom);
     viewport.saveAnchors(model.layout);

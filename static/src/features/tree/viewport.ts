@@ -12,11 +12,12 @@ const ANCHOR_COUNT = 6;
  *
  * The tree is a list of lines, and the lines in view are rendered as rows on the canvas, which is the element that
  * scrolls. The viewport tracks two positions: `top` in the list, and `scrollTop` on the canvas. They are usually equal.
+ * If the list is taller than browsers allow the canvas to be, it is compressed, and `scale` converts between the two.
  *
  * When lines are inserted or removed above the viewport, the visible rows should stay in place on screen. Moving all
  * rows on the canvas and scrolling by the same distance would repaint them on every update. Instead, only `top`
- * changes, and the rows are drawn with an offset, `shift`. The resulting mismatch between `top` and `scrollTop` is
- * called drift, and `syncScrollTop` removes it later.
+ * changes, and the rows are drawn with an offset, `shift`. `top` then differs from the position that `scale`
+ * gives for `scrollTop`. That difference is called drift, and `syncScrollTop` removes it later.
  */
 export class Viewport {
   height = 0;
@@ -31,15 +32,12 @@ export class Viewport {
     return this.scale.canvasHeight;
   }
 
-  /** The distance from a line's position in the list to its position on the canvas. */
+  /** The distance from a line's position in the list to its position on the canvas, due to drift and compression. */
   get shift(): number {
     return this.scrollTop - this.top;
   }
 
-  /**
-   * Whether the list is taller than the canvas, whose height browsers limit. Scrolling the canvas by one pixel then
-   * moves the list by more than one, so every scroll event changes `shift`.
-   */
+  /** If true, scrolling the canvas by one pixel moves the list by more, so every scroll event changes `shift`. */
   get isCompressed(): boolean {
     return this.scale.isCompressed;
   }
@@ -70,8 +68,8 @@ export class Viewport {
     if (Math.abs(scrollTop - this.scrollTop) < 1) return false;
     // Discard the drift at either end, so that the ends of the scroll bar match the ends of the list. Anywhere else,
     // keep the drift, because discarding it could move the rows against the direction of scrolling.
-    const isAtEnd = scrollTop <= 0 || scrollTop >= this.canvasHeight - this.height;
-    const drift = isAtEnd ? 0 : this.top - this.scale.toListTop(this.scrollTop);
+    const isAtEitherEnd = scrollTop <= 0 || scrollTop >= this.canvasHeight - this.height;
+    const drift = isAtEitherEnd ? 0 : this.top - this.scale.toListTop(this.scrollTop);
     this.scrollTop = scrollTop;
     this.top = this.clamp(this.scale.toListTop(scrollTop) + drift);
     return true;

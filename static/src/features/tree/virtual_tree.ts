@@ -26,7 +26,8 @@ const FALLBACK_HEIGHT_PX = 600;
 /**
  * Navigates the znode tree: expands znodes, tracks the line with the keyboard focus, and scrolls to znodes.
  *
- * The tree is a flat list of numbered lines. User input renders at once, and data changes wait for an animation frame.
+ * The tree is a flat list of numbered lines. `viewport.top` and `renderer.scrollTo` use pixels from the start of that
+ * list. User input renders at once, and data changes wait for an animation frame.
  */
 export class VirtualTree implements RenderableTree {
   readonly renderer: TreeRenderer;
@@ -219,7 +220,8 @@ export class VirtualTree implements RenderableTree {
       ...this.getChildQuery(parent),
       parent,
       depth,
-      // `shift` converts a position in the list to a position in the scroll container.
+      // Unlike `scrollTo`, CSS needs a position in the scroll container, which is `shift` away from that in the list.
+      // They differ if the list exceeds the browser's height limit, or if lines above the viewport have changed.
       topPx: lineNumber * ROW_HEIGHT_PX + this.viewport.shift,
       onOrderChange: (order) => this.setChildQuery(parent, { order }),
       onFilterInput: (filter) => {

@@ -191,7 +191,8 @@ export class ZnodeSearch extends Observable {
     return store.live.subscribe(topic, (result) => {
       const activeHit = this.hits[this.activeIndex];
       this.problem = store.problem(topic);
-      // If either field has a problem or no result, discard the results of both.
+      // `result` is null if the bridge has ended the subscription, for example because the query is invalid. A failure
+      // clears the hits of both fields. They return, and `problem` is replaced, with each topic's next update.
       if (this.problem || !result) this.results = {};
       else this.results = { ...this.results, [field]: result };
       // Hits are inserted and removed, so follow the active one to its new index.

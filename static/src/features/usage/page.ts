@@ -22,8 +22,8 @@ const INITIAL_ROW_COUNT = 30;
 const REFRESH_INTERVAL_MS = 60_000;
 const REQUEST_TIMEOUT_MS = 60_000;
 const HOUR_MS = 3_600_000;
-/** A history counts as complete if it covers this fraction (about 97%) of the selected time range. */
-const MIN_HISTORY_COVERAGE = 35 / 36;
+/** A history still counts as complete if it is this much too short for each hour of the selected time range. */
+const HISTORY_TOLERANCE_MS = 100_000;
 const ALL_TIME = "0";
 
 /** Shows which subtrees use the most storage, and which grow the fastest. */
@@ -35,7 +35,8 @@ export class UsagePage extends AppComponent {
   private readonly hours = new QueryParam<string>(this, "hours", "24", ["1", "24", ALL_TIME]);
 
   private readonly task = new Task(this, {
-    // The last argument is unused. It only reruns the task when a data directory has finished loading.
+    // Zooscope can read a ZooKeeper data directory offline instead of connecting to a cluster. The last argument only
+    // serves to rerun the task when that directory has finished loading.
     args: () => [this.hours.value, this.isLive, this.view.status?.data_directory?.loading] as const,
     task: ([hours, isLive], { signal }) => (isLive ? this.load(hours, signal) : initialState),
   });
@@ -102,7 +103,7 @@ export class UsagePage extends AppComponent {
     // The history covers the period from `since` to `at`, which is when the usage was calculated.
     const historyMs = at - since;
     const hours = this.hours.value;
-    const requiredHistoryMs = hours === ALL_TIME ? 0 : Number(hours) * HOUR_MS * MIN_HISTORY_COVERAGE;
+    const requiredHistoryMs = hours === ALL_TIME ? 0 : Number(hours) * (HOUR_MS - HISTORY_TOLERANCE_MS);
     if (historyMs >= requiredHistoryMs) return nothing;
     return html`<p class="usage-note">The history starts ${formatDuration(historyMs)} ago.</p>`;
   }

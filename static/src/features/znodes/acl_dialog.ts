@@ -151,8 +151,8 @@ export class AclDialog extends Dialog {
   }
 
   private renderConflict(conflicting: ZnodeAcl): TemplateResult {
-    const warningTone = "unknown";
-    return html`${note(warningTone, CONFLICT_WARNING)} ${aclList(conflicting.entries)}
+    // A note with the tone "unknown" is styled as a warning.
+    return html`${note("unknown", CONFLICT_WARNING)} ${aclList(conflicting.entries)}
       <button type="button" class="btn-text" @click=${() => this.resetTo(conflicting)}>
         Reset to the current version
       </button>`;

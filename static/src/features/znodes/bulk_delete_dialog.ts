@@ -33,6 +33,7 @@ const SUBTREE_RULE = "A znode with children is deleted recursively, up to the nu
 /** Deletes the selected znodes with their descendants. */
 @customElement("zs-bulk-delete-dialog")
 export class BulkDeleteDialog extends Dialog {
+  /** Becomes the dialog's `data-kind` attribute, by which CSS makes the dialogs for many znodes wider. */
   readonly kind = "many";
 
   @state() private confirmation = "";
@@ -151,6 +152,7 @@ export class BulkDeleteDialog extends Dialog {
   /** Deletes a subtree in a background job and waits for it. The job deletes no more znodes than were confirmed. */
   private async deleteSubtree(path: string, confirmedCount: number) {
     const { jobs } = this.services;
+    // `znodes` records the count that the user saw, and `max_znodes` is the limit that the job enforces.
     const body = { path, confirm: path, znodes: confirmedCount, max_znodes: confirmedCount };
     const outcome = await jobs.start("/api/jobs/delete", { body });
     if (!outcome.ok) return outcome;

@@ -33,6 +33,7 @@ export class DeleteDialog extends Dialog {
   private readonly znode = new ZnodeSubscription(this, () => this.path);
   /** Warns if the ACL cannot be restored after the deletion, because ZooKeeper hides its password digests. */
   private readonly hiddenAclWarning = new HiddenAclCheck(this, () => this.path);
+  /** Offers to download an export of the znode before it is deleted. */
   private readonly backup = new BackupController(this, () => [this.path]);
   private readonly form = new FormController(this, {
     describe: () => `Delete ${truncateName(this.path)}`,
@@ -51,11 +52,10 @@ export class DeleteDialog extends Dialog {
 
   private get isValid(): boolean {
     const latest = getRevision(this.znode.value);
-    const isBackupRunning = this.backup.pendingLabel !== "";
-    if (!latest || this.childCount > 0 || isBackupRunning) return false;
+    if (!latest || this.childCount > 0 || this.backup.isRunning) return false;
     // A re-created znode is a different znode, so the user must first click "Continue with the new znode".
     if (compareRevisions(this.accepted, latest) === "recreated") return false;
-    // For a znode that has only changed, it is enough that the user can see the change.
+    // Other changes need only be visible. Reject a submit if one has arrived but has not been rendered yet.
     return compareRevisions(this.displayed, latest) === "same";
   }
 

@@ -160,7 +160,7 @@ export class ZnodePane extends AppComponent {
     const { view, path, isDeleted } = this;
     const tab = this.tab.value;
     // For a deleted znode, the link to its owner opens that session's writes instead of its details.
-    const showSession = (id: string): void => this.services.navigation.showSession({ id, history: isDeleted });
+    const showSession = (id: string): void => this.services.navigation.showSession({ id, showWrites: isDeleted });
     const watchers = keyed(path, html`<zs-znode-watchers .path=${path}></zs-znode-watchers>`);
     return html`${isDeleted ? this.renderDeletionNotice() : nothing}
       ${znode.summary && !isDeleted ? html`<p class="znode-message">${renderEscaped(znode.summary)}</p>` : nothing}

@@ -59,8 +59,7 @@ export class RecursiveDeleteDialog extends Dialog {
   private get isValid(): boolean {
     const { limit, znodeCount } = this;
     const isWithinLimit = znodeCount > 0 && limit !== null && znodeCount <= limit;
-    const isBackupRunning = this.backup.pendingLabel !== "";
-    return isWithinLimit && this.confirmation === this.path && !isBackupRunning;
+    return isWithinLimit && this.confirmation === this.path && !this.backup.isRunning;
   }
 
   protected override render(): TemplateResult {

@@ -5,12 +5,20 @@ import { type Fixture, mountDialog } from "../../support/mount";
 
 const RULES = { lag: { kind: "lag", above: 100 }, down: { kind: "server-down" } };
 
-/** Opens the list of `RULES`. A test of a rule finds that it would not fire, and fails to notify the receiver "ops". */
+/** The response to "Send test notification". */
+const TEST_NOTIFICATION_RESULT = {
+  description: "a server lags",
+  has_data: true,
+  messages: [], // The alerts that the rule would raise now. There are none, so its condition is not met.
+  deliveries: { ops: "timed out" }, // The error for each receiver.
+};
+
+/** Opens the list of `RULES`. */
 function openRuleList(): Promise<Fixture> {
   const server = new FakeApi();
   server.handlers.push(({ pathname }) =>
     pathname === "/api/alerts/test"
-      ? { description: "a server lags", has_data: true, deliveries: { ops: "timed out" } }
+      ? TEST_NOTIFICATION_RESULT
       : { rules: RULES, receivers: ["ops"], user: "ann", changed_at: 0 },
   );
   return mountDialog(new RuleListDialog(), { server });

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { sample } from "../../../gallery/samples";
 import "../../../src/features/applications";
 import { getLeaderBarHours } from "../../../src/features/applications/leader_bar";
-import { showsApplicationList } from "../../../src/features/overview";
+import { hasApplicationList } from "../../../src/features/overview";
 import type { ViewState } from "../../../src/live/view";
 import { mount } from "../../support/mount";
 
@@ -22,11 +22,11 @@ const mountPanel = (overrides: Partial<ViewState> = {}, url = "/") =>
 const row = (path: string) => `a[href$="${encodeURIComponent(path)}"]`;
 
 it("replaces the diagram, except in the lab and for an application in presentation mode", () => {
-  expect(showsApplicationList(VIEW)).toBe(true);
-  expect(showsApplicationList({ ...VIEW, presentationMode: true })).toBe(true);
-  expect(showsApplicationList({ ...VIEW, presentationMode: true, group: "/kafka" })).toBe(false);
+  expect(hasApplicationList(VIEW)).toBe(true);
+  expect(hasApplicationList({ ...VIEW, presentationMode: true })).toBe(true);
+  expect(hasApplicationList({ ...VIEW, presentationMode: true, group: "/kafka" })).toBe(false);
   // The "failover" sample is a lab.
-  expect(showsApplicationList(sample("failover"))).toBe(false);
+  expect(hasApplicationList(sample("failover"))).toBe(false);
 });
 
 describe("the application list", () => {

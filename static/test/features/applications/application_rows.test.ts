@@ -11,11 +11,12 @@ function hdfs(path: string, fields: Partial<Group> = {}): Group {
   return application(path, { layout: "HDFS", memberNames: ["nn1"], leaderName: "nn1", ...fields });
 }
 
-/** 60 ClickHouse applications at /t/0 to /t/59. Only /t/7 needs attention. */
-const clickHouseApplications = Array.from({ length: 60 }, (_, index) => {
-  const state = index === 7 ? "attention" : "ok";
-  return application(`/t/${index}`, { layout: "ClickHouse", memberNames: ["a"], state });
-});
+/** Returns `count` healthy ClickHouse applications at /tables/t0, /tables/t1 and so on, named t0, t1 and so on. */
+function clickHouseTables(count: number): Group[] {
+  return Array.from({ length: count }, (_, index) =>
+    application(`/tables/t${index}`, { layout: "ClickHouse", memberNames: ["replica"] }),
+  );
+}
 
 /** Returns the name of each row. A row that stands for many collapsed applications is formatted as "COUNT LAYOUT". */
 function getRowNames(groups: readonly Group[], { filter = "", expandedLayouts = [] as string[] } = {}): string[] {
@@ -30,27 +31,44 @@ it("puts problems first and unrecognized layouts last", () => {
   expect(getRowNames(groups)).toEqual(["d", "c", "b", "/a/sync"]);
 });
 
-it("collapses many applications of one layout, except those that need attention", () => {
-  const groups = [...clickHouseApplications, hdfs("/b")];
-  expect(getRowNames(groups)).toEqual(["7", "59 ClickHouse", "b"]);
+it("sorts applications in the same state by name, not by path", () => {
+  expect(getRowNames([hdfs("/a/second"), hdfs("/b/first")])).toEqual(["first", "second"]);
 });
 
-it("lists the 59 applications of an expanded layout in addition to the 3 rows of the collapsed list", () => {
-  const groups = [...clickHouseApplications, hdfs("/b")];
-  expect(getRowNames(groups, { expandedLayouts: ["ClickHouse"] })).toHaveLength(59 + 3);
+it("collapses many applications of one layout, except those that need attention", () => {
+  const lagging = application("/tables/lagging", {
+    layout: "ClickHouse",
+    memberNames: ["replica"],
+    state: "attention",
+  });
+  const groups = [hdfs("/warehouse"), ...clickHouseTables(59), lagging];
+  // The collapsed row takes the place of its first application, "t0", which sorts before "warehouse".
+  expect(getRowNames(groups)).toEqual(["lagging", "59 ClickHouse", "warehouse"]);
+});
+
+it("lists the applications of an expanded layout after its row", () => {
+  const lagging = application("/tables/lagging", {
+    layout: "ClickHouse",
+    memberNames: ["replica"],
+    state: "attention",
+  });
+  const groups = [hdfs("/warehouse"), ...clickHouseTables(59), lagging];
+  const tableNames = Array.from({ length: 59 }, (_, index) => `t${index}`);
+  const rowNames = getRowNames(groups, { expandedLayouts: ["ClickHouse"] });
+  expect(rowNames).toEqual(["lagging", "59 ClickHouse", ...tableNames, "warehouse"]);
 });
 
 it("collapses nothing if all applications have the same layout", () => {
-  expect(getRowNames(clickHouseApplications)).toHaveLength(60);
+  expect(getRowNames(clickHouseTables(60))).toHaveLength(60);
 });
 
 it("filters by path, layout, name and member", () => {
-  const groups = [...clickHouseApplications, hdfs("/b")];
+  const groups = [...clickHouseTables(60), hdfs("/b")];
   expect(getRowNames(groups, { filter: "hdfs" })).toEqual(["b"]);
   // Every word must match: the first is a member, and the second is a path.
   expect(getRowNames(groups, { filter: " NN1 /b" })).toEqual(["b"]);
-  // This matches /t/5 and /t/50 to /t/59.
-  expect(getRowNames(groups, { filter: "/t/5" })).toHaveLength(11);
+  // This matches t5 and t50 to t59.
+  expect(getRowNames(groups, { filter: "/tables/t5" })).toHaveLength(11);
 });
 
 it("keeps the previous order, with a placeholder for a removed row", () => {

@@ -87,9 +87,9 @@ it("refreshes at once when the application's status changes", async () => {
 });
 
 it("shows the progress of the first update instead of an empty table", async () => {
-  // The first response says that the table is 40% built. The second one is complete.
-  const responses = [{ ...ONE_ROW_RESPONSE, rows: [], matching: 0, progress: 0.4 }];
-  const page = await mountTables(() => responses.pop() ?? ONE_ROW_RESPONSE);
+  // The first response says that the table is 40% built, which makes a refresh due at the next check.
+  const responses = [{ ...ONE_ROW_RESPONSE, rows: [], matching: 0, progress: 0.4 }, ONE_ROW_RESPONSE];
+  const page = await mountTables(() => responses.shift());
   expect(page.text()).toContain("Analyzing znodes…");
   expect(page.text()).not.toContain("No rows");
   await page.settle(NEXT_CHECK_MS);

@@ -121,7 +121,7 @@ describe("the position in the election", () => {
   });
 
   it("reports moving up, except to the phone whose watch is about to fire", () => {
-    // fern, which was ahead of both phones, has just departed.
+    // fern, which was ahead of both phones, has just crashed. The message says "left" whatever the reason.
     const last = { name: "fern", number: 9, at: NOW - 1_000, reason: "crashed" } as const;
     const phones: Record<string, Phone> = {
       otter: { state: "in", since: 0, number: 10, watches: "fern" },

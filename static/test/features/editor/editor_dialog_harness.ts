@@ -49,7 +49,7 @@ export class EditorDialogHarness {
       return { result: "ok", stat: { ...stat, version: 9, mzxid: "0x600000099" } };
     });
     // The znode must also exist in the fake tree, which serves subscriptions.
-    harness.page.forest.add("/a");
+    harness.page.fakeTree.add("/a");
     await harness.open();
     // Forget the requests of the setup, so that tests see only their own.
     harness.page.server.requests.length = 0;

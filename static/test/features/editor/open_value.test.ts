@@ -1,4 +1,5 @@
-// Tests how the editor turns a znode's bytes into editable text.
+// Tests how the editor turns a znode's bytes into editable text. `decodedAs(formats, syntax)` builds the backend's
+// analysis of those bytes: their formats, outermost first, and the syntax of the decoded text ("" if there is none).
 import { describe, expect, test } from "vitest";
 import { decodedAs, open, utf8 } from "./value_fixtures";
 

@@ -7,7 +7,7 @@ import { createReview, type Review } from "../../../src/features/editor/review";
 import { decodedAs, open as openInEditor, utf8 } from "./value_fixtures";
 
 describe("createReview", () => {
-  // The server's analysis of a znode's format. The editor indents JSON, and shows text as it is.
+  // The server's analysis of a znode's format. The editor indents single-line JSON, and shows anything else as it is.
   const decodedAsJson = decodedAs(["json"], "json");
   const decodedAsText = decodedAs(["text"], "text");
   const toText = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -100,11 +100,11 @@ describe("createReview", () => {
     // The other client appends ",2" and the user deletes "1", which would merge to "[,2]". The blank lines keep the
     // two changes apart, so that they do not conflict. The user's text is then saved without the other change.
     const result = await review({
-      original: "[\n \n1\n  \n]",
-      theirs: "[\n \n1\n  \n,2]",
+      original: "[\n \n1\n \n]",
+      theirs: "[\n \n1\n \n,2]",
       edit: (text) => text.replace("1", ""),
     });
-    expect([result.isMerged, toText(result.data)]).toEqual([false, "[\n \n\n  \n]"]);
+    expect([result.isMerged, toText(result.data)]).toEqual([false, "[\n \n\n \n]"]);
   });
 
   test("shows hex if only the line endings differ", async () => {

@@ -14,6 +14,7 @@ import type { Charts } from "../../../src/live/protocol";
  * which are separated by spaces: one for each of `lines`.
  */
 function parseTenSeconds(chart: Pick<Charts, "lines" | "rows">, { nowMs }: { nowMs: number }): ChartData {
+  // The parser takes the duration from `length`. It ignores `span`, which only the type requires.
   return parseChartData({ span: "10m", step: 1_000, length: 10_000, ...chart }, nowMs);
 }
 

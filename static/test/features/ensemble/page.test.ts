@@ -28,6 +28,13 @@ function mountPage(sample: SampleParts, overrides: Partial<ViewState> = {}) {
   return mount(PAGE, { view: { ...createView(sample), page: "servers", ...overrides }, topics: sample.topics ?? {} });
 }
 
+/** Mounts the page for three servers that report these configurations, by server ID. */
+function mountWithConfigurations(configurations: NonNullable<Servers["configurations"]>) {
+  const sample = threeHealthyServers();
+  getServersTopic(sample).configurations = configurations;
+  return mountPage(sample);
+}
+
 describe("ServersPage", () => {
   it.each(Object.keys(ENSEMBLE_SAMPLES))("renders the gallery's sample %s", async (name) => {
     const page = await mountPage(ENSEMBLE_SAMPLES[name]!());
@@ -40,12 +47,13 @@ describe("ServersPage", () => {
     const page = await mountPage(
       withRoles(roles, { quorumExplanation: "If one more server fails, the quorum is lost." }),
     );
+    // A quorum is 3 of the 5 servers, so all that are still up are needed.
     expect(page.text("h1")).toBe("3 of 5 up: can lose none");
     expect(page.text(".quorum-description")).toContain("If one more server fails");
     expect(page.find(".meter").getAttribute("aria-label")).toContain("server 2 down");
   });
 
-  it("hides the fault tolerance while students are answering a question about it", async () => {
+  it("hides the fault tolerance and the actions while students are answering a quiz question", async () => {
     const question = { id: "q", text: "What happens to a write?", options: { a: "refused" }, open: true };
     const sample = withRoles(["following", "down", "following", "down", "leading"], {
       quorumExplanation: "If one more server fails, the quorum is lost.",
@@ -55,7 +63,10 @@ describe("ServersPage", () => {
       permissions: new Set(["ensemble.restart"]),
     });
     expect(page.text("h1")).toBe("3 of 5 up");
-    expect(page.text()).not.toMatch(/needed|can lose|Alerts|restart/i);
+    // The meter's "3 needed" and the headline's "can lose none" would reveal the answer.
+    expect(page.text()).not.toMatch(/needed|can lose/i);
+    // Nor does the page mention alerts or offer a rolling restart, although the user has the permission for one.
+    expect(page.text()).not.toMatch(/alerts|restart/i);
   });
 
   it("reports a lost quorum and the missing leader", async () => {
@@ -76,17 +87,32 @@ describe("ServersPage", () => {
     expect(page.texts(".quorum-threshold")).toEqual([]);
   });
 
-  it("marks the settings that should be equal but differ, and names the command for missing ones", async () => {
-    const sample = threeHealthyServers();
-    const missing = [{ source: "conf" as const, reason: "conf is rejected", setting: "conf in the whitelist" }];
-    const configurations = {
+  it("lists the settings that should be equal on all servers before the others", async () => {
+    const page = await mountWithConfigurations({
       "1": { at: NOW, values: { serverId: "1", syncLimit: "5", tickTime: "2000" } },
-      "2": { at: NOW, values: { serverId: "2", syncLimit: "5", tickTime: "3000" } },
-      "3": { at: NOW, values: { serverId: "3", tickTime: "2000" }, missing },
-    };
-    const page = await mountPage({ ...sample, topics: { servers: { ...getServersTopic(sample), configurations } } });
-    // Differing settings come first. serverId is expected to differ, and a missing syncLimit is not a difference.
+    });
+    // tickTime and syncLimit should be equal everywhere, and have this fixed order. serverId is specific to a server.
+    expect(page.texts(".configuration tbody th")).toEqual(["tickTime", "syncLimit", "serverId"]);
+  });
+
+  it("marks a setting that should be equal on all servers but differs", async () => {
+    const page = await mountWithConfigurations({
+      "1": { at: NOW, values: { tickTime: "2000", syncLimit: "5", serverId: "1" } },
+      "2": { at: NOW, values: { tickTime: "3000", syncLimit: "5", serverId: "2" } },
+      "3": { at: NOW, values: { tickTime: "2000", serverId: "3" } },
+    });
+    // Server 3's missing syncLimit is not a difference, and serverId is expected to differ.
     expect(page.texts(".configuration tbody th")).toEqual(["tickTime differs", "syncLimit", "serverId"]);
+  });
+
+  it("explains why a server's settings are missing", async () => {
+    // Settings come from ZooKeeper's four-letter command `conf`.
+    const missing = [{ source: "conf" as const, reason: "conf is rejected", setting: "conf in the whitelist" }];
+    const page = await mountWithConfigurations({
+      "1": { at: NOW, values: { tickTime: "2000" } },
+      "2": { at: NOW, values: { tickTime: "2000" } },
+      "3": { at: NOW, values: {}, missing },
+    });
     expect(page.text(".configuration")).toContain("(server 3): conf is rejected. Requires conf in the whitelist.");
   });
 
@@ -109,6 +135,7 @@ describe("ServersPage", () => {
     await page.click("Cancel rolling restart");
     const body = { action: "cancel" };
     expect(page.commands).toEqual([{ type: "run-action", method: "ensemble.restart", id: "", body }]);
+
     await page.setView({ permissions: new Set() });
     expect(page.text(".restart-message")).toBe("Restart server 2 now.");
     expect(page.texts(".restart button")).toEqual([]);

@@ -20,7 +20,8 @@ describe("if all servers answer only the srvr command", () => {
       server(1, { role: "leading", version: "3.8.4", address: "zk-1.internal.example:2181", latency: 0.8 }),
       server(2, { version: "3.9.2" }),
     ];
-    // `srvr` does not report on recent requests.
+    // `srvr` reports the zxid (which gives the lag), the average latency, and the numbers of outstanding requests,
+    // connections and znodes. `server()` fills in those, and two fields about recent requests that `srvr` lacks.
     const srvrOnlyServers = servers.map(({ recent_latency, requests, ...srvrFields }) => srvrFields);
     const missing: MissingMetrics[] = [
       { source: "mntr", reason: "mntr is rejected", setting: "mntr in 4lw.commands.whitelist in zoo.cfg" },
@@ -32,6 +33,7 @@ describe("if all servers answer only the srvr command", () => {
 
   it("shows only the columns that srvr can fill", async () => {
     const page = await mountSrvrOnlyServers();
+    // Absent are Watches, Data size, Open files and Uptime, which need mntr, and Snapshot, which needs AdminServer.
     const headers = ["Server", "Lag", "Latency", "Outstanding", "Connections", "Znodes"];
     expect(page.texts(".servers thead th")).toEqual(headers);
   });

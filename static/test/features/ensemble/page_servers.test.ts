@@ -1,7 +1,6 @@
 // Tests how the Servers page lists the servers: as compact cards above the charts, and in a table below them.
 import { html } from "lit";
 import { expect, it } from "vitest";
-import { ensemble } from "../../../gallery/builders/ensemble";
 import { ensembleSample } from "../../../gallery/builders/ensemble_sample";
 import { server } from "../../../gallery/builders/server";
 import { NOW, type SampleParts, view as createView } from "../../../gallery/samples";
@@ -48,15 +47,15 @@ it("omits the cards during a quiz question, because they could reveal the answer
   expect(page.texts(".server-cards")).toEqual([]);
 });
 
-it("names the role of each server", async () => {
+it("names the role of each server in the table", async () => {
   const servers = [
     server(1, { role: "following" }),
     server(2, { role: "leading" }),
     server(3, { role: "down" }),
     server(4, { role: "observing", voter: false }),
   ];
-  const page = await mountPage({ ensemble: ensemble(servers) });
-  expect(page.texts(".server-title b")).toEqual(["follower", "quorum leader", "down", "observer"]);
+  const page = await mountPage(createSample(servers));
+  expect(page.texts("tr[data-server] .server-title b")).toEqual(["follower", "quorum leader", "down", "observer"]);
 });
 
 it("selects a server on a click on its row or its button", async () => {

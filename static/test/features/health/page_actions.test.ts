@@ -58,13 +58,24 @@ describe("the actions on the health page", () => {
     ]);
   });
 
-  it("offers no actions to a viewer, and says that the security checks are missing", async () => {
+  it("offers no actions to a viewer", async () => {
     const health = { findings: indexFindings(FINDINGS.session), skipped: [ON_REQUEST_CHECK] };
     // Unlike the default user of these tests, a viewer has no permissions.
     const page = await mountPage({ health }, { view: { permissions: new Set() } });
     expect(page.text()).not.toMatch(/Silence…|Run now/);
-    const securityCheckTitle = "World-writable";
-    expect(page.text()).not.toContain(securityCheckTitle);
+  });
+
+  it("lists the findings of the security report", async () => {
+    const finding: Finding = { ...FINDINGS.acl, title: "World-writable znodes" };
+    const page = await mountPage({ health: {}, security: { findings: indexFindings(finding) } });
+    expect(page.text()).toContain("World-writable");
+  });
+
+  it("says that the security checks are missing for a viewer", async () => {
+    // A viewer does not receive the security report that the previous test supplies.
+    const health = { findings: indexFindings(FINDINGS.session) };
+    const page = await mountPage({ health }, { view: { permissions: new Set() } });
+    expect(page.text()).not.toContain("World-writable");
     expect(page.text("header p")).toContain("Security checks are not shown to your role.");
   });
 });

@@ -33,7 +33,7 @@ describe("the details of a finding on the health page", () => {
       ...FINDINGS.data,
       title: "Znode data size",
       subject: "/config",
-      limit_reached_at: NOW + 9.5 * DAY_MS,
+      limit_reached_at: NOW + 9.2 * DAY_MS,
     };
     const page = await mountPage({ health: { findings: indexFindings(FINDINGS.session, finding) } });
     await page.click("Znode data size");

@@ -33,7 +33,7 @@ it("shows the last value of a deleted znode and the time range of the deletion",
     change(3, { kind: "deleted", from: at0312, at: at0312 + 60_000 }),
   ]);
   // Each line of the value is a separate element, so "one" and "three" run together.
-  expect(page.text(".history li")).toMatch(/^Deleted between .*03:12.* and .*03:1.*Last value:\s*onethree/);
+  expect(page.text(".history li")).toMatch(/^Deleted between .*03:12.* and .*03:13.*Last value:\s*onethree/);
 });
 
 it("includes descendants on request and keeps that in the URL", async () => {
@@ -93,5 +93,5 @@ it("links to the history of the session that made a change", async () => {
   expect(page.text(".history-author")).toBe("session 0x7 from 10.0.0.7:50122");
   await page.click("session 0x7");
   expect(page.commands).toContainEqual({ type: "navigate", page: "sessions" });
-  expect(page.services.navigation.takeSessionRequest()).toEqual({ id: "0x7", history: true });
+  expect(page.services.navigation.takeSessionRequest()).toEqual({ id: "0x7", showWrites: true });
 });

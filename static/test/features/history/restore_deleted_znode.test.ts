@@ -40,8 +40,7 @@ it("does not restore a deleted znode while its parent is missing", async () => {
 it("restores a deleted znode once its parent exists, without ACLs if they were not recorded", async () => {
   const deletion = change(9, { kind: "deleted" });
   const { page, requests } = await openRestoreDialog(deletion);
-  // `forest` is the fake znode tree.
-  page.forest.create("/app");
+  page.fakeTree.create("/app");
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
   expect(page.text(".dialog")).toContain("Any client can modify these znodes until you set their ACLs");
   // The dialog previews the result with dry runs, but must not expose that to the user.

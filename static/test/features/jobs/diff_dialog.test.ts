@@ -29,8 +29,8 @@ function stubCopyJobs(page: OperatorPage, counts: { create: number; overwrite: n
 
 /** Answers the checks that the dialogs make before they start a job. */
 function stubPathChecks(page: OperatorPage): void {
-  // The diff dialog requires that the other path exists in the fake znode tree (`forest`).
-  page.forest.add("/b");
+  // The diff dialog requires that the other path exists in the fake znode tree.
+  page.fakeTree.add("/b");
   // The copy dialog counts the znodes to copy.
   page.server.handlers.unshift(({ pathname }) =>
     pathname === "/api/subtree" ? { exists: true, znodes: 2 } : undefined,

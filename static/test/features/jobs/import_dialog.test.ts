@@ -4,15 +4,19 @@ import { ImportDialog } from "../../../src/features/jobs";
 import { createJob, OperatorPage, respond } from "./support";
 import { waitFor } from "../../support/clock";
 
-/** Opens the dialog for an import under /app. Every request for an import returns a finished dry run with `report`. */
-async function openImport(report: Partial<Report> = {}): Promise<OperatorPage> {
+/**
+ * Opens the dialog for an import under /app. Every request for an import returns a finished dry run with `report` and
+ * the status `message`.
+ */
+async function openImport(report: Partial<Report> = {}, message = ""): Promise<OperatorPage> {
   const job = createJob({
     kind: "subtree.import",
+    message,
     parameters: { dry_run: true },
     report: { counts: {}, differences: [], truncated: false, ...report },
   });
   const page = await OperatorPage.create(respond("/api/jobs/import", { job }));
-  page.forest.add("/app");
+  page.fakeTree.add("/app");
   await page.open(new ImportDialog("/app"));
   return page;
 }
@@ -45,17 +49,20 @@ it("starts with a dry run and keeps the options until they are applied", async (
 });
 
 it("lists the parents whose sequence counter is reset", async () => {
-  const page = await openImport({
+  const report = {
     counts: { create: 4 },
     // Three parents are affected, but the report lists only one. Its highest sequence number is 49.
     counter_resets: [{ path: "/app/q", next: 3, highest: 49, breaks_order: true }],
     counter_reset_count: 3,
-  });
+  };
+  const statusMessage = "Warning: the sequence counter is not preserved.";
+  const page = await openImport(report, statusMessage);
   await selectFile(page);
   await page.click("Dry run");
   expect(page.text()).toContain("/app/q: continues at 3 instead of 50, which breaks ordering.");
   expect(page.text()).toContain("And 2 more.");
-  // The warning omits its usual headline, because the status message of a real job already says the same.
+  // The status message introduces the list, so the headline that the restore dialog puts above it is omitted.
+  expect(page.text(".job-status")).toContain(statusMessage);
   expect(page.text()).not.toContain("Sequence counters are reset.");
 });
 
@@ -77,5 +84,6 @@ it("cannot be applied if the dry run found a conflict", async () => {
   const page = await openImport({ counts: { create: 3, conflict: 1 } });
   await selectFile(page);
   await page.click("Dry run");
+  // There is no button to apply the import. "Esc" is the Close button's key hint.
   expect(page.texts(".button-row button")).toEqual(["Close Esc", "Change options…"]);
 });

@@ -8,7 +8,7 @@ const NOT_RECORDED_MESSAGE = "This deletion is not in the history.";
 /** Opens the dialog without a change ID, so that it looks up the latest deletion in the history. */
 async function openRestoreDialog(historyHandler: RequestHandler): Promise<OperatorPage> {
   const page = await OperatorPage.create(historyHandler);
-  page.forest.add("/parent");
+  page.fakeTree.add("/parent");
   await page.open(new RestoreDialog("/parent/deleted"));
   await page.settle();
   return page;

@@ -37,20 +37,20 @@ export const subtreeCount = respond("/api/subtree", {
   sessions: { "0xbeef": 3 },
 });
 
-/** A page for a user who has all permissions on znodes. `forest` is the fake znode tree that the page displays. */
+/** A page for a user who has all permissions on znodes. */
 export class OperatorPage extends Fixture {
   private constructor(
-    readonly forest: FakeTree,
+    readonly fakeTree: FakeTree,
     server: FakeApi,
   ) {
-    super({ store: forest.store, server });
+    super({ store: fakeTree.store, server });
   }
 
   /** Mounts the page. `handlers` take precedence over the default responses. */
   static async create(...handlers: RequestHandler[]): Promise<OperatorPage> {
     const server = new FakeApi();
     server.handlers.push(...handlers, operatorHandler, respond("/api/jobs", { jobs: [] }));
-    const page = new OperatorPage(new FakeTree(Date.now, 0), server);
+    const page = new OperatorPage(new FakeTree(Date.now, /* responseDelayMs */ 0), server);
     await page.services.permissions.load(ZNODE_PERMISSIONS);
     await page.render(null);
     // Forget the requests of the setup, so that tests see only their own.

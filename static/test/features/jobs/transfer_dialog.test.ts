@@ -1,7 +1,8 @@
+// Tests the dialog that copies, moves or renames a subtree.
 import { expect, it } from "vitest";
 import { type RequestHandler, OPERATOR } from "../../../gallery/fake_api";
-import { DiffDialog, ExportDialog, ImportDialog, TransferDialog } from "../../../src/features/jobs";
-import { OperatorPage, respond, subtreeCount } from "./support";
+import { TransferDialog } from "../../../src/features/jobs";
+import { OperatorPage, subtreeCount } from "./support";
 import { waitFor } from "../../support/clock";
 
 const CONFIRM_LABEL = "To confirm, type the source path";
@@ -13,8 +14,8 @@ const FIELD_ERROR = '.field-message[data-invalid="true"]';
  */
 async function openTransfer(operation: "copy" | "move" | "rename", path = "/app"): Promise<OperatorPage> {
   const page = await OperatorPage.create(subtreeCount);
-  page.forest.add("/app");
-  page.forest.add("/there");
+  page.fakeTree.add("/app");
+  page.fakeTree.add("/there");
   await page.open(new TransferDialog(operation, path));
   return page;
 }
@@ -97,52 +98,4 @@ it.each(["move", "rename"] as const)("warns that a %s leaves skipped ephemeral z
 
 it("does not warn about ephemeral znodes for a copy", async () => {
   expect((await openTransfer("copy")).text()).not.toContain("are not moved");
-});
-
-it.each([
-  ["export", () => new ExportDialog(["/app"])],
-  ["copy", () => new TransferDialog("copy", "/app")],
-])("the %s dialog warns about hidden ACL digests", async (_, createDialog) => {
-  // `truncated` means that the server checked only the first 2,000 znodes.
-  const page = await OperatorPage.create(subtreeCount, respond("/api/subtree/acls", { hidden: 3, truncated: true }));
-  await page.open(createDialog());
-  expect(page.text()).toContain("Among the first 2,000 znodes, the ACLs of 3 znodes cannot be restored");
-});
-
-it.each([
-  ["To", () => new TransferDialog("copy", "/app")],
-  ["Other path", () => new DiffDialog("/app")],
-])("asks before closing only after %s has been edited", async (label, createDialog) => {
-  const page = await OperatorPage.create(subtreeCount);
-  await page.open(createDialog());
-  await page.click("Cancel");
-  expect(page.services.dialogs.current).toBeNull();
-  await page.open(createDialog());
-  await page.fill(label, "/elsewhere");
-  await page.click("Cancel");
-  expect(page.text()).toContain("Close without saving?");
-});
-
-it("renders a hostile path as text in every job form", async () => {
-  const path = "/h/<img src=x onerror=alert(1)>\u202e'\"><script>alert(1)</script>{{7*7}}";
-  const page = await OperatorPage.create(subtreeCount);
-  const transfers = (["copy", "move", "rename"] as const).map((operation) => new TransferDialog(operation, path));
-  for (const dialog of [new ExportDialog([path]), new ImportDialog(path), new DiffDialog(path), ...transfers]) {
-    await page.open(dialog);
-    expect(page.text()).toContain("<img src=x onerror=alert(1)>");
-    expect(page.text()).not.toContain("\u202e");
-    expect(page.texts("img, script")).toEqual([]);
-  }
-});
-
-it("offers an export in the default format and as a zip file while the tree is stale", async () => {
-  const page = await OperatorPage.create(subtreeCount);
-  // `stale_since` is the time since which Zooscope's copy of the tree has not been updated.
-  await page.setView({ status: { state: "live", since: 1, cluster: "test", epoch: 1, stale_since: 1 } });
-  await page.open(new ExportDialog(["/app"]));
-  expect(page.texts("a[download]")).toEqual(["Download"]);
-  page.radio("zip").click();
-  await page.settle();
-  expect(page.texts("a[download]")).toEqual(["Download"]);
-  expect(page.text()).toContain("left out and listed in .zooscope-omitted.txt.");
 });

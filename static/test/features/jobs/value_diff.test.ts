@@ -1,5 +1,5 @@
 // Tests the report of a diff between /a (left) and /b (right). Clicking a path in the report shows both values, with
-// buttons to copy either one.
+// buttons to copy either one. The diff is rerun when a copy has made both znodes equal.
 import { expect, it } from "vitest";
 import { OPEN_ACL, openDiff, type Znodes } from "./fake_diff_api";
 
@@ -63,6 +63,7 @@ it("copies an ACL unless it has masked digests", async () => {
   await page.click("/a/x");
   await page.click("Write to /b/x");
   expect(page.text(".value-diff")).toContain("Its ACL contains password digests");
+  // The ACLs still differ, so the diff is not rerun.
   expect(page.writes, "only the data must be written").toEqual(["PUT /api/znodes"]);
   // The open ACL of /b/x can be copied in the other direction.
   await page.click("Write to /a/x");

@@ -65,8 +65,12 @@ it("offers to revert an existing znode and to restore a deleted one", async () =
     // This endpoint returns a znode as it was at the time `at`.
     if (pathname !== "/api/recording/topic") return undefined;
     if (query.get("at") !== String(beforeDeletion)) return { value: { exists: false } };
-    const path = query.get("topic") ?? "";
-    return { value: { path, exists: true, data: btoa("was"), preview: 3, stat: { version: 1, data_length: 3 } } };
+    // The topic has the form "znode?path=…".
+    const path = new URLSearchParams(query.get("topic")!.split("?")[1]).get("path");
+    const oldData = "was";
+    const stat = { version: 1, data_length: oldData.length };
+    // `preview` is the number of bytes that the response includes, which here is all of them.
+    return { value: { path, exists: true, data: btoa(oldData), preview: oldData.length, stat } };
   });
   const job = {
     ...createDiffJob("history-diff", znodes),

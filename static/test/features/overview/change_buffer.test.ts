@@ -48,6 +48,7 @@ it("lists recent changes and then older ones from the history, newest first", as
   buffer.setRecent(topicValue([]));
   expect(getZxids(buffer)).toEqual([]);
   await buffer.loadOlder(recording);
+  // Another empty value must not discard the changes that were loaded from the history.
   buffer.setRecent(topicValue([]));
   expect(getZxids(buffer)).toEqual(["0x2", "0x1"]);
   buffer.setRecent(topicValue([3, 4]));

@@ -17,11 +17,12 @@ function viewWithNodes(nodes: Node[]): ViewState {
 }
 
 describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
-  it.each([390, 1280, 1600])("renders at %i px without invalid numbers or injected markup", (width) => {
+  it.each([390, 1280, 1600])("renders at %i px without invalid numbers, injected markup or inline styles", (width) => {
     const rendered = mountDiagram(sample(name, { width, height: 900 }));
     expect(rendered.innerHTML).not.toMatch(/NaN|undefined|Infinity|\[object/);
     // One sample has HTML in its names. These elements would appear only if that HTML were not escaped.
     expect(rendered.querySelector("img, script, b b, iframe")).toBeNull();
+    // The page's Content Security Policy blocks inline styles.
     expect(rendered.querySelectorAll("[style]")).toHaveLength(0);
   });
 });

@@ -89,8 +89,9 @@ describe("without a quorum", () => {
     );
   });
 
-  it("explains that a paused node still has its session when it resumes", () => {
-    const paused: Node = { ...unresponsive, state: "paused", actions: ["resume"] };
+  it("explains that a paused node still has its session, even after the session timeout", () => {
+    // With a quorum, the session would have expired 4 s into this pause of 9 s.
+    const paused = node(1, { state: "paused", since: NOW - 9_000, timeout: 4_000, actions: ["resume"] });
     expect(describeNodeAction(action("node.resume"), paused, diagramWithoutQuorum)).toBe(
       "Resumes the process. Its session is still alive.",
     );
@@ -104,7 +105,7 @@ describe("without a quorum", () => {
     expect(root.querySelector("button")!.disabled).toBe(true);
   });
 
-  it("explains that Stop and Kill cannot end the session", () => {
+  it("explains next to the Stop and Kill buttons that they cannot end the session", () => {
     const healthy = node(1, { position: 2 });
     expect(describeNodeAction(action("node.stop"), healthy, diagramWithoutQuorum)).toBe(
       "Stops the process. Its session and its znodes stay until there is a quorum.",
@@ -112,6 +113,10 @@ describe("without a quorum", () => {
     expect(describeNodeAction(action("node.kill"), healthy, diagramWithoutQuorum)).toBe(
       "Its session and its znodes stay until there is a quorum.",
     );
+  });
+
+  it("repeats that in the dialogs that confirm Stop and Kill", () => {
+    const healthy = node(1, { position: 2 });
     expect(describeNodeStop(healthy, diagramWithoutQuorum)).toContain("Its znodes stay until there is a quorum again");
     expect(describeNodeKill(healthy, diagramWithoutQuorum)).toContain("Its znodes stay until there is a quorum again");
   });

@@ -56,7 +56,10 @@ it("names no pattern if the watches are neither a chain nor a herd", () => {
   expect(describeWatches(buildDiagram(nodes))).toBe("each arrow is a watch");
 });
 
-/** Returns a chain of three clients outside the demo lab. For them, an empty list of watches means "unknown". */
+/**
+ * Returns a chain of three clients outside the demo lab. For them, an empty list of watches means "unknown", except for
+ * the leader (node-1), which needs no watch.
+ */
 function buildExternalChain(): Node[] {
   return buildChain("node-1", "node-2", "node-3").map((member) => ({ ...member, lab: false }));
 }

@@ -61,7 +61,8 @@ it("shortens a label rather than dropping it", () => {
 describe("a label that may cover minor symbols, with another symbol in its way", () => {
   function getPlacedIds({ isObstacleMinor }: { isObstacleMinor: boolean }): string[] {
     const variants = [{ text: "leads /election", width: 90, canCoverMinorSymbols: true }];
-    // There is no room between MIN_X (90) and this symbol, so its label can only go to the right, from 110 to 200.
+    // There is no room between MIN_X (90) and this symbol, so its label can only go to the right. A label starts 4 px
+    // from its symbol's edge (100 + 6), so this one extends from 110 to 200.
     const important = createRequest("important", 100, { priority: 9, variants });
     // This symbol lies just within that range. Its own label would have room on the right.
     const obstacle = createRequest("obstacle", 198, { isMinor: isObstacleMinor });

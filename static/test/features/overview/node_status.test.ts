@@ -51,8 +51,8 @@ describe("the status of a waiting candidate", () => {
     expect(getLines(node2({ position: 2, acknowledges: "node-2" }))[0]).toBe("still claims to lead");
   });
 
-  it("flags a candidate that implements the election incorrectly", () => {
-    const candidate = node2({ position: 3, problem: "Watches all children." });
+  it("flags a candidate that implements the election incorrectly, and omits the time since it joined", () => {
+    const candidate = node2({ position: 3, joined_at: NOW - 12_000, problem: "Watches all children." });
     expect(getLines(candidate)).toEqual(["3rd in line", "election bug"]);
   });
 });
@@ -63,8 +63,14 @@ describe("the status of a failing node", () => {
     expect(getLines(paused)).toEqual(["paused", "1.9 s left of 4 s"]);
   });
 
-  it("marks an estimated expiry as approximate", () => {
-    const killed = node2({ state: "unresponsive", cause: "kill -9", expires_at: NOW + 1_900, expiry: "estimated" });
+  it("marks an estimated expiry as approximate, and omits the timeout", () => {
+    const killed = node2({
+      state: "unresponsive",
+      cause: "kill -9",
+      timeout: 4_000,
+      expires_at: NOW + 1_900,
+      expiry: "estimated",
+    });
     expect(getLines(killed)).toEqual(["kill -9", "about 1.9 s left"]);
   });
 

@@ -50,7 +50,13 @@ describe("servers with one vote each", () => {
   });
 
   it("does not lose the quorum if an observer is killed", () => {
-    expect(forecastQuorum(server(3, { voter: false, role: "observing" }), threeServers).lost).toBe(false);
+    const observer = server(4, { voter: false, role: "observing" });
+    const withObserver = { ...threeServers, servers: { ...threeServers.servers, [observer.id]: observer } };
+    expect(forecastQuorum(observer, withObserver)).toEqual({
+      remainingVoters: null, // The voters are not counted, because their number does not matter.
+      lost: false,
+      message: "Killing server 4 does not affect the quorum, because it has no vote.",
+    });
   });
 
   it("does not lose a vote if the killed server was still looking for a leader", () => {

@@ -63,42 +63,60 @@ describe("the summary", () => {
   });
 });
 
-describe("a sentence with a name, markup and two steps", () => {
-  const parts: SummaryEntry["parts"] = [
-    { text: "node-2", kind: "node", ref: "node-2" },
-    { text: "'s watch fired " },
+describe("an entry's sentence", () => {
+  const renderHeadline = (parts: SummaryEntry["parts"]) => renderEntry({ parts }).querySelector(".headline")!;
+  const getText = (element: Element) => element.textContent.replace(/\s+/g, " ").trim();
+  /** Returns the pieces of text within which a line cannot break. */
+  const getUnbreakableTexts = (headline: Element) =>
+    [...headline.querySelectorAll(".nowrap")].map((span) => span.textContent.trim());
+
+  /** "A watch fired 1, and it now leads 2." */
+  const twoSteps: SummaryEntry["parts"] = [
+    { text: "A watch fired " },
     { text: "1", kind: "numeral" },
-    { text: ", and <b>it</b> now leads " },
+    { text: ", and it now leads " },
     { text: "2", kind: "numeral" },
     { text: "." },
   ];
 
-  it("renders the sentence as text with step numbers, and escapes markup", () => {
-    const headline = renderEntry({ parts }).querySelector(".headline") as HTMLElement;
-    expect(headline.textContent?.replace(/\s+/g, " ").trim()).toBe(
-      "node-2’s watch fired 1, and <b>it</b> now leads 2.",
-    );
-    expect([...headline.querySelectorAll(".step-number")].map((num) => num.getAttribute("aria-label"))).toEqual([
-      "step 1",
-      "step 2",
-    ]);
-    expect(headline.querySelector("b")).toBeNull();
+  it("shows step numbers, and labels them for screen readers", () => {
+    const headline = renderHeadline(twoSteps);
+    expect(getText(headline)).toBe("A watch fired 1, and it now leads 2.");
+    const labels = [...headline.querySelectorAll(".step-number")].map((step) => step.getAttribute("aria-label"));
+    expect(labels).toEqual(["step 1", "step 2"]);
   });
 
-  it("keeps punctuation on the same line as the preceding name or number", () => {
-    const unbreakable = [...renderEntry({ parts }).querySelectorAll(".headline .nowrap")].map((run) =>
-      run.textContent?.trim(),
-    );
-    expect(unbreakable).toEqual(["node-2’s", "fired\u00a01,", "leads\u00a02."]);
-  });
-
-  it("selects a node when its name is clicked", () => {
-    const dispatch = vi.fn();
-    renderEntry({ parts }, { dispatch }).querySelector<HTMLButtonElement>(".headline .name")?.click();
-    expect(dispatch).toHaveBeenCalledWith({ type: "select", selection: { kind: "node", id: "node-2" } });
+  it("keeps a step number on one line with the word before it and the punctuation after it", () => {
+    expect(getUnbreakableTexts(renderHeadline(twoSteps))).toEqual(["fired\u00a01,", "leads\u00a02."]);
   });
 
   it("omits step numbers from the spoken text", () => {
-    expect(toPlainText(parts)).toBe("node-2's watch fired, and <b>it</b> now leads.");
+    expect(toPlainText(twoSteps)).toBe("A watch fired, and it now leads.");
+  });
+
+  const possessive: SummaryEntry["parts"] = [{ text: "node-2", kind: "node" }, { text: "'s watch fired." }];
+
+  it("displays a straight apostrophe as a curly one, but leaves it straight in the spoken text", () => {
+    expect(getText(renderHeadline(possessive))).toBe("node-2’s watch fired.");
+    expect(toPlainText(possessive)).toBe("node-2's watch fired.");
+  });
+
+  it("keeps a name on one line with its possessive ending", () => {
+    expect(getUnbreakableTexts(renderHeadline(possessive))).toEqual(["node-2’s"]);
+  });
+
+  it("treats markup as text", () => {
+    const parts = [{ text: "Now <b>it</b> leads." }];
+    const headline = renderHeadline(parts);
+    expect(getText(headline)).toBe("Now <b>it</b> leads.");
+    expect(headline.querySelector("b")).toBeNull();
+    expect(toPlainText(parts)).toBe("Now <b>it</b> leads.");
+  });
+
+  it("selects the node whose ID is in `ref` when its name is clicked", () => {
+    const dispatch = vi.fn();
+    const parts: SummaryEntry["parts"] = [{ text: "Ann", kind: "node", ref: "node-2" }];
+    renderEntry({ parts }, { dispatch }).querySelector<HTMLButtonElement>(".headline .name")?.click();
+    expect(dispatch).toHaveBeenCalledWith({ type: "select", selection: { kind: "node", id: "node-2" } });
   });
 });

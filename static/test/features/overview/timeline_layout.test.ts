@@ -1,5 +1,6 @@
 // The timeline has one row (lane) for each client. An event is a point in a lane, a span is a bar that shows a state,
-// and a link connects a cause to its effect. A burst is a series of events so close together that it is magnified.
+// and a link connects a cause to its effect. Events that follow each other within 50 ms form a burst, which is drawn
+// magnified.
 import { expect, it } from "vitest";
 import { NOW } from "../../../gallery/builders/clock";
 import { node } from "../../../gallery/builders/node";
@@ -31,10 +32,10 @@ it("spreads out the events of a failover so that each cause precedes its effect"
   const layout = layOut(FAILOVER);
   const xById = Object.fromEntries(layout.events.map(({ event, x }) => [event.id, x]));
   const getGapPx = (causeId: string, effectId: string): number => xById[effectId]! - xById[causeId]!;
-  // These events are milliseconds apart, which is under one pixel without magnification. The limits are loose.
-  expect(getGapPx("expiry", "watch")).toBeGreaterThan(8);
-  expect(getGapPx("watch", "election")).toBeGreaterThan(20);
-  expect(layout.labels.map(({ text }) => text)).toContain("leads +14 ms");
+  // The gaps are 6 ms and 8 ms. Without magnification, 14 s span about 800 px, so each would be under one pixel.
+  const CLEARLY_VISIBLE_GAP_PX = 20;
+  expect(getGapPx("expiry", "watch")).toBeGreaterThan(CLEARLY_VISIBLE_GAP_PX);
+  expect(getGapPx("watch", "election")).toBeGreaterThan(CLEARLY_VISIBLE_GAP_PX);
 });
 
 it("links a fired watch to its cause, but not an acknowledgment", () => {
@@ -52,12 +53,14 @@ it("labels the events of a burst with their offset from its start, and other eve
     kill: "killed",
     expiry: "session expired",
     watch: "watch fired +6 ms",
+    election: "leads +14 ms",
     ack: "acknowledged +19 ms",
   });
 });
 
 it("labels only the most important of several overlapping events", () => {
-  // The events are 60 ms apart in a range of 10 min, so they overlap. "suspended" is more important than "other".
+  // The events are 60 ms apart, which exceeds the 50 ms of a burst, so they are not magnified. In a range of 10 min,
+  // all four then fall within one pixel. The kind "suspended" is more important than "other".
   const start = NOW - 500_000;
   const events: TimelineEvent[] = [
     { id: "h0", lane: "node-3", at: start, kind: "other", label: "event 0" },

@@ -10,6 +10,7 @@ const VIEWPORT = { width: 912, gutter: 92, laneHeight: 20, isNarrow: false, visi
 /** Lays out a sample's timeline at three zoom levels: the last 14 s, 1 min and 10 min. */
 function layOutAtEachZoom(sampleName: string): TimelineLayout[] {
   const { timeline, summary } = sample(sampleName);
+  // A summary entry describes a chain of related events, such as a failover. The layout numbers those events.
   const latestSummaryEntry = getSelectedEntry(summary, /* entryId */ null);
   return [14_000, 60_000, 600_000].map((durationMs) =>
     layoutTimeline(timeline!, { start: NOW - durationMs, end: NOW }, latestSummaryEntry, VIEWPORT),

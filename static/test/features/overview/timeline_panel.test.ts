@@ -5,7 +5,7 @@ import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { NOW, sample, SAMPLES } from "../../../gallery/samples";
 import "../../../src/features/overview/timeline_panel";
-import type { Timeline, TimelineEvent } from "../../../src/live/protocol";
+import type { Changes, Timeline, TimelineEvent } from "../../../src/live/protocol";
 import type { Recording } from "../../../src/playback/recording";
 import { mount, type MountOptions } from "../../support/mount";
 
@@ -71,14 +71,39 @@ it("steps through the events with the arrow keys and shows their time and zxid",
   expect(page.texts(".event-tooltip")).toEqual([]);
 });
 
-it("switches to the log of changes and stores the choice in the URL", async () => {
-  const page = await mountTimeline({ store: sample("failover").store });
-  await page.click("Log");
-  expect(location.search).toBe("?events=log");
-  // The first row is the sample's newest change, the creation of this znode. Its time includes milliseconds.
-  expect(page.text(".log tbody tr")).toContain("/election/c_0000000009");
-  expect(page.text(".log-time")).toMatch(/\.\d{3}$/);
-  expect(page.text(".log-source")).toMatch(/^Watch mode\. /);
+describe("the log of changes", () => {
+  const changes: Changes["changes"] = {
+    1: { id: 1, at: new Date(NOW).setSeconds(1, 250), kind: "created", path: "/older", zxid: "0x1" },
+    2: { id: 2, at: new Date(NOW).setSeconds(2, 750), kind: "created", path: "/newer", zxid: "0x2" },
+  };
+
+  async function openLog(view: MountOptions["view"] = {}) {
+    const topics = { "changes?limit=1000": { changes, last: 2 } };
+    // Without a recording, the log does not load any older changes.
+    const page = await mountTimeline({ topics, view: { recording: null, ...view } });
+    await page.click("Log");
+    return page;
+  }
+
+  it("is stored in the URL when it is opened", async () => {
+    await openLog();
+    expect(location.search).toBe("?events=log");
+  });
+
+  it("starts with the newest change, whose time includes milliseconds", async () => {
+    const page = await openLog();
+    expect(page.text(".log tbody tr")).toContain("/newer");
+    expect(page.text(".log-time")).toMatch(/:02\.750$/);
+  });
+
+  // `transactions` is true if Zooscope receives every transaction from the leader. Otherwise it relies on watches.
+  it.each([
+    { transactions: true, source: /^Transaction stream\. / },
+    { transactions: false, source: /^Watch mode\. / },
+  ])("names its source if `transactions` is $transactions", async ({ transactions, source }) => {
+    const page = await openLog({ status: { ...sample("failover").status!, transactions } });
+    expect(page.text(".log-source")).toMatch(source);
+  });
 });
 
 it("draws the ensemble's line only after a server has responded", async () => {

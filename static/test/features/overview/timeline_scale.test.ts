@@ -5,12 +5,12 @@ import { findBursts } from "../../../src/features/overview/timeline_bursts";
 import { createTimelineScale } from "../../../src/features/overview/timeline_scale";
 
 const START_MS = 1_700_000_000_000;
+const END_MS = START_MS + 24_000;
 
 describe("findBursts", () => {
   it("groups unsorted events that are at most 50 ms apart", () => {
-    expect(findBursts([START_MS + 26, START_MS, START_MS + 2, START_MS + 14, START_MS + 6, START_MS + 4_000])).toEqual([
-      { start: START_MS, end: START_MS + 26, eventCount: 5 },
-    ]);
+    const times = [26, 0, 2, 14, 6, 4_000].map((offsetMs) => START_MS + offsetMs);
+    expect(findBursts(times)).toEqual([{ start: START_MS, end: START_MS + 26, eventCount: 5 }]);
     expect(findBursts([START_MS, START_MS + 51])).toEqual([]);
   });
   it("does not treat simultaneous events as a burst", () => {
@@ -23,7 +23,6 @@ describe("findBursts", () => {
 });
 
 describe("createTimelineScale", () => {
-  const END_MS = START_MS + 24_000;
   const LEFT_PX = 90;
   const RIGHT_PX = 912;
   const burst = { start: START_MS + 10_000, end: START_MS + 10_026, eventCount: 8 };
@@ -40,12 +39,30 @@ describe("createTimelineScale", () => {
     expect(scale.toX(END_MS)).toBe(RIGHT_PX);
     expect([scale.toX(START_MS - 1), scale.toX(START_MS + 99_000)]).toEqual([LEFT_PX, RIGHT_PX]);
   });
-  it("magnifies a burst", () => {
-    // Without magnification, the burst's 26 ms would get less than one pixel.
-    const [magnified] = scale.bursts;
-    expect(magnified!.right - magnified!.left).toBeGreaterThan(200);
-    // Two events that are 4 ms apart within the burst are visibly apart.
-    expect(scale.toX(burst.start + 6) - scale.toX(burst.start + 2)).toBeGreaterThan(8);
+});
+
+describe("the magnification of bursts", () => {
+  /** Puts a burst of 25 ms on a scale of 1,000 px. Without magnification, it would be about 1 px wide. */
+  function magnifyBurst({ eventCount }: { eventCount: number }) {
+    const burst = { start: START_MS + 10_000, end: START_MS + 10_025, eventCount };
+    const scale = createTimelineScale(START_MS, END_MS, 0, 1_000, [burst]);
+    const { left, right } = scale.bursts[0]!;
+    return { burst, scale, burstWidth: right - left };
+  }
+
+  it("gives a burst 40 px, plus 42 px for each event", () => {
+    expect(magnifyBurst({ eventCount: 3 }).burstWidth).toBeCloseTo(40 + 3 * 42);
+    expect(magnifyBurst({ eventCount: 8 }).burstWidth).toBeCloseTo(40 + 8 * 42);
+  });
+  it("limits a burst to 42% of the width", () => {
+    expect(magnifyBurst({ eventCount: 20 }).burstWidth).toBeCloseTo(420);
+  });
+  it("spreads the time within a burst evenly over its width", () => {
+    const { burst, scale, burstWidth } = magnifyBurst({ eventCount: 8 });
+    // The width also covers padding on each side, which is 12% of the burst's duration plus 0.5 ms.
+    const paddingMs = 0.12 * 25 + 0.5;
+    const pixelsPerMs = burstWidth / (25 + 2 * paddingMs);
+    expect(scale.toX(burst.start + 6) - scale.toX(burst.start + 2)).toBeCloseTo(4 * pixelsPerMs);
   });
   it("magnifies the burst with the highest priority if not all fit into 60% of the width", () => {
     const many = Array.from({ length: 9 }, (_, i) => ({

@@ -27,10 +27,11 @@ describe("the key metric tiles", () => {
   it("end their trends at the displayed time", async () => {
     const status = { ...HEALTHY_CLUSTER.status!, znodes: 184_207 };
     const page = await mountOverview({ status }, znodeChartTopic([100, null, 200, 330, 390]));
-    // The total comes from the status, and the growth from the chart: 390 - 100.
+    // The total comes from the status, and the growth from the chart: 390 - 100. The duration runs from the first
+    // count, which is 5 minutes before NOW, to the displayed time.
     expect(page.text(`${ZNODES_TILE} .tile-value`)).toBe("184,207 +290 in 5 min");
 
-    // Going back by one minute drops the last count: 330 - 100.
+    // Going back by one minute drops the last count (330 - 100), and shortens the duration to 4 minutes.
     await page.setView({ now: NOW - MINUTE_MS, playback: { playing: false, liveStatus: HEALTHY_CLUSTER.connection } });
     await page.settle(1_000);
     expect(page.text(`${ZNODES_TILE} .tile-value`)).toContain("+230 in 4 min");

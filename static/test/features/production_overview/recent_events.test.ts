@@ -6,17 +6,17 @@ describe("the recent events", () => {
   /** A burst is a series of similar znode changes that is reported as one event. */
   const burst: Burst = { kind: "created", path: "/dubbo", count: 9_200, start: NOW - 9_000, end: NOW, recursive: true };
 
-  it("describe bursts", async () => {
+  it("describe bursts, with the latest start first", async () => {
     const bursts = {
-      a: { ...burst, ephemeral: true, owner_name: "gateway" },
-      b: { ...burst, kind: "deleted", incomplete: true, end: burst.start },
-      c: { ...burst, kind: "data", count: 1, recursive: false },
+      a: { ...burst, start: NOW - 9_000, end: NOW, ephemeral: true, owner_name: "gateway" },
+      b: { ...burst, start: NOW - 20_000, end: NOW - 20_000, kind: "deleted", incomplete: true },
+      c: { ...burst, start: NOW - 30_000, end: NOW, kind: "data", count: 1, recursive: false },
     };
     const page = await mountOverview({ summary: null }, { activity: { bursts } });
     expect(page.texts(".recent-events p")).toEqual([
       "9,200 ephemeral znodes created under /dubbo by gateway in 9 s.",
       "At least 9,200 znodes deleted under /dubbo.",
-      "/dubbo was changed. Diff",
+      "/dubbo was changed. Diff", // A single data change is followed by a "Diff" link.
     ]);
   });
 

@@ -30,7 +30,7 @@ const WATCHES = {
 
 /** Mounts the sessions page, which contains the tab. */
 async function mountPage(options: MountOptions = {}): Promise<Fixture> {
-  const backend = new SessionsBackend(3);
+  const backend = new SessionsBackend(/* sessionCount */ 3);
   backend.server.handlers.unshift(({ pathname }) => (pathname === "/api/watches" ? WATCHES : undefined));
   const page = await mount(html`<zs-sessions-page></zs-sessions-page>`, {
     ...backend.mountOptions,
@@ -46,6 +46,7 @@ describe("watches tab", () => {
   it("queries the servers only on request, and names those that did not respond", async () => {
     const page = await mountPage();
     await page.click("Watches");
+    // `requests` lists only REST calls. The sessions have arrived through a subscription.
     expect(page.server.requests).toEqual([]);
     await page.click("List watches");
     expect(page.server.requests.map(({ pathname }) => pathname)).toEqual(["/api/watches"]);

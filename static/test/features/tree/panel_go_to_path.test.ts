@@ -19,6 +19,10 @@ beforeEach(() => {
 
 afterEach(() => page.unmount());
 
+function getStatusMessage(): string {
+  return page.root.querySelector("#goto-status.search-field-status")!.textContent ?? "";
+}
+
 /** Enters a path in the search field, submits it, and returns the resulting status message. */
 async function goToPath(path: string): Promise<string> {
   const input = page.root.querySelector<HTMLInputElement>(".search-field input")!;
@@ -26,7 +30,7 @@ async function goToPath(path: string): Promise<string> {
   input.dispatchEvent(new Event("input", { bubbles: true }));
   page.root.querySelector("form")!.dispatchEvent(new Event("submit", { bubbles: true, cancelable: true }));
   await page.advance(3_000);
-  return page.root.querySelector(".search-field-status")!.textContent ?? "";
+  return getStatusMessage();
 }
 
 test("goes to an entered path under a parent with many children", async () => {
@@ -45,9 +49,7 @@ test("explains an invalid or missing path", async () => {
   expect(page.view.selection).toBeNull();
   for (const path of ["/wide/a", "/wide/a/b"]) page.tree.create(path);
   await page.advance(800);
-  expect(page.root.querySelector("#goto-status")?.textContent, "the message must disappear once the znode exists").toBe(
-    "",
-  );
+  expect(getStatusMessage(), "the message must disappear once the znode exists").toBe("");
 });
 
 test("looks up paths verbatim, including trailing spaces and long names", async () => {

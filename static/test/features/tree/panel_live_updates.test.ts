@@ -34,17 +34,18 @@ test("keeps the visible rows in place while children are inserted above", async 
   };
   const initialY = getScreenY();
   const displacements: number[] = [];
-  // Insert 300 children above the viewport, one every 7 ms. The tree first compensates by shifting its rows, and once
-  // per second replaces that shift with a change of the scroll position. The 2.1 s cover both mechanisms.
+  // Insert 300 children above the viewport, one every 7 ms. The tree first compensates by shifting its rows, and
+  // periodically replaces that shift with a change of the scroll position. The 2.1 s cover both mechanisms.
   for (let index = 0; index < 300; index += 1) {
     page.tree.create(`/wide/${childName(3)}-${index}`);
     vi.advanceTimersByTime(7);
     if (getScreenY() !== initialY) displacements.push(getScreenY() - initialY);
   }
   expect(displacements).toEqual([]);
-  // The scroll position lags behind, but must include at least half of the 140 insertions of one second.
+  // The scroll position includes only the insertions up to its last change. The bound is arbitrary and loose: it only
+  // shows that such a change has happened.
   const scrolledLines = getScroller().scrollTop / ROW_HEIGHT_PX - initialLine;
-  expect(scrolledLines).toBeGreaterThan(140 / 2);
+  expect(scrolledLines).toBeGreaterThan(70);
 });
 
 test("rows follow the scroll distance exactly when frames are slow and children are inserted above", async () => {

@@ -55,7 +55,7 @@ test("Ctrl-click toggles a znode, and does not check the inspected znode", async
   expect(checkedPaths()).toEqual(["/config", "/election/c_0000000001"]);
 });
 
-test("Shift-click adds the range that starts at the last checked znode", async () => {
+test("Shift-click adds the range that starts at the last clicked znode", async () => {
   await click("/config", { ctrlKey: true });
   await click("c_0000000001", { ctrlKey: true });
   await click("/wide", { shiftKey: true });
@@ -96,14 +96,16 @@ test("znodes stay checked while their page is not loaded", async () => {
 test("a range checks only its loaded rows, and reports that others were skipped", async () => {
   clickExpander("/wide");
   await page.advance();
+  // A plain click checks nothing, but it sets the start of the range.
   await click(childName(3));
   await pressAndRender("End");
   // Wait until the pages at the start of the range are unloaded.
   await page.advance(3000);
   await click(childName(998), { shiftKey: true });
   expect(page.services.toasts.items.at(-1)?.text).toMatch(/rows in the range are not loaded/);
-  // The last page is still loaded, and its rows are checked.
-  expect(checkedPaths().length).toBeGreaterThan(100);
+  // Only the last page of 200 children is loaded, so the checked rows are children 800 to 998.
+  expect(checkedPaths()).toHaveLength(199);
+  expect(checkedPaths()[0]).toBe(`/wide/${childName(800)}`);
 });
 
 test("supports Space, Shift with arrows, Escape and the menu key", async () => {

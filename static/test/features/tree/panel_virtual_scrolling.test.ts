@@ -1,6 +1,7 @@
 // Tests that the tree panel renders only the rows near the viewport, and subscribes to children in pages of 200.
+// Pages overlap: one starts at every multiple of 100.
 // `page.advance(ms)` renders the panel while it advances the fake clock, by 300 ms by default.
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { TreeHarness } from "./harness";
 import { clickExpander, getRow, getRowNames, scrollTreeTo } from "./panel_dom";
 
@@ -79,27 +80,51 @@ test("renders new rows only when scrolling nears the end of the rendered ones", 
   expect(getRow(childName(72)).getAttribute("aria-posinset")).toBe("74");
 });
 
-test("fast scrolling applies changes less often, and unsubscribes from the pages that it has passed", async () => {
-  clickExpander("/wide");
-  await page.advance();
-  const heights = new Set<string>();
-  // Scroll 200 px and create a child every 50 ms. That is 4,000 px/s, and more than about 2,000 px/s counts as fast.
-  for (let frame = 1; frame <= 40; frame += 1) {
-    scrollTreeTo(frame * 200);
-    page.tree.create(`/wide/z-${frame}`);
-    vi.advanceTimersByTime(50);
-    heights.add(page.root.querySelector<HTMLElement>(".tree-canvas")!.style.height);
-    expect(page.root.querySelector(".row.waiting")).toBeNull();
+describe("during fast scrolling", () => {
+  const STEP_COUNT = 40;
+
+  /**
+   * Scrolls 200 px and creates a child every 50 ms, for 2 s. That is 4,000 px/s, and more than about 2,000 px/s counts
+   * as fast. The viewport ends up at 8,000 px, where it shows about children 285 to 305.
+   */
+  async function scrollFastWhileCreatingChildren(afterEachStep = (): void => {}): Promise<void> {
+    clickExpander("/wide");
+    await page.advance();
+    for (let step = 1; step <= STEP_COUNT; step += 1) {
+      scrollTreeTo(step * 200);
+      page.tree.create(`/wide/z-${step}`);
+      vi.advanceTimersByTime(50);
+      afterEachStep();
+    }
   }
-  // Each update changes the height. Without throttling there would be 40, but fast scrolling allows about one a second.
-  expect(heights.size).toBeLessThan(7);
-  // Of the six pages, only those near the viewport are subscribed. The first (children 0 to 199) has been passed.
-  expect(getSubscribedOffsets().length).toBeLessThan(4);
-  expect(getSubscribedOffsets()).not.toContain(0);
-  // Once scrolling has stopped, the remaining changes are applied.
-  vi.advanceTimersByTime(400);
-  // The viewport now starts at 8,000 px, or line 285, so it shows child 290. The 40 new children are counted.
-  expect(getRow(childName(290)).getAttribute("aria-setsize")).toBe("1040");
+
+  test("prefetches pages, so that no placeholder appears", async () => {
+    // A page is requested 450 ms before the viewport reaches it, and the fake backend responds in 1 ms.
+    await scrollFastWhileCreatingChildren(() => expect(page.root.querySelector(".row.waiting")).toBeNull());
+  });
+
+  test("applies changes about once a second", async () => {
+    const heights = new Set<string>();
+    await scrollFastWhileCreatingChildren(() => {
+      heights.add(page.root.querySelector<HTMLElement>(".tree-canvas")!.style.height);
+    });
+    // Each update changes the height, so 2 s give about 3 heights instead of 40. The limit is deliberately loose, but
+    // rules out the rate of slow scrolling, which is 4 updates a second.
+    expect(heights.size).toBeLessThan(7);
+  });
+
+  test("unsubscribes from the pages that the viewport has passed", async () => {
+    await scrollFastWhileCreatingChildren();
+    // Only the pages at the offsets 100, 200 and 300 contain any of the visible children.
+    expect(getSubscribedOffsets().length).toBeLessThan(4);
+    expect(getSubscribedOffsets()).not.toContain(0);
+  });
+
+  test("applies the remaining changes once scrolling stops", async () => {
+    await scrollFastWhileCreatingChildren();
+    vi.advanceTimersByTime(400); // Scrolling counts as stopped after 150 ms.
+    expect(getRow(childName(290)).getAttribute("aria-setsize")).toBe(String(1000 + STEP_COUNT));
+  });
 });
 
 test("keeps the height of the row container when one child is added", async () => {

@@ -60,7 +60,7 @@ class SearchHarness extends TreeHarness {
 /** Shows the tree panel until the end of the test. The tree has the znodes at `paths`, with parents listed first. */
 export async function mountTree(paths: string[] = []): Promise<SearchHarness> {
   const page = new SearchHarness();
-  for (const path of paths) page.tree.add(path, {}, "");
+  for (const path of paths) page.tree.add(path);
   onTestFinished(() => {
     page.unmount();
     expect([...page.tree.open], "removing the panel must end all subscriptions").toEqual([]);

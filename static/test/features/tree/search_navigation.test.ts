@@ -52,13 +52,12 @@ test("reveals a hit under parents that were never expanded", async () => {
   expect(page.root.querySelector(".tree-rows")!.scrollTop).toBeGreaterThan(60 * ROW_HEIGHT_PX);
 });
 
-test("goes to a path in text mode", async () => {
+test("goes to an entered path", async () => {
   const page = await mountTree(["/config"]);
   page.type("/config");
   await page.waitForSearchStart();
-  expect(page.searchSubscriptions, "data must still be searched for the path").toEqual([
-    searchTopic("/config", "data", "substring", DEFAULT_HIT_LIMIT),
-  ]);
+  // Names and data are normally both searched, but for a path only data is. "substring" is the default match mode.
+  expect(page.searchSubscriptions).toEqual([searchTopic("/config", "data", "substring", DEFAULT_HIT_LIMIT)]);
   expect(page.root.querySelector(".search-hint")?.textContent).toBe("Press Enter to go to this path.");
   page.pressEnter();
   await page.advance(1000);

@@ -101,7 +101,7 @@ describe("AclDialog", () => {
     });
   });
 
-  it("sends `force` if the user allows a recursive change to remove the last ADMIN entry", async () => {
+  it("does not warn about a missing ADMIN entry if the form lists the entries to remove", async () => {
     const page = await mountAsOperator(serveAcl);
     await page.runAction("acl", target("/app", { children: 4 }));
     await page.toggle("Apply recursively");
@@ -110,6 +110,14 @@ describe("AclDialog", () => {
     await page.toggle("remove");
     // In "remove" mode, the form lists the entries to remove rather than the new ACL, so the warning does not apply.
     expect(page.text()).not.toContain("No entry grants ADMIN");
+  });
+
+  it("sends `force` if the user allows a recursive change to remove the last ADMIN entry", async () => {
+    const page = await mountAsOperator(serveAcl);
+    await page.runAction("acl", target("/app", { children: 4 }));
+    await page.toggle("Apply recursively");
+    // Remove the listed entries, which include bob's, from each znode's ACL.
+    await page.toggle("remove");
     await page.type("To confirm, type the path", "/app");
     await page.toggle("Allow removing the last ADMIN entry");
     await page.click("Apply recursively");

@@ -3,7 +3,7 @@ import { OPERATOR, type RequestHandler } from "../../../gallery/fake_api";
 import { mountAsOperator, OK, problem, target } from "./fixture";
 import { waitFor } from "../../support/clock";
 
-// `page.forest` is the fake znode tree. `page.writes` lists the requests other than GET.
+// `page.writes` lists the requests other than GET.
 describe("CreateDialog", () => {
   it("sends the input once, and after an error keeps it and scrolls to the message", async () => {
     const page = await mountAsOperator(({ method, pathname }) =>
@@ -11,7 +11,7 @@ describe("CreateDialog", () => {
         ? [403, problem("acl-denied", "The ACL does not grant Zooscope the 'create' permission.")]
         : undefined,
     );
-    page.forest.add("/app");
+    page.fakeTree.add("/app");
     await page.runAction("create", "/app");
     await page.type("Name", "x");
     await page.type("Data", "hello");
@@ -39,7 +39,7 @@ describe("CreateDialog", () => {
     const page = await mountAsOperator(({ pathname }) =>
       pathname === "/api/znodes" ? [201, { ...OK, path: "/app/c_0000000003" }] : undefined,
     );
-    page.forest.add("/app");
+    page.fakeTree.add("/app");
     await page.runAction("create", "/app");
     await page.type("Name", "c_");
     await page.toggle("sequential");
@@ -48,14 +48,14 @@ describe("CreateDialog", () => {
     await page.click("Create");
     expect(page.dialog).toBeNull();
     expect(page.selectedPaths).toEqual(["/app/c_0000000003"]);
-    const subscribedTopics = [...page.forest.open];
+    const subscribedTopics = [...page.fakeTree.open];
     expect(subscribedTopics, "the closed dialog must not keep any subscription").toEqual([]);
   });
 
   it("validates the name while it is typed", async () => {
     const page = await mountAsOperator();
-    page.forest.add("/app");
-    page.forest.add("/app/there");
+    page.fakeTree.add("/app");
+    page.fakeTree.add("/app/there");
     await page.runAction("create", "/app");
     expect(page.fieldErrors).toEqual([]);
     await page.type("Name", "there");
@@ -75,7 +75,7 @@ describe("CreateDialog", () => {
 
   it("does not open for an ephemeral or protected parent", async () => {
     const page = await mountAsOperator();
-    page.forest.add("/zookeeper");
+    page.fakeTree.add("/zookeeper");
     await page.runAction("create", target("/e", { ephemeral: true }));
     expect(page.dialog).toBeNull();
     // /zookeeper is protected, which means that no user may change it.
@@ -87,7 +87,7 @@ describe("CreateDialog", () => {
     const page = await mountAsOperator(({ pathname }) =>
       pathname === "/api/znodes" ? [201, { ...OK, path: "/app/t" }] : undefined,
     );
-    page.forest.add("/app");
+    page.fakeTree.add("/app");
     await page.runAction("create", "/app");
     await page.type("Name", "t");
     await page.toggle("TTL");
@@ -113,7 +113,7 @@ describe("CreateDialog", () => {
         ? [504, problem("unknown", "The connection was lost.", { audit_id: 7 })]
         : undefined,
     );
-    page.forest.add("/app");
+    page.fakeTree.add("/app");
     await page.runAction("create", "/app");
     await page.type("Name", "x");
     await page.click("Create");
@@ -122,6 +122,8 @@ describe("CreateDialog", () => {
   });
 });
 
+// A custom ACL starts as the read-only preset, which gives Zooscope's identity all permissions. If that preset
+// is unavailable, it starts as the open ACL, which has no entry for Zooscope.
 describe("the ACL field", () => {
   const withoutZooKeeperAuth: RequestHandler = (request) =>
     request.pathname === "/api/me" ? { ...OPERATOR, has_zookeeper_auth: false } : undefined;

@@ -15,25 +15,31 @@ const DECODED = {
   language: "json",
   text: "{}",
   hex: null,
-  truncated: true,
+  truncated: false,
   warning: "",
   choices: [],
 };
 const CBOR_DECODER = { name: "cbor", label: "CBOR", plugin: false, problem: "" };
+
+/** A request to decode data has the decoder's name (`as`), the znode's path, and its data in base64. */
+interface DecodeRequestBody {
+  as: string;
+  path: string;
+  data: { value: string };
+}
 
 describe("DataTab", () => {
   let tree: FakeTree;
   let page: ZnodeFixture;
   /** The znode that the pane shows. A change takes effect at the next `advance`. */
   let path: string;
-  /** The requests to decode data. `as` is the name of the decoder. */
-  let requests: { pathname: string; body: { as: string; data?: { value: string } } | null }[];
+  let requests: { pathname: string; body: DecodeRequestBody | null }[];
   let decodeResponse: object;
   let serverDecoders: object[];
 
   beforeEach(() => {
     localStorage.clear();
-    tree = new FakeTree(Date.now, 1);
+    tree = new FakeTree(Date.now, /* responseDelayMs */ 1);
     tree.add("/config");
     requests = [];
     decodeResponse = DECODED;
@@ -42,7 +48,7 @@ describe("DataTab", () => {
     path = "/config/a";
     page.server.handlers.push(({ pathname, body }) => {
       if (pathname === "/api/decoders") return { decoders: serverDecoders };
-      requests.push({ pathname, body: body as (typeof requests)[number]["body"] });
+      requests.push({ pathname, body: body as DecodeRequestBody | null });
       return decodeResponse;
     });
   });
@@ -142,7 +148,7 @@ describe("DataTab", () => {
     await advance(600);
     expect(requests.length - earlierRequestCount).toBeLessThanOrEqual(5);
     // The last request has the last value, "19".
-    expect(requests.at(-1)?.body?.data?.value).toBe(btoa(`${GZIP_HEADER}19`));
+    expect(requests.at(-1)?.body?.data.value).toBe(btoa(`${GZIP_HEADER}19`));
 
     // The browser handles "raw" itself, and shows that value as hex: the header, and then 31 39 for "19".
     await chooseDecoder("raw");

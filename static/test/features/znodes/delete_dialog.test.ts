@@ -1,4 +1,4 @@
-// `page.forest` is the fake znode tree. `add` sets up a znode silently, whereas `create`, `write` and `remove` are live
+// In `page.fakeTree`, `add` sets up a znode silently, whereas `create`, `write` and `remove` are live
 // changes that the dialog is notified of. `page.writes` lists the requests other than GET.
 import { describe, expect, it, vi } from "vitest";
 import { mountAsOperator, OK } from "./fixture";
@@ -9,10 +9,10 @@ describe("DeleteDialog", () => {
 
   it("warns about a concurrent change and sends the displayed version", async () => {
     const page = await mountAsOperator(acceptDelete);
-    page.forest.add("/app", {}, "one");
+    page.fakeTree.add("/app", {}, "one");
     await page.runAction("delete", "/app");
     expect(page.text()).toContain("with 3 B of data, version 0");
-    page.forest.write("/app", "two");
+    page.fakeTree.write("/app", "two");
     await page.settle();
     expect(page.text('[data-tone="unknown"]')).toContain("changed from version 0 to version 1");
     await page.click("Delete version 1");
@@ -22,10 +22,10 @@ describe("DeleteDialog", () => {
 
   it("requires confirmation if the znode was re-created with the same version", async () => {
     const page = await mountAsOperator(acceptDelete);
-    page.forest.add("/app", {}, "one");
+    page.fakeTree.add("/app", {}, "one");
     await page.runAction("delete", "/app");
-    page.forest.remove("/app");
-    page.forest.create("/app", {}, "other data");
+    page.fakeTree.remove("/app");
+    page.fakeTree.create("/app", {}, "other data");
     await page.settle();
     expect(page.text('[data-tone="unknown"]')).toContain("This znode was deleted and re-created");
     expect(page.button("Delete").disabled).toBe(true);
@@ -41,14 +41,14 @@ describe("DeleteDialog", () => {
 
   it("does not delete a version that has not been rendered yet", async () => {
     const page = await mountAsOperator(acceptDelete);
-    page.forest.add("/app", {}, "one");
+    page.fakeTree.add("/app", {}, "one");
     await page.runAction("delete", "/app");
     // Hold back animation frames, so that the store has version 1 while the dialog still shows version 0.
     const pendingFrames: FrameRequestCallback[] = [];
     const frames = vi
       .spyOn(globalThis, "requestAnimationFrame")
       .mockImplementation((callback) => pendingFrames.push(callback));
-    page.forest.write("/app", "two");
+    page.fakeTree.write("/app", "two");
     await advanceClock(20);
     page.submitNow();
     frames.mockRestore();
@@ -63,8 +63,8 @@ describe("DeleteDialog", () => {
     const page = await mountAsOperator(acceptDelete, ({ pathname }) =>
       pathname === "/api/subtree" ? { exists: true, znodes: 2, bytes: 10, sessions: {} } : undefined,
     );
-    page.forest.add("/app");
-    page.forest.add("/app/x");
+    page.fakeTree.add("/app");
+    page.fakeTree.add("/app/x");
     await page.runAction("delete", "/app");
     expect(page.text()).toContain("It has 1 child");
     expect(page.find<HTMLButtonElement>("[type=submit]").disabled).toBe(true);
@@ -76,16 +76,16 @@ describe("DeleteDialog", () => {
 
   it("names the owner of an ephemeral znode", async () => {
     const page = await mountAsOperator(acceptDelete);
-    page.forest.add("/e", { kind: "ephemeral", owner_name: "node-5", is_leader: true });
+    page.fakeTree.add("/e", { kind: "ephemeral", owner_name: "node-5", is_leader: true });
     await page.runAction("delete", "/e");
     expect(page.text()).toContain("It is owned by node-5, the leader.");
   });
 
   it("reports that the znode no longer exists", async () => {
     const page = await mountAsOperator(acceptDelete);
-    page.forest.add("/app");
+    page.fakeTree.add("/app");
     await page.runAction("delete", "/app");
-    page.forest.remove("/app");
+    page.fakeTree.remove("/app");
     await page.settle();
     expect(page.text()).toContain("/app no longer exists.");
   });

@@ -12,7 +12,7 @@ async function openDialog(
   path: string,
   { data }: { data?: string } = {},
 ): Promise<void> {
-  page.forest.add(path, {}, data);
+  page.fakeTree.add(path, {}, data);
   // A recursive delete is only available for a znode with children, and a plain delete for one without.
   await page.runAction(action, target(path, { children: action === "delete-recursively" ? 2 : 0 }));
 }
@@ -102,7 +102,7 @@ describe("hostile paths", () => {
             }
           : undefined,
       );
-      page.forest.add("/h");
+      page.fakeTree.add("/h");
       await openDialog(page, action, path, { data: path });
       expect(page.text()).toContain("<img src=x onerror=alert(1)>");
       expect(page.text()).not.toContain("\u202e");

@@ -20,10 +20,10 @@ export const subtreeCount = ({ pathname }: { pathname: string }) =>
     ? { exists: true, znodes: 431, bytes: 68_412, ephemerals: 3, unreadable: 0, sessions: { "0xbeef": 3 } }
     : undefined;
 
-/** A page that can open dialogs. `forest` is the fake znode tree that supplies its data. */
+/** A page that can open dialogs. `fakeTree` supplies its znodes. */
 export class ZnodeFixture extends Fixture {
-  constructor(readonly forest = new FakeTree(Date.now, RESPONSE_DELAY_MS)) {
-    super({ store: forest.store, view: { selection: null, recording: null } });
+  constructor(readonly fakeTree = new FakeTree(Date.now, RESPONSE_DELAY_MS)) {
+    super({ store: fakeTree.store, view: { selection: null, recording: null } });
   }
 
   get dialog() {

@@ -1,4 +1,4 @@
-// `page.forest` is the fake znode tree. `add` sets up a znode silently, whereas `create` and `remove` are live changes
+// In `page.fakeTree`, `add` sets up a znode silently, whereas `create` and `remove` are live changes
 // that the pane is notified of.
 import { afterEach, expect, it, vi } from "vitest";
 import type { Row } from "../../../src/live/protocol";
@@ -15,7 +15,7 @@ it.each<[Partial<Row>, string[]]>([
   [{ kind: "ephemeral", owner: "0x200003a7c5e0004" }, ["Owned by session 0x200003a7c5e0004"]],
 ])("names an owner only for an ephemeral znode: %j", async (row, expected) => {
   const page = await mountAsOperator();
-  page.forest.add("/app", row);
+  page.fakeTree.add("/app", row);
   await page.showPane("/app");
   expect(page.text(".znode-message")).toContain("znode with 0 children"); // The pane has loaded.
   expect(page.texts(".znode-owner")).toEqual(expected);
@@ -26,7 +26,7 @@ async function getAclTabText(reader: { scheme: string; id: string }): Promise<st
   const page = await mountAsOperator(({ pathname }) =>
     pathname === "/api/acl" ? { acl: [{ ...reader, perms: "r" }], aversion: 0 } : undefined,
   );
-  page.forest.add("/app");
+  page.fakeTree.add("/app");
   await page.showPane("/app");
   await page.click("ACL");
   return page.text(".znode-panel");
@@ -51,7 +51,7 @@ it("replaces the edit button with the reason if Zooscope cannot write the data",
   );
   const openEditor = vi.fn();
   page.services.editor.open = openEditor;
-  page.forest.add("/app", {}, "hello");
+  page.fakeTree.add("/app", {}, "hello");
   await page.showPane("/app");
   expect(page.text(".znode-meta")).toContain("The ACL does not let Zooscope write.");
   expect(page.texts(".znode-edit")).toEqual([]);
@@ -68,8 +68,8 @@ it("replaces the edit button with the reason if Zooscope cannot write the data",
 
 it("keeps the tab in the URL and across znodes, without showing the previous znode's data", async () => {
   const page = await mountAsOperator();
-  page.forest.add("/a", {}, "first");
-  page.forest.add("/b", {}, "second");
+  page.fakeTree.add("/a", {}, "first");
+  page.fakeTree.add("/b", {}, "second");
   await page.showPane("/a");
   await page.click("Stat");
   expect(location.search).toContain("znode-tab=stat");
@@ -81,7 +81,7 @@ it("keeps the tab in the URL and across znodes, without showing the previous zno
 
 it("detects and indents JSON", async () => {
   const page = await mountAsOperator();
-  page.forest.add("/app", {}, '{"a":1}');
+  page.fakeTree.add("/app", {}, '{"a":1}');
   await page.showPane("/app");
   expect(page.text()).toContain("JSON, UTF-8, 7 bytes");
   // Each line is a separate element, so the text has the indentation but no newlines.
@@ -90,7 +90,7 @@ it("detects and indents JSON", async () => {
 
 it("shows JSON unformatted if the text format is chosen", async () => {
   const page = await mountAsOperator();
-  page.forest.add("/app", {}, '{"a":1}');
+  page.fakeTree.add("/app", {}, '{"a":1}');
   await page.showPane("/app");
   const select = page.find<HTMLSelectElement>(".znode-select");
   select.value = "text";
@@ -101,11 +101,11 @@ it("shows JSON unformatted if the text format is chosen", async () => {
 
 it("keeps the last value of a deleted znode until the znode is re-created", async () => {
   const page = await mountAsOperator();
-  page.forest.add("/app", {}, "hello");
+  page.fakeTree.add("/app", {}, "hello");
   await page.showPane("/app");
   expect(page.text()).toContain("with 0 children");
 
-  page.forest.remove("/app");
+  page.fakeTree.remove("/app");
   await page.settle();
   await page.setView({ now: page.view.now + 3_000 });
   expect(page.text()).toContain("Deleted 3 s ago");
@@ -113,7 +113,7 @@ it("keeps the last value of a deleted znode until the znode is re-created", asyn
   expect(page.find(".znode-pane").className).toContain("past");
   expect(page.text(".code")).toBe("hello");
 
-  page.forest.create("/app", {}, "[]");
+  page.fakeTree.create("/app", {}, "[]");
   await page.settle();
   expect(page.text()).not.toContain("Deleted");
   await page.click("Stat");
@@ -122,7 +122,7 @@ it("keeps the last value of a deleted znode until the znode is re-created", asyn
 
 it("hides redacted data", async () => {
   const page = await mountAsOperator();
-  page.forest.add("/keys", { redacted: true }, "opensesame");
+  page.fakeTree.add("/keys", { redacted: true }, "opensesame");
   await page.showPane("/keys");
   expect(page.text(".znode-panel")).toContain("The data of this znode is redacted.");
   expect(page.texts(".code, .znode-edit")).toEqual([]);
@@ -131,7 +131,7 @@ it("hides redacted data", async () => {
 it("escapes hostile names and data", async () => {
   const path = "/<img src=x onerror=alert(1)>";
   const page = await mountAsOperator();
-  page.forest.add(path, {}, "<script>alert(1)</script>");
+  page.fakeTree.add(path, {}, "<script>alert(1)</script>");
   await page.showPane(path);
   expect(page.text(".code")).toBe("<script>alert(1)</script>");
   expect(page.texts("img, script")).toEqual([]);
@@ -139,16 +139,16 @@ it("escapes hostile names and data", async () => {
 
 it("unsubscribes when it is removed", async () => {
   const page = await mountAsOperator();
-  page.forest.add("/app");
+  page.fakeTree.add("/app");
   await page.showPane("/app");
   await page.render(null);
-  const subscriptions = [...page.forest.open];
+  const subscriptions = [...page.fakeTree.open];
   expect(subscriptions).toEqual([]);
 });
 
 it("highlights a search match", async () => {
   const page = await mountAsOperator();
-  page.forest.add("/app", {}, "hello there");
+  page.fakeTree.add("/app", {}, "hello there");
   page.services.navigation.highlightMatch("/app", { before: "hello ", match: "there", after: "" });
   await page.showPane("/app");
   expect(page.text("mark")).toBe("there");

@@ -1,10 +1,11 @@
 import type { ViewState } from "../../live/view";
 
 /**
- * Returns whether the overview lists the applications that use ZooKeeper, instead of showing the diagram. The list is
+ * Returns whether the overview has a list of the applications that use ZooKeeper, instead of the diagram. The list is
  * the default. The diagram is shown in the demo lab, and for the selected application in presentation mode.
+ * The result does not depend on whether the list is currently on screen.
  */
-export function showsApplicationList(view: ViewState): boolean {
+export function hasApplicationList(view: ViewState): boolean {
   // `view.group` is the path of the selected application, or "" if none is selected.
   const isPresentingApplication = view.presentationMode && view.group !== "";
   return view.status !== null && !view.status.lab && !isPresentingApplication;
@@ -16,5 +17,5 @@ export function showsApplicationList(view: ViewState): boolean {
  */
 export function showsApplicationPage(view: ViewState): boolean {
   const group = view.groups?.groups[view.group];
-  return view.page === "overview" && showsApplicationList(view) && group?.has_tables === true;
+  return view.page === "overview" && hasApplicationList(view) && group?.has_tables === true;
 }
