@@ -45,10 +45,10 @@ export class ZnodeSearch extends Observable {
   fieldFilter: SearchField | null = null;
   results: Partial<Record<SearchField, Search>> = {};
   fullData: FullDataSearch | null = null;
-  problem: Problem | null = null;
   isCanceled = false;
   /** The index of the hit that has the keyboard focus, or `NO_ACTIVE_HIT`. */
   activeIndex = NO_ACTIVE_HIT;
+  private problemsByField: Partial<Record<SearchField, Problem | null>> = {};
   private limit = DEFAULT_HIT_LIMIT;
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
   private subscriptions: (() => void)[] = [];
@@ -72,6 +72,11 @@ export class ZnodeSearch extends Observable {
   /** The fields that are searched, whatever `fieldFilter` lists. */
   get fields(): readonly SearchField[] {
     return this.isPath ? ["data"] : SEARCH_FIELDS;
+  }
+
+  /** Why the query is invalid, or why the search of either field has failed. */
+  get problem(): Problem | null {
+    return getQueryProblem(this.submittedText) ?? this.problemsByField.name ?? this.problemsByField.data ?? null;
   }
 
   get isRunning(): boolean {
@@ -167,7 +172,7 @@ export class ZnodeSearch extends Observable {
     this.runCount += 1;
     this.results = {};
     this.fullData = null;
-    this.problem = getQueryProblem(this.text);
+    this.problemsByField = {};
     this.isCanceled = false;
     this.activeIndex = NO_ACTIVE_HIT;
     if (this.text && !this.problem) this.subscriptions = this.fields.map((field) => this.subscribeTo(field));
@@ -190,11 +195,10 @@ export class ZnodeSearch extends Observable {
     const topic: TopicKey<"search"> = searchTopic(this.text, bridgeField, this.mode, this.limit);
     return store.live.subscribe(topic, (result) => {
       const activeHit = this.hits[this.activeIndex];
-      this.problem = store.problem(topic);
-      // `result` is null if the bridge has ended the subscription, for example because the query is invalid. A failure
-      // clears the hits of both fields. They return, and `problem` is replaced, with each topic's next update.
-      if (this.problem || !result) this.results = {};
-      else this.results = { ...this.results, [field]: result };
+      const problem = store.problem(topic);
+      this.problemsByField[field] = problem;
+      // `result` is null if the bridge has ended the subscription, for example because the query is invalid.
+      this.results = { ...this.results, [field]: result && !problem ? result : undefined };
       // Hits are inserted and removed, so follow the active one to its new index.
       if (activeHit)
         this.activeIndex = this.hits.findIndex(

@@ -193,3 +193,20 @@ test("keeps searching while the page is paused", async () => {
   expect(page.statusText).toContain("3 in paths");
   page.tree.store.unfreeze();
 });
+
+test("keeps reporting that the data search failed after the path search finishes", async () => {
+  const page = await mountTree(["/item-3"]);
+  page.type("item");
+  await page.waitForSearchStart();
+  const dataTopic = searchTopic("item", "data", "substring", DEFAULT_HIT_LIMIT);
+  page.tree.store.handleFrame({
+    type: "error",
+    topic: dataTopic,
+    problem: { code: "failed", message: "The search failed." },
+  });
+  const pathTopic = searchTopic("item", "path", "substring", DEFAULT_HIT_LIMIT);
+  const pathResult = { ...page.tree.store.value(pathTopic), done: true };
+  page.tree.store.handleFrame({ type: "snapshot", topic: pathTopic, epoch: 1, seq: 1, data: pathResult });
+  await page.advance(20);
+  expect(page.statusText).toContain("The search failed.");
+});
