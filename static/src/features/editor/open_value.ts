@@ -30,7 +30,7 @@ export async function openValue(
   const content = await removeEncodings(data, encodingLayers, encodeCharset);
   if (!content) {
     // The editor could not apply one of the encodings again when saving.
-    const notice = encodedNotice(encodingLayers);
+    const notice = encodedNotice(encodingLayers, "Zooscope cannot reproduce that encoding exactly");
     return openAsPlainText(data, notice) ?? openAsHex(data, notice);
   }
 
@@ -38,9 +38,8 @@ export async function openValue(
   const isEncodedBinaryFormat = encodingLayers.length > 0 && formatLayer && !TEXT_DECODERS.has(formatLayer.name);
   const contentText = isEncodedBinaryFormat ? null : decodePrintableText(content.bytes);
   if (!contentText) {
-    // The data may still be text in its encoded form, such as base64. The user then edits the encoded data, as above,
-    // and gets the same notice, although the cause here is the binary content.
-    const encodedText = openAsPlainText(data, encodedNotice(encodingLayers));
+    // The data may still be text in its encoded form, such as base64.
+    const encodedText = openAsPlainText(data, encodedNotice(encodingLayers, "Its content is binary"));
     return encodedText ?? openAsHex(data, readOnlyNotice(formatLayer, "the raw bytes"));
   }
 
@@ -81,10 +80,7 @@ function readOnlyNotice(layer: DecodedData["layers"][number] | undefined, edited
   return `${capitalize(layer.label)} is read-only in decoded form. You are editing ${editedForm}.`;
 }
 
-function encodedNotice(layers: DecodedData["layers"]): string {
+function encodedNotice(layers: DecodedData["layers"], reason: string): string {
   if (!layers.length) return "";
-  return (
-    `The data is encoded as ${describeEncodings(layers)}. ` +
-    "Zooscope cannot reproduce that encoding exactly, so you are editing the encoded data."
-  );
+  return `The data is encoded as ${describeEncodings(layers)}. ${reason}, so you are editing the encoded data.`;
 }

@@ -52,3 +52,9 @@ describe("a value", () => {
     expect(await open(utf8("a\u0000b"), null)).toMatchObject({ text: "61 00 62", syntax: "hex" });
   });
 });
+
+test("explains that base64 with binary content is edited in its encoded form", async () => {
+  const { text, notice } = await open(utf8("AAEC"), decodedAs(["base64", "raw"], "", { isBinary: true }));
+  expect(text).toBe("AAEC"); // The bytes 0, 1 and 2.
+  expect(notice).toContain("Its content is binary");
+});
