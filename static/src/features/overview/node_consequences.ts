@@ -69,11 +69,10 @@ export function describeNodeKill(node: Node, diagram: Diagram): string {
 
 /** Returns the text of the dialog that confirms stopping a node. */
 export function describeNodeStop(node: Node, diagram: Diagram): string {
-  // TODO: A dead node whose process still runs gets the second text, although its znodes are already deleted.
-  const consequence =
-    node.state !== "dead" && diagram.leaderless
-      ? `The process exits. ${NO_QUORUM_CONSEQUENCE}`
-      : "It closes its session, so its znodes are deleted immediately. Then the process exits.";
+  if (node.state === "dead") return "Its session has expired and its znodes are deleted. This stops the process.";
+  const consequence = diagram.leaderless
+    ? `The process exits. ${NO_QUORUM_CONSEQUENCE}`
+    : "It closes its session, so its znodes are deleted immediately. Then the process exits.";
   return `${consequence} ${describeSuccession(node, diagram)}`.trim();
 }
 

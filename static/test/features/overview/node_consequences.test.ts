@@ -80,3 +80,9 @@ it("mentions that the node leads even if the group has no order", () => {
   const unordered = buildDiagram([unorderedLeader, unorderedMember], { leader: "node-1" });
   expect(describeNodeKill(unorderedLeader, unordered)).toContain("It is the leader.");
 });
+
+it("does not predict the deletion of znodes when stopping a node whose session has expired", () => {
+  expect(describeNodeStop({ ...node2, state: "dead" }, diagram)).toBe(
+    "Its session has expired and its znodes are deleted. This stops the process.",
+  );
+});
