@@ -114,7 +114,8 @@ export class Shell extends AppComponent {
     if (!changed.has("view")) return;
     const previousView = changed.get("view");
     const isNewLayout = !previousView || getLayout(previousView) !== getLayout(view);
-    if (isNewLayout) this.scrollToTop();
+    const isNewApplicationPage = showsApplicationPage(view) && previousView?.group !== view.group;
+    if (isNewLayout || isNewApplicationPage) this.scrollToTop();
   }
 
   /**

@@ -4,6 +4,7 @@ import { sampleRecording } from "../../gallery/recording";
 import { NOW } from "../../gallery/samples";
 import { getPage } from "../../src/app/pages";
 import { Shell } from "../../src/app/shell";
+import type { Group } from "../../src/live/protocol";
 import { TopicStore } from "../../src/live/store";
 import { Player } from "../../src/playback/player";
 import { TimeBarModel } from "../../src/playback/time_bar_model";
@@ -41,6 +42,23 @@ it("shows an error if a page's code fails to download, and clears it when anothe
   await waitFor(() => expect(page.text(".slot-page")).toContain("This page could not be loaded."));
   await page.setView({ page: "znodes" });
   await waitFor(() => expect(page.text(".slot-page")).not.toContain("could not be loaded"));
+});
+
+it("scrolls to the top and focuses the heading when another application's page is opened from the list", async () => {
+  const group = (path: string): Group => ({ path, kind: "election", layout: "Kafka", members: [], has_tables: true });
+  const page = await mountShell();
+  const status = { ...page.view.status!, lab: false };
+  await page.setView({ status, groups: { groups: { "/a": group("/a"), "/b": group("/b") } }, group: "/a" });
+  await waitFor(() => page.find(".application-row:not([aria-current])").focus());
+  page.find("main").scrollTop = 500;
+
+  await page.setView({}); // Other updates move neither the scroll position nor the focus.
+  expect(page.find("main").scrollTop).toBe(500);
+  expect(document.activeElement).toBe(page.find(".application-row:not([aria-current])"));
+
+  await page.setView({ group: "/b" });
+  expect(page.find("main").scrollTop).toBe(0);
+  expect(document.activeElement).toBe(page.find(".application-page h1"));
 });
 
 it("advances the age of an outage without a new view state", async () => {

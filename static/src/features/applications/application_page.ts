@@ -21,9 +21,15 @@ import "./table_controls.css";
  */
 @customElement("zs-application-page")
 export class ApplicationPage extends AppComponent {
-  /** Focuses the heading. The link that opened this page is gone, so the focus would otherwise move to the top bar. */
-  protected override firstUpdated(): void {
-    if (document.activeElement === document.body) this.querySelector("h1")?.focus({ preventScroll: true });
+  private displayedPath = "";
+
+  /** Focuses the heading when an application opens. The link that opened it is either gone or far down the page. */
+  protected override updated(): void {
+    if (this.view.group === this.displayedPath) return;
+    this.displayedPath = this.view.group;
+    const { activeElement, body } = document;
+    if (activeElement === body || this.contains(activeElement))
+      this.querySelector("h1")?.focus({ preventScroll: true });
   }
 
   protected override render(): TemplateResult | typeof nothing {

@@ -26,7 +26,7 @@ type Row = { id: string; at: number } & ({ entry: SummaryEntry } | { burst: Burs
 /** Failovers, server events and bursts of znode changes, newest first. */
 @customElement("zs-recent-events")
 export class RecentEvents extends AppComponent {
-  /** Shows only the newest summary entry, on a single line. Bursts are omitted, because most are routine writes. */
+  /** Shows only the newest summary entry. Bursts are omitted, because most are routine writes. */
   @property({ type: Boolean }) latestOnly = false;
   @state() private showsAll = false;
   private readonly activity = new TopicController(this, () => "activity" as const);
