@@ -125,3 +125,10 @@ def test_span_reports_data_from_before_an_outage() -> None:
     series.add({RATE: 1}, 3_600_000)
     assert series.value("10m").has_older_data
     assert not series.value("2h").has_older_data
+
+
+def test_span_reports_older_data_as_soon_as_its_first_row_expires() -> None:
+    series = TimeSeries()
+    series.add({RATE: 1}, 0)
+    series.add({RATE: 1}, 601_000)  # The first buckets of the longer spans still overlap the last 10 minutes.
+    assert series.value("10m").has_older_data

@@ -120,9 +120,9 @@ class BucketRing:
         return (self._current_bucket - self.size) * self.step_ms
 
     def has_row_before(self, time_ms: Ms) -> bool:
-        """Return whether the oldest row had ended by ``time_ms``."""
+        """Return whether the oldest row starts before ``time_ms``."""
         oldest_bucket = next(iter(self._rows), None)
-        return oldest_bucket is not None and (oldest_bucket + 1) * self.step_ms <= time_ms
+        return oldest_bucket is not None and oldest_bucket * self.step_ms < time_ms
 
     def rows(self) -> dict[str, str]:
         """Return the text of each row by bucket number, oldest first."""

@@ -42,13 +42,13 @@ export function hatchGaps(plot: uPlot, buckets: Buckets, colors: ChartColors): v
   }
 }
 
-/** Writes "no data" in each gap, and "not collected yet" in the space before the first value. */
+/** Writes "no data" in each gap, and in the space before the first value. */
 export function drawGapCaptions(plot: uPlot, buckets: Buckets, colors: ChartColors): void {
   const firstValueIndex = Math.max(0, buckets.hasData.indexOf(true));
   const beforeFirstValue = { left: plot.bbox.left, right: getBucketX(plot, buckets, firstValueIndex) };
   plot.ctx.save();
   for (const gap of getGapBounds(plot, buckets)) drawCaption(plot, "no data", gap, colors);
-  drawCaption(plot, "not collected yet", beforeFirstValue, colors);
+  drawCaption(plot, "no data", beforeFirstValue, colors);
   plot.ctx.restore();
 }
 

@@ -1,7 +1,7 @@
 import type { Charts } from "../../live/protocol";
 import { getLastBucket } from "./chart_data";
 
-/** The shortest time axis. It is 1 minute, 10 minutes or 1 hour, depending on the selected range. */
+/** The shortest time axis. It is 1 minute or 10 minutes, depending on the selected range. */
 const MIN_BUCKET_COUNT = 60;
 
 /**
@@ -11,8 +11,10 @@ const MIN_BUCKET_COUNT = 60;
 export function fitTimeRange(charts: Charts, now: number): Charts {
   const { step, length, rows = {} } = charts;
   const rowKeys = Object.keys(rows);
-  // If there is older data, an empty start is an outage, which must stay visible.
-  if (charts.has_older_data || rowKeys.length === 0) return charts;
+  // If there is older data, an empty start is an outage, which must stay visible. Nothing older than 24 hours is
+  // retained, so for that range an outage cannot be ruled out.
+  const mayStartWithOutage = charts.has_older_data || charts.span === "24h";
+  if (mayStartWithOutage || rowKeys.length === 0) return charts;
   const firstBucket = Math.min(...rowKeys.map(Number).filter(Number.isFinite));
   const collectedBucketCount = getLastBucket(rowKeys, step, now) - firstBucket + 1;
   return { ...charts, length: Math.min(length, Math.max(collectedBucketCount, MIN_BUCKET_COUNT) * step) };

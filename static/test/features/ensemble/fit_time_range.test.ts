@@ -16,6 +16,11 @@ it("stays between one minute and the selected range", () => {
   expect(getFittedSeconds({ rows: { 300: "1" } })).toBe(600);
 });
 
+it("never shortens the 24-hour range", () => {
+  const dayMs = 86_400_000;
+  expect(getFittedSeconds({ span: "24h", length: dayMs, rows: { 900: "1" } })).toBe(dayMs / 1_000);
+});
+
 it("keeps an outage at the start of the range", () => {
   expect(getFittedSeconds({ rows: { 900: "1" }, has_older_data: true })).toBe(600);
 });
