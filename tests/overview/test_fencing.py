@@ -118,3 +118,8 @@ def test_rejection_appears_in_the_timeline_lane_of_the_writer() -> None:
     event = next(event for event in cluster.timeline.events.values() if "rejected" in event.label)
     assert (event.lane, event.label) == ("node-1", REJECTION.replace("The", "the"))
     assert event.id in [mark.event for mark in cluster.summary_entries[-1].marks]
+
+
+def test_pause_by_a_user_has_a_short_timeline_label() -> None:
+    events = {event.kind: event for event in resume_expired_leader().timeline.events.values()}
+    assert (events["paused"].label, events["paused"].short_label) == ("paused by ada", "paused")

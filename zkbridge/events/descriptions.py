@@ -260,7 +260,9 @@ def format_label(event: Event, correlator: EventCorrelator) -> str:
 
 def format_short_label(event: Event) -> str:
     """Return a shorter label, without the username, for use where space is tight. Return '' if there is none."""
-    return "killed" if isinstance(event, ev.ProcessKilled) and event.user and is_node(event.subject) else ""
+    if isinstance(event, ev.ProcessKilled | ev.ProcessPaused | ev.ProcessResumed | ev.ProcessStopping) and event.user:
+        return TEMPLATES[type(event)].kind  # The kind of these events is their verb, such as "paused".
+    return ""
 
 
 def _render(template: str, event: Event, correlator: EventCorrelator) -> list[Part]:
