@@ -219,6 +219,7 @@ def test_overview_lists_recent_changes_when_there_are_no_applications(page: Page
         client.delete(f"/{name}", recursive=True)
     client.create("/config/limits", b"10", makepath=True)
     expect(page.find(".application-row")).to_have_count(0)
+    expect(page.find(".latest-changes tr", "/config/limits").first).to_be_visible()
     page.button("Change log").click()
     expect(page.find(".overview-log tr", "/config/limits").first).to_contain_text("created")
     client.set("/config/limits", b"20")

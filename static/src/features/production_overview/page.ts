@@ -13,6 +13,13 @@ import { renderStatusBanner } from "./status_banner";
 import "../../ui/styles/status_page.css";
 import "./page.css";
 
+/** With at most this many applications, the page has space for the latest changes below the servers. */
+const FEW_APPLICATIONS = 2;
+const LATEST_CHANGES = html`<section class="latest-changes" aria-label="Latest changes">
+  <header class="status-header"><h2>Latest changes</h2></header>
+  <div class="overview-log"><zs-change-table></zs-change-table></div>
+</section>`;
+
 /**
  * The Overview page of a production cluster. It shows the most severe problem, key metrics, applications, servers and
  * recent events. The demo lab has a different overview.
@@ -37,6 +44,12 @@ export class ProductionOverview extends AppComponent {
     return directory ? this.renderDataDirectory(directory) : this.renderCluster();
   }
 
+  private get hasFewApplications(): boolean {
+    // The protocol calls an application a group. `groups` is null until they have been loaded.
+    const { groups } = this.view;
+    return groups !== null && Object.keys(groups.groups).length <= FEW_APPLICATIONS;
+  }
+
   private renderCluster(): TemplateResult {
     const { ensemble, connection } = this.view;
     // If the data is stale, the ensemble may have regained its quorum in the meantime.
@@ -47,6 +60,7 @@ export class ProductionOverview extends AppComponent {
     const title = showsChangeLog ? "Change log" : "Recent events";
     const tables = html`<div class="overview-tables">
       <zs-application-list></zs-application-list>${renderServerList(this, serverDetails)}
+      ${this.hasFewApplications ? LATEST_CHANGES : nothing}
     </div>`;
     const events = showsChangeLog
       ? html`<div class="overview-log"><zs-change-table></zs-change-table></div>`
