@@ -31,8 +31,7 @@ export function localUrlWarning(url: string): TemplateResult | typeof nothing {
   const { hostname } = new URL(url);
   if (hostname !== "localhost" && hostname !== "[::1]" && !hostname.startsWith("127.")) return nothing;
   return html`<p class="qr-local-warning">
-    <b>This link works only on this machine.</b> Restart with <code class="nowrap">--host 0.0.0.0</code>
-    <span class="conjunction">or</span>
+    <b>This link works only on this machine.</b> Restart with <code class="nowrap">--host 0.0.0.0</code> or
     <code class="nowrap">make demo HOST=0.0.0.0</code>.
   </p>`;
 }
