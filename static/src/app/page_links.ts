@@ -33,7 +33,7 @@ export function renderTabBar(view: ViewState): TemplateResult {
 
 function renderMoreMenu(view: ViewState, pages: readonly Page[]): TemplateResult {
   const containsCurrentPage = pages.some(({ name }) => name === view.page);
-  // A popover closes by itself only after a click outside of it.
+  // A popover closes automatically only after a click outside of it.
   const close = (event: Event) => (event.currentTarget as HTMLElement).hidePopover();
   return html`<button type="button" popovertarget="more-pages" aria-current=${containsCurrentPage ? "true" : nothing}>
       ${icon("i-more")}<span>More</span>
