@@ -14,7 +14,7 @@ type ConnectionState =
   | { state: "CONNECTING" | "NO QUORUM" | "BRIDGE DOWN" }
   /** The bridge's copy of the tree lags behind ZooKeeper after a burst of changes. */
   | { state: "CATCHING UP" }
-  /** Either the bridge has lost its connection to ZooKeeper, or the browser hears nothing from the bridge. */
+  /** Either the bridge has lost its connection to ZooKeeper, or the browser receives nothing from the bridge. */
   | { state: "STALE" }
   /** The bridge is connected to a ZooKeeper server that has no quorum and is in read-only mode. */
   | { state: "READ-ONLY" }

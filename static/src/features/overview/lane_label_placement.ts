@@ -10,6 +10,8 @@ export interface LabelRequest {
   /** Alternative texts, longest first. The first one that fits is used, and the label is dropped if none fits. */
   variants: LabelVariant[];
   preferredSide: "left" | "right";
+  /** Whether the label must be shortened rather than moved to the other side. */
+  staysOnPreferredSide?: boolean;
   /** Whether the symbol is unimportant enough for another event's label to cover it. */
   isMinor?: boolean;
 }
@@ -71,12 +73,13 @@ function coversSymbol(label: LabelRequest & LabelPlacement, { x, y }: LabelReque
 }
 
 function findPlacement(
-  { x, symbolRadius, variants, preferredSide }: LabelRequest,
+  { x, symbolRadius, variants, preferredSide, staysOnPreferredSide }: LabelRequest,
   occupied: readonly OccupiedRange[],
   minX: number,
   maxX: number,
 ): LabelPlacement | null {
-  const sides = preferredSide === "right" ? ["right", "left"] : ["left", "right"];
+  const otherSide = preferredSide === "right" ? "left" : "right";
+  const sides = staysOnPreferredSide ? [preferredSide] : [preferredSide, otherSide];
   for (const { text, width, canCoverMinorSymbols } of variants) {
     const obstacles = canCoverMinorSymbols ? occupied.filter(({ isMinorSymbol }) => !isMinorSymbol) : occupied;
     for (const side of sides) {

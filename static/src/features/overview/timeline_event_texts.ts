@@ -1,4 +1,4 @@
-// Formats the text of an event in the timeline. In a burst, which is a group of nearly simultaneous events, a label also
+// Formats the label of an event in the timeline. In a burst (a group of nearly simultaneous events), a label also
 // shows the event's offset from the start of the burst, as in "expired +12 ms".
 import { escapeInvisible } from "../../format/names";
 import { formatDecimal } from "../../format/numbers";

@@ -23,7 +23,7 @@ export function layoutTimelineLabels(placement: TimelinePlacement, isNarrow: boo
   });
 }
 
-/** Makes a label prefer the other side of its symbol if an arrow crosses its lane on only one side. */
+/** Moves a label to the other side of its symbol if an arrow crosses its lane on only one side. */
 function avoidLinks(request: StyledLabelRequest, links: readonly CausalLink[]): StyledLabelRequest {
   const { x, y, symbolRadius, variants } = request;
   const reach = symbolRadius + (variants[0]?.width ?? 0);
@@ -32,5 +32,7 @@ function avoidLinks(request: StyledLabelRequest, links: readonly CausalLink[]): 
     crossingLinks.some(({ from, to }) => Math.max(from.x, to.x) > left && Math.min(from.x, to.x) < right);
   const isLeftCrossed = isCrossed(x - reach, x);
   if (isLeftCrossed === isCrossed(x, x + reach)) return request;
-  return { ...request, preferredSide: isLeftCrossed ? "right" : "left" };
+  // Only the names of key events may cover minor symbols. They may also return to the crossed side rather than be lost.
+  const isKeyEvent = variants.some(({ canCoverMinorSymbols }) => canCoverMinorSymbols);
+  return { ...request, preferredSide: isLeftCrossed ? "right" : "left", staysOnPreferredSide: !isKeyEvent };
 }

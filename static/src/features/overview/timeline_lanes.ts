@@ -57,8 +57,9 @@ export function renderTimelineLanes(layout: TimelineLayout, options: LaneOptions
       ({ event }) => event.id,
       (placed) => renderEvent(placed, options),
     )}
+    ${layout.links.filter((link) => !link.isWatch).map(renderCausalLink)}
     ${layout.labels.map(renderLabel)}
-    ${layout.links.map(renderCausalLink)}
+    ${layout.links.filter((link) => link.isWatch).map(renderCausalLink)}
     ${layout.gapLabels.map(renderGapLabel)}
     ${steps.map((placed) => renderStep(placed, options))}
     ${options.endsNow ? svg`<path class="live-edge" d="M${scale.right - 1} 0V${height}"></path>` : nothing}`;

@@ -77,3 +77,14 @@ describe("a label that may cover minor symbols, with another symbol in its way",
     expect(getPlacedIds({ isObstacleMinor: false })).toEqual(["obstacle"]);
   });
 });
+
+it("shortens a label that must stay on its side instead of moving it", () => {
+  const variants = [
+    { text: "long", width: 80 },
+    { text: "short", width: 20 },
+  ];
+  // Only the short text fits between the symbol and the right edge.
+  const request = createRequest("a", MAX_X - 50, { variants, preferredSide: "right" });
+  expect(placeLabels([request], MIN_X, MAX_X)[0]!.text).toBe("long");
+  expect(placeLabels([{ ...request, staysOnPreferredSide: true }], MIN_X, MAX_X)[0]!.text).toBe("short");
+});
