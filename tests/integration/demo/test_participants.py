@@ -148,7 +148,7 @@ async def test_participant_rejoins_after_its_znode_is_deleted(
 async def test_closing_a_class_rejects_newcomers_and_ending_it_dismisses_everyone(election: ClassroomElection) -> None:
     names = await join_all(election, 3)
     election.is_open = False
-    with pytest.raises(CommandError, match="closed"):
+    with pytest.raises(CommandError, match="locked"):
         election.join(LOGINS[3])
     assert election.join(LOGINS[0]) in names, "an existing participant must be able to rejoin a closed class"
     await election.get_participant(LOGINS[1]).leave("left")
@@ -156,7 +156,7 @@ async def test_closing_a_class_rejects_newcomers_and_ending_it_dismisses_everyon
     await election.end()
     await wait_until("the election is empty", lambda: not list_in_order(election))
     assert {phone.reason for phone in election.value().phones.values()} == {"dismissed"}
-    with pytest.raises(CommandError, match="closed"):
+    with pytest.raises(CommandError, match="locked"):
         election.join(LOGINS[0])
     election.is_open = True
     for phone in election._by_login.values():
@@ -238,7 +238,7 @@ async def test_class_is_restored_after_a_crash(election: ClassroomElection) -> N
     assert set(list_in_order(restored)) == set(names)
     assert restored.get_identity(LOGINS[0]) == election.get_identity(LOGINS[0])
     assert restored.value().question == election.value().question and restored.get_identity(LOGINS[0]).answer == "b"
-    with pytest.raises(CommandError, match="closed"):
+    with pytest.raises(CommandError, match="locked"):
         restored.join(LOGINS[3])
     await restored.close()
 
