@@ -10,7 +10,7 @@ import type { SampleParts } from "../builders/view";
 import { pad } from "../builders/znode_paths";
 
 const LOCK_PATH = "/app/lock";
-/** kazoo's two recipes create the same znodes, so they cannot be told apart. */
+/** kazoo's two recipes create the same znodes, so they are indistinguishable. */
 const LOCK_RECIPE = "kazoo Lock or Election";
 
 const INCOMPLETE_SESSIONS_NOTICE =

@@ -94,8 +94,8 @@ function fitForPresentation(
     availableHeight === null
       ? estimateVisibleLaneCount({ windowHeight: view.height, timelineWidth: width })
       : countLanes(availableHeight / zoom, laneHeight);
-  const keptLaneCount = clamp(visibleLaneCount, 1, maxLanes);
-  const limitedTimeline = limitLanes(timeline, range, eventChain, keptLaneCount);
+  const laneLimit = clamp(visibleLaneCount, 1, maxLanes);
+  const limitedTimeline = limitLanes(timeline, range, eventChain, laneLimit);
 
   // If the rows overflow the viewport, the layout sorts the lanes by importance. To keep their order, pass a viewport
   // that always has room for every kept lane, plus the collapsed row.

@@ -62,7 +62,7 @@ function hasLabels(slots: SlotGrid): boolean {
   return slots.rows === 1;
 }
 
-const MIN_SLOT_WIDTH_FOR_WORDS = 66;
+const MIN_WIDE_SLOT_PX = 66;
 /** The sum of a label's left and right margins within its slot. */
 const LABEL_MARGINS = 4;
 
@@ -70,7 +70,7 @@ const LABEL_MARGINS = 4;
 function getLabel({ variants }: WorkloadBar, slots: SlotGrid): string {
   if (!hasLabels(slots)) return "";
   // `variants` has the longest label first and a bare number last. Narrow slots all use the number, to look uniform.
-  const isNarrowSlot = slots.slotWidth < MIN_SLOT_WIDTH_FOR_WORDS;
+  const isNarrowSlot = slots.slotWidth < MIN_WIDE_SLOT_PX;
   return firstFit(isNarrowSlot ? variants.slice(-1) : variants, slots.slotWidth - LABEL_MARGINS, FONT_SIZE);
 }
 

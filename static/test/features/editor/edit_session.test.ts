@@ -75,7 +75,7 @@ describe("failed saves", () => {
     { verdict: "undetermined", storedText: "old", phase: "editing" },
   ])("never retries a timed-out save whose verdict is $verdict", async ({ verdict, storedText, phase }) => {
     const { server, session } = await openSession({ text: "old", version: 3, mzxid: "0x10" });
-    // The write times out. The session then polls its entry in the audit log, which tells whether it was applied.
+    // The write times out. The session then polls its entry in the audit log, which shows whether it was applied.
     server.writeResponse = [504, { problem: { code: "unknown", message: "No response.", hint: "" }, audit_id: 12 }];
     server.handlers.unshift(({ pathname }) =>
       pathname === "/api/actions/12"
@@ -102,7 +102,7 @@ describe("failed saves", () => {
     await session.save(utf8("new"));
     expect(session.unknownSave?.verdict).toBe("undetermined");
 
-    // The write did arrive. The session cannot tell who wrote version 4, so it presents that version as a conflict.
+    // The write did arrive. The session cannot identify the writer of version 4, so it presents that version as a conflict.
     server.znode = { text: "new", version: 4, mzxid: "0x11" };
     await session.loadConflict();
     expect(session.conflict?.data).toEqual(utf8("new"));
