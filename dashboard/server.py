@@ -43,7 +43,7 @@ from twisted.python.failure import Failure
 from twisted.web.http import HTTPChannel
 
 from dashboard.core import addresses, errors
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 
 # A client must send its request at 0.4 Mbit/s or faster, but may fall behind by up to the grace period. This allows
 # about 30 seconds for the headers, and five and a half hours for a 1 GB upload.
@@ -280,7 +280,7 @@ class LimitedChannel(HTTPChannel):
     def _now(self) -> float:
         return float(self.factory.reactor.seconds())
 
-    def _write_error(self, problem: Problem) -> None:
+    def _write_error(self, problem: ErrorInfo) -> None:
         response = errors.json_response(problem)
         status = HTTPStatus(response.status_code)
         headers = [

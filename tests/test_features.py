@@ -19,7 +19,7 @@ from zkbridge.model.text import format_count, format_duration, format_ordinal, s
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.znode import Znode
 from zkbridge.overview import summary as summary_module
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.topics import TOPIC_PARAMETERS, InvalidTopicError, parse_topic
 
 
@@ -144,7 +144,7 @@ def test_status_counts_changes_per_second() -> None:
 
 def test_status_reflects_the_session_state_while_there_is_a_quorum() -> None:
     cluster = SimulatedCluster().start_nodes(1)
-    problem = Problem("lost", "The connection broke.")
+    problem = ErrorInfo("lost", "The connection broke.")
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1, zxid=0x51, problem=problem), cluster.now)
     status = cluster.value("status")
     assert (status.state, status.zxid, status.problem, status.lab) == ("stale", "0x51", problem, True)
@@ -152,11 +152,11 @@ def test_status_reflects_the_session_state_while_there_is_a_quorum() -> None:
 
 def test_session_problem_takes_precedence_over_storage_problem_in_status() -> None:
     cluster = SimulatedCluster(lab=False)
-    disk_full = Problem("not-recorded", "Changes are not being recorded: no space left on device.")
+    disk_full = ErrorInfo("not-recorded", "Changes are not being recorded: no space left on device.")
     before = get_revision(cluster, "status")
     cluster.features.ensemble.set_storage_problem("changes", disk_full)
     assert cluster.value("status").problem == disk_full and get_revision(cluster, "status") > before
-    session_problem = Problem("restored", "The ensemble has lost changes.")
+    session_problem = ErrorInfo("restored", "The ensemble has lost changes.")
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, problem=session_problem), cluster.now)
     assert cluster.value("status").problem == session_problem
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
@@ -183,11 +183,11 @@ def test_quorum_loss_is_reported_only_if_both_the_session_and_the_probes_fail() 
     ("problem", "state"),
     [
         (None, "connecting"),
-        (Problem("no-answer", "It does not answer."), "connecting"),
-        (Problem("no-quorum", "The server is up but has no quorum."), "no-quorum"),
+        (ErrorInfo("no-answer", "It does not answer."), "connecting"),
+        (ErrorInfo("no-quorum", "The server is up but has no quorum."), "no-quorum"),
     ],
 )
-def test_quorum_loss_at_startup_requires_confirmation_from_a_server(problem: Problem | None, state: str) -> None:
+def test_quorum_loss_at_startup_requires_confirmation_from_a_server(problem: ErrorInfo | None, state: str) -> None:
     cluster = SimulatedCluster(lab=False, live=False)
     cluster.modes = {"1": "looking", "2": "", "3": ""}
     cluster.probe()
@@ -308,7 +308,7 @@ def test_changes_topic_lists_writes_from_before_the_bridge_started() -> None:
 def test_specific_session_problem_is_not_replaced_by_failed_probes() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.probe()
-    expired = Problem("certificate-expired", "The certificate has expired.")
+    expired = ErrorInfo("certificate-expired", "The certificate has expired.")
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1, problem=expired), cluster.now)
     cluster.probe(s1="", s2="", s3="")
     assert cluster.advance(10_000).value("status").problem == expired

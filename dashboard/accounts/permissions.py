@@ -38,7 +38,7 @@ from dashboard.accounts.viewers import VIEWERS, SessionStore, Viewer
 from dashboard.audit.search import Visibility
 from dashboard.core.errors import RequestError, make_problem
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import (
     HEALTH_SECURITY,
     JOB_PERMISSIONS,
@@ -290,7 +290,7 @@ def _record_requirement(user: AnyUser, name: str, path: str, recursive: bool = F
         authorization.required.add((name, path, recursive))
 
 
-def no_access_problem(cluster: Cluster) -> Problem:
+def no_access_problem(cluster: Cluster) -> ErrorInfo:
     """Build the problem for a user who cannot view ``cluster``."""
     groups = [group for group in settings.ROLES if group != "*"]
     if cluster.private or not groups:
@@ -314,7 +314,7 @@ _CREDENTIALS_EXPIRED = make_problem(
 )
 
 
-def missing_permission_problem(user: AnyUser, name: str, granted_paths: tuple[str, ...] = ()) -> Problem:
+def missing_permission_problem(user: AnyUser, name: str, granted_paths: tuple[str, ...] = ()) -> ErrorInfo:
     """Build the problem for a user who lacks the permission ``name``, or has it only under ``granted_paths``."""
     scope_problem = missing_scope_problem(user, name)
     if scope_problem is not None:
@@ -325,7 +325,7 @@ def missing_permission_problem(user: AnyUser, name: str, granted_paths: tuple[st
     return make_problem("not-permitted", f"You do not have the {name} permission.", "Ask an administrator.")
 
 
-def missing_scope_problem(user: AnyUser, name: str) -> Problem | None:
+def missing_scope_problem(user: AnyUser, name: str) -> ErrorInfo | None:
     """Return a problem if the request uses an API token without the scope ``name``."""
     scopes = _get_context(user).scopes
     if scopes is None or name in scopes:

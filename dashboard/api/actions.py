@@ -32,7 +32,7 @@ from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
 from dashboard.core.json_encoder import PortableJsonEncoder
 from dashboard.live.bridge_connection import CallError
-from zkbridge.protocol.base import Message, Problem
+from zkbridge.protocol.base import ErrorInfo, Message
 from zkbridge.protocol.calls import COMMANDS, get_timeout_seconds
 
 # A duplicate request waits for the original to finish. It gives up after the command's timeout plus this margin.
@@ -73,7 +73,7 @@ class Command:
         value: dict[str, Any] = await hub.call(self.method, self.parameters, username)
         return value
 
-    async def get_error_details(self, hub: Any, problem: Problem, audit_id: int) -> dict[str, Any]:
+    async def get_error_details(self, hub: Any, problem: ErrorInfo, audit_id: int) -> dict[str, Any]:
         """Return extra fields for an error response. They are computed for each response and are not stored."""
         return {}
 
@@ -235,7 +235,7 @@ async def _build_response(
 ) -> HttpResponse:
     if "problem" not in payload:
         return JsonResponse(payload, status=status)
-    problem = Problem(**payload["problem"])
+    problem = ErrorInfo(**payload["problem"])
     try:
         extra = await command.get_error_details(get_hub(request), problem, entry.pk)
     except (CallError, RequestError):
@@ -329,7 +329,7 @@ async def read_topic(request: ApiRequest, topic: str, value_type: type[TopicValu
     return msgspec.convert(snapshots[topic], value_type)
 
 
-def serialize_problem(problem: Problem) -> dict[str, str]:
+def serialize_problem(problem: ErrorInfo) -> dict[str, str]:
     return {"code": problem.code, "message": problem.message, "hint": problem.hint}
 
 

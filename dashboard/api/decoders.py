@@ -18,7 +18,7 @@ from dashboard.decoding.encodings import ENCODINGS
 from dashboard.decoding.layers import AUTO
 from dashboard.decoding.service import DecodingService
 from dashboard.decoding.worker_pool import WorkerError
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 
 router = Router(tags=["decoders"])
 
@@ -175,4 +175,4 @@ def _get_decoders(request: ApiRequest) -> DecodingService:
     return decoders
 
 
-_BUSY = Problem("too-many", "All decoder workers are busy.", "Try again in a few seconds.")
+_BUSY = ErrorInfo("too-many", "All decoder workers are busy.", "Try again in a few seconds.")

@@ -18,7 +18,7 @@ from dashboard.api.schemas import ActionResult, protocol_response
 from dashboard.audit.models import AuditEntry
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import ENSEMBLE_ACCEPT
 from zkbridge.protocol.charts import Charts, ChartSpan, MetricSeries, MetricSeriesList
 from zkbridge.protocol.ensemble import (
@@ -114,7 +114,7 @@ class Reconfiguration(Command):
         self.started_at_ms = time.time() * 1000
         return await super().execute(hub, username)
 
-    async def get_error_details(self, hub: Any, problem: Problem, audit_id: int) -> dict[str, Any]:
+    async def get_error_details(self, hub: Any, problem: ErrorInfo, audit_id: int) -> dict[str, Any]:
         return {"audit_id": audit_id} if problem.code == "unknown" else {}
 
     def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:

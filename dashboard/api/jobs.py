@@ -41,7 +41,7 @@ from dashboard.jobs.transfer import Transfer, TransferRules
 from dashboard.jobs.upload import DirectoryUpload, ZipSource
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.topics import MAX_PATH_DEPTH, InvalidTopicError
@@ -131,7 +131,7 @@ class Job(Schema):
     done: int
     total: int | None = None
     message: str
-    problem: schemas.Problem | None = None
+    problem: schemas.ErrorInfo | None = None
     report: Report | None = None
     canceling: bool
     started_at: float
@@ -823,7 +823,7 @@ async def _respond_to_duplicate_request(entry: AuditEntry) -> HttpResponse:
     return _accepted_response(job)
 
 
-async def _abort_job(job: models.Job, problem: Problem) -> RequestError:
+async def _abort_job(job: models.Job, problem: ErrorInfo) -> RequestError:
     """Delete a job that could not start, record the reason in its audit log entries, and return the error to raise."""
     for entry in job.audit_entries:
         await audit_log.close_entry(

@@ -135,7 +135,7 @@ class ActionResult(Schema):
     serving: bool | None = None
 
 
-class Problem(Schema):
+class ErrorInfo(Schema):
     code: str
     message: str
     hint: str
@@ -148,7 +148,7 @@ class ErrorResponse(Schema):
     conflict, ``current`` is the current state of the znode.
     """
 
-    problem: Problem
+    problem: ErrorInfo
     audit_id: int | None = None
     current: dict[str, Any] | None = None
 

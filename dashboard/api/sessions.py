@@ -17,7 +17,7 @@ from dashboard.api.schemas import protocol_response
 from dashboard.audit.models import AuditEntry
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.sessions import ExpiredSession, ExpiryPreview
 
 router = Router(tags=["sessions"])
@@ -52,7 +52,7 @@ class SessionExpiry(Command):
         )
         return value
 
-    async def get_error_details(self, hub: Any, problem: Problem, audit_id: int) -> dict[str, Any]:
+    async def get_error_details(self, hub: Any, problem: ErrorInfo, audit_id: int) -> dict[str, Any]:
         return {"audit_id": audit_id} if problem.code == "unknown" else {}
 
     def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:

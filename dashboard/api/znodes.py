@@ -24,7 +24,7 @@ from dashboard.core import acl, errors
 from dashboard.core.errors import RequestError
 from dashboard.jobs.subtree import parent_of
 from dashboard.live.bridge_connection import CallError
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import AclEntry, ChildNames, ZnodeContents
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path, check_path
 
@@ -66,9 +66,9 @@ class Acl(Schema):
     acl: list[schemas.Entry]
     aversion: int
     # If Zooscope is known to be unable to change the ACL, this explains why.
-    acl_problem: schemas.Problem | None = None
+    acl_problem: schemas.ErrorInfo | None = None
     # If Zooscope is known to be unable to change the data, this explains why.
-    data_problem: schemas.Problem | None = None
+    data_problem: schemas.ErrorInfo | None = None
     # Zooscope's identities as (scheme, name) pairs. Omitted if the servers do not report them.
     identities: list[tuple[str, str]] | None = None
     stale_since: schemas.StaleSince = None
@@ -409,7 +409,7 @@ class ZnodeChange(Command):
                 raise CallError(CONFLICT_PROBLEMS[name])
         return await super().execute(hub, username)
 
-    async def get_error_details(self, hub: Any, problem: Problem, audit_id: int) -> dict[str, Any]:
+    async def get_error_details(self, hub: Any, problem: ErrorInfo, audit_id: int) -> dict[str, Any]:
         if problem.code == "unknown":
             return {"audit_id": audit_id}
         if problem.code == "wrong-version" and self.method == "znode.set":

@@ -13,7 +13,7 @@ from django.shortcuts import render
 from dashboard.core import clusters
 from dashboard.core.assets import Assets, NotBuiltError, load_assets
 from zkbridge.protocol import CLI_COMMAND
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import PROBLEM_STATUS
 
 HTTP_STATUS = {
@@ -51,19 +51,19 @@ _DEFAULT_MESSAGES = {
     "failed": ("Internal server error.", "The web process log has the details."),
 }
 
-CSRF_BAD_ORIGIN = Problem(
+CSRF_BAD_ORIGIN = ErrorInfo(
     "not-permitted",
     "The request failed the CSRF origin check.",
     "Reload the page and try again. If the error persists, set ZOOSCOPE_URL to the URL in your browser.",
 )
 
-CSRF_BAD_TOKEN = Problem(
+CSRF_BAD_TOKEN = ErrorInfo(
     "not-permitted",
     "The CSRF token is missing or out of date.",
     "Reload the page. If the error persists, sign in again or open a new link.",
 )
 
-UNKNOWN_HOST = Problem(
+UNKNOWN_HOST = ErrorInfo(
     "bad-request",
     "Zooscope is not configured for this host name.",
     "Use the URL that Zooscope printed on startup, or set ZOOSCOPE_URL to yours, such as "
@@ -76,19 +76,19 @@ logger = logging.getLogger(__name__)
 class RequestError(Exception):
     """Abort the request with ``problem``. The request had no effect, unless the problem's code is "unknown"."""
 
-    def __init__(self, problem: Problem, retry_after_seconds: int = 0) -> None:
+    def __init__(self, problem: ErrorInfo, retry_after_seconds: int = 0) -> None:
         super().__init__(problem.code)
         self.problem = problem
         self.retry_after_seconds = retry_after_seconds
 
 
-def make_problem(code: str, message: str = "", hint: str = "") -> Problem:
-    """Create a `Problem`. If ``message`` is empty, use the default message and hint for ``code``."""
+def make_problem(code: str, message: str = "", hint: str = "") -> ErrorInfo:
+    """Create an `ErrorInfo`. If ``message`` is empty, use the default message and hint for ``code``."""
     default_message, default_hint = _DEFAULT_MESSAGES.get(code, ("", ""))
-    return Problem(code, message or default_message, hint if message else default_hint)
+    return ErrorInfo(code, message or default_message, hint if message else default_hint)
 
 
-def json_response(problem: Problem, **extra: Any) -> JsonResponse:
+def json_response(problem: ErrorInfo, **extra: Any) -> JsonResponse:
     """Return a problem as JSON, with ``extra`` as additional top-level keys."""
     body = {"code": problem.code, "message": problem.message, "hint": problem.hint}
     return JsonResponse({"problem": body, **extra}, status=HTTP_STATUS.get(problem.code, 500))
@@ -119,7 +119,7 @@ def render_public_page(
     return render(request, f"standalone/{template}", defaults | (context or {}), status=status)
 
 
-def error_response(request: HttpRequest, problem: str | Problem) -> HttpResponse:
+def error_response(request: HttpRequest, problem: str | ErrorInfo) -> HttpResponse:
     """Return an error response: JSON under ``/api/``, and HTML elsewhere. ``problem`` can also be a problem code."""
     if isinstance(problem, str):
         problem = make_problem(problem)

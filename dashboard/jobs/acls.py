@@ -17,7 +17,7 @@ from dashboard.jobs.context import (
     get_applied_indexes,
 )
 from dashboard.jobs.subtree import ZnodeItem, is_same_acl, join_path
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import AclEntry, Operation
 
 BATCH_SIZE = 500
@@ -50,12 +50,12 @@ class AclChange:
         self._visited_count = 0
         self._unlisted_count = 0
         self._report = Report()
-        self._first_problem: Problem | None = None
+        self._first_problem: ErrorInfo | None = None
 
     async def run(self) -> Outcome:
         subtree_count = await self._context.client.count(self._root)
         if not subtree_count.exists:
-            raise JobFailedError(Problem("no-znode", f"{self._root} does not exist.", "It may have been deleted."))
+            raise JobFailedError(ErrorInfo("no-znode", f"{self._root} does not exist.", "It may have been deleted."))
         self._context.total = subtree_count.znodes
         self._unlisted_count = subtree_count.unlisted
         async for items, _ in self._context.client.iterate_pages(
@@ -93,12 +93,12 @@ class AclChange:
         """Return the operation that changes a znode's ACL, or report why the znode is skipped and return None."""
         path = join_path(self._root, item.path)
         if item.acl is None:
-            self._record_failure(item.path, Problem("acl-denied", f"Zooscope cannot read the ACL of {path}."))
+            self._record_failure(item.path, ErrorInfo("acl-denied", f"Zooscope cannot read the ACL of {path}."))
             return None
         new_acl = compute_acl(item.acl, self._acl, self._mode)
         if not new_acl:
             message = f"The ACL of {path} would be empty, which locks out all clients."
-            self._record_failure(item.path, Problem("bad-acl", message, "Keep at least one entry."))
+            self._record_failure(item.path, ErrorInfo("bad-acl", message, "Keep at least one entry."))
             return None
         if is_same_acl(item.acl, new_acl):
             self._report.add("same", item.path, listed=False)
@@ -107,7 +107,7 @@ class AclChange:
         if self._mode == "remove" and loses_last_admin and not self._force:
             message = f"The ACL of {path} would have no ADMIN entry, so it could not be changed again."
             hint = "Grant 'a' to at least one identity, or send \"force\": true."
-            self._record_failure(item.path, Problem("bad-acl", message, hint))
+            self._record_failure(item.path, ErrorInfo("bad-acl", message, hint))
             return None
         return Operation("acl", path, acl=new_acl, version=item.aversion)
 
@@ -140,7 +140,7 @@ class AclChange:
             )
         return message
 
-    def _record_failure(self, path: str, problem: Problem) -> None:
+    def _record_failure(self, path: str, problem: ErrorInfo) -> None:
         self._first_problem = self._first_problem or problem
         self._report.add("refused", path, [problem.code])
 

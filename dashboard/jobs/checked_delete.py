@@ -18,7 +18,7 @@ from dashboard.jobs.context import (
     get_applied_indexes,
 )
 from dashboard.jobs.subtree import ZnodeItem, join_path
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import BatchResult, Operation
 
 BATCH_SIZE = 500
@@ -53,7 +53,7 @@ class DryRun(NamedTuple):
         """Raise `JobFailedError` if the zxid has decreased, because new changes would then appear to be old."""
         if int(current_zxid, 16) < self.zxid:
             message = "The ensemble's zxid is lower than during the dry run. It may have been restored from a backup."
-            raise JobFailedError(Problem("invalid-state", message, "Start another dry run."))
+            raise JobFailedError(ErrorInfo("invalid-state", message, "Start another dry run."))
 
 
 class Candidate:
@@ -128,7 +128,7 @@ class CheckedDeleter:
         # therefore looks unchanged, although the dry run did not count it.
         if self.deleted_count + self._pending_count + size > self._limit:
             message = f"More znodes qualify for deletion than the {format_count(self._limit)} in the dry run."
-            raise JobFailedError(Problem("too-many", message, "An ACL may have changed. Start another dry run."))
+            raise JobFailedError(ErrorInfo("too-many", message, "An ACL may have changed. Start another dry run."))
 
     async def delete(self, candidate: Candidate) -> None:
         size = len(candidate.versions)
@@ -170,7 +170,7 @@ class CheckedDeleter:
                 self._handle_failure(candidate, failed[0].problem)
                 return
 
-    def _handle_failure(self, candidate: Candidate, problem: Problem) -> None:
+    def _handle_failure(self, candidate: Candidate, problem: ErrorInfo) -> None:
         if problem.code not in _CONFLICT_CODES:
             raise JobFailedError(problem)
         self.skip(candidate, "changed")

@@ -20,7 +20,7 @@ from dashboard.jobs.export_format import to_line
 from dashboard.jobs.sources import Source
 from dashboard.jobs.subtree import ZnodeItem, is_same_acl, is_unknown_acl, merge_by_path
 from dashboard.jobs.transfer import PROGRESS_INTERVAL_ZNODES, find_differences
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 
 DIFF_STATUSES = ("same", "only-left", "only-right", "differs")
 
@@ -56,7 +56,7 @@ class SubtreeDiff:
                 self._context.message = self.format_progress()
         for side, exists in side_exists.items():
             if not exists:
-                raise JobFailedError(Problem("no-znode", f"The znode on the {side} does not exist."))
+                raise JobFailedError(ErrorInfo("no-znode", f"The znode on the {side} does not exist."))
         self._context.total = report.total
         message = self._format_summary()
         if stale_since := self._context.client.stale_since:

@@ -13,7 +13,7 @@ import msgspec
 from dashboard.jobs import subtree
 from dashboard.jobs.subtree import ZnodeItem, has_parent
 from dashboard.live.bridge_connection import CallError
-from zkbridge.protocol.base import Message, Problem, Request
+from zkbridge.protocol.base import ErrorInfo, Message, Request
 from zkbridge.protocol.editing import (
     ApplyBatch,
     BatchResult,
@@ -205,7 +205,7 @@ class Outcome(msgspec.Struct, frozen=True):
 
     state: Literal["done", "failed", "canceled", "unknown"]
     message: str
-    problem: Problem | None = None
+    problem: ErrorInfo | None = None
     report: dict[str, Any] = {}
 
 
@@ -216,7 +216,7 @@ class JobCanceledError(Exception):
 class JobFailedError(Exception):
     """Raised if a job cannot continue because of ``problem``. Completed batches are not rolled back."""
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: ErrorInfo) -> None:
         super().__init__(problem.message)
         self.problem = problem
 

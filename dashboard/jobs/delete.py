@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from dashboard.jobs.context import JobContext, JobFailedError, Outcome, ResultLostError, format_count, format_znodes
 from dashboard.jobs.subtree import ZnodeItem, join_path
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import Operation, OperationFailure
 
 BATCH_SIZE = 500
@@ -34,14 +34,14 @@ class Deletion:
         self._max_znodes = max_znodes
         self.deleted_count = 0
         self._initial_count = 0
-        self._first_problem: Problem | None = None
+        self._first_problem: ErrorInfo | None = None
         self._unlistable_parent: ZnodeItem | None = None
 
     async def run(self) -> Outcome:
         subtree_count = await self._context.client.count(self._root)
         if not subtree_count.exists:
             raise JobFailedError(
-                Problem("no-znode", f"{self._root} does not exist.", "Another client may have deleted it.")
+                ErrorInfo("no-znode", f"{self._root} does not exist.", "Another client may have deleted it.")
             )
         if subtree_count.znodes > self._max_znodes:
             raise JobFailedError(
@@ -66,7 +66,7 @@ class Deletion:
                 break
             await asyncio.sleep(PASS_DELAY_SECONDS)
         raise JobFailedError(
-            Problem(
+            ErrorInfo(
                 "not-empty",
                 f"Znodes are being created under {self._root} as fast as they are deleted.",
                 "Stop the client that creates them, then delete the rest.",
@@ -148,14 +148,14 @@ class Deletion:
         return any(failure.at == index and failure.problem.code == "no-znode" for failure in failures)
 
 
-def _limit_exceeded_problem(max_znodes: int, reason: str) -> Problem:
-    return Problem(
+def _limit_exceeded_problem(max_znodes: int, reason: str) -> ErrorInfo:
+    return ErrorInfo(
         "too-many",
         f"{reason} The limit for this request is {format_count(max_znodes)}.",
         "Check the subtree again, and raise the limit.",
     )
 
 
-def _unlistable_problem(path: str, count: int) -> Problem:
+def _unlistable_problem(path: str, count: int) -> ErrorInfo:
     message = f"Cannot delete {path}: Zooscope is not allowed to list {format_znodes(count)} under it."
-    return Problem("acl-denied", message, "Grant Zooscope read access, or use a client that has it.")
+    return ErrorInfo("acl-denied", message, "Grant Zooscope read access, or use a client that has it.")

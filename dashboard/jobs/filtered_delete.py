@@ -32,7 +32,7 @@ from dashboard.jobs.context import (
 )
 from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests, is_below, is_same_acl, name_of, parent_of, sort_key
 from dashboard.live.bridge_connection import CallError
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.patterns import bad_query, compile_regex, glob_to_regex
 
 STATUSES = ("delete", "keep", "skip")
@@ -138,7 +138,7 @@ class FilteredDeletion:
     async def run(self) -> Outcome:
         subtree_count = await self._context.client.count(self._root)
         if not subtree_count.exists:
-            raise JobFailedError(Problem("no-znode", f"{self._root} does not exist."))
+            raise JobFailedError(ErrorInfo("no-znode", f"{self._root} does not exist."))
         if self._approved is None:
             self._context.total = subtree_count.znodes
             return await self._run_dry(int(subtree_count.zxid, 16))

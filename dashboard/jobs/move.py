@@ -27,7 +27,7 @@ from dashboard.jobs.context import (
 from dashboard.jobs.sources import LiveSource
 from dashboard.jobs.subtree import ZnodeItem, join_path, merge_by_path, parent_of
 from dashboard.jobs.transfer import CONFLICT_LABELS, Plan, Planner, Transfer, TransferRules, build_operations
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import Operation
 
 # The reason why a znode remains at the source. "below" means that the znode is a descendant of a skipped znode. "above"
@@ -144,7 +144,7 @@ class Move:
         remaining = self._remaining
         if remaining.counts["changed"] or self._not_empty_count:
             raise JobFailedError(
-                Problem(
+                ErrorInfo(
                     "wrong-version",
                     f"Some znodes under {self._path} were changed or created during the job and were not moved.",
                     "Diff the two subtrees, then move or delete the rest.",
@@ -159,7 +159,7 @@ class Move:
         report = remaining.serialize(self._deleted_count)
         if self._deleted_count:
             return Outcome("done", message, report=report)
-        problem = Problem("exists", "Nothing was moved.", f"Diff {self._path} against {self._destination}.")
+        problem = ErrorInfo("exists", "Nothing was moved.", f"Diff {self._path} against {self._destination}.")
         return Outcome("failed", message, problem, report)
 
     def format_progress(self) -> str:
@@ -238,14 +238,14 @@ class Move:
             return "unreadable"
         return "ephemeral" if item.kind == "ephemeral" and self._rules.ephemerals == "skip" else None
 
-    def _mismatch_problem(self, plan: Plan) -> Problem:
+    def _mismatch_problem(self, plan: Plan) -> ErrorInfo:
         path = join_path(self._destination, plan.znode.path)
         if plan.differs:
             difference = f"{path} {CONFLICT_LABELS[plan.differs[-1]]}"
         else:
             difference = f"{path} does not exist at the destination"
         message = f"The source and destination differ: {difference}. Nothing was deleted at {self._path}."
-        return Problem(
+        return ErrorInfo(
             "wrong-version", message, "Another client is modifying them. Diff the two subtrees, then retry the move."
         )
 

@@ -16,7 +16,7 @@ from dashboard.jobs.context import BridgeClient, JobCanceledError, JobContext, J
 from dashboard.jobs.models import Job
 from dashboard.jobs.store import save_outcome, save_progress, should_stop
 from dashboard.live.bridge_connection import CallError
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 
 PROGRESS_INTERVAL_SECONDS = 0.25
 
@@ -30,7 +30,7 @@ WORKER_ID = uuid4().hex
 # Limits the number of running and queued jobs in this process.
 job_slots = FairQueue(MAX_RUNNING_JOBS, MAX_QUEUED_JOBS)
 
-QUEUE_FULL = Problem("too-many", "The job queue is full. Nothing was changed.", "Try again when a job has finished.")
+QUEUE_FULL = ErrorInfo("too-many", "The job queue is full. Nothing was changed.", "Try again when a job has finished.")
 
 logger = logging.getLogger(__name__)
 
@@ -96,12 +96,14 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
         progress = work.format_progress()
         message = f"{progress}. The outcome for {error.size:,} more is unknown. {await _describe_current_state(work)}"
         hint = "Check the current state before you retry."
-        return Outcome("unknown", message, Problem("unknown", "The response to a batch was lost.", hint))
+        return Outcome("unknown", message, ErrorInfo("unknown", "The response to a batch was lost.", hint))
     except Exception:
         logger.exception("Job %s (%s) failed unexpectedly", job.pk, job.kind)
         hint = "See the web process log for details."
         return Outcome(
-            "unknown", f"{work.format_progress()}.", Problem("unknown", "The job failed with an internal error.", hint)
+            "unknown",
+            f"{work.format_progress()}.",
+            ErrorInfo("unknown", "The job failed with an internal error.", hint),
         )
 
 

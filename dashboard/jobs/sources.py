@@ -16,7 +16,7 @@ from dashboard.jobs import other_formats
 from dashboard.jobs.context import BridgeClient, JobFailedError
 from dashboard.jobs.export_format import MAX_LINE_BYTES, ExportReader, InvalidExportError
 from dashboard.jobs.subtree import ZnodeItem
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 
 # A file is parsed in a thread, in batches of this many znodes or about this many bytes.
 BATCH_SIZE = 200
@@ -87,7 +87,7 @@ class HistorySource:
                 yield item
         if not found_any:
             message = "The history has no znode at this path at that time."
-            raise JobFailedError(Problem("no-znode", message, "It may be older than the history."))
+            raise JobFailedError(ErrorInfo("no-znode", message, "It may be older than the history."))
 
     def close(self) -> None:
         pass
@@ -121,9 +121,9 @@ class FileSource:
                     yield item
         except InvalidExportError as error:
             message = f"Invalid export file. {error}"
-            raise JobFailedError(Problem("bad-request", message, "See docs/reference/export-format.md.")) from None
+            raise JobFailedError(ErrorInfo("bad-request", message, "See docs/reference/export-format.md.")) from None
         except OSError as error:
-            raise JobFailedError(Problem("failed", f"Cannot reread the uploaded file: {error.strerror}.")) from None
+            raise JobFailedError(ErrorInfo("failed", f"Cannot reread the uploaded file: {error.strerror}.")) from None
 
     def close(self) -> None:
         self._file.close()

@@ -21,7 +21,7 @@ from dashboard.audit.models import AuditEntry, ImmutableEntryError
 from dashboard.jobs.context import Outcome
 from dashboard.jobs.models import Job
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import Cluster
 
 # A running job counts as abandoned after this long without a heartbeat. Workers send one every three seconds.
@@ -30,7 +30,7 @@ HEARTBEAT_TIMEOUT = timedelta(seconds=20)
 # When this process read the clusters' configuration.
 CONFIGURED_AT = timezone.now()
 
-ABANDONED = Problem(
+ABANDONED = ErrorInfo(
     "unknown",
     "The web process exited while this job was running. Steps after the last progress update are unknown.",
     "Check the current state before you retry.",

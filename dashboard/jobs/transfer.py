@@ -43,7 +43,7 @@ from dashboard.jobs.subtree import (
 )
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import AclEntry, Operation
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
@@ -292,7 +292,7 @@ SKIP_REASON_LABELS = {
 MAX_GROWTH_FACTOR = 2
 GROWTH_MARGIN_ZNODES = 1_000
 
-SOURCE_KEEPS_GROWING = Problem(
+SOURCE_KEEPS_GROWING = ErrorInfo(
     "invalid-state",
     "The source subtree keeps growing during the copy.",
     "Check whether both clusters are the same ensemble and the destination is inside the source.",
@@ -401,7 +401,7 @@ class Transfer:
                 self._context.message = f"Checked {format_znodes(self._report.total)}"
         self.counters.finish()
         if not self._report.total:
-            raise JobFailedError(Problem("no-znode", "The znode does not exist."))
+            raise JobFailedError(ErrorInfo("no-znode", "The znode does not exist."))
         self._context.total = self._report.total
         problem = self._get_conflict_problem() or self._get_acl_problem()
         if problem is not None and not self._dry_run:
@@ -513,24 +513,26 @@ class Transfer:
             ancestor_path = parent_of(ancestor_path) or "/"
         if ancestor.kind == "ephemeral":
             raise JobFailedError(
-                Problem("ephemeral-parent", f"{ancestor_path} is ephemeral, and ephemeral znodes cannot have children.")
+                ErrorInfo(
+                    "ephemeral-parent", f"{ancestor_path} is ephemeral, and ephemeral znodes cannot have children."
+                )
             )
         if missing and (not ancestor.acl or has_hidden_digests(ancestor.acl)):
             message = (
                 f"The parent {missing[0]} does not exist and would inherit the ACL of {ancestor_path}, which Zooscope "
                 "cannot fully read."
             )
-            raise JobFailedError(Problem("bad-acl", message, "Create it first."))
+            raise JobFailedError(ErrorInfo("bad-acl", message, "Create it first."))
         return [Operation("create", path, acl=ancestor.acl or []) for path in missing]
 
     def _check_can_create_parent(self, path: str) -> None:
         """Raise `JobFailedError` unless the job is allowed to create this missing ancestor."""
         message = f"The parent {path} does not exist"
         if self._topmost_parent is None or path == "/":
-            raise JobFailedError(Problem("no-znode", f"{message}.", 'Create it first, or send "parents": true.'))
+            raise JobFailedError(ErrorInfo("no-znode", f"{message}.", 'Create it first, or send "parents": true.'))
         if not prefixes.covers(self._topmost_parent, path):
             raise JobFailedError(
-                Problem(
+                ErrorInfo(
                     "not-permitted",
                     f"{message}, and you do not have permission to create it.",
                     "Ask an administrator to create it.",
@@ -542,7 +544,7 @@ class Transfer:
             check_new_path(join_path(self._destination, path))
         except InvalidTopicError as error:
             message = f"{error.problem.message} Nothing was changed."
-            raise JobFailedError(Problem(error.problem.code, message, "Choose a shorter path.")) from None
+            raise JobFailedError(ErrorInfo(error.problem.code, message, "Choose a shorter path.")) from None
 
     async def _check_operation_size(self, op: Operation) -> None:
         try:
@@ -551,18 +553,18 @@ class Transfer:
             if error.problem.code != "too-large":
                 raise
             message = f"{op.path} is too large for this cluster. {error.problem.message} Nothing was changed."
-            raise JobFailedError(Problem("too-large", message, error.problem.hint)) from None
+            raise JobFailedError(ErrorInfo("too-large", message, error.problem.hint)) from None
 
-    def _get_conflict_problem(self) -> Problem | None:
+    def _get_conflict_problem(self) -> ErrorInfo | None:
         if (first := self._first_plans.get("conflict")) is None:
             return None
         others = self._report.counts["conflict"] - 1
         path = join_path(self._destination, first.znode.path)
         others_note = f", and {format_with_verb(others, 'more is', 'more are')} in conflict" if others else ""
         message = f"{path} {CONFLICT_LABELS[first.differs[-1]]}{others_note}. Nothing was changed."
-        return Problem("exists", message, "Review the differences, then choose skip or overwrite.")
+        return ErrorInfo("exists", message, "Review the differences, then choose skip or overwrite.")
 
-    def _get_acl_problem(self) -> Problem | None:
+    def _get_acl_problem(self) -> ErrorInfo | None:
         if (first := self._first_plans.get("no-acl")) is None:
             return None
         is_hidden = first.differs[-1] == "secret"
@@ -570,7 +572,7 @@ class Transfer:
         message = format_uncopyable_acls(
             self._report.counts["no-acl"], self._source.hidden_acl_reason if is_hidden else permission_reason
         )
-        return Problem("bad-acl" if is_hidden else "not-permitted", message, WITHOUT_ACLS_HINT)
+        return ErrorInfo("bad-acl" if is_hidden else "not-permitted", message, WITHOUT_ACLS_HINT)
 
     def _format_planned_counts(self) -> str:
         counts = self._report.counts

@@ -15,7 +15,7 @@ from dashboard.jobs.sources import BATCH_BYTES, BATCH_SIZE
 from dashboard.jobs.subtree import ZnodeItem, is_below, join_path, parent_of
 from dashboard.jobs.transfer import PLAN_STATUSES, Transfer, TransferRules, find_differences
 from dashboard.jobs.zip_format import InvalidZipError, ZipReader, has_file_name, is_ignored
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import UNKNOWN_ACL, AclEntry
 
 # The maximum number of znodes to delete. The list of these znodes is kept in memory until the files have been written.
@@ -54,7 +54,7 @@ class ZipSource:
                 for item in batch:
                     yield item
         except InvalidZipError as error:
-            problem = Problem("bad-request", f"The zip was rejected. {error}", "See docs/guide/directories.md.")
+            problem = ErrorInfo("bad-request", f"The zip was rejected. {error}", "See docs/guide/directories.md.")
             raise JobFailedError(problem) from None
 
     def close(self) -> None:
@@ -116,7 +116,7 @@ class DirectoryUpload(Transfer):
         await self.prepare()
         if self._delete_extra and not self._zip.has_files:
             message = f"The zip has no files, so everything under {self._destination} would be deleted."
-            raise JobFailedError(Problem("bad-request", message, "Check the zip, or delete the znodes separately."))
+            raise JobFailedError(ErrorInfo("bad-request", message, "Check the zip, or delete the znodes separately."))
         self._is_prepared = True
         dry_run_zxid = self._approved.zxid if self._approved else int(start_zxid, 16)
         deletable = self._select_extras(self._extras, dry_run_zxid)
@@ -185,14 +185,14 @@ class DirectoryUpload(Transfer):
             return
         if "data" in find_differences(source, target, acl=False):
             message = f"{join_path(self._destination, target.path)} has changed since the dry run."
-            raise JobFailedError(Problem("wrong-version", message, "Start another dry run to review the change."))
+            raise JobFailedError(ErrorInfo("wrong-version", message, "Start another dry run to review the change."))
 
     def _add_extra(self, item: ZnodeItem) -> None:
         self._context.raise_if_canceled()
         self._extra_count += 1
         if self._extra_count > MAX_EXTRA_ZNODES:
             message = f"More than {format_znodes(MAX_EXTRA_ZNODES)} under {self._destination} are not in the zip."
-            raise JobFailedError(Problem("too-many", message, "Check the path, or delete them separately."))
+            raise JobFailedError(ErrorInfo("too-many", message, "Check the path, or delete them separately."))
         if self._extras and is_below(item.path, self._extras[-1].path):
             self._extras[-1].add(item)
         else:
@@ -229,7 +229,7 @@ class DirectoryUpload(Transfer):
                 self._deleter.skip(candidate, reason)
         return deletable
 
-    def _get_conflict_problem(self) -> Problem | None:
+    def _get_conflict_problem(self) -> ErrorInfo | None:
         problem = super()._get_conflict_problem()
         return problem and replace(problem, hint="Remove the files in conflict. A dry run lists them.")
 

@@ -17,7 +17,7 @@ from websockets.asyncio.client import ClientConnection, connect, unix_connect
 from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidMessage
 
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import Ms, Problem, Request
+from zkbridge.protocol.base import ErrorInfo, Ms, Request
 from zkbridge.protocol.calls import get_timeout_seconds
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import (
@@ -83,7 +83,7 @@ _UNRANKED = _Rank(is_on_probation=False, up_since_ms=0)
 class CallError(Exception):
     """A call to the bridge failed. If ``problem.code`` is "unknown", the call may still have taken effect."""
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: ErrorInfo) -> None:
         super().__init__(problem.message)
         self.problem = problem
 
@@ -177,7 +177,7 @@ class BridgeConnection:
         """
         if self._active_link is None:
             raise CallError(
-                Problem(
+                ErrorInfo(
                     "bridge-unavailable",
                     "The cluster's bridge is unreachable, so nothing was done.",
                     "Try again shortly.",
@@ -345,7 +345,7 @@ class _BridgeLink:
             message = (
                 f"The request has {len(frame):,} bytes, but the limit is {MAX_HUB_FRAME_BYTES:,}, so nothing was done."
             )
-            raise CallError(Problem("too-large", message, "Send a smaller request."))
+            raise CallError(ErrorInfo("too-large", message, "Send a smaller request."))
         future: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
         self._calls[call_id] = future
         timeout_seconds = get_timeout_seconds(method)
@@ -493,8 +493,8 @@ def _describe_error(error: Exception) -> str:
     return str(error) or "no response"
 
 
-def _unknown_outcome(reason: str) -> Problem:
-    return Problem(
+def _unknown_outcome(reason: str) -> ErrorInfo:
+    return ErrorInfo(
         "unknown",
         f"{reason}, so the action may or may not have happened.",
         "Check the current state before you try again.",

@@ -20,7 +20,7 @@ from dashboard.core import addresses, errors
 from dashboard.core.sharing import CapacityError
 from dashboard.live.browser_connection import BrowserConnection
 from dashboard.live.hub import CLOSE_CONNECTION_LIMIT, Hub
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import MAX_BROWSER_FRAME_BYTES, Ack, ClientFrame, ErrorFrame, Subscribe
 from zkbridge.protocol.topics import InvalidTopicError
@@ -115,7 +115,7 @@ class LiveConsumer(AsyncWebsocketConsumer):
                 message = "You have too many tabs open."
             else:
                 message = "The server has reached its connection limit."
-            problem = Problem("too-many", message, "Close some tabs, or try again later.")
+            problem = ErrorInfo("too-many", message, "Close some tabs, or try again later.")
             await self.reject(problem, CLOSE_CONNECTION_LIMIT)
             return
 
@@ -227,14 +227,16 @@ class LiveConsumer(AsyncWebsocketConsumer):
 
     def on_signed_out(self) -> None:
         if not self.browser.is_closing:
-            problem = Problem("not-authenticated", "You have been signed out.", "Sign in again or open an invite link.")
+            problem = ErrorInfo(
+                "not-authenticated", "You have been signed out.", "Sign in again or open an invite link."
+            )
             self.hub.send_error(self.browser, problem)
             self.terminate(CLOSE_NOT_AUTHENTICATED, "signed out")
 
     def send_protocol_error(self, code: str, message: str) -> None:
-        self.hub.send_error(self.browser, Problem(code, message, "See docs/reference/protocol.md."))
+        self.hub.send_error(self.browser, ErrorInfo(code, message, "See docs/reference/protocol.md."))
 
-    async def reject(self, problem: Problem, close_code: int) -> None:
+    async def reject(self, problem: ErrorInfo, close_code: int) -> None:
         """Close a WebSocket that has not joined the hub."""
         logger.info("Rejected a WebSocket from %s: %s", self.client_address, problem.code)
         await self.send(msgspec.json.encode(ErrorFrame(problem)).decode())

@@ -20,7 +20,7 @@ from dashboard.core.sharing import CapacityError, Claimant, FairPool, FairQueue
 from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallError
 from dashboard.live.browser_connection import BrowserConnection, HubCounters
 from zkbridge.protocol import CLI_COMMAND
-from zkbridge.protocol.base import Message, Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.calls import MUTATING_METHODS, TOPIC_PERMISSIONS, VIEWER_METHODS
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import (
@@ -373,7 +373,7 @@ class Hub:
                 browser.missed_topics.discard(key)
                 self._send_snapshot(browser, key)
 
-    def send_error(self, browser: BrowserConnection, problem: Problem, topic: str = "") -> None:
+    def send_error(self, browser: BrowserConnection, problem: ErrorInfo, topic: str = "") -> None:
         browser.push(_encode(ErrorFrame(problem, topic)), time.monotonic())
 
     def _send_snapshot(self, browser: BrowserConnection, key: str) -> None:
@@ -558,25 +558,25 @@ class Hub:
             browser.push(heartbeats[browser.clusters, browser.role], now)
 
 
-_TOO_MANY_CALLS = Problem("too-many", "Too many requests are pending, so nothing was done.", "Try again shortly.")
-_USER_SUBSCRIPTION_LIMIT = Problem(
+_TOO_MANY_CALLS = ErrorInfo("too-many", "Too many requests are pending, so nothing was done.", "Try again shortly.")
+_USER_SUBSCRIPTION_LIMIT = ErrorInfo(
     "too-many", "You have reached your subscription limit.", "Close some tabs and try again."
 )
-_SERVER_SUBSCRIPTION_LIMIT = Problem(
+_SERVER_SUBSCRIPTION_LIMIT = ErrorInfo(
     "too-many", "The server has reached its subscription limit.", "Try again in a minute."
 )
-_SUBSCRIPTION_EVICTED = Problem(
+_SUBSCRIPTION_EVICTED = ErrorInfo(
     "too-many",
     "The server has reached its subscription limit, and you have the most subscriptions.",
     "Close some tabs and try again.",
 )
 
 
-def _check_topic_permission(browser: BrowserConnection, key: str) -> Problem | None:
+def _check_topic_permission(browser: BrowserConnection, key: str) -> ErrorInfo | None:
     permission = TOPIC_PERMISSIONS.get(key.partition("?")[0])
     if permission is None or permission in browser.permission_names:
         return None
-    return Problem("not-permitted", f"You do not have the {permission} permission.", "Ask an administrator.")
+    return ErrorInfo("not-permitted", f"You do not have the {permission} permission.", "Ask an administrator.")
 
 
 def is_search(key: str) -> bool:

@@ -12,7 +12,7 @@ from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import MetricSummary, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alerts
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.topics import parse_topic
 
 
@@ -171,7 +171,7 @@ def test_stale_rule_fires_while_the_bridge_is_disconnected() -> None:
     unconnected.advance(5_000)
     assert unconnected.messages == [] and unconnected.alerts.rules["stale"].state == "unknown"
     unconnected.inputs.session.send(
-        SessionStatus("connecting", unconnected.now, problem=Problem("x", "No such host.")), unconnected.now
+        SessionStatus("connecting", unconnected.now, problem=ErrorInfo("x", "No such host.")), unconnected.now
     )
     unconnected.advance(4_000)
     assert unconnected.messages == ["Zooscope has not connected to the ensemble yet."]

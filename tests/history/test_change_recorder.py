@@ -25,7 +25,7 @@ from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.transactions import AclState, Transaction, TransactionGap, Write
 from zkbridge.model.znode import TTL_OWNER, Znode, pack
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import Change
 from zkbridge.storage.config import HistoryConfig
@@ -42,7 +42,7 @@ class Harness:
     """Runs a recorder, and stands in for the recorder's mirror and transaction stream."""
 
     def __init__(self, directory: Path) -> None:
-        self.problems: list[Problem | None] = []
+        self.problems: list[ErrorInfo | None] = []
         self.now = 5.0
         self.tree = Tree()
         children = {"a": pack(Znode(1, 1, ctime=1, mtime=1, data_length=3, data=b"old"))}

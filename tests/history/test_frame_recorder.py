@@ -23,7 +23,7 @@ from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import ResourceUsage, SessionStatus
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.recording import ReadOverview
 from zkbridge.runtime.subscriptions import TopicCache
 from zkbridge.storage.config import HistoryConfig
@@ -37,7 +37,7 @@ class Harness:
 
     def __init__(self, directory: Path, cluster: SimulatedCluster) -> None:
         self.cluster = cluster
-        self.problems = list[Problem | None]()
+        self.problems = list[ErrorInfo | None]()
         values = TopicCache(cluster.topics)
         lab = cluster.features.context.profile.is_detailed
         self.recorder = FrameRecorder(

@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from dashboard.live.bridge_connection import CallError
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import (
     OPEN_ACL,
     AclEntry,
@@ -128,7 +128,7 @@ class FakeTree:
         elif method == "subtree.apply":
             value = self._apply(msgspec.convert(params, ApplyBatch))
         elif method == "history.subtree":
-            raise CallError(Problem("no-recording", "History is disabled."))
+            raise CallError(ErrorInfo("no-recording", "History is disabled."))
         else:
             raise AssertionError(method)
         payload: dict[str, Any] = msgspec.to_builtins(value)
@@ -187,7 +187,7 @@ class FakeTree:
 
     def _check(self, ops: Sequence[Operation]) -> BatchResult:
         if any(len(op.data or b"") > self.max_data_bytes for op in ops):
-            raise CallError(Problem("too-large", "host:2181 would reject it."))
+            raise CallError(ErrorInfo("too-large", "host:2181 would reject it."))
         return BatchResult(0)
 
     def _apply(self, request: ApplyBatch) -> BatchResult:
@@ -199,36 +199,36 @@ class FakeTree:
             OperationFailure(index, problem) for index, op in enumerate(ops) if (problem := self._apply_operation(op))
         ]
         if request.atomic and sum(len(op.data or b"") for op in ops) > self.max_data_bytes:
-            failed = [OperationFailure(0, Problem("too-large", "host:2181 would reject it."))]
+            failed = [OperationFailure(0, ErrorInfo("too-large", "host:2181 would reject it."))]
         if request.atomic and failed:
             self.nodes = original_nodes
             return BatchResult(0, failed=failed[:1])
         if self.loses_result(list(ops)):
-            raise CallError(Problem("unknown", "The connection to the cluster was lost."))
+            raise CallError(ErrorInfo("unknown", "The connection to the cluster was lost."))
         return BatchResult(len(ops) - len(failed), failed=failed, zxid=hex(self.zxid))
 
-    def _apply_operation(self, op: Operation) -> Problem | None:
+    def _apply_operation(self, op: Operation) -> ErrorInfo | None:
         node = self.nodes.get(op.path)
         parent = self.nodes.get(op.path.rpartition("/")[0] or "/")
         if self.is_denied(op):
-            return Problem("acl-denied", f"{op.path} is denied.")
+            return ErrorInfo("acl-denied", f"{op.path} is denied.")
         if op.action == "create":
             if node is not None:
-                return Problem("exists", f"{op.path} already exists.")
+                return ErrorInfo("exists", f"{op.path} already exists.")
             if parent is None:
-                return Problem("no-znode", f"The parent of {op.path} does not exist.")
+                return ErrorInfo("no-znode", f"The parent of {op.path} does not exist.")
             if not any("c" in ace.perms for ace in parent.acl if ace.scheme in ("world", "ip")):
-                return Problem("acl-denied", f"The parent of {op.path} does not allow creating children.")
+                return ErrorInfo("acl-denied", f"The parent of {op.path} does not allow creating children.")
             temporary_entries = [AclEntry("ip", "127.0.0.1", "ca")] if op.retain_access else []
             self.add(op.path, op.data, kind=op.kind, ttl=op.ttl, acl=[*(op.acl or OPEN_ACL), *temporary_entries])
             return None
         if node is None:
-            return Problem("no-znode", f"{op.path} does not exist.")
+            return ErrorInfo("no-znode", f"{op.path} does not exist.")
         if op.version not in (-1, node.aversion if op.action == "acl" else node.version):
-            return Problem("wrong-version", f"{op.path} has changed.")
+            return ErrorInfo("wrong-version", f"{op.path} has changed.")
         if op.action == "delete":
             if len(self.list_subtree(op.path)) > 1:
-                return Problem("not-empty", f"{op.path} has children.")
+                return ErrorInfo("not-empty", f"{op.path} has children.")
             del self.nodes[op.path]
             self.zxid += 1
             assert parent is not None

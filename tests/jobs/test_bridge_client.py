@@ -11,7 +11,7 @@ from dashboard.jobs.delete import Deletion
 from dashboard.live.bridge_connection import CallError
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import SMALL_TREE, make_context
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 
 
 async def test_reads_are_retried_after_transient_errors(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -23,7 +23,7 @@ async def test_reads_are_retried_after_transient_errors(monkeypatch: pytest.Monk
     async def flaky_call(method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
         code = next(error_codes, "") if method != "subtree.apply" else ""
         if code:
-            raise CallError(Problem(code, "The bridge is unavailable."))
+            raise CallError(ErrorInfo(code, "The bridge is unavailable."))
         result: dict[str, Any] = await call(method, params, username)
         return result
 

@@ -17,7 +17,7 @@ from zkbridge.lab.bridge_commands import ASSUME_DOWN_MS, SIGNALS, LabCommands
 from zkbridge.lab.client import LabError
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.overview.commands import DismissCommand
-from zkbridge.protocol.base import Message, Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.calls import DEFAULT_TIMEOUT_SECONDS
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
@@ -73,7 +73,7 @@ class FakeClusterState:
 class FakeLabClient:
     def __init__(self, actions_log: list[Any]) -> None:
         self.actions_log = actions_log
-        self.error: Problem | None = None
+        self.error: ErrorInfo | None = None
         self.is_hanging = False
 
         self.ids = ["node-6"]
@@ -159,7 +159,7 @@ class CommandHarness:
     async def call(self, method: str, **params: Any) -> Result:
         return await self.dispatcher.dispatch(Call(7, method, params, "ann"))
 
-    async def expect_problem(self, method: str, **params: Any) -> Problem:
+    async def expect_problem(self, method: str, **params: Any) -> ErrorInfo:
         result = await self.call(method, **params)
         assert result.problem is not None and result.id == 7
         return result.problem
@@ -401,7 +401,7 @@ async def test_action_is_refused_if_it_cannot_be_recorded(harness: CommandHarnes
 
 
 async def test_supervisor_error_is_propagated(harness: CommandHarness) -> None:
-    harness.lab.error = Problem("too-many", "The lab has 12 nodes.")
+    harness.lab.error = ErrorInfo("too-many", "The lab has 12 nodes.")
     assert await harness.expect_problem("node.add") == harness.lab.error
 
 

@@ -12,7 +12,7 @@ from zkbridge.lab import server_commands
 from zkbridge.lab.client import LabError
 from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.model.dynamic_config import DynamicConfig, parse_config
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.ensemble import Ensemble, Preview, Quorum, Reconfigure, Reconfigured, ServerSpec
 from zkbridge.protocol.lab import AddedServer, RemovedServer, WipedServer
 
@@ -30,8 +30,8 @@ class FakeLab:
         self.steps: list[str] = []
         self.probe_results = [JoiningServer(reason="connection refused"), JoiningServer("follower")]
         self.processes: dict[str, str] = {}
-        self.reconfig_problem: Problem | None = None
-        self.removal_problem: Problem | None = None
+        self.reconfig_problem: ErrorInfo | None = None
+        self.removal_problem: ErrorInfo | None = None
         self.disconnected_reads = 0
         self.server_commands = LabServerCommands(
             self, self, self.ensemble, lambda name, step: self.steps.append(f"{name} {step}")
@@ -80,7 +80,7 @@ def fast_polling(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server_commands, "POLL_INTERVAL_SECONDS", 0.001)
 
 
-async def expect_problem(operation: Callable[[], object]) -> Problem:
+async def expect_problem(operation: Callable[[], object]) -> ErrorInfo:
     with pytest.raises(CommandError) as error:
         await operation()  # type: ignore[misc]
     return error.value.problem
@@ -128,7 +128,7 @@ async def test_add_rolls_back_if_the_server_does_not_become_a_follower(
 
 async def test_add_rolls_back_if_reconfig_is_refused() -> None:
     lab = FakeLab()
-    lab.reconfig_problem = Problem("acl-denied", "Permission denied.")
+    lab.reconfig_problem = ErrorInfo("acl-denied", "Permission denied.")
     problem = await expect_problem(lambda: lab.server_commands.add("observer", lab.record_request))
     assert problem.code == "acl-denied" and problem.message.startswith("Permission denied. Zooscope rolled back")
     assert lab.steps[-2:] == ["server-4 undone", "end server-4"]
@@ -136,15 +136,15 @@ async def test_add_rolls_back_if_reconfig_is_refused() -> None:
 
 async def test_add_does_not_roll_back_if_the_outcome_is_unknown() -> None:
     lab = FakeLab()
-    lab.reconfig_problem = Problem("unknown", "The connection was lost.")
+    lab.reconfig_problem = ErrorInfo("unknown", "The connection was lost.")
     assert (await expect_problem(lambda: lab.server_commands.add("participant", lab.record_request))).code == "unknown"
     assert lab.steps[-1] == "reconfig 4"
 
 
 async def test_failed_rollback_is_reported() -> None:
     lab = FakeLab()
-    lab.reconfig_problem = Problem("invalid-state", "Another is under way.")
-    lab.removal_problem = Problem("unknown", "No answer.")
+    lab.reconfig_problem = ErrorInfo("invalid-state", "Another is under way.")
+    lab.removal_problem = ErrorInfo("unknown", "No answer.")
     problem = await expect_problem(lambda: lab.server_commands.add("participant", lab.record_request))
     assert problem.message == "Another is under way. Its process may still run (No answer.)."
 
@@ -157,7 +157,7 @@ async def test_server_leaves_the_ensemble_before_it_is_stopped() -> None:
 
 async def test_refused_removal_changes_nothing() -> None:
     lab = FakeLab()
-    lab.reconfig_problem = Problem("would-lose-quorum", "No.")
+    lab.reconfig_problem = ErrorInfo("would-lose-quorum", "No.")
     problem = await expect_problem(lambda: lab.server_commands.remove("3", lab.record_request))
     assert problem.code == "would-lose-quorum"
     assert lab.steps == []
@@ -165,7 +165,7 @@ async def test_refused_removal_changes_nothing() -> None:
 
 async def test_outcome_is_unknown_if_a_removed_server_cannot_be_stopped() -> None:
     lab = FakeLab()
-    lab.removal_problem = Problem("failed", "It is stuck.")
+    lab.removal_problem = ErrorInfo("failed", "It is stuck.")
     problem = await expect_problem(lambda: lab.server_commands.remove("3", lab.record_request))
     assert problem.code == "unknown"
     assert "has left the ensemble" in problem.message

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 from zkbridge.launcher.serve import DEDUPLICATION_WINDOW_SECONDS, RECOVERY_HOLD_SECONDS, StatusFilter
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.status import Status
 
 
 def status(state: Any, problem: str = "") -> Status:
-    return Status(state, 0.0, "zoo", 1, server="a:1", problem=Problem("x", problem) if problem else None)
+    return Status(state, 0.0, "zoo", 1, server="a:1", problem=ErrorInfo("x", problem) if problem else None)
 
 
 def get_reported_states(states: list[str]) -> list[str]:

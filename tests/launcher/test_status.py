@@ -8,7 +8,7 @@ from websockets.asyncio.server import ServerConnection, unix_serve
 
 from zkbridge.launcher.readiness import follow_status
 from zkbridge.launcher.serve import format_status
-from zkbridge.protocol.base import Message, Problem
+from zkbridge.protocol.base import ErrorInfo, Message
 from zkbridge.protocol.frames import Delta, Heartbeat, Hello, Snapshot
 from zkbridge.protocol.status import Status
 
@@ -45,9 +45,9 @@ async def test_follow_status_applies_deltas_and_reconnects(tmp_path: Path) -> No
 
 def test_status_is_formatted_as_one_line() -> None:
     assert format_status(msgspec.convert(status(server="zoo:2181"), Status)) == "live, connected to zoo:2181"
-    refused = Problem("refused", "Nothing listens on zoo:2181.", "Start it.")
+    refused = ErrorInfo("refused", "Nothing listens on zoo:2181.", "Start it.")
     line = format_status(Status("connecting", 1.0, "demo", 0, problem=refused))
     assert line == "connecting: Nothing listens on zoo:2181. Start it."
-    lost = Problem("no-quorum", "The ensemble has no quorum: it needs 2 of 3, has 1.", "It serves again soon.")
+    lost = ErrorInfo("no-quorum", "The ensemble has no quorum: it needs 2 of 3, has 1.", "It serves again soon.")
     line = format_status(Status("no-quorum", 1.0, "demo", 0, problem=lost))
     assert line == "The ensemble has no quorum: it needs 2 of 3, has 1. It serves again soon."

@@ -27,7 +27,7 @@ from dashboard.live.hub import (
     Hub,
 )
 from tests.live.support import FakeBridge, FakeBrowser, until
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
     MAX_HUB_FRAME_BYTES,
@@ -322,11 +322,11 @@ async def test_topic_error_reaches_only_its_subscribers(bridge: FakeBridge, hub:
     other = FakeBrowser()
     await subscribe_to_status(bridge, hub, browser)
     hub.join(other.connection)
-    await bridge.send(ErrorFrame(Problem("failed", "A view broke."), "status"))
+    await bridge.send(ErrorFrame(ErrorInfo("failed", "A view broke."), "status"))
     await until("the browser is notified", lambda: browser.get_frames("error"))
     await bridge.send(Delta("status", 1, 6, {"a": 2}))
     await until("deltas continue", lambda: browser.values["status"] == {"a": 2})
-    await bridge.send(ErrorFrame(Problem("too-many", "Too many topics."), "status"))
+    await bridge.send(ErrorFrame(ErrorInfo("too-many", "Too many topics."), "status"))
     await until("the topic is closed", lambda: "status" not in hub._cache)
     assert browser.connection.topics == set() and other.get_frames("error") == []
 
@@ -335,7 +335,7 @@ async def test_call_returns_result_or_raises_problem(bridge: FakeBridge, hub: Hu
     bridge.handle_call = lambda call: Result(call.id, {"id": "node-6"})
     assert await hub.call("node.add", {}, "ann") == {"id": "node-6"}
     assert bridge.calls[-1] == Call(1, "node.add", {}, "ann")
-    bridge.handle_call = lambda call: Result(call.id, problem=Problem("no-such-node", "There is no node-9."))
+    bridge.handle_call = lambda call: Result(call.id, problem=ErrorInfo("no-such-node", "There is no node-9."))
     with pytest.raises(CallError) as raised:
         await hub.call("node.kill", {"id": "node-9"}, "ann")
     assert raised.value.problem.code == "no-such-node"
@@ -446,7 +446,7 @@ async def test_frames_and_calls_are_counted(bridge: FakeBridge, hub: Hub) -> Non
     await bridge.send(Snapshot("status", 1, 6, {"words": "Zoë 動物園"}))
     await until("the frame is forwarded", lambda: any("Zoë" in text for text in browser.texts))
     await hub.call("node.add", {}, "ann")
-    bridge.handle_call = lambda call: Result(call.id, problem=Problem("no-lab", "There is none."))
+    bridge.handle_call = lambda call: Result(call.id, problem=ErrorInfo("no-lab", "There is none."))
     with pytest.raises(CallError):
         await hub.call("node.add", {}, "ann")
     assert hub.counters.calls == {("node.add", "ok"): 1, ("node.add", "no-lab"): 1}

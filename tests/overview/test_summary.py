@@ -27,7 +27,7 @@ from tests.overview.support import (
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import SessionStatus, format_hex
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 
 
 def initial_state(cluster: SimulatedCluster) -> str:
@@ -928,7 +928,7 @@ def test_each_group_is_reported_by_name() -> None:
 
 def test_initial_entry_shows_the_connection_problem() -> None:
     cluster = SimulatedCluster(lab=False, live=False)
-    problem = Problem("refused", "127.0.0.1:2181 refused the connection.")
+    problem = ErrorInfo("refused", "127.0.0.1:2181 refused the connection.")
     cluster.inputs.session.send(SessionStatus("connecting", cluster.now, problem=problem), cluster.now)
     assert cluster.headline == "Zooscope is connecting to demo. 127.0.0.1:2181 refused the connection."
     assert cluster.summary_entries[0].open

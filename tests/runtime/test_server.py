@@ -24,7 +24,7 @@ from websockets.exceptions import ConnectionClosed
 
 from tests.live.support import until
 from tests.runtime.support import FakeTopicSource
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import MAX_DATA_BYTES
 from zkbridge.protocol.frames import MAX_HUB_FRAME_BYTES, Call, Hello, Result
 from zkbridge.runtime.server import MAX_CONCURRENT_CALLS, ListenError, StreamServer, bind
@@ -302,7 +302,7 @@ def test_overlong_socket_path_is_rejected(path: Path) -> None:
 
 
 def test_failed_result_is_serialized_with_its_problem() -> None:
-    assert msgspec.json.decode(msgspec.json.encode(Result(1, problem=Problem("unknown", "x")))) == {
+    assert msgspec.json.decode(msgspec.json.encode(Result(1, problem=ErrorInfo("unknown", "x")))) == {
         "type": "result",
         "id": 1,
         "problem": {"code": "unknown", "message": "x"},

@@ -19,7 +19,7 @@ from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES
 from zkbridge.model.visibility import Visibility
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.sessions import (
     ExpireSession,
     ExpiryPreview,
@@ -89,7 +89,7 @@ class FakeRegistry:
         session = parse_session_id(hex_id)
         if session not in self.existing:
             return ExpiryPreview(hex_id, False)
-        refusal = Problem("invalid-state", "This is Zooscope's own session.") if session == OWN else None
+        refusal = ErrorInfo("invalid-state", "This is Zooscope's own session.") if session == OWN else None
         return ExpiryPreview(
             hex_id,
             True,
@@ -153,7 +153,7 @@ class ExpiryHarness:
             "session.expire", {"id": format_hex(session), **params}, "ann"
         )
 
-    async def expect_error(self, session: int, **params: Any) -> Problem:
+    async def expect_error(self, session: int, **params: Any) -> ErrorInfo:
         with pytest.raises(CommandError) as raised:
             await self.expire(session, **params)
         return raised.value.problem

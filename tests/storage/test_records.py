@@ -13,7 +13,7 @@ import pytest
 
 from tests.support.stored_state import read_files
 from zkbridge.model.hidden import NO_FILTER, PathFilter
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.storage import database as database_module
 from zkbridge.storage.config import DAY_MS, HistoryConfig
 from zkbridge.storage.database import CORRUPT_DATABASE_FILE, DATABASE_FILE, Database
@@ -31,7 +31,7 @@ class BridgeRun:
         self.now_ms = now_ms
         self.records: dict[str, Record[str]] = {}
         self.previous_run_end_ms: float | None = None
-        self.problems: list[Problem | None] = []
+        self.problems: list[ErrorInfo | None] = []
         self.database = Database(HistoryConfig(str(directory), max_bytes), hidden)
         self.store = RecordStore(self.database, lambda: self.now_ms)
         self.store.register(Collection("notes", str, self.records.copy, self._restore, self.records.copy))

@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from tests.support.ensemble import RunningEnsemble, wait_for
 from zkbridge.lab.links import HOST
 from zkbridge.model.transactions import Transaction, TransactionGap
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.zookeeper.learner import LeaderAddress, Learner, LearnerError
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -30,7 +30,7 @@ class LearnerHarness:
         on_items: Callable[[Sequence[Transaction | TransactionGap]], None] = lambda items: None,
     ) -> None:
         self.items: list[Transaction | TransactionGap] = []
-        self.problems: list[Problem | None] = []
+        self.problems: list[ErrorInfo | None] = []
         self._ensemble = ensemble
         self._leader = ""
         self.on_items = on_items

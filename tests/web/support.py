@@ -19,7 +19,7 @@ from dashboard.accounts import access_links
 from dashboard.decoding.service import DecodingService
 from dashboard.live.bridge_connection import CallError
 from dashboard.live.browser_connection import HubCounters
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import Cluster
 
 TIMEOUT_SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
@@ -75,7 +75,7 @@ class FakeHub:
         return {key: self.topics[key] for key in keys if key in self.topics} if self.state == "up" else {}
 
     def fail_with(self, code: str, method: str = "") -> None:
-        failure = CallError(Problem(code, "It did not work.", "Try something else."))
+        failure = CallError(ErrorInfo(code, "It did not work.", "Try something else."))
         if method:
             self.outcomes[method] = failure
         else:

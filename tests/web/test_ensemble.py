@@ -17,7 +17,7 @@ from dashboard.audit.models import AuditEntry
 from tests.live.support import FakeBridge
 from tests.web.support import FakeHub, SignedInUser, configure_cluster, problem
 from zkbridge.launcher.site import plan_bridges, write_config
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import ENSEMBLE_ACCEPT
 from zkbridge.protocol.frames import Result
 
@@ -148,7 +148,7 @@ async def test_accept_command_calls_bridge_and_reports_errors(
         await asyncio.to_thread(call_command, "accept", stdout=out)
         assert [call.method for call in bridge.calls] == [ENSEMBLE_ACCEPT.name]
         assert "Accepted the current state" in out.getvalue()
-        bridge.handle_call = lambda call: Result(call.id, problem=Problem("invalid-state", "Nothing is lost."))
+        bridge.handle_call = lambda call: Result(call.id, problem=ErrorInfo("invalid-state", "Nothing is lost."))
         with pytest.raises(CommandError, match="Nothing is lost"):
             await asyncio.to_thread(call_command, "accept")
         with pytest.raises(CommandError, match="Specify a cluster"):

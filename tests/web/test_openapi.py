@@ -38,8 +38,8 @@ def test_schema_names_are_unique() -> None:
     names = Counter(shape.__name__ for shape in schema_classes)
     assert len(names) > 30 and not [name for name, count in names.items() if count > 1]
     _, protocol_schemas = msgspec.json.schema_components(_PROTOCOL_MESSAGES, ref_template="{name}")
-    assert protocol_schemas.keys() & names.keys() <= {"Problem"}, (
-        "only Problem may be both an API schema and a bridge protocol message"
+    assert protocol_schemas.keys() & names.keys() <= {"ErrorInfo"}, (
+        "only ErrorInfo may be both an API schema and a bridge protocol message"
     )
 
 

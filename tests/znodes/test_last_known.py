@@ -21,7 +21,7 @@ from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import RecordedState, Znode, pack
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL, UNKNOWN_ACL, ReadSubtreePage
 from zkbridge.protocol.search import ReadSearch
 from zkbridge.znodes.last_known import LastKnownState
@@ -132,7 +132,7 @@ def test_last_known_state_applies_only_while_the_ensemble_is_unavailable(
 ) -> None:
     cluster = ExternalCluster()
     cluster.features.ensemble.set_history_end(7, 1_000)
-    status = SessionStatus(state, STALE_SINCE, problem=Problem(code, "It failed.") if code else None)
+    status = SessionStatus(state, STALE_SINCE, problem=ErrorInfo(code, "It failed.") if code else None)
     cluster.inputs.session.send(status, cluster.now)
     assert cluster.value("status").stale_since == stale_since
 

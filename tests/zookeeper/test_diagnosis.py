@@ -20,7 +20,7 @@ from tests.zookeeper.fakes import (
     respond_with,
 )
 from zkbridge.model.connect_string import parse_connect_string
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import ClusterCredentials
@@ -53,7 +53,7 @@ def reply_with_zxids(zxids: Iterable[int], outstanding: int) -> Handler:
     return handler
 
 
-async def connect_once(handler: Handler, credentials: ClusterCredentials | None = None) -> Problem:
+async def connect_once(handler: Handler, credentials: ClusterCredentials | None = None) -> ErrorInfo:
     async with fake_server(handler) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock, credentials=credentials)
         await session.connect_once()
@@ -133,16 +133,16 @@ async def test_specific_diagnosis_is_retained_if_later_errors_are_generic() -> N
 @pytest.mark.parametrize(
     "results",
     [
-        [Problem("stalled", "A."), None],
-        [Problem("stalled", "A."), Problem("nothing-listening", "B.")],
-        [Problem("no-quorum", "A.")],
+        [ErrorInfo("stalled", "A."), None],
+        [ErrorInfo("stalled", "A."), ErrorInfo("nothing-listening", "B.")],
+        [ErrorInfo("no-quorum", "A.")],
     ],
 )
-def test_outdated_diagnosis_is_not_retained(results: list[Problem | None]) -> None:
+def test_outdated_diagnosis_is_not_retained(results: list[ErrorInfo | None]) -> None:
     memory = DiagnosisMemory()
     for result in results:
         memory.update(result)
-    timeout = Problem("no-answer", "C.")
+    timeout = ErrorInfo("no-answer", "C.")
     assert memory.update(timeout) == timeout
 
 

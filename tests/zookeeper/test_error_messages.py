@@ -1,4 +1,4 @@
-"""Test that every ZooKeeper error is translated into a `Problem` with a code, a message and a hint."""
+"""Test that every ZooKeeper error is translated into an `ErrorInfo` with a code, a message and a hint."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ from tests.zookeeper.fakes import Handler, fake_server, respond_with
 from tests.zookeeper.wire import OpCode
 from zkbridge.model.transactions import AclState, Transaction, TransactionGap, Write
 from zkbridge.model.znode import TTL_OWNER
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.zookeeper import learner as learner_module
 from zkbridge.zookeeper.errors import NO_NODE, NODE_EXISTS
@@ -165,10 +165,10 @@ def finish_sync(*records: bytes) -> bytes:
     return encode_packet(PacketType.NEWLEADER, 1 << 32) + encode_packet(PacketType.UPTODATE, -1) + transactions
 
 
-async def collect_stream(handler: Handler, count: int) -> tuple[list[Any], list[Problem | None]]:
+async def collect_stream(handler: Handler, count: int) -> tuple[list[Any], list[ErrorInfo | None]]:
     """Run a learner until it has delivered ``count`` items or reported a problem."""
     items: list[Any] = []
-    problems: list[Problem | None] = []
+    problems: list[ErrorInfo | None] = []
     finished = asyncio.Event()
 
     def on_items(new_items: Sequence[Any]) -> None:
@@ -176,7 +176,7 @@ async def collect_stream(handler: Handler, count: int) -> tuple[list[Any], list[
         if len(items) >= count:
             finished.set()
 
-    def on_problem(problem: Problem | None) -> None:
+    def on_problem(problem: ErrorInfo | None) -> None:
         problems.append(problem)
         if problem is not None:
             finished.set()

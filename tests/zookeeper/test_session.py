@@ -27,7 +27,7 @@ from tests.zookeeper.fakes import (
 from tests.zookeeper.wire import EventType, connect_response_frame, event_frame, framed, reply_frame
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.zookeeper import session as session_module
 from zkbridge.zookeeper.connection import WireConnection
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_NODE
@@ -37,7 +37,7 @@ from zkbridge.zookeeper.session import MIN_BACKOFF_SECONDS, NEXT_SERVER_DELAY_SE
 CONNECT_RESPONSE = connect_response_frame(session_id=9, timeout_ms=6_000)
 
 
-async def first_problem(hosts: str) -> Problem:
+async def first_problem(hosts: str) -> ErrorInfo:
     """Return the first problem that the session reports."""
     async with running_mirror(hosts) as harness:
         await harness.wait_until("a problem", lambda: harness.mirror.status.problem)

@@ -28,7 +28,7 @@ from tests.zookeeper.fakes import (
 )
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import Member
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import Tls
 from zkbridge.zookeeper.errors import NO_NODE
 from zkbridge.zookeeper.probes import ServerProbes
@@ -104,7 +104,7 @@ async def connected_session(hosts: str, tls: Tls | None) -> AsyncIterator[Sessio
         await asyncio.gather(task, return_exceptions=True)
 
 
-async def first_problem(hosts: str, tls: Tls | None) -> Problem:
+async def first_problem(hosts: str, tls: Tls | None) -> ErrorInfo:
     async with connected_session(hosts, tls) as session:
         assert session.problem is not None, "the session should have failed to connect"
         return session.problem

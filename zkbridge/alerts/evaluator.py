@@ -13,7 +13,7 @@ from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol import topics
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alert, Delivery, Sender
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.health import Finding
@@ -97,7 +97,7 @@ class AlertMonitor:
         if self.alerts.evaluate(inputs, now_ms):
             self.alerts_changed.send()
 
-    def set_storage_problem(self, problem: Problem | None) -> None:
+    def set_storage_problem(self, problem: ErrorInfo | None) -> None:
         """Set the reason why chart data cannot be saved, or None if it can."""
         self.charts.problem = problem
         self._invalidate_charts(SPANS)

@@ -15,7 +15,7 @@ from zkbridge.ensemble.state import EnsembleState
 from zkbridge.ensemble.status_topic import ChangeRates, OverheadMeter, add_foreign_addresses, build_status, mark_stale
 from zkbridge.events.feature import EventsFeature
 from zkbridge.model.observations import MirrorOverhead, Probe, ServerMetricsReport, SessionStatus, format_address
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.ensemble import Ensemble, LastSeen, LeaderTerm, LinkFault, Role, Servers
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic
@@ -58,7 +58,7 @@ class EnsembleFeature:
         self._status_changed: Signal[[]] = Signal()
         self._server_details = ServerDetails(self.state, context.started_at)
         self._overhead_meter = OverheadMeter()
-        self._storage_problems: dict[str, Problem | None] = {}
+        self._storage_problems: dict[str, ErrorInfo | None] = {}
         self._history_end: tuple[int, Ms] | None = None
         self._critical_finding_count = 0
         self._sampled_second = 0
@@ -130,7 +130,7 @@ class EnsembleFeature:
             )
         )
 
-    def set_storage_problem(self, store: str, problem: Problem | None) -> None:
+    def set_storage_problem(self, store: str, problem: ErrorInfo | None) -> None:
         """Report in the ``status`` topic why ``store`` cannot be written. Pass None once it can be written again."""
         self._storage_problems[store] = problem
         self._status_changed.send()

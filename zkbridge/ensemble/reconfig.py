@@ -23,7 +23,7 @@ from zkbridge.model.dynamic_config import (
 from zkbridge.model.observations import format_address
 from zkbridge.model.znode import unpack
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.editing import WriteOutcome
 from zkbridge.protocol.ensemble import (
     Ensemble,
@@ -79,7 +79,7 @@ class InvalidChangeError(Exception):
 
     def __init__(self, code: str, message: str, hint: str = "") -> None:
         super().__init__(message)
-        self.problem = Problem(code, message, hint)
+        self.problem = ErrorInfo(code, message, hint)
 
 
 class JoiningServer(msgspec.Struct, frozen=True):

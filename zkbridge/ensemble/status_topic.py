@@ -11,7 +11,7 @@ import msgspec
 
 from zkbridge.model.observations import MirrorOverhead, SessionStatus, format_hex
 from zkbridge.model.text import format_list
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.status import SEPARATE_INSTALLATIONS_HINT, SERVED_STATES, Overhead, Status
 from zkbridge.zookeeper.diagnosis import PRECISE_CODES, REJECTED_CREDENTIALS_CODES
@@ -80,7 +80,7 @@ def build_status(
             message = "Enough servers are up, but there is no leader. Writes fail until one is elected."
         # Keep a more specific problem. For example, an expired certificate also makes the servers seem to be down.
         if problem is None or problem.code not in PRECISE_CODES:
-            problem = Problem("no-quorum", message, hint)
+            problem = ErrorInfo("no-quorum", message, hint)
     recent_counts = rates.recent_counts(now)
     return Status(
         state="no-quorum" if is_quorum_lost else session_status.state,
@@ -129,7 +129,7 @@ def describe_foreign_addresses(addresses: Sequence[str]) -> str:
     )
 
 
-def add_foreign_addresses(problem: Problem | None, addresses: Sequence[str]) -> Problem | None:
+def add_foreign_addresses(problem: ErrorInfo | None, addresses: Sequence[str]) -> ErrorInfo | None:
     """Add a warning that the connect string names separate ZooKeeper installations.
 
     Foreign addresses are the entries of the connect string that lead to another installation. If there is already a
@@ -139,8 +139,8 @@ def add_foreign_addresses(problem: Problem | None, addresses: Sequence[str]) -> 
         return problem
     message = describe_foreign_addresses(addresses)
     if problem is None:
-        return Problem("separate-installations", message, SEPARATE_INSTALLATIONS_HINT)
-    return Problem(problem.code, f"{problem.message} {message}", problem.hint)
+        return ErrorInfo("separate-installations", message, SEPARATE_INSTALLATIONS_HINT)
+    return ErrorInfo(problem.code, f"{problem.message} {message}", problem.hint)
 
 
 MS_PER_SECOND = 1_000.0

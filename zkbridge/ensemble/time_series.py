@@ -13,7 +13,7 @@ import msgspec
 
 from zkbridge.ensemble.state import MAX_LATENCY_AGE_MS, MAX_REPORT_GAP_MS
 from zkbridge.model.observations import MetricSummary, ServerMetricsReport
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN, Charts, Line
 from zkbridge.protocol.ensemble import Server
 from zkbridge.storage.records import Collection, Record, RecordStore
@@ -206,7 +206,7 @@ class TimeSeries:
             for span in SPANS
         }
         self._is_persisted = False
-        self.problem: Problem | None = None
+        self.problem: ErrorInfo | None = None
         self._revisions: dict[str, int] = {}
 
     def add(self, samples: Mapping[SeriesKey, float], now: Ms) -> list[str]:

@@ -16,7 +16,7 @@ from zkbridge.health.report import INTERNAL_ERROR_REASON, build_report
 from zkbridge.health.scan_commands import SCAN_TITLES, create_scanners
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.limits import ServerLimits
-from zkbridge.protocol.base import CommandError, Ms, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
 from zkbridge.protocol.health import Health, ScanName
 from zkbridge.runtime.connection import Connection, ConnectionConfig
 from zkbridge.runtime.context import Context
@@ -100,11 +100,11 @@ class Doctor:
             is_stalled = _read_clock() - advanced_at > STALL_TIMEOUT_MS
             is_permanent = session.problem is not None and session.problem.code in PRECISE_CODES
             if is_unreachable or is_stalled or (is_permanent and not session.connected):
-                raise _to_error(session.problem or Problem("failed", "The servers stopped sending the tree."))
+                raise _to_error(session.problem or ErrorInfo("failed", "The servers stopped sending the tree."))
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
         if session.read_only:
             message = f"{session.server} has no quorum and is in read-only mode, so its tree may be outdated."
-            raise _to_error(Problem("no-quorum", message, HINTS["no-quorum"]))
+            raise _to_error(ErrorInfo("no-quorum", message, HINTS["no-quorum"]))
         if "/" not in self.context.tree:
             raise CommandError("no-chroot", f"The chroot {self.context.chroot} does not exist.", "Check the spelling.")
         # A server accepts any digest password, so a wrong password goes unnoticed until an ACL denies access.
@@ -123,7 +123,7 @@ class Doctor:
         await create_scanners(self.context, self._connection, self._health.scan_monitor)[name](add_progress)
 
 
-def _to_error(problem: Problem) -> CommandError:
+def _to_error(problem: ErrorInfo) -> CommandError:
     """Convert a connection problem to a `CommandError`.
 
     The problem's hint may say that Zooscope keeps retrying. That sentence is removed, because this command exits.

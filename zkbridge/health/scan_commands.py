@@ -19,7 +19,7 @@ from zkbridge.health.scans import ScanMonitor
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.observations import Member
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import CommandError, Ms, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
 from zkbridge.protocol.health import Scan, ScanName, ScanRequest
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
@@ -152,7 +152,7 @@ class ScanCommands:
             scan = replace(scan, state="failed", problem=error.problem)
         else:
             logger.error("The %s failed", SCAN_TITLES[name], exc_info=error)
-            problem = Problem("failed", "The scan failed with an internal error.", "See the Zooscope log.")
+            problem = ErrorInfo("failed", "The scan failed with an internal error.", "See the Zooscope log.")
             scan = replace(scan, state="failed", problem=problem)
         self._scans[name] = scan
         self._on_change()

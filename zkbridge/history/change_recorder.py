@@ -61,7 +61,7 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import OWN_SESSION_NAME, format_hex, parse_hex
 from zkbridge.model.transactions import Transaction, TransactionGap, TransactionStream
 from zkbridge.model.znode import PackedZnode, RecordedState, join, pack, unpack
-from zkbridge.protocol.base import CommandError, Ms, Path, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo, Ms, Path
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import Change, MissingValue
 from zkbridge.storage.config import CHANGES_BUDGET_RATIO, HistoryConfig
@@ -181,7 +181,7 @@ class ChangeRecorder:
         hidden: PathFilter,
         clock: Callable[[], Ms],
         session_name: Callable[[str], str],
-        report_problem: Callable[[Problem | None], None],
+        report_problem: Callable[[ErrorInfo | None], None],
         describe_client: Callable[[int], tuple[str, str]] = lambda session: ("", ""),
         resume_state: Callable[[], bytes] = lambda: b"",
     ) -> None:
@@ -232,7 +232,7 @@ class ChangeRecorder:
         self._in_flight_slow: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
         self._buffered_bytes = 0
         self._in_flight_bytes = 0
-        self._problem: Problem | None = None
+        self._problem: ErrorInfo | None = None
 
     # Recording
 
@@ -493,7 +493,7 @@ class ChangeRecorder:
                 self._flush()
                 response = await self._request(request)
         except (TimeoutError, _ProcessExitedError):
-            problem = self._problem or Problem(
+            problem = self._problem or ErrorInfo(
                 NOT_RECORDED_CODE, "The history is not responding.", "Try again in a few seconds."
             )
             raise CommandError(problem.code, problem.message, problem.hint) from None
@@ -765,7 +765,7 @@ class ChangeRecorder:
         message = f"Changes are not being recorded: {reason}."
         if self._problem is None or self._problem.message != message:
             logger.warning("cannot record history in %s: %s", self._config.directory, reason)
-            self._problem = Problem(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
+            self._problem = ErrorInfo(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
             self._report_problem(self._problem)
 
 

@@ -25,7 +25,7 @@ import msgspec
 from zkbridge.history.change_recorder import NOT_RECORDED_CODE, NOT_RECORDED_HINT
 from zkbridge.history.frame_store import Chunk, FrameStore
 from zkbridge.model.znode import parent_of
-from zkbridge.protocol.base import CommandError, Ms, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
 from zkbridge.protocol.patch import Json, create_patch
 from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, RecordedMarker
 from zkbridge.protocol.sessions import SESSIONS_FIRST_PAGE
@@ -125,7 +125,7 @@ class FrameRecorder:
         database: Database,
         values: TopicCache,
         clock: Callable[[], Ms],
-        report_problem: Callable[[Problem | None], None],
+        report_problem: Callable[[ErrorInfo | None], None],
         collect_markers: Callable[[Ms], Sequence[RecordedMarker]] = lambda now: (),
         *,
         is_detailed: bool,
@@ -168,7 +168,7 @@ class FrameRecorder:
         self._change_counts: dict[int, int] = {}
         # The final chunks of closed segments, waiting for the next flush.
         self._chunks: list[Chunk] = []
-        self._problem: Problem | None = None
+        self._problem: ErrorInfo | None = None
         if is_detailed and self._config:
             values.on_computed = self._on_topic_computed
 
@@ -322,7 +322,7 @@ class FrameRecorder:
         message = f"Time travel data is not being recorded: {reason}."
         if self._problem is None or self._problem.message != message:
             logger.warning("cannot record time travel data: %s", reason)
-            self._problem = Problem(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
+            self._problem = ErrorInfo(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
             self._report_problem(self._problem)
 
     # Building frames

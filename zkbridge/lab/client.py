@@ -21,7 +21,7 @@ from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.model.connect_string import ConnectString, ConnectStringError, parse_connect_string
 from zkbridge.model.observations import Member, ResourceUsage
 from zkbridge.model.process_log import ProcessRecord
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.zookeeper.sasl import DigestMd5Exchange
 
@@ -36,7 +36,7 @@ class LabError(CommandError):
     If the error code is ``unknown``, the action may have been performed anyway.
     """
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: ErrorInfo) -> None:
         super().__init__(problem.code, problem.message, problem.hint)
 
 
@@ -134,13 +134,13 @@ class LabClient:
                 try:
                     reader, writer = await stack.enter_async_context(ipc.connect(self._endpoint))
                 except OSError:
-                    problem = Problem("no-lab", f"{self._peer_name} is unreachable, so nothing was done.")
+                    problem = ErrorInfo("no-lab", f"{self._peer_name} is unreachable, so nothing was done.")
                     raise LabError(problem) from None
                 await ipc.send(writer, rpc.Request(method, params))
                 response = await ipc.receive(reader, rpc.response_decoder)
         except (TimeoutError, OSError, msgspec.DecodeError):
             raise LabError(
-                Problem(
+                ErrorInfo(
                     "unknown",
                     f"{self._peer_name} did not respond.",
                     "The action may still complete. Check the Lab page before retrying.",

@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from zkbridge import ipc
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 
 logger = logging.getLogger(__name__)
 
@@ -29,7 +29,7 @@ class Response(msgspec.Struct, frozen=True):
     """The result of a call, or the reason why it failed."""
 
     result: dict[str, Any] = {}
-    problem: Problem | None = None
+    problem: ErrorInfo | None = None
 
 
 request_decoder = msgspec.msgpack.Decoder(Request)
@@ -48,8 +48,8 @@ async def respond(
     except CommandError as error:
         response = Response(problem=error.problem)
     except ValueError as error:
-        response = Response(problem=Problem("bad-request", f"Invalid {process_name} request: {error}."))
+        response = Response(problem=ErrorInfo("bad-request", f"Invalid {process_name} request: {error}."))
     except Exception as error:
         logger.exception("The command %s failed", request.method)
-        response = Response(problem=Problem("failed", f"The lab's {process_name} failed: {error}."))
+        response = Response(problem=ErrorInfo("failed", f"The lab's {process_name} failed: {error}."))
     await ipc.send(writer, response)

@@ -18,7 +18,7 @@ from zkbridge.launcher.run_dir import RunDirectory
 from zkbridge.launcher.site import Address, StartupError
 from zkbridge.launcher.terminal import Terminal, wait_for_enter
 from zkbridge.protocol import patch
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.frames import Call, Delta, ErrorFrame, Heartbeat, Hello, Result, Snapshot, Subscribe
 from zkbridge.protocol.scenarios import Check, ScenarioRun, Scenarios, Step, Table
@@ -32,7 +32,7 @@ _frame_decoder = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | Err
 class ScenarioUnavailableError(Exception):
     """The bridge refused to run the scenario, or the bridge is unreachable."""
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: ErrorInfo) -> None:
         super().__init__(f"{problem.message} {problem.hint}".rstrip())
         self.problem = problem
 
@@ -51,7 +51,7 @@ class ScenarioClient:
             self._connection = await unix_connect(self._socket, max_size=1 << 22)
         except (OSError, InvalidHandshake) as error:  # InvalidHandshake means that the bridge has just exited.
             raise ScenarioUnavailableError(
-                Problem("bridge-unavailable", f"Cannot connect to Zooscope at {self._socket}: {error}.")
+                ErrorInfo("bridge-unavailable", f"Cannot connect to Zooscope at {self._socket}: {error}.")
             ) from None
         await self._connection.send(msgspec.json.encode(Subscribe(TOPIC)), text=True)
         return self
@@ -140,7 +140,7 @@ def _decode_raw(data: Any) -> dict[str, Any]:
 
 def _bridge_stopped_error() -> ScenarioUnavailableError:
     return ScenarioUnavailableError(
-        Problem(
+        ErrorInfo(
             "bridge-unavailable",
             "Zooscope stopped during the scenario.",
             "Check the bridge's log. The lab is reset when the bridge restarts.",

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from zkbridge.mirror.tree import Difference
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import Znode, parent_of
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.status import ACCEPT_HINT
 
 # This subtree is ignored, because each server writes it independently, outside of transactions.
@@ -19,7 +19,7 @@ DATA_LOSS_HINT = (
 )
 
 
-def detect_data_loss(differences: Sequence[Difference], get: Callable[[str], Znode | None]) -> Problem | None:
+def detect_data_loss(differences: Sequence[Difference], get: Callable[[str], Znode | None]) -> ErrorInfo | None:
     """Return a problem if the ``differences`` show that the ensemble was restored from a backup or rebuilt.
 
     The ensemble's zxid alone does not reveal a loss, because a restored ensemble soon reaches the old zxid with
@@ -48,7 +48,7 @@ def detect_data_loss(differences: Sequence[Difference], get: Callable[[str], Zno
         f"The ensemble has lost changes that Zooscope had already seen: {first.path[:200]} was {old_state}, and is "
         f"now {new_state}{others}."
     )
-    return Problem("restored", text, DATA_LOSS_HINT)
+    return ErrorInfo("restored", text, DATA_LOSS_HINT)
 
 
 def _is_system_path(path: str) -> bool:

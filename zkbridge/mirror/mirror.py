@@ -45,7 +45,7 @@ from zkbridge.model.members import resolve_members
 from zkbridge.model.observations import Member, MirrorOverhead, SessionStatus, WatchEvent, format_hex
 from zkbridge.model.transactions import Transaction, TransactionGap, TransactionStream
 from zkbridge.model.znode import PackedZnode, Znode, name_of, pack, parent_of, unpack
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.status import DATA_LOSS_CODES
@@ -135,7 +135,7 @@ class Mirror:
         self._state = TreeState.EMPTY
         self._status = SessionStatus("connecting", clock())
         self._last_progress_at = 0.0
-        self._data_loss: Problem | None = None
+        self._data_loss: ErrorInfo | None = None
         self._is_data_loss_accepted = False  # If true, the next walk may replace the tree with an older state.
 
         # The reads in progress. A walk uses a batch to reread its dirty paths, so both can be set at the same time.
@@ -688,7 +688,7 @@ class Mirror:
             if error == UNIMPLEMENTED and UNIMPLEMENTED in harmless_errors:
                 text = f"{self._session.server} is older than ZooKeeper 3.6 and does not support persistent watches."
                 self._session.drop_connection(
-                    "it is too old", Problem("too-old", text, "Upgrade it to 3.6 or newer."), retry_delay_seconds=5.0
+                    "it is too old", ErrorInfo("too-old", text, "Upgrade it to 3.6 or newer."), retry_delay_seconds=5.0
                 )
             else:
                 self._check_reply(error, *harmless_errors)
@@ -724,7 +724,7 @@ class Mirror:
         elif chroot:
             text = f"The chroot {chroot} does not exist."
             self._session.set_problem(
-                Problem(
+                ErrorInfo(
                     "no-chroot", text, "Check the spelling, or create the znode. Zooscope detects it automatically."
                 )
             )

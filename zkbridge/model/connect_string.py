@@ -9,7 +9,7 @@ from __future__ import annotations
 import msgspec
 
 from zkbridge.model.observations import format_address
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 DEFAULT_PORT = 2181
@@ -20,7 +20,7 @@ class ConnectStringError(ValueError):
 
     def __init__(self, text: str) -> None:
         super().__init__(text)
-        self.problem = Problem("bad-connect-string", text, "For example 127.0.0.1:2181,127.0.0.1:2182/chroot.")
+        self.problem = ErrorInfo("bad-connect-string", text, "For example 127.0.0.1:2181,127.0.0.1:2182/chroot.")
 
 
 class ConnectString(msgspec.Struct, frozen=True):

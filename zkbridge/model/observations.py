@@ -14,7 +14,7 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.ensemble import MissingMetrics
 from zkbridge.protocol.status import SERVED_STATES, DataDirectory
 
@@ -66,7 +66,7 @@ class SessionStatus(msgspec.Struct, frozen=True):
     session: int = 0
     timeout_ms: int = 0
     znodes_read: int = 0
-    problem: Problem | None = None
+    problem: ErrorInfo | None = None
     uses_transaction_stream: bool = False
     data_directory: DataDirectory | None = None
 

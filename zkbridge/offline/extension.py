@@ -22,7 +22,7 @@ from zkbridge.offline.session import OfflineMirror, OfflineSession
 from zkbridge.offline.timeline import Timeline
 from zkbridge.protocol import calls
 from zkbridge.protocol import status as protocol
-from zkbridge.protocol.base import CommandError, Ms, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
 from zkbridge.protocol.clusters import RETENTION_DAYS_RANGE
 from zkbridge.protocol.recording import MAX_OVERVIEW_BUCKETS, EncodedSegment, Overview, ReadOverview, ReadSegment
 from zkbridge.runtime.connection import Connection, ConnectionConfig, ReadCheck
@@ -59,7 +59,7 @@ class OfflineConnection(Connection):
         self._loading: Literal["", "tree", "history"] = "tree"
         self._tree_loaded = asyncio.Event()
         self._at_ms = 0
-        self._problem: Problem | None = None
+        self._problem: ErrorInfo | None = None
 
     async def run(self) -> None:
         self._report_status()
@@ -96,7 +96,7 @@ class OfflineConnection(Connection):
             return
         except (DataDirectoryError, OSError) as error:
             message = describe_os_error(error) if isinstance(error, OSError) else str(error)
-            self._problem = Problem("failed", replace_control_characters(message))
+            self._problem = ErrorInfo("failed", replace_control_characters(message))
             return
         tree = self._context.tree
         # Unlike a server's replies, the files reveal the kind of every znode, including containers and TTL znodes.

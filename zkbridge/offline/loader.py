@@ -30,7 +30,7 @@ from zkbridge.offline.history import Batch, HistoryBuilder, SnapshotZnode
 from zkbridge.offline.session import ZnodeDetails
 from zkbridge.offline.timeline import Timeline
 from zkbridge.protocol import CLI_COMMAND
-from zkbridge.protocol.base import Path, Problem
+from zkbridge.protocol.base import ErrorInfo, Path
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.zookeeper.requests import CONFIG_PATH
 from zkbridge.zookeeper.snapshots import STORED_FIELDS
@@ -74,7 +74,7 @@ class Loader:
         self.directory = directory
         self.percent = 0
         self._max_memory_mb = max_memory_mb
-        self._problems: dict[object, Problem] = {}
+        self._problems: dict[object, ErrorInfo] = {}
         self._is_canceled = False
         self._has_snapshot = True
         self._last_zxid = 0
@@ -83,7 +83,7 @@ class Loader:
         self._log_fraction = 0.0
 
     @property
-    def problems(self) -> list[Problem]:
+    def problems(self) -> list[ErrorInfo]:
         return list(self._problems.values())
 
     def cancel(self) -> None:
@@ -114,7 +114,7 @@ class Loader:
         if (newest_zxid := max(end_zxid, self._last_zxid)) > database.zxid:
             message = f"The snapshot has some changes up to zxid {newest_zxid:#x}, but the logs end before that."
             hint = "The tree may be inconsistent. If the server has a dataLogDir, specify it with --log-dir."
-            self._add_problem("fuzzy", Problem("fuzzy-snapshot", message, hint))
+            self._add_problem("fuzzy", ErrorInfo("fuzzy-snapshot", message, hint))
         return LoadedTree(*self._convert_to_tree(database, preview_bytes), database.zxid, at_ms)
 
     def read_history(self, timeline: Timeline) -> Iterator[Batch]:
@@ -157,7 +157,7 @@ class Loader:
             raise DataDirectoryError(f"{self.directory.path} has neither an intact snapshot nor a log.{reasons}")
         self._has_snapshot = False
         hint = "The tree has only what the logs create, starting from an empty root."
-        self._add_problem("no snapshot", Problem("no-snapshot", "There is no intact snapshot.", hint))
+        self._add_problem("no snapshot", ErrorInfo("no-snapshot", "There is no intact snapshot.", hint))
         return create_empty_database(), 0
 
     def _read_snapshot(self, file: DataFile, on_progress: ProgressCallback) -> Snapshot | None:
@@ -165,7 +165,7 @@ class Loader:
             return read_snapshot(file, on_progress)
         except SnapshotError as error:
             self._add_problem(
-                file, Problem("damaged-snapshot", f"{file.path.name} {error}, so it was skipped.", CHECK_HINT)
+                file, ErrorInfo("damaged-snapshot", f"{file.path.name} {error}, so it was skipped.", CHECK_HINT)
             )
             return None
 
@@ -241,16 +241,16 @@ class Loader:
     def _add_damage_problem(self, damage: LogDamage) -> None:
         message = f"{damage.file.path.name}, offset {damage.offset:,}: {damage.describe()}"
         hint = "This is normal after a crash." if damage.is_torn else f"The damaged part was skipped. {CHECK_HINT}"
-        self._add_problem((damage.file, damage.offset), Problem("damaged-log", message, hint))
+        self._add_problem((damage.file, damage.offset), ErrorInfo("damaged-log", message, hint))
 
     def _add_gap_problem(self, previous_zxid: int, next_zxid: int, hint: str) -> None:
         message = f"Transactions are missing from the logs after zxid {previous_zxid:#x} and before {next_zxid:#x}."
-        self._add_problem(next_zxid, Problem("missing-transactions", message, hint))
+        self._add_problem(next_zxid, ErrorInfo("missing-transactions", message, hint))
 
-    def _add_problem(self, key: object, problem: Problem) -> None:
+    def _add_problem(self, key: object, problem: ErrorInfo) -> None:
         """Add a problem, unless an earlier pass over the files has already added one with the same ``key``."""
         if len(self._problems) >= MAX_PROBLEMS and key not in self._problems:
             key = "more"
-            problem = Problem("damaged-log", "There are more problems than can be listed here.", CHECK_HINT)
+            problem = ErrorInfo("damaged-log", "There are more problems than can be listed here.", CHECK_HINT)
         # Sanitize the message, because it may contain a file name that is not valid UTF-8 and cannot be sent as JSON.
         self._problems.setdefault(key, replace(problem, message=replace_control_characters(problem.message)))

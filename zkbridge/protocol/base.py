@@ -50,7 +50,7 @@ class Sources(Message, frozen=True):
         return Sources.of((*self.paths, *other.paths), (*self.data, *other.data), (*self.sessions, *other.sessions))
 
 
-class Problem(Message, frozen=True):
+class ErrorInfo(Message, frozen=True):
     """An error in a frame or response.
 
     Attributes:
@@ -69,4 +69,4 @@ class CommandError(Exception):
 
     def __init__(self, code: str, message: str, hint: str = "") -> None:
         super().__init__(message)
-        self.problem = Problem(code, message, hint)
+        self.problem = ErrorInfo(code, message, hint)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Message, Problem
+from zkbridge.protocol.base import ErrorInfo, Message
 
 SeriesKind = Literal[
     "rate",
@@ -69,7 +69,7 @@ class Charts(Message, frozen=True):
     """
     persistent: bool = False
     """Whether the series are stored on disk."""
-    problem: Problem | None = None
+    problem: ErrorInfo | None = None
     """Why the series cannot be stored on disk at the moment."""
     has_older_data: bool = False
     """Whether a longer span has data from before this span. If so, missing rows at the start are a gap."""

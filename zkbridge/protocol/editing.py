@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Request
+from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path, Request
 from zkbridge.protocol.znodes import MissingDataReason, Stat, ZnodeKind
 
 # Servers accept about 1 MB unless ``jute.maxbuffer`` is raised.
@@ -112,9 +112,9 @@ class ZnodeContents(Message, frozen=True):
     """The server's last zxid at the time of the reply."""
     redacted: bool = False
     """Whether the cluster's configuration redacts this znode's data. If so, ``data`` is empty."""
-    acl_problem: Problem | None = None
+    acl_problem: ErrorInfo | None = None
     """Why Zooscope cannot change the ACL, if that is known."""
-    data_problem: Problem | None = None
+    data_problem: ErrorInfo | None = None
     """Why Zooscope cannot change the data, if that is known."""
     identities: list[tuple[str, str]] | None = None
     """The scheme and name of each of Zooscope's identities. None if the servers do not report them."""
@@ -382,7 +382,7 @@ class OperationFailure(Message, frozen=True):
     """Why one operation of a batch failed. ``at`` is the operation's zero-based index."""
 
     at: int
-    problem: Problem
+    problem: ErrorInfo
 
 
 class BatchResult(Message, frozen=True):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Problem, Request
+from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Request
 
 Role = Literal["leading", "following", "observing", "standalone", "looking", "read-only", "down", "unknown"]
 
@@ -395,7 +395,7 @@ class Preview(Message, frozen=True):
     member_status: dict[str, MemberStatus]
     notes: list[str] = []
     """Side effects, such as a new election or a removed server that keeps running."""
-    refused: Problem | None = None
+    refused: ErrorInfo | None = None
 
 
 class Reconfigured(Message, frozen=True):

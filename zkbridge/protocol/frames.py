@@ -15,7 +15,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from zkbridge.protocol.base import Message, Ms, Problem, Request
+from zkbridge.protocol.base import ErrorInfo, Message, Ms, Request
 
 # Increment this when an older client would misinterpret a frame.
 PROTOCOL_VERSION = 1
@@ -185,7 +185,7 @@ class Delta(Message, frozen=True, tag_field="type", tag="delta"):
 class ErrorFrame(Message, frozen=True, tag_field="type", tag="error"):
     """Report that the server has rejected a client frame or ended a subscription."""
 
-    problem: Problem
+    problem: ErrorInfo
     topic: str = ""
 
 
@@ -197,7 +197,7 @@ class Result(Message, frozen=True, tag_field="type", tag="result"):
 
     id: int
     value: dict[str, Any] | None = None
-    problem: Problem | None = None
+    problem: ErrorInfo | None = None
 
 
 class Published(Message, frozen=True, tag_field="type", tag="published"):

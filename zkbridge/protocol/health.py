@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal, get_args
 
-from zkbridge.protocol.base import Message, Ms, Problem, Request, Sources
+from zkbridge.protocol.base import ErrorInfo, Message, Ms, Request, Sources
 
 Severity = Literal["info", "warning", "critical"]
 SubjectKind = Literal["znode", "session", "server", "ensemble"]
@@ -104,7 +104,7 @@ class Scan(Message, frozen=True):
     finished_at: Ms | None = None
     znodes_read: int = 0
     znodes_expected: int = 0
-    problem: Problem | None = None
+    problem: ErrorInfo | None = None
 
 
 class Evidence(Message, frozen=True):

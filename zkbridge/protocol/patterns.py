@@ -10,7 +10,7 @@ from typing import Literal
 
 import re2
 
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.topics import InvalidTopicError
 
 SearchTarget = Literal["path", "data"]
@@ -22,7 +22,7 @@ SYNTAX_HINTS = {"regular expression": "Use RE2 syntax.", "glob": "Globs support 
 
 
 def bad_query(message: str, hint: str = "") -> InvalidTopicError:
-    return InvalidTopicError(Problem("bad-query", message, hint))
+    return InvalidTopicError(ErrorInfo("bad-query", message, hint))
 
 
 def compile_regex(pattern: str, syntax: str = "regular expression") -> re2._Regexp:

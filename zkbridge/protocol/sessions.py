@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Request, Sources
+from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path, Request, Sources
 from zkbridge.protocol.groups import GroupKind
 
 SessionEndCause = Literal["", "closed", "expired", "ended", "disconnected"]
@@ -170,7 +170,7 @@ class ExpiryPreview(Message, frozen=True):
     group_count: int = 0
     """How many groups would change."""
     warnings: list[str] = []
-    refusal: Problem | None = None
+    refusal: ErrorInfo | None = None
     """Why the session cannot be expired."""
     fingerprint: str = ""
     """Identifies the previewed state, so that ``session.expire`` can detect a change.

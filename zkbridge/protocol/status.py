@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from zkbridge.protocol import CLI_COMMAND
-from zkbridge.protocol.base import Hex, Message, Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms
 
 MirrorStatus = Literal["connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "data-directory"]
 """The state of the bridge's copy of the tree.
@@ -64,7 +64,7 @@ class DataDirectory(Message, frozen=True):
     loading: Literal["", "tree", "history"] = ""
     percent: int = 0
     """The progress of the current ``loading`` step, from 0 to 100."""
-    problems: list[Problem] = []
+    problems: list[ErrorInfo] = []
     """Damaged files and missing transactions."""
 
 
@@ -100,7 +100,7 @@ class Status(Message, frozen=True):
     """Whether changes come from the transaction stream instead of watches."""
     overhead: Overhead | None = None
     """The bridge's load on the ensemble, measured over the last second."""
-    problem: Problem | None = None
+    problem: ErrorInfo | None = None
     stale_since: Ms | None = None
     """When the tree was last up to date. It is set only during an outage, while the last known state is served.
 

@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl, quote
 
 import msgspec
 
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 
 TOPIC_PARAMETERS: dict[str, frozenset[str]] = {
     "status": frozenset(),
@@ -61,7 +61,7 @@ _INVALID_SEGMENT = re.compile(r"/(\.{0,2})(?=/|\Z)")
 class InvalidTopicError(ValueError):
     """A topic key or a path is invalid. ``problem`` has the reason."""
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: ErrorInfo) -> None:
         super().__init__(problem.message)
         self.problem = problem
 
@@ -151,7 +151,7 @@ def format_topic(name: str, **parameters: str | int) -> str:
 
 
 def _make_error(code: str, message: str, hint: str = "") -> InvalidTopicError:
-    return InvalidTopicError(Problem(code, message, hint))
+    return InvalidTopicError(ErrorInfo(code, message, hint))
 
 
 def get_int_parameter(topic: Topic, name: str, default: int, minimum: int, maximum: int) -> int:
@@ -162,7 +162,7 @@ def get_int_parameter(topic: Topic, name: str, default: int, minimum: int, maxim
     is_integer = text.isascii() and text.isdigit() and len(text) <= 12
     if not is_integer or not minimum <= int(text) <= maximum:
         raise InvalidTopicError(
-            Problem(
+            ErrorInfo(
                 "bad-topic",
                 f"The parameter {name!r} of topic {topic.name!r} is {text[:80]!r}, but it must be a whole "
                 f"number from {minimum} to {maximum}.",
@@ -176,7 +176,7 @@ def get_choice_parameter(topic: Topic, name: str, allowed: tuple[str, ...]) -> s
     text = topic.parameters.get(name, allowed[0])
     if text not in allowed:
         raise InvalidTopicError(
-            Problem(
+            ErrorInfo(
                 "bad-topic",
                 f"The parameter {name!r} of topic {topic.name!r} cannot be {text[:80]!r}.",
                 "Allowed: " + ", ".join(allowed) + ".",

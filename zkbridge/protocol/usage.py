@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Request
+from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path, Request
 
 MAX_USAGE_HOURS = 10_000
 
@@ -62,7 +62,7 @@ class Usage(Message, frozen=True):
     subtrees: list[SubtreeUsage]
     since: Ms | None = None
     """The start of the time range. Absent if there is no history."""
-    problem: Problem | None = None
+    problem: ErrorInfo | None = None
     """Why there is no history."""
 
 

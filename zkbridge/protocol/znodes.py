@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem
+from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path
 
 ZnodeKind = Literal["persistent", "ephemeral", "container", "ttl"]
 
@@ -188,7 +188,7 @@ class Changes(Message, frozen=True):
     whichever is lower. They are derived from each znode's Stat, have the ID 0, and use the ensemble's clock. The list
     is empty if the tree has more than 10,000 znodes.
     """
-    problem: Problem | None = None
+    problem: ErrorInfo | None = None
     """Why the transaction stream is unavailable although it is enabled."""
 
 

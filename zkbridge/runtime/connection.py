@@ -19,7 +19,7 @@ from zkbridge.model.observations import ListedWatches, Member, Probe, ServerMetr
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.visibility import Visibility
-from zkbridge.protocol.base import Ms, Problem, Sources
+from zkbridge.protocol.base import ErrorInfo, Ms, Sources
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, Cluster
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.ensemble import Ensemble, ServerSpec
@@ -93,7 +93,7 @@ class Connection:
         self._inputs = context.inputs
         self._filter = SessionFilter(context.hidden, config.hosts)
         self._is_closing = False
-        self._logged_problem: Problem | None = None
+        self._logged_problem: ErrorInfo | None = None
         self._logged_state = ""
 
         self.session = self.session_class(

@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from zkbridge.protocol import CLI_COMMAND
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.calls import COMMANDS, Command, ParamsT, ResultT, get_timeout_seconds
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.runtime.command_helpers import parse_params
@@ -55,14 +55,14 @@ class Dispatcher:
         except CommandError as error:
             problem = error.problem
         except TimeoutError:
-            problem = Problem(
+            problem = ErrorInfo(
                 "unknown",
                 f"No response within {timeout_seconds:g} s: the action may or may not have happened.",
                 "Check the current state before you try again.",
             )
         except Exception:
             logger.exception("%s failed", call.method)
-            problem = Problem(
+            problem = ErrorInfo(
                 "unknown",
                 "Internal error: the action may or may not have happened.",
                 "See the Zooscope log for details.",

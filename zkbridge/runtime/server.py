@@ -27,7 +27,7 @@ from websockets.asyncio.server import Server, ServerConnection, serve, unix_serv
 from websockets.exceptions import ConnectionClosed
 from websockets.frames import CloseCode
 
-from zkbridge.protocol.base import Message, Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.clusters import Bridges, split_host_port
 from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
@@ -320,7 +320,9 @@ class _HubConnection:
             frame = _decoder.decode(message)
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
             self._enqueue(
-                ErrorFrame(Problem("bad-frame", f"The frame is not valid: {error}.", "See docs/reference/protocol.md."))
+                ErrorFrame(
+                    ErrorInfo("bad-frame", f"The frame is not valid: {error}.", "See docs/reference/protocol.md.")
+                )
             )
             return
         if isinstance(frame, HubSubscribe):
@@ -337,7 +339,7 @@ class _HubConnection:
             self._server.update_usage(self, frame.users)
         elif self._running_call_count >= MAX_CONCURRENT_CALLS:
             reason = f"{self._running_call_count} actions are already running, which is the limit."
-            self._enqueue(Result(frame.id, problem=Problem("too-many", reason, "Try again when one has finished.")))
+            self._enqueue(Result(frame.id, problem=ErrorInfo("too-many", reason, "Try again when one has finished.")))
         else:
             self._running_call_count += 1
             self._server.start_call(self._call(frame))

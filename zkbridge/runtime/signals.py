@@ -19,7 +19,7 @@ from zkbridge.model.observations import (
 )
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.transactions import Transaction, TransactionGap
-from zkbridge.protocol.base import Ms, Path, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms, Path
 from zkbridge.protocol.znodes import Change
 
 P = ParamSpec("P")
@@ -100,7 +100,7 @@ class Inputs:
         # Transactions from the leader, and the chroot. The paths in the transactions still start with the chroot.
         self.transactions: Signal[[Sequence[Transaction | TransactionGap], Path, Ms]] = Signal()
         # Why the transaction stream is unavailable, or None once it is available.
-        self.stream_problem: Signal[[Problem | None]] = Signal()
+        self.stream_problem: Signal[[ErrorInfo | None]] = Signal()
         self.watches: Signal[[ListedWatches]] = Signal()
         # The cumulative load that Zooscope has put on the ensemble by mirroring the tree.
         self.overhead: Signal[[MirrorOverhead, Ms]] = Signal()

@@ -17,7 +17,7 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
 from zkbridge.protocol.patch import Json, create_patch
 from zkbridge.protocol.topics import InvalidTopicError, Topic, parse_topic
@@ -47,7 +47,7 @@ class ComputedValue(msgspec.Struct, frozen=True):
 
     revision: int
     json: Json
-    problem: Problem | None = None
+    problem: ErrorInfo | None = None
 
 
 class TopicCache:
@@ -101,7 +101,7 @@ class TopicCache:
             except Exception:
                 logger.exception("Cannot compute topic %s", topic.key[:200])
                 message = f"Zooscope could not compute the topic {topic.key[:200]!r}."
-                entry = ComputedValue(revision, {}, Problem("failed", message, "See the bridge's log for details."))
+                entry = ComputedValue(revision, {}, ErrorInfo("failed", message, "See the bridge's log for details."))
             self._latest[topic.key] = entry
             self.on_computed(topic, entry, now)
         return entry

@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable
 
 import msgspec
 
-from zkbridge.protocol.base import Message, Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.frames import MAX_BRIDGE_FRAME_BYTES, Delta, ErrorFrame, Result, Snapshot
 from zkbridge.runtime.subscriptions import HubSubscriptions, TopicCache
 
@@ -104,10 +104,10 @@ class FrameWriter:
         if len(text) > MAX_BRIDGE_FRAME_BYTES:  # The web process would close the connection on such a frame.
             size = f"has {len(text):,} bytes, but the limit is {MAX_BRIDGE_FRAME_BYTES:,}."
             if isinstance(frame, Result):
-                frame = Result(frame.id, problem=Problem("too-large", f"The response {size}", "Request less data."))
+                frame = Result(frame.id, problem=ErrorInfo("too-large", f"The response {size}", "Request less data."))
             elif isinstance(frame, Snapshot | Delta):
                 self.subscriptions.mark_unsent(frame.topic)
                 # Use the code "failed" so that the web process stays subscribed. The value may become smaller later.
-                frame = ErrorFrame(Problem("failed", f"The topic {frame.topic[:200]!r} {size}"), frame.topic)
+                frame = ErrorFrame(ErrorInfo("failed", f"The topic {frame.topic[:200]!r} {size}"), frame.topic)
             text = _encoder.encode(frame)
         await self._sink(frame, text)

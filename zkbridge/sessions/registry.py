@@ -24,7 +24,7 @@ from zkbridge.model.process_log import is_node
 from zkbridge.model.text import format_count
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol import topics
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.sessions import (
     EndedSession,
     ExpiryPreview,
@@ -406,16 +406,16 @@ GROUP_COUNT_WARNING_THRESHOLD = 3
 ORDERS = ("name", "server", "client", "requests", "watches", "ephemeral_count", "expires", "timeout", "newest", "id")
 FILTERS = ("all", "unconnected", "owning", "members")
 
-OWN_SESSION_PROBLEM = Problem(
+OWN_SESSION_PROBLEM = ErrorInfo(
     "invalid-state",
     "This is Zooscope's own session. Expiring it would interrupt live updates for all users.",
     "To close it, stop Zooscope.",
 )
 
 
-def too_large_to_close(size_bytes: int, *, is_lower_bound: bool = False) -> Problem:
+def too_large_to_close(size_bytes: int, *, is_lower_bound: bool = False) -> ErrorInfo:
     """Explain that a session has too many ephemeral znodes to be expired, and how to end it safely."""
-    return Problem(
+    return ErrorInfo(
         "too-large",
         "Expiring this session could take the ensemble down. Its closeSession transaction lists every ephemeral "
         f"znode and would have {'at least ' if is_lower_bound else ''}{size_bytes:,} bytes. Servers may be unable to "
@@ -682,7 +682,7 @@ def parse_session_parameter(topic: Topic) -> str:
     hex_id = topic.parameters.get("id", "")
     if not parse_hex(hex_id):
         raise InvalidTopicError(
-            Problem(
+            ErrorInfo(
                 "bad-topic",
                 f"The parameter 'id' of topic 'session' must be a session ID, not {hex_id[:80]!r}.",
                 "For example session?id=0x100a2b3c4d50001",

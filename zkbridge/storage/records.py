@@ -15,7 +15,7 @@ from typing import Any, Generic, TypeVar
 
 import msgspec
 
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.runtime.services import log_exceptions
 from zkbridge.runtime.signals import Signal
 from zkbridge.storage.database import CORRUPT_DATABASE_FILE, Database, read_state, write_state
@@ -29,7 +29,7 @@ RESET_NOTICE_MS = 600_000
 
 PROBLEM_CODE = "not-persisted"
 
-_RESET_PROBLEM = Problem(
+_RESET_PROBLEM = ErrorInfo(
     PROBLEM_CODE,
     "The history database was corrupt and has been replaced. Earlier events, charts and recordings may be missing.",
     f"Check the disk, and any alert rules that were edited in the dashboard. The old file is {CORRUPT_DATABASE_FILE}.",
@@ -78,19 +78,19 @@ class RecordStore:
     """Restore and periodically save the registered collections. The store does nothing if the history is disabled.
 
     Attributes:
-        problem_changed: A signal that is sent with a `Problem` when storage fails, and with None when it recovers.
+        problem_changed: A signal that is sent with an `ErrorInfo` when storage fails, and with None when it recovers.
     """
 
     def __init__(self, database: Database, clock: Callable[[], Ms]) -> None:
         self.is_enabled = bool(database.config)
-        self.problem_changed: Signal[[Problem | None]] = Signal()
+        self.problem_changed: Signal[[ErrorInfo | None]] = Signal()
         self._database = database
         self._clock = clock
         self._collections: list[Collection[Any]] = []
         self._is_restored = False
         self._versions: dict[str, object] = {}
         self._records: _Records = {}
-        self._problem: Problem | None = None
+        self._problem: ErrorInfo | None = None
         self._reported_reset_count = 0
         self._reset_notice_until_ms: Ms = 0
         # The contents of the database. Only the database's thread uses these two attributes.
@@ -121,7 +121,7 @@ class RecordStore:
                     await self._restore()
             except StorageError as error:
                 message = f"Cannot save events, charts and alert state: {error}. Keeping them in memory."
-                self._report(Problem(PROBLEM_CODE, message, "Check the history directory and its free disk space."))
+                self._report(ErrorInfo(PROBLEM_CODE, message, "Check the history directory and its free disk space."))
             else:
                 self._report(self._get_reset_notice())
 
@@ -149,13 +149,13 @@ class RecordStore:
                 self._versions[collection.name] = version
         return dict(self._records)
 
-    def _get_reset_notice(self) -> Problem | None:
+    def _get_reset_notice(self) -> ErrorInfo | None:
         if self._reported_reset_count != self._database.reset_count:
             self._reported_reset_count = self._database.reset_count
             self._reset_notice_until_ms = self._clock() + RESET_NOTICE_MS
         return _RESET_PROBLEM if self._clock() < self._reset_notice_until_ms else None
 
-    def _report(self, problem: Problem | None) -> None:
+    def _report(self, problem: ErrorInfo | None) -> None:
         if problem == self._problem:
             return
         self._problem = problem

@@ -13,7 +13,7 @@ from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.znode import join, mzxid_of, unpack
 from zkbridge.protocol import prefixes, topics
-from zkbridge.protocol.base import Path, Problem
+from zkbridge.protocol.base import ErrorInfo, Path
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change, Changes
 
@@ -42,7 +42,7 @@ class ChangeAuthors:
     """
 
     def __init__(self) -> None:
-        self.problem: Problem | None = None  # Why the transaction stream is unavailable.
+        self.problem: ErrorInfo | None = None  # Why the transaction stream is unavailable.
         self._last_zxid = 0
         self._gap_end_zxid = 0  # The last transaction that was missed.
         self._current: _WritesByPath = {}

@@ -8,7 +8,7 @@ from zkbridge.events.feature import EventsFeature
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import OWN_SESSION_NAME, SessionStatus, parse_hex
 from zkbridge.model.process_log import ProcessRecord
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change, Changes, Znode
@@ -138,7 +138,7 @@ class ZnodesFeature:
             self._uses_transaction_stream = status.uses_transaction_stream
             self._versions.invalidate_all()  # Only the stream reveals which znodes are containers or have a TTL.
 
-    def _on_stream_problem(self, problem: Problem | None) -> None:
+    def _on_stream_problem(self, problem: ErrorInfo | None) -> None:
         self._authors.problem = problem
 
     def _on_node_reported(self, record: ProcessRecord) -> None:

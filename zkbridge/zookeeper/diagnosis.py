@@ -13,7 +13,7 @@ import msgspec
 
 from zkbridge.model.observations import format_address, format_hex
 from zkbridge.model.text import format_count
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.status import ACCEPT_HINT, SEPARATE_INSTALLATIONS_HINT
 from zkbridge.zookeeper import tls
 from zkbridge.zookeeper.four_letter_words import KEEPER_BANNER, ZOOKEEPER_BANNER, FourLetterWordError
@@ -125,9 +125,9 @@ class DiagnosisMemory:
     """Keep a precise diagnosis visible while later attempts fail only with generic errors."""
 
     def __init__(self) -> None:
-        self._precise: Problem | None = None
+        self._precise: ErrorInfo | None = None
 
-    def update(self, latest: Problem | None) -> Problem | None:
+    def update(self, latest: ErrorInfo | None) -> ErrorInfo | None:
         """Record the latest result, which is None after a success, and return the problem to show."""
         earlier = self._precise
         if earlier is not None and latest is not None:
@@ -135,7 +135,7 @@ class DiagnosisMemory:
             if (earlier.code, latest.code) == ("clickhouse-keeper", "too-old"):
                 return earlier
             if latest.code in GENERIC_CODES:
-                return Problem(earlier.code, f"{earlier.message} Latest attempt: {latest.message}", earlier.hint)
+                return ErrorInfo(earlier.code, f"{earlier.message} Latest attempt: {latest.message}", earlier.hint)
         self._precise = latest if latest is not None and latest.code in PRECISE_CODES else None
         return latest
 
@@ -174,7 +174,7 @@ class DataLossFilter:
         self._suspected_since_ms = None
 
 
-def summarize_attempts(attempts: Sequence[Attempt]) -> Problem | None:
+def summarize_attempts(attempts: Sequence[Attempt]) -> ErrorInfo | None:
     """Combine failed attempts into one problem that has the highest-priority code and every server's message."""
     if not attempts:
         return None
@@ -186,7 +186,7 @@ def summarize_attempts(attempts: Sequence[Attempt]) -> Problem | None:
         if name not in servers:
             servers.append(name)
     parts = [f"{_format_names(names)}: {message}" for message, names in servers_by_message.items()]
-    return Problem(primary.code, "; ".join(parts) + ".", primary.hint or HINTS[primary.code])
+    return ErrorInfo(primary.code, "; ".join(parts) + ".", primary.hint or HINTS[primary.code])
 
 
 def diagnose_connect_error(host: str, port: int, error: BaseException) -> Attempt:
@@ -198,10 +198,10 @@ def diagnose_connect_error(host: str, port: int, error: BaseException) -> Attemp
     return Attempt(host, port, "no-answer", f"unreachable ({message.lower()})")
 
 
-def moved_backwards_problem(server: str, zxid: int, min_zxid: int) -> Problem:
+def moved_backwards_problem(server: str, zxid: int, min_zxid: int) -> ErrorInfo:
     """Build the problem for a server whose ``zxid`` is below ``min_zxid``, the highest zxid shown to users."""
     text = f"{server} is at zxid {format_hex(zxid)}, but Zooscope has already shown {format_hex(min_zxid)}."
-    return Problem("moved-backwards", text, HINTS["moved-backwards"])
+    return ErrorInfo("moved-backwards", text, HINTS["moved-backwards"])
 
 
 def diagnose_unresolved_host(host: str, port: int) -> Attempt:
@@ -248,7 +248,7 @@ async def diagnose_no_session(
     return attempt("session-refused", f"{name} responds but does not open a session")
 
 
-async def detect_keeper(host: str, address: str, port: int, tls_context: TlsContext | None) -> Problem | None:
+async def detect_keeper(host: str, address: str, port: int, tls_context: TlsContext | None) -> ErrorInfo | None:
     """Return the problem to report if the server is ClickHouse Keeper.
 
     This check is separate from `diagnose_no_session` because Keeper does grant a session. It fails only later, on the

@@ -25,7 +25,7 @@ import msgspec
 from zkbridge.model.observations import format_address
 from zkbridge.model.transactions import AclState, Transaction, TransactionGap
 from zkbridge.model.znode import CONTAINER_OWNER, TTL_MASK
-from zkbridge.protocol.base import Path, Problem
+from zkbridge.protocol.base import ErrorInfo, Path
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry
 from zkbridge.zookeeper.requests import MalformedReplyError
 from zkbridge.zookeeper.sasl import DigestMd5Exchange, SaslError
@@ -120,7 +120,7 @@ class LearnerError(Exception):
 
     def __init__(self, code: str, text: str, hint: str = "") -> None:
         super().__init__(text)
-        self.problem = Problem(code, text, hint)
+        self.problem = ErrorInfo(code, text, hint)
 
 
 class Learner:
@@ -150,7 +150,7 @@ class Learner:
         on_items: Callable[[Sequence[StreamItem]], None],
         may_read: Callable[[tuple[AclEntry, ...]], bool],
         *,
-        on_problem: Callable[[Problem | None], None] = lambda problem: None,
+        on_problem: Callable[[ErrorInfo | None], None] = lambda problem: None,
         tls: TlsContext | None = None,
         create_sasl_exchange: Callable[[], DigestMd5Exchange | None] = lambda: None,
         max_replay_seconds: float = 60.0,
@@ -177,7 +177,7 @@ class Learner:
         # A gap of zero transactions, whose only purpose is to deliver the ``owners`` that were passed to `resume`.
         # It is delivered once the learner has synchronized with the leader.
         self._resume_gap: TransactionGap | None = None
-        self._problem: Problem | None = None
+        self._problem: ErrorInfo | None = None
 
     @property
     def checkpoint(self) -> bytes:
@@ -222,7 +222,7 @@ class Learner:
             except Exception:
                 logger.exception("The learner failed")
                 self._report_problem(
-                    Problem(
+                    ErrorInfo(
                         "learner-failed",
                         "The transaction stream from the leader failed.",
                         "See Zooscope's log for details.",
@@ -303,7 +303,7 @@ class Learner:
             hint += ' If they have sslQuorum=true, set learner = "tls" for this cluster.'
         return LearnerError("learner-refused", f"The leader at {leader} rejected the learner connection.", hint)
 
-    def _report_problem(self, problem: Problem | None) -> None:
+    def _report_problem(self, problem: ErrorInfo | None) -> None:
         if problem is not None and time.monotonic() - self._last_received_at < PROBLEM_GRACE_SECONDS:
             return
         if problem != self._problem:

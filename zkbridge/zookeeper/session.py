@@ -25,7 +25,7 @@ from kazoo.protocol.serialization import Connect
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import SessionStatus, WatchEvent, format_address
-from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, DigestCredentials, check_admitted
 from zkbridge.zookeeper.connection import ConnectionLostError, GrantedSession, ReplyCallback, Traffic, WireConnection
@@ -133,7 +133,7 @@ class Session:
         self.traffic = Traffic()
         self.pings_enabled = asyncio.Event()
         self.pings_enabled.set()
-        self.problem: Problem | None = None
+        self.problem: ErrorInfo | None = None
         self.failed_round_started_at: Ms = 0
         self._clock = clock
         self._liveness_interval_seconds = liveness_interval_seconds
@@ -232,7 +232,7 @@ class Session:
             return False
         return True
 
-    def drop_connection(self, reason: str, problem: Problem | None = None, retry_delay_seconds: float = 0.0) -> None:
+    def drop_connection(self, reason: str, problem: ErrorInfo | None = None, retry_delay_seconds: float = 0.0) -> None:
         """Abort the connection, and try another server after ``retry_delay_seconds``."""
         self._retry_delay_seconds = retry_delay_seconds
         if problem is not None:
@@ -241,7 +241,7 @@ class Session:
         if self._connection is not None:
             self._connection.abort(reason)
 
-    def set_problem(self, problem: Problem | None) -> None:
+    def set_problem(self, problem: ErrorInfo | None) -> None:
         problem = self._diagnoses.update(problem)
         if problem != self.problem:
             self.problem = problem
@@ -462,7 +462,7 @@ class Session:
             if self._was_stable:
                 self._diagnoses.clear()
             text = f"The connection to {self.server} was lost: {reason}."
-            self.set_problem(Problem("connection-lost", text, "Zooscope is trying all servers."))
+            self.set_problem(ErrorInfo("connection-lost", text, "Zooscope is trying all servers."))
         if self.listener is not None:
             self.listener.on_disconnected(reason)
 

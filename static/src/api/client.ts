@@ -2,7 +2,7 @@
 import { type ActionBody, type ActionMethod, actionUrl, type ClassroomAction, type ClassroomBody } from "./actions";
 import { clusterUrl } from "./urls";
 import { csrfToken } from "./csrf";
-import type { Problem } from "../live/protocol";
+import type { ErrorInfo } from "../live/protocol";
 import type { ActionResult } from "./endpoints";
 import type { ApiPath, Failure, HttpMethod, Outcome, RequestOf, ResponseOf } from "./types";
 
@@ -22,13 +22,13 @@ export const ACTION_TIMEOUTS_MS: Readonly<Record<string, number>> = {
   "ensemble.reconfig": 25_000,
 };
 
-const UNKNOWN_OUTCOME: Problem = {
+const UNKNOWN_OUTCOME: ErrorInfo = {
   code: "unknown",
   message: "No response from the server.",
   hint: "The action may or may not have been applied. Check before you retry.",
 };
 
-const NO_RESPONSE: Problem = {
+const NO_RESPONSE: ErrorInfo = {
   code: "failed",
   message: "No response from the server.",
   hint: "Nothing was changed. Try again.",
@@ -149,7 +149,7 @@ function createRequestInit(method: HttpMethod, body: object | undefined, options
   };
 }
 
-async function readJsonOutcome<Value>(response: Response, noResponseProblem: Problem): Promise<Outcome<Value>> {
+async function readJsonOutcome<Value>(response: Response, noResponseProblem: ErrorInfo): Promise<Outcome<Value>> {
   const json: unknown = await response.json().catch(() => null);
   if (!response.ok) {
     const errorBody = typeof json === "object" && json !== null ? (json as Record<string, unknown>) : {};
@@ -177,7 +177,7 @@ function success<Value>(value: Value): Outcome<Value> {
 }
 
 /** Builds a failed outcome. Its `value` is the body of the error response, without the field "problem". */
-function failure(problem: Problem, errorBody: Record<string, unknown> = {}): Failure {
+function failure(problem: ErrorInfo, errorBody: Record<string, unknown> = {}): Failure {
   const value = { ...errorBody };
   delete value["problem"];
   // If the outcome is unknown, the caller can poll this entry of the audit log to learn whether the write was applied.
@@ -185,13 +185,13 @@ function failure(problem: Problem, errorBody: Record<string, unknown> = {}): Fai
   return { ok: false, problem, value, auditId };
 }
 
-function parseProblem(value: Record<string, unknown>): Problem | null {
-  const problem = value["problem"] as Partial<Problem> | undefined;
+function parseProblem(value: Record<string, unknown>): ErrorInfo | null {
+  const problem = value["problem"] as Partial<ErrorInfo> | undefined;
   if (typeof problem?.code !== "string" || typeof problem.message !== "string") return null;
   return { code: problem.code, message: problem.message, hint: typeof problem.hint === "string" ? problem.hint : "" };
 }
 
-function problemForStatus(status: number, noResponseProblem: Problem): Problem {
+function problemForStatus(status: number, noResponseProblem: ErrorInfo): ErrorInfo {
   if (status === 401 || status === 403)
     return {
       code: "not-permitted",

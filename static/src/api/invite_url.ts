@@ -1,4 +1,4 @@
-import type { Problem } from "../live/protocol";
+import type { ErrorInfo } from "../live/protocol";
 import type { Me } from "./endpoints";
 import { clusterUrl } from "./urls";
 
@@ -6,7 +6,7 @@ import { clusterUrl } from "./urls";
 export const participantUrl = (url: string): string => url.replace("/invite/", "/phone/");
 
 /** Fetches the invite link for viewers, which the server returns only to operators. */
-export async function fetchInviteUrl(): Promise<{ url: string; problem: Problem | null }> {
+export async function fetchInviteUrl(): Promise<{ url: string; problem: ErrorInfo | null }> {
   try {
     const response = await fetch(clusterUrl("/api/me"), {
       credentials: "same-origin",

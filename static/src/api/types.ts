@@ -1,5 +1,5 @@
 // The types of requests and their outcomes, derived from the generated `Endpoints`.
-import type { Problem } from "../live/protocol";
+import type { ErrorInfo } from "../live/protocol";
 import type { Endpoints, ErrorResponse } from "./endpoints";
 
 export type HttpMethod = keyof Endpoints;
@@ -49,7 +49,7 @@ export interface Failure {
    * The code "unknown" means that the change may or may not have been applied. The API client always sets a problem.
    * A dialog replaces it with null if it presents the failure in its own way, such as a conflict with another client.
    */
-  problem: Problem | null;
+  problem: ErrorInfo | null;
   /** The other fields of the error response. */
   value: Omit<ErrorResponse, "problem">;
   /** If the outcome is unknown, the ID of the audit log entry that will show whether the change was applied. */

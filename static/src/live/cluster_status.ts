@@ -1,6 +1,6 @@
 // Turns the `status` topic, in which the backend reports on its connection to ZooKeeper, into labels and explanations.
 import { formatCount } from "../format/numbers";
-import type { Problem, Status } from "./protocol";
+import type { ErrorInfo, Status } from "./protocol";
 import type { ConnectionStatus } from "./view";
 
 /** Returns the status to display, assuming that the topic itself is up to date. */
@@ -53,7 +53,7 @@ export function describeChangeSource({ transactions, data_directory: directory }
  * The backend's message is "The ensemble has no quorum: it needs 2 of 3, has 1.", because the terminal and the REST API
  * show it on its own. Here it follows the name of the state, so it is shortened to "The ensemble needs 2 of 3, has 1."
  */
-function describeProblem(state: Status["state"], { message, hint }: Problem): string {
+function describeProblem(state: Status["state"], { message, hint }: ErrorInfo): string {
   const text = state === "no-quorum" ? message.replace("has no quorum: it ", "") : message;
   return [text, hint].filter(Boolean).join(" ");
 }

@@ -3,7 +3,7 @@
 // A topic is a JSON value that the server keeps up to date over a WebSocket. The server first sends a "snapshot" frame
 // with the whole value, and then "delta" frames with merge patches.
 import { changesOnlyGauges } from "./gauge_fields";
-import type { Delta, Problem, Snapshot, ErrorFrame } from "./protocol";
+import type { Delta, ErrorInfo, Snapshot, ErrorFrame } from "./protocol";
 import {
   callListeners,
   createEntry,
@@ -122,7 +122,7 @@ export class TopicStore {
   }
 
   /** Returns the error that explains a missing value. */
-  problem(topic: string): Problem | null {
+  problem(topic: string): ErrorInfo | null {
     const entry = this.entries.get(topic);
     return (entry?.pinned ? entry.pinned.problem : entry?.problem) ?? null;
   }
@@ -200,7 +200,7 @@ export class TopicStore {
     if (!changesOnlyGauges(patch)) notifyOfLatestValue(entry, this);
   }
 
-  private applyError(topic: string, entry: TopicEntry, problem: Problem): void {
+  private applyError(topic: string, entry: TopicEntry, problem: ErrorInfo): void {
     entry.problem = problem;
     // The subscription continues after an error with the code "failed". Every other error ends it.
     if (problem.code !== "failed") this.handleUnsubscribed(topic, entry);
@@ -234,7 +234,7 @@ export class TopicStore {
   }
 
   /** Sets the value that a topic displays while the store is frozen, or the `problem` that explains why it has none. */
-  pin(topic: string, value: JsonObject | null, problem: Problem | null, { isJump }: TimeChange): void {
+  pin(topic: string, value: JsonObject | null, problem: ErrorInfo | null, { isJump }: TimeChange): void {
     const entry = this.entries.get(topic);
     if (!this.frozen || !entry) return;
     const isUnchanged = entry.pinned?.value === value && entry.pinned.problem === problem;

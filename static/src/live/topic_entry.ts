@@ -1,7 +1,7 @@
 // What the store keeps for each subscribed topic. A topic is a JSON value that the server keeps up to date, by sending
 // a snapshot and then deltas.
 import type { JsonObject } from "./merge_patch";
-import type { Problem } from "./protocol";
+import type { ErrorInfo } from "./protocol";
 
 export type Listener = (value: unknown) => void;
 
@@ -12,14 +12,14 @@ export interface TopicEntry {
    * While the page is paused or shows an earlier time, the store is frozen, and this is displayed instead of `latest`.
    * It is undefined in the live view, and in a frozen store until the topic has something to display.
    */
-  pinned: { value: JsonObject | null; problem: Problem | null } | undefined;
+  pinned: { value: JsonObject | null; problem: ErrorInfo | null } | undefined;
   /** The version of `latest`. A delta applies only if it has the same `epoch` and the sequence number `seq + 1`. */
   epoch: number;
   seq: number;
   /** While a snapshot is pending, the value is outdated and deltas are ignored. */
   awaitingSnapshot: boolean;
   /** The error that the server has reported since the last snapshot, if any. */
-  problem: Problem | null;
+  problem: ErrorInfo | null;
   /** Listeners that receive the displayed value. */
   listeners: Set<Listener>;
   /** Listeners that receive the latest value even while the store is frozen. */

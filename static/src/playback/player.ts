@@ -1,7 +1,7 @@
 import type { Recording } from "./recording";
 import type { Segment } from "./segment";
 import type { TopicStore } from "../live/store";
-import type { Problem } from "../live/protocol";
+import type { ErrorInfo } from "../live/protocol";
 import { HistoryLoader } from "./history_loader";
 import { LIVE_EDGE_MS, loadWhenRecorded, RECORDING_POLL_INTERVAL_MS } from "./recording_lag";
 import { SegmentCache } from "./segment_cache";
@@ -34,7 +34,7 @@ export interface PlayerOptions {
   isRecordingFile?: boolean;
   onReachedLive: () => void;
   /** Called when a point in time cannot be loaded. */
-  onError: (problem: Problem) => void;
+  onError: (problem: ErrorInfo) => void;
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { Problem } from "../live/protocol";
+import type { ErrorInfo } from "../live/protocol";
 import { type ApiClient } from "../api/client";
 import { ROOT } from "../format/paths";
 import type { JsonObject } from "../live/merge_patch";
@@ -9,7 +9,7 @@ import { Segment } from "./segment";
 /** A recorded change without its data. A "gap" means that changes between `from` and `at` were missed. */
 export type PastChange = Omit<RecordedChange, "data" | "missing_reason" | "acl" | "client">;
 
-export type Result<T> = { value: T; problem: null } | { value: null; problem: Problem };
+export type Result<T> = { value: T; problem: null } | { value: null; problem: ErrorInfo };
 
 /** Loads recorded data from the REST API, so that the page can show the cluster as it was at an earlier time. */
 export class Recording {

@@ -1,4 +1,4 @@
-import type { Problem } from "../live/protocol";
+import type { ErrorInfo } from "../live/protocol";
 import type { Recording } from "./recording";
 import type { Segment } from "./segment";
 
@@ -13,7 +13,7 @@ export class SegmentCache {
 
   constructor(
     private readonly recording: Recording,
-    private readonly onError: (problem: Problem) => void,
+    private readonly onError: (problem: ErrorInfo) => void,
   ) {}
 
   /** Returns the cached segment that covers a time. */

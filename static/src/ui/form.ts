@@ -1,7 +1,7 @@
 // Template functions for the common parts of dialogs: the heading, notes, the close button and the form element.
 import { html, nothing, type TemplateResult } from "lit";
 import { ref } from "lit/directives/ref.js";
-import type { Problem } from "../live/protocol";
+import type { ErrorInfo } from "../live/protocol";
 import { icon } from "./icons";
 import { escapeInvisible, renderZnodePath } from "../format/names";
 import { truncateName } from "../format/truncated_names";
@@ -21,7 +21,7 @@ export function pathHeading(verb: string, path: string, suffix = ""): TemplateRe
 
 /** Renders an error as an alert. `onAppear` is Lit's `ref` callback, so it receives the element once that exists. */
 export function problemNote(
-  problem: Problem | null,
+  problem: ErrorInfo | null,
   onAppear?: (note?: Element) => void,
 ): TemplateResult | typeof nothing {
   if (!problem) return nothing;

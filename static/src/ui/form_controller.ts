@@ -1,7 +1,7 @@
 import { html, type TemplateResult } from "lit";
 import type { Outcome } from "../api/client";
 import { reportOutcome } from "../api/outcomes";
-import type { Problem } from "../live/protocol";
+import type { ErrorInfo } from "../live/protocol";
 import type { AppComponent } from "./app_component";
 import { form, problemNote } from "./form";
 import { formButtons, type SubmitButton } from "./form_buttons";
@@ -22,7 +22,7 @@ export interface FormOptions<Result> {
  */
 export class FormController<Result = unknown> {
   isSubmitting = false;
-  problem: Problem | null = null;
+  problem: ErrorInfo | null = null;
 
   constructor(
     private readonly host: AppComponent,
@@ -66,7 +66,7 @@ export class FormController<Result = unknown> {
     else if (isOutcomeUnknown) void reportOutcome(api, toasts, description, outcome);
   }
 
-  setProblem(problem: Problem | null): void {
+  setProblem(problem: ErrorInfo | null): void {
     this.problem = problem;
     this.host.requestUpdate();
   }

@@ -1,6 +1,6 @@
 import { html, type ReactiveController, type TemplateResult } from "lit";
 import type { SubtreeCount } from "../api/endpoints";
-import type { Problem } from "../live/protocol";
+import type { ErrorInfo } from "../live/protocol";
 import type { AppComponent } from "./app_component";
 import { problemNote } from "./form";
 import { type SubtreeSize, subtreeSummary } from "./subtree_summary";
@@ -13,7 +13,7 @@ const REFRESH_DELAY_FACTOR = 20;
 /** Counts the znodes in one or more subtrees while the host is connected. */
 export class SubtreeCounter implements ReactiveController {
   private readonly sizes = new Map<string, SubtreeSize>();
-  private readonly problems = new Map<string, Problem>();
+  private readonly problems = new Map<string, ErrorInfo>();
   private timer: ReturnType<typeof setTimeout> | undefined;
 
   /**
@@ -46,7 +46,7 @@ export class SubtreeCounter implements ReactiveController {
     return all && sumSizes([...all.values()]);
   }
 
-  get problem(): Problem | null {
+  get problem(): ErrorInfo | null {
     return this.problems.values().next().value ?? null;
   }
 

@@ -1,5 +1,5 @@
 import type { ReactiveController } from "lit";
-import type { Problem } from "../live/protocol";
+import type { ErrorInfo } from "../live/protocol";
 import type { TopicKey, TopicValue } from "../live/topics";
 import type { AppComponent } from "./app_component";
 import { oncePerFrame } from "./once_per_frame";
@@ -36,7 +36,7 @@ export class TopicController<Key extends TopicKey> implements ReactiveController
   }
 
   /** The error that explains a missing value. */
-  get problem(): Problem | null {
+  get problem(): ErrorInfo | null {
     const topic = this.getTopic();
     return topic === null ? null : this.host.services.store.problem(topic);
   }

@@ -30,7 +30,7 @@ from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.credentials import set_acl
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.model.dynamic_config import parse_config
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.ensemble import Preview, Reconfigured, Server, ServerSpec
 from zkbridge.protocol.status import Status
@@ -109,7 +109,7 @@ class Bridge:
                 assert time.monotonic() < deadline, error.problem
             await asyncio.sleep(0.1)
 
-    async def expect_error(self, method: str, **params: Any) -> Problem:
+    async def expect_error(self, method: str, **params: Any) -> ErrorInfo:
         with pytest.raises(CommandError) as raised:
             await self._dispatcher.execute(method, msgspec.to_builtins(params))
         return raised.value.problem

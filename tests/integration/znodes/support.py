@@ -15,7 +15,7 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import clock, running_mirror
 from zkbridge.bridge import Features
 from zkbridge.model.observations import format_hex
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.status import Status
 from zkbridge.runtime.context import Context
 from zkbridge.sessions.commands import SessionExpiryCommands
@@ -51,8 +51,8 @@ class Commands:
         self._sessions.tick(clock())
         return await self._dispatcher.execute(method, msgspec.to_builtins(params))
 
-    async def refusal(self, method: str, **params: Any) -> Problem:
-        """Run a command that is expected to fail, and return the `Problem` that describes the error."""
+    async def refusal(self, method: str, **params: Any) -> ErrorInfo:
+        """Run a command that is expected to fail, and return the `ErrorInfo` that describes the error."""
         with pytest.raises(CommandError) as raised:
             await self.call(method, **params)
         return raised.value.problem

@@ -22,7 +22,7 @@ from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from tests.support.proxy import Proxy, proxied
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.editing import AclEntry, WriteBaseline, WriteOutcome, WriteResult, ZnodeContents
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.commands import MAX_CREATED_PARENTS, ZnodeCommands
@@ -58,7 +58,7 @@ class Bridge:
         result: WriteResult = await self.call("znode.create", path, data=data, **params)
         return result
 
-    async def expect_error(self, method: str, path: str, **params: Any) -> Problem:
+    async def expect_error(self, method: str, path: str, **params: Any) -> ErrorInfo:
         with pytest.raises(CommandError) as raised:
             await self.call(method, path, **params)
         return raised.value.problem

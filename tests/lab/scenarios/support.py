@@ -13,7 +13,7 @@ from zkbridge.lab.scenarios.engine import ScenarioEngine
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.variants import HERD
 from zkbridge.model.process_log import ProcessRecord
-from zkbridge.protocol.base import Message, Ms, Problem
+from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Node
@@ -92,7 +92,7 @@ class FakeLab:
     async def dispatch(self, call: Call) -> Result:
         self.calls.append(f"{call.method} {call.params.get('id', '')}".strip())
         if call.method == self.refused_method:
-            return Result(call.id, problem=Problem("failed", "It did not work."))
+            return Result(call.id, problem=ErrorInfo("failed", "It did not work."))
         target_id = str(call.params.get("id", ""))
         herd = target_id.startswith("herd-") or call.params.get("variant") == "herd"
         if self.gate is not None:

@@ -22,7 +22,7 @@ from zkbridge.lab.scenarios.engine import (
 )
 from zkbridge.lab.scenarios.script import Question, Script, shuffle_options
 from zkbridge.model.process_log import LabState, ProcessRecord
-from zkbridge.protocol.base import CommandError, Problem
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.lab import Fault
 from zkbridge.protocol.scenarios import CancelScenario, ScenarioRun
@@ -366,7 +366,7 @@ async def test_reset_tolerates_a_concurrent_repair() -> None:
     async def dispatch(call: Call) -> Result:
         if call.method == "server.start" and call.params["id"] == "1":
             harness.lab.down.discard("1")  # Simulate another user who started the server first.
-            return Result(call.id, problem=Problem("invalid-state", "It runs."))
+            return Result(call.id, problem=ErrorInfo("invalid-state", "It runs."))
         return await original_dispatch(call)
 
     harness = EngineHarness(add_node)

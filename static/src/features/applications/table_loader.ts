@@ -1,6 +1,6 @@
 import { Task, TaskStatus } from "@lit/task";
 import type { ApplicationTable } from "../../api/endpoints";
-import type { Group, Problem } from "../../live/protocol";
+import type { Group, ErrorInfo } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/interval_controller";
 import { ROWS_PER_PAGE, type TableQuery, type TableQueryParams } from "./table_query_params";
@@ -35,7 +35,7 @@ export class TableLoader {
   /** The last result. It is kept while another one loads, and after an error. */
   result: TableResult | null = null;
   /** Why the last request failed. */
-  requestError: Problem | null = null;
+  requestError: ErrorInfo | null = null;
   /** When the last request was sent, and the application's status message at that time. */
   private lastRequest = { at: 0, statusMessage: "" };
   private lastInteractionAt = -Infinity;

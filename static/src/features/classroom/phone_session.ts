@@ -1,7 +1,7 @@
 import type { Outcome } from "../../api/client";
 import type { PhoneResponse, VoteRequest } from "../../api/endpoints";
 import type { ApiPath } from "../../api/types";
-import type { Classroom, Phone, Problem } from "../../live/protocol";
+import type { Classroom, Phone, ErrorInfo } from "../../live/protocol";
 
 /** After the classroom restarts, phones rejoin at random times within this window to avoid a thundering herd. */
 const REJOIN_WINDOW_MS = 2_000;
@@ -23,7 +23,7 @@ export class PhoneSession {
   /** The nickname that the backend has assigned to this phone, or "" before the first join. */
   name = "";
   /** Why the last request failed. */
-  problem: Problem | null = null;
+  problem: ErrorInfo | null = null;
   isBusy = false;
   /** Whether the phone should have a ZooKeeper session. It is false after leaving or crashing on purpose. */
   wantsSession = false;

@@ -1,4 +1,4 @@
-import type { Classroom, Problem } from "../../live/protocol";
+import type { Classroom, ErrorInfo } from "../../live/protocol";
 import type { PhoneAction } from "./phone_session";
 
 /** The data and callbacks from which the page on a student's phone is rendered. */
@@ -10,7 +10,7 @@ export interface PhoneView {
   /** Why the page has no current data, or "" while it is online. */
   offlineReason: string;
   /** Why the last action failed. */
-  problem: Problem | null;
+  problem: ErrorInfo | null;
   isBusy: boolean;
   /** Whether the phone should have a session. It is false after the student has deliberately left the election. */
   wantsSession: boolean;

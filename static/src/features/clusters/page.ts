@@ -6,7 +6,7 @@ import { withQuery } from "../../api/client";
 import type { ClusterProblem, ClusterStatus } from "../../api/endpoints";
 import { otherClusterUrl } from "../../api/urls";
 import { formatCount, formatDecimal, pluralize } from "../../format/numbers";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { problemNote } from "../../ui/form";
@@ -75,7 +75,7 @@ export class ClustersPage extends AppComponent {
   }
 
   /** Loads the clusters. After an error the list is empty, because an old list could show a failed one as healthy. */
-  private async load(signal: AbortSignal): Promise<{ clusters: readonly ClusterStatus[]; problem: Problem | null }> {
+  private async load(signal: AbortSignal): Promise<{ clusters: readonly ClusterStatus[]; problem: ErrorInfo | null }> {
     const { ok, value, problem } = await this.services.api.request("GET", "/api/clusters", { signal });
     const rank = ({ health }: ClusterStatus) => HEALTH_ORDER.indexOf(health);
     return { clusters: ok ? value.clusters.toSorted((a, b) => rank(a) - rank(b)) : [], problem };

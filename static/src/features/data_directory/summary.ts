@@ -2,12 +2,12 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
-import type { DataDirectory, Problem } from "../../live/protocol";
+import type { DataDirectory, ErrorInfo } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 
 /** Returns the error that stopped the loading, if any, followed by the damage and the gaps found in the files. */
-export function listProblems({ status }: ViewState): Problem[] {
+export function listProblems({ status }: ViewState): ErrorInfo[] {
   return [...(status?.problem ? [status.problem] : []), ...(status?.data_directory?.problems ?? [])];
 }
 

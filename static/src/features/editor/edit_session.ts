@@ -3,7 +3,7 @@ import type { Changed } from "../../api/endpoints";
 import { pollVerdict, type Verdict } from "../../api/outcomes";
 import type { AclEntry } from "../../format/acl";
 import { bytesEqual } from "../../format/bytes";
-import type { Problem, Znode } from "../../live/protocol";
+import type { ErrorInfo, Znode } from "../../live/protocol";
 import { readForEditing } from "./read_for_editing";
 import { isLaterZxid, type VersionedData, wasRecreated } from "./versioned_data";
 import { parseWriteResult, recreateZnode, writeData } from "./write_requests";
@@ -18,7 +18,7 @@ export interface UnknownSave {
 /** The result of reading the znode. If it is "unreadable", `EditSession.problem` has the reason. */
 type FetchResult = VersionedData | "deleted" | "unreadable";
 
-const NOT_FOUND: Problem = {
+const NOT_FOUND: ErrorInfo = {
   code: "no-znode",
   message: "There is no znode at this path.",
   hint: "It may have been deleted.",
@@ -46,7 +46,7 @@ export class EditSession {
   remoteChange: { version: number; noticedAtMs: number; isRecreated: boolean } | null = null;
   isDeleted = false;
   /** Why the last read or save failed. Conflicts, deletions and lost responses have their own fields. */
-  problem: Problem | null = null;
+  problem: ErrorInfo | null = null;
   /** Set if the response to a save was lost. */
   unknownSave: UnknownSave | null = null;
   /** The data that a successful save replaced, for undoing it. */

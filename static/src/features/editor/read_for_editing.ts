@@ -2,12 +2,12 @@ import type { ApiClient } from "../../api/client";
 import { type AclEntry, isMaskedDigest } from "../../format/acl";
 import { fromBase64 } from "../../format/bytes";
 import { REDACTED_MESSAGE } from "../../format/missing_value";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { toVersionedData, type VersionedData } from "./versioned_data";
 
 type ReadResult =
   | { status: "deleted" }
-  | { status: "unreadable"; problem: Problem | null }
+  | { status: "unreadable"; problem: ErrorInfo | null }
   | {
       status: "found";
       current: VersionedData;

@@ -3,7 +3,7 @@ import type { ApiClient, Outcome } from "../../api/client";
 import type { Changed } from "../../api/endpoints";
 import type { AclEntry } from "../../format/acl";
 import { toBase64 } from "../../format/bytes";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { parseConflict, toVersionedData, type VersionedData } from "./versioned_data";
 
 /** Replaces a znode's data. The server rejects the write unless the znode is still at the `expected` version. */
@@ -45,7 +45,7 @@ type WriteResult =
   | { status: "deleted" }
   /** The write may or may not have been applied. `auditId` identifies its entry in the audit log, if there is one. */
   | { status: "response-lost"; message: string; auditId: number | null }
-  | { status: "failed"; problem: Problem | null };
+  | { status: "failed"; problem: ErrorInfo | null };
 
 /** Interprets the outcome of a request to write `data`. */
 export function parseWriteResult(outcome: Outcome<Changed>, data: Uint8Array): WriteResult {

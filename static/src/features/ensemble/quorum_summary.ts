@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from "lit";
-import type { Ensemble, Problem, Servers } from "../../live/protocol";
+import type { Ensemble, ErrorInfo, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import { formatFindingCount, getActiveFindings } from "../health";
@@ -17,7 +17,7 @@ const NO_RESPONSE_MESSAGE = "No server has responded yet";
 export function renderQuorumSummary(
   view: ViewState,
   servers: Servers | null,
-  problem: Problem | null,
+  problem: ErrorInfo | null,
   serverCards: unknown,
 ): TemplateResult {
   const { ensemble } = view;
@@ -28,7 +28,7 @@ export function renderQuorumSummary(
   return html`<section class="quorum-summary" aria-labelledby="quorum-title">${content}</section>`;
 }
 
-function getPlaceholder(ensemble: ViewState["ensemble"], problem: Problem | null): string {
+function getPlaceholder(ensemble: ViewState["ensemble"], problem: ErrorInfo | null): string {
   if (ensemble && !hasAnyServerResponded(ensemble)) return NO_RESPONSE_MESSAGE;
   return problem?.message ?? "Polling the servers…";
 }

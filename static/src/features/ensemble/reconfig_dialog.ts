@@ -5,7 +5,7 @@ import { ACTION_TIMEOUTS_MS } from "../../api/client";
 import type { Preview, ReconfigRequest } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
-import type { Problem, Quorum } from "../../live/protocol";
+import type { ErrorInfo, Quorum } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { messageDialog, problemNote } from "../../ui/form";
 import { checkbox } from "../../ui/form_fields";
@@ -32,7 +32,7 @@ export class ReconfigDialog extends Dialog {
   /** The last successful preview. It can belong to an earlier draft. */
   @state() private preview: Preview | null = null;
   /** Why the last request for a preview failed. */
-  @state() private previewProblem: Problem | null = null;
+  @state() private previewProblem: ErrorInfo | null = null;
   /** True from an edit until the preview of that edit has arrived. */
   @state() private isPreviewStale = false;
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
@@ -95,7 +95,7 @@ export class ReconfigDialog extends Dialog {
   }
 
   /** Why the draft cannot be submitted: its preview failed to load, or says that the change would be refused. */
-  private get rejection(): Problem | null {
+  private get rejection(): ErrorInfo | null {
     return this.previewProblem ?? this.preview?.refused ?? null;
   }
 

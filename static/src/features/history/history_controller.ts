@@ -1,6 +1,6 @@
 import type { ReactiveController } from "lit";
 import type { RecordedChange } from "../../api/endpoints";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
 import type { TimeRange } from "../../ui/navigation";
 import { buildEntries, type HistoryEntry } from "./history_entries";
@@ -19,7 +19,7 @@ export interface HistoryQuery {
   range: TimeRange | null;
 }
 
-type LoadResult = { changes: RecordedChange[]; hasOlder: boolean } | { problem: Problem | null };
+type LoadResult = { changes: RecordedChange[]; hasOlder: boolean } | { problem: ErrorInfo | null };
 
 /**
  * Loads the recorded changes of a znode or subtree, and reloads them when there may be new ones.
@@ -30,7 +30,7 @@ type LoadResult = { changes: RecordedChange[]; hasOlder: boolean } | { problem: 
 export class HistoryController implements ReactiveController {
   /** The loaded changes, newest first. Null until the first response. */
   entries: readonly HistoryEntry[] | null = null;
-  problem: Problem | null = null;
+  problem: ErrorInfo | null = null;
   hasOlder = false;
   private pageCount = 1;
   /** The current query as JSON, to detect when it changes. */

@@ -1,6 +1,6 @@
 import { html, nothing, type ReactiveController, type TemplateResult } from "lit";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
 import { saveFile } from "../../ui/download";
 import { note, problemNote } from "../../ui/form";
@@ -10,14 +10,14 @@ import "./jobs.css";
 /** An upper bound for the length of an export's last line, which summarizes the export. */
 const MAX_TRAILER_BYTES = 400;
 
-const INCOMPLETE_EXPORT: Problem = {
+const INCOMPLETE_EXPORT: ErrorInfo = {
   code: "failed",
   message: "The export is incomplete.",
   hint: "Nothing was deleted. Try again.",
 };
 
 type BackupState =
-  | { phase: "idle"; problem: Problem | null }
+  | { phase: "idle"; problem: ErrorInfo | null }
   | { phase: "running"; receivedBytes: number }
   | { phase: "saved"; summary: string };
 

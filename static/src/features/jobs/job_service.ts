@@ -1,7 +1,7 @@
 import type { ApiClient, Outcome } from "../../api/client";
 import type { Job, JobResponse } from "../../api/endpoints";
 import type { ApiPath, RequestOf } from "../../api/types";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import type { DialogManager } from "../../ui/dialog_manager";
 import { Observable } from "../../ui/observable";
 import type { PermissionStore } from "../../ui/permission_store";
@@ -87,7 +87,7 @@ export class JobService extends Observable {
   }
 
   /** Starts a job and waits for it to end. Returns the error, or null if the job succeeded. */
-  async run<Path extends JobPath>(path: Path, request: RequestOf<"POST", Path>): Promise<Problem | null> {
+  async run<Path extends JobPath>(path: Path, request: RequestOf<"POST", Path>): Promise<ErrorInfo | null> {
     const { ok, value, problem } = await this.start(path, request);
     if (!ok) return problem;
     const job = await this.waitFor(value.job.id);

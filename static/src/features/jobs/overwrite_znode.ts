@@ -2,7 +2,7 @@ import type { Difference } from "../../api/endpoints";
 import { isMaskedDigest } from "../../format/acl";
 import { bytesEqual, toBase64 } from "../../format/bytes";
 import { truncateName } from "../../format/truncated_names";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import type { Services } from "../../ui/services";
 import type { DiffSide } from "./diff_side";
 import { haveSameAcl } from "./have_same_acl";
@@ -24,19 +24,19 @@ interface OverwriteOptions {
   onWrite(notice: WriteNotice): void;
 }
 
-const MASKED_ACL_PROBLEM: Problem = {
+const MASKED_ACL_PROBLEM: ErrorInfo = {
   code: "not-permitted",
   message: "Its ACL contains password digests, which are not sent to the browser.",
   hint: "Copy the subtree instead to preserve them.",
 };
 
 /** Gives one side of a diff the data and the ACL of the other. Stops at the first problem, and returns it. */
-export async function overwriteZnode(options: OverwriteOptions): Promise<Problem | null> {
+export async function overwriteZnode(options: OverwriteOptions): Promise<ErrorInfo | null> {
   const dataProblem = await writeData(options);
   return dataProblem ?? writeAcl(options);
 }
 
-async function writeData({ services, from, to, onWrite }: OverwriteOptions): Promise<Problem | null> {
+async function writeData({ services, from, to, onWrite }: OverwriteOptions): Promise<ErrorInfo | null> {
   const { path, data: oldData, stat } = to;
   if (bytesEqual(from.data, oldData)) return null;
   // The version and the mzxid make the write fail if the znode has changed since it was loaded.
@@ -51,7 +51,7 @@ async function writeData({ services, from, to, onWrite }: OverwriteOptions): Pro
   return null;
 }
 
-async function writeAcl({ services, difference, from, to, onWrite }: OverwriteOptions): Promise<Problem | null> {
+async function writeAcl({ services, difference, from, to, onWrite }: OverwriteOptions): Promise<ErrorInfo | null> {
   const { path, stat } = to;
   if (haveSameAcl(from, to, difference)) return null;
   if (from.acl.some(isMaskedDigest)) return MASKED_ACL_PROBLEM;

@@ -9,7 +9,7 @@ import { truncateName } from "../../format/truncated_names";
 import { pluralize } from "../../format/numbers";
 import { parentOf } from "../../format/paths";
 import { formatList } from "../../format/text";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { note, pathHeading } from "../../ui/form";
 import { FormController } from "../../ui/form_controller";
@@ -25,7 +25,7 @@ const SKIP_REASONS: Record<string, string> = {
   ...MISSING_VALUE_LABELS,
 };
 
-const NOT_RECORDED: Problem = {
+const NOT_RECORDED: ErrorInfo = {
   code: "not-recorded",
   message: "This deletion is not in the history.",
   hint: "It may not have been recorded yet. Try again in a few seconds.",
@@ -129,7 +129,7 @@ export class RestoreDialog extends Dialog {
     );
   }
 
-  private async runDryRun(): Promise<{ report: Report | null; problem: Problem | null }> {
+  private async runDryRun(): Promise<{ report: Report | null; problem: ErrorInfo | null }> {
     if (!this.changeId) {
       // Look up the latest deletion. Later dry runs and the restore itself reuse its ID.
       const { ok, value, problem } = await this.services.api.request("GET", "/api/history", {

@@ -6,7 +6,7 @@ import type { Difference, Job } from "../../api/endpoints";
 import { bytesEqual } from "../../format/bytes";
 import { renderZnodePath } from "../../format/names";
 import { truncateName } from "../../format/truncated_names";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { aclList } from "../../ui/acl_list";
 import { AppComponent } from "../../ui/app_component";
 import { problemNote } from "../../ui/form";
@@ -34,7 +34,7 @@ export class ValueDiff extends AppComponent {
   /** Called when a write has made both sides equal. The buttons stay disabled until the returned promise resolves. */
   @property({ attribute: false }) onResolved: () => Promise<void> = async () => {};
 
-  @state() private problem: Problem | null = null;
+  @state() private problem: ErrorInfo | null = null;
   @state() private isWriting = false;
 
   private readonly comparison = new Task(this, {

@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { formatCount } from "../../format/numbers";
-import type { Problem, Sessions } from "../../live/protocol";
+import type { ErrorInfo, Sessions } from "../../live/protocol";
 import { SESSIONS_PER_PAGE, sessionsTopic, type SessionOrder, type SessionSubset } from "../../live/session_topics";
 import type { AppComponent } from "../../ui/app_component";
 import { icon } from "../../ui/icons";
@@ -21,7 +21,7 @@ const EMPTY_MESSAGES: Record<SessionSubset, string> = {
 export class SessionList {
   /** The last result, which stays on screen while another query loads. */
   private result: { topic: string; sessions: Sessions; rows: SessionRow[] } | null = null;
-  private readonly subscription: { readonly problem: Problem | null };
+  private readonly subscription: { readonly problem: ErrorInfo | null };
 
   constructor(
     private readonly host: AppComponent,
@@ -37,7 +37,7 @@ export class SessionList {
     return this.result?.sessions;
   }
 
-  get problem(): Problem | null {
+  get problem(): ErrorInfo | null {
     return this.subscription.problem;
   }
 

@@ -5,7 +5,7 @@ import { repeat } from "lit/directives/repeat.js";
 import type { SessionActivity, SessionActivityList } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, formatRate, pluralize } from "../../format/numbers";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { timeRangeButtons } from "../../ui/time_range_buttons";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
@@ -29,7 +29,7 @@ const COLUMN_LABELS = ["Session", "Writes", "Created", "Deleted", "Last write", 
 
 interface WritersResult {
   writers: SessionActivityList | null;
-  problem: Problem | null;
+  problem: ErrorInfo | null;
 }
 
 /** Sets the URL so that `TopWriters` shows only one session, expanded, over the whole history. */

@@ -4,7 +4,7 @@ import type { RecordedChange } from "../../api/endpoints";
 import { escapeInvisible, renderEscaped } from "../../format/names";
 import { isUnder, ROOT } from "../../format/paths";
 import { formatTimeAgo } from "../../format/times";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { formatChangeTime } from "../../playback/point_in_time";
 import type { SearchHit } from "./znode_search";
 import type { ViewState } from "../../live/view";
@@ -15,7 +15,7 @@ const MAX_LISTED_DELETIONS = 5;
 
 interface DeletionResult {
   deletions: RecordedChange[];
-  problem: Problem | null;
+  problem: ErrorInfo | null;
 }
 
 interface DeletedZnodeSearchOptions {

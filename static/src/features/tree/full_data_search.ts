@@ -1,5 +1,5 @@
 import type { ApiClient } from "../../api/client";
-import type { Hit, Problem } from "../../live/protocol";
+import type { Hit, ErrorInfo } from "../../live/protocol";
 import type { SearchMode } from "../../live/topics";
 
 const TIMEOUT_MS = 40_000;
@@ -15,7 +15,7 @@ export interface FullDataSearch {
   partialCount: number;
   /** Whether the hits come from the last known state, because ZooKeeper is unreachable. */
   isStale?: boolean;
-  problem: Problem | null;
+  problem: ErrorInfo | null;
 }
 
 /** Searches the complete values. It keeps only the hits in data, because the regular search finds those in names. */

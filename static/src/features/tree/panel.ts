@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { glyph, icon } from "../../ui/icons";
 import { currentTargets, rootBar } from "../znodes";
@@ -47,7 +47,7 @@ export class TreePanel extends AppComponent {
   }
 
   /** While the page shows an earlier time, the reason why the tree is unavailable for that time. Otherwise null. */
-  private get playbackProblem(): Problem | null {
+  private get playbackProblem(): ErrorInfo | null {
     if (!this.view.playback) return null;
     const { store } = this.services;
     // The tree has a subscription ("topic") for each list of children. Find one that has failed.

@@ -7,7 +7,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { capitalize } from "../../format/text";
-import type { Problem, Search } from "../../live/protocol";
+import type { ErrorInfo, Search } from "../../live/protocol";
 import { MAX_HIT_LIMIT, type SearchField, type ZnodeSearch } from "./znode_search";
 
 export const FIELD_LABELS: Record<SearchField, string> = { name: "paths", data: "data" };
@@ -93,7 +93,7 @@ function renderUnreadableNote(field: SearchField, count = 0): unknown {
     : html`<span>Zooscope cannot list the children of ${znodes} (no read access).</span>`;
 }
 
-function renderProblem({ message, hint }: Problem): TemplateResult {
+function renderProblem({ message, hint }: ErrorInfo): TemplateResult {
   return html`<span class="failed">${escapeInvisible(message)} ${hint ?? ""}</span>`;
 }
 

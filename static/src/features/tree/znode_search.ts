@@ -3,7 +3,7 @@
 // The search runs in the bridge, which is the backend process that caches the ZooKeeper tree. The browser subscribes to
 // one topic (a value that the bridge keeps up to date) for matching names, and to another for matching data.
 import { formatCount } from "../../format/numbers";
-import type { Hit, Problem, Search } from "../../live/protocol";
+import type { Hit, ErrorInfo, Search } from "../../live/protocol";
 import { type SearchMode, searchTopic, type TopicKey } from "../../live/topics";
 import { Observable } from "../../ui/observable";
 import type { Services } from "../../ui/services";
@@ -48,7 +48,7 @@ export class ZnodeSearch extends Observable {
   isCanceled = false;
   /** The index of the hit that has the keyboard focus, or `NO_ACTIVE_HIT`. */
   activeIndex = NO_ACTIVE_HIT;
-  private problemsByField: Partial<Record<SearchField, Problem | null>> = {};
+  private problemsByField: Partial<Record<SearchField, ErrorInfo | null>> = {};
   private limit = DEFAULT_HIT_LIMIT;
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
   private subscriptions: (() => void)[] = [];
@@ -75,7 +75,7 @@ export class ZnodeSearch extends Observable {
   }
 
   /** Why the query is invalid, or why the search of either field has failed. */
-  get problem(): Problem | null {
+  get problem(): ErrorInfo | null {
     return getQueryProblem(this.submittedText) ?? this.problemsByField.name ?? this.problemsByField.data ?? null;
   }
 
@@ -209,7 +209,7 @@ export class ZnodeSearch extends Observable {
   }
 }
 
-function getQueryProblem(text: string): Problem | null {
+function getQueryProblem(text: string): ErrorInfo | null {
   const { length } = Array.from(text); // Counts code points, not UTF-16 units.
   if (length <= MAX_QUERY_LENGTH) return null;
   const message = `The query has ${formatCount(length)} characters. The limit is ${formatCount(MAX_QUERY_LENGTH)}.`;

@@ -7,7 +7,7 @@ import { renderZnodePath } from "../../format/names";
 import { formatBytes, formatCount, formatRate, pluralize } from "../../format/numbers";
 import { formatDuration, formatPointInTime } from "../../format/times";
 import { ROOT } from "../../format/paths";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { timeRangeButtons } from "../../ui/time_range_buttons";
 import { AppComponent } from "../../ui/app_component";
@@ -57,7 +57,7 @@ export class UsagePage extends AppComponent {
   }
 
   /** Loads the usage. If the request fails, `problem` says why, and the previous result stays on screen. */
-  private async load(hours: string, signal: AbortSignal): Promise<{ usage: Usage | null; problem: Problem | null }> {
+  private async load(hours: string, signal: AbortSignal): Promise<{ usage: Usage | null; problem: ErrorInfo | null }> {
     const options = { query: { hours: Number(hours) }, timeoutMs: REQUEST_TIMEOUT_MS, signal };
     const { ok, value, problem } = await this.services.api.request("GET", "/api/usage", options);
     return { usage: ok ? value : (this.task.value?.usage ?? null), problem };

@@ -1,26 +1,26 @@
 import type { ApiClient } from "../../api/client";
 import type { Acl } from "../../api/endpoints";
 import type { AclEntry } from "../../format/acl";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import type { ZooscopeIdentities } from "./lockouts";
 
 export interface ZnodeAcl {
   entries: readonly AclEntry[];
   aversion: number;
   /** Why Zooscope cannot change the ACL, if that is known. */
-  aclProblem: Problem | null;
+  aclProblem: ErrorInfo | null;
   /** Why Zooscope cannot change the data, if that is known. */
-  dataProblem: Problem | null;
+  dataProblem: ErrorInfo | null;
   /** The identities of Zooscope's own session, or null if the servers do not report them. */
   identities: ZooscopeIdentities;
 }
 
 export interface AclResult {
   acl: ZnodeAcl | null;
-  problem: Problem | null;
+  problem: ErrorInfo | null;
 }
 
-const MALFORMED_RESPONSE: Problem = { code: "failed", message: "Could not parse the server’s response.", hint: "" };
+const MALFORMED_RESPONSE: ErrorInfo = { code: "failed", message: "Could not parse the server’s response.", hint: "" };
 
 /**
  * Fetches the ACL of a znode. With `allowStale`, it may return the last known ACL during an outage. Such an ACL is for

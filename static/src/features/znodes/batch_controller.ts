@@ -3,7 +3,7 @@ import { repeat } from "lit/directives/repeat.js";
 import type { Outcome } from "../../api/client";
 import { UNAVAILABLE_CODES } from "../../api/outcomes";
 import { renderZnodePath } from "../../format/names";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import type { Dialog } from "../../ui/dialog";
 import { closeButton } from "../../ui/form";
 import { icon } from "../../ui/icons";
@@ -20,7 +20,7 @@ type StepState = (typeof STEP_STATES)[number];
 interface BatchStep {
   path: string;
   state: StepState;
-  problem: Problem | null;
+  problem: ErrorInfo | null;
 }
 
 interface BatchOptions {

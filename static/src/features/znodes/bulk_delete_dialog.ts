@@ -3,7 +3,7 @@ import { customElement, state } from "lit/decorators.js";
 import { renderZnodePath } from "../../format/names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import { subtreeRoots } from "../../format/paths";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { note } from "../../ui/form";
 import { textField } from "../../ui/form_fields";
@@ -20,12 +20,12 @@ import type { SelectedZnode } from "./selection";
  */
 const ANY_VERSION = -1;
 
-const UNCHECKABLE_VERSION: Problem = {
+const UNCHECKABLE_VERSION: ErrorInfo = {
   code: "unsupported",
   message: "Its version is -1, so ZooKeeper cannot check whether it has changed.",
   hint: "Delete it individually.",
 };
-const ALREADY_DELETED: Problem = { code: "no-znode", message: "It was already deleted.", hint: "" };
+const ALREADY_DELETED: ErrorInfo = { code: "no-znode", message: "It was already deleted.", hint: "" };
 
 const LEAF_RULE = "A znode without children is deleted only if it has not changed since you selected it.";
 const SUBTREE_RULE = "A znode with children is deleted recursively, up to the number of znodes counted here.";

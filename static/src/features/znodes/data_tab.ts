@@ -7,7 +7,7 @@ import { type DataFormat, detectContent } from "../../format/content";
 import type { SearchMatch } from "../../format/lines";
 import { escapeInvisible, renderEscaped } from "../../format/names";
 import { nameOf, parentOf } from "../../format/paths";
-import type { Problem, Znode } from "../../live/protocol";
+import type { ErrorInfo, Znode } from "../../live/protocol";
 import { formatStaleLabel } from "../../live/staleness";
 import { AppComponent } from "../../ui/app_component";
 import { getPreferredDecoder, isPerZnodePreference, setPreferredDecoder } from "../../ui/decoder_preferences";
@@ -204,7 +204,7 @@ export class DataTab extends AppComponent {
   };
 }
 
-function describeDecodingProblem({ code, message }: Problem): string {
+function describeDecodingProblem({ code, message }: ErrorInfo): string {
   // "not-live" means that the server has no current data, which is not a failure of the decoder.
   return code === "not-live" ? message : `Decoding failed: ${message}`;
 }

@@ -3,7 +3,7 @@ import { customElement, state } from "lit/decorators.js";
 import type { IdentityView } from "../../api/endpoints";
 import { escapeInvisible, renderEscaped } from "../../format/names";
 import { ancestorsOf, joinPath, nameOf, ROOT } from "../../format/paths";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { form, pathHeading, problemNote } from "../../ui/form";
 import { formButtons } from "../../ui/form_buttons";
@@ -34,7 +34,7 @@ export class IdentityDialog extends Dialog {
   @state() private credentials: IdentityCredentials;
   /** What the identity can access at `path`, or null until that has been loaded. */
   @state() private report: IdentityView | null = null;
-  @state() private problem: Problem | null = null;
+  @state() private problem: ErrorInfo | null = null;
   @state() private isLoading = false;
   private latestRequestId = 0;
 

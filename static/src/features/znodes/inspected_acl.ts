@@ -1,5 +1,5 @@
 import type { ApiClient } from "../../api/client";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import { Observable } from "../../ui/observable";
 import { fetchAcl, type ZnodeAcl } from "./acl_api";
 
@@ -8,7 +8,7 @@ import { fetchAcl, type ZnodeAcl } from "./acl_api";
  * has no watches for ACLs.
  */
 export class InspectedAcl extends Observable {
-  problem: Problem | null = null;
+  problem: ErrorInfo | null = null;
   isLoading = false;
   loadedAtMs = 0;
   private acl: ZnodeAcl | null = null;

@@ -1,7 +1,7 @@
 import type { ReactiveController } from "lit";
 import { type DecodedData, parseDecodedData } from "../../api/decoded_data";
 import { CONTROL_CHARACTER, type DataContent } from "../../format/content";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
 
 export interface DecodeInput {
@@ -47,7 +47,7 @@ export function needsServerDecoding(content: DataContent, isTruncated: boolean, 
 /** Asks Zooscope's web server to decode a znode's latest data. Requests are rate limited and run one at a time. */
 export class ServerDecoder implements ReactiveController {
   private latestInput: DecodeInput | null = null;
-  private response: { input: DecodeInput; decoded: DecodedData | null; problem: Problem | null } | null = null;
+  private response: { input: DecodeInput; decoded: DecodedData | null; problem: ErrorInfo | null } | null = null;
   private isBusy = false;
   private lastRequestMs = -Infinity;
 
@@ -64,7 +64,7 @@ export class ServerDecoder implements ReactiveController {
     return this.response && isSameSource(this.response.input, this.latestInput) ? this.response.decoded : null;
   }
 
-  get problem(): Problem | null {
+  get problem(): ErrorInfo | null {
     return this.response && isSameInput(this.response.input, this.latestInput) ? this.response.problem : null;
   }
 

@@ -4,7 +4,7 @@ import type { Watches } from "../../api/endpoints";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { formatTimeAgo, formatTimeOfDay } from "../../format/times";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import "./watches.css";
@@ -15,7 +15,7 @@ export function formatWatchSummary(watches: Watches, nowMs: number): string {
   return `${counts}, as of ${formatTimeOfDay(watches.at)}, ${formatTimeAgo(Math.max(0, nowMs - watches.at))}.`;
 }
 
-export function renderQueryProblem(problem: Problem | null): TemplateResult | typeof nothing {
+export function renderQueryProblem(problem: ErrorInfo | null): TemplateResult | typeof nothing {
   if (!problem) return nothing;
   return html`<p class="watch-problem" role="alert">
     ${icon("i-warn")}<span><b>${problem.message}</b> ${problem.hint ?? ""}</span>

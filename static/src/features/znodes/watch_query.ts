@@ -1,12 +1,12 @@
 import type { ApiClient } from "../../api/client";
 import type { Watches } from "../../api/endpoints";
-import type { Problem } from "../../live/protocol";
+import type { ErrorInfo } from "../../live/protocol";
 
 /** Asks the ZooKeeper servers for their watches. The query is expensive for them, so it runs only on request. */
 export class WatchQuery {
   isLoading = false;
   value: Watches | null = null;
-  problem: Problem | null = null;
+  problem: ErrorInfo | null = null;
   private latestRequestId = 0;
 
   constructor(readonly onChange: () => void) {}
