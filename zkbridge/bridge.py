@@ -18,11 +18,11 @@ from typing import Protocol
 from zkbridge.alerts.feature import AlertsFeature
 from zkbridge.alerts.notifier import MonitoringConfig
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.events.feature import EventsFeature
 from zkbridge.health.feature import HealthFeature
 from zkbridge.history.feature import HistoryFeature
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.limits import ServerLimits
+from zkbridge.narrative.feature import EventsFeature
 from zkbridge.overview.feature import OverviewFeature
 from zkbridge.protocol.alert_rules import DEFAULT_RULES, Rule
 from zkbridge.protocol.base import Ms

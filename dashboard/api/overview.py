@@ -24,9 +24,9 @@ from zkbridge.protocol import calls
 from zkbridge.protocol.alerts import Alerts
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.ensemble import SERVING_ROLES, Ensemble, Servers
-from zkbridge.protocol.events import INITIAL_ENTRY_ID, Activity, Summary, SummaryEntry
 from zkbridge.protocol.groups import Groups
 from zkbridge.protocol.health import Health
+from zkbridge.protocol.narrative import INITIAL_ENTRY_ID, Activity, Summary, SummaryEntry
 from zkbridge.protocol.overview import (
     ClusterHealth,
     ClusterList,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from zkbridge.events.feature import EventsFeature
 from zkbridge.model.znode import Znode
+from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.application_tables import ApplicationTable, ReadTable
 from zkbridge.protocol.base import CommandError
 from zkbridge.runtime.context import Context

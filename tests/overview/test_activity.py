@@ -13,7 +13,7 @@ from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.overview.activity import IDLE_TIMEOUT_MS, MAX_BURSTS, BurstTracker
 from zkbridge.overview.previous_runs import PreviousRuns
 from zkbridge.protocol.base import Sources
-from zkbridge.protocol.events import Burst
+from zkbridge.protocol.narrative import Burst
 from zkbridge.protocol.topics import parse_topic
 from zkbridge.protocol.znodes import Change
 

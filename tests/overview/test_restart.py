@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from zkbridge.model.observations import SessionStatus, format_hex
-from zkbridge.protocol.events import Span
+from zkbridge.protocol.narrative import Span
 
 SESSIONS = {1: 0x10000000000A001, 2: 0x10000000000A002, 3: 0x10000000000A003}
 

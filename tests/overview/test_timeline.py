@@ -10,10 +10,10 @@ import time
 
 from tests.overview.support import kill, kill_leader
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.events import types as ev
 from zkbridge.model.observations import SessionStatus
+from zkbridge.narrative import types as ev
 from zkbridge.overview.timeline import ENSEMBLE_LANE, SpanTracker
-from zkbridge.protocol.events import TimelineEvent
+from zkbridge.protocol.narrative import TimelineEvent
 
 
 def lane_events(cluster: SimulatedCluster, lane: str) -> list[TimelineEvent]:

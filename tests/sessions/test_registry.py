@@ -11,11 +11,11 @@ from hypothesis import strategies as st
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, START_MS, SimulatedCluster
 from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.events import types as ev
-from zkbridge.events.correlator import EventCorrelator
-from zkbridge.events.log import EventLog
-from zkbridge.events.names import ClientNames
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
+from zkbridge.narrative import types as ev
+from zkbridge.narrative.correlator import EventCorrelator
+from zkbridge.narrative.log import EventLog
+from zkbridge.narrative.names import ClientNames
 from zkbridge.protocol.sessions import ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 from zkbridge.sessions.expiry_impact import roles_by_session

@@ -10,7 +10,6 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from zkbridge.bridge import Features
-from zkbridge.events.sentence import format_plain
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.feature import LabFeature
 from zkbridge.lab.scenarios.results import compile_result
@@ -19,10 +18,11 @@ from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.znode import Znode, join, parent_of
+from zkbridge.narrative.sentence import format_plain
 from zkbridge.protocol.alert_rules import DEFAULT_RULES, Rule
 from zkbridge.protocol.ensemble import Ensemble
-from zkbridge.protocol.events import Summary, SummaryEntry, Timeline
 from zkbridge.protocol.groups import Diagram
+from zkbridge.protocol.narrative import Summary, SummaryEntry, Timeline
 from zkbridge.protocol.scenarios import RunState, Scenario, ScenarioRun, Scenarios, Step
 from zkbridge.protocol.topics import parse_topic
 from zkbridge.runtime.context import ClusterProfile, Context

@@ -16,7 +16,6 @@ from typing import Any
 from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from zkbridge.bridge import Features
-from zkbridge.events.sentence import format_plain
 from zkbridge.lab.client import LabClient
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.feature import LabFeature
@@ -25,8 +24,9 @@ from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.launcher.run_dir import ProcessRegistry, signal_processes
-from zkbridge.protocol.events import Summary
+from zkbridge.narrative.sentence import format_plain
 from zkbridge.protocol.groups import Diagram
+from zkbridge.protocol.narrative import Summary
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse_topic
 from zkbridge.protocol.workload import Workload

@@ -16,9 +16,9 @@ from dashboard.audit.models import AuditEntry
 from tests.health.fake_monitor import make_finding, make_session_finding
 from tests.web.support import FakeHub, SignedInUser, problem
 from zkbridge.protocol.base import Sources
-from zkbridge.protocol.events import Part, Summary, SummaryEntry
 from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member, Node
 from zkbridge.protocol.health import Evidence, Health, Incident, Silence
+from zkbridge.protocol.narrative import Part, Summary, SummaryEntry
 from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMarker
 from zkbridge.protocol.recording_export import FIELDS, TopicExporter
 from zkbridge.protocol.tree_playback import ExportScope, RecordedTree

@@ -10,10 +10,10 @@ from zkbridge.alerts.notifier import MonitoringConfig, MonitoringService
 from zkbridge.alerts.sender_election import SenderElection
 from zkbridge.alerts.store import AlertStore
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.events.feature import EventsFeature, RevocationFilter
 from zkbridge.health.feature import HealthFeature
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.znode import parent_of
+from zkbridge.narrative.feature import EventsFeature, RevocationFilter
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alert
 from zkbridge.protocol.base import Ms, Path

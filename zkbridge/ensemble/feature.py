@@ -13,8 +13,8 @@ from zkbridge.ensemble.rolling_restart import RestartPlan
 from zkbridge.ensemble.servers_topic import ServerDetails
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.ensemble.status_topic import ChangeRates, OverheadMeter, add_foreign_addresses, build_status, mark_stale
-from zkbridge.events.feature import EventsFeature
 from zkbridge.model.observations import MirrorOverhead, Probe, ServerMetricsReport, SessionStatus, format_address
+from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.ensemble import Ensemble, LastSeen, LeaderTerm, LinkFault, Role, Servers
 from zkbridge.protocol.status import Status

@@ -11,13 +11,13 @@ from collections.abc import Callable, Iterable, Mapping
 import msgspec
 
 from zkbridge.ensemble.last_seen import LastSeenZxids
-from zkbridge.events.process import Process
 from zkbridge.model.members import MembershipChange, diff_membership, voter_flags
 from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetricsReport, format_hex
 from zkbridge.model.process_log import server_id_of
 from zkbridge.model.quorum import QuorumEvidence, QuorumRule, evaluate_quorum
 from zkbridge.model.server_evidence import ServerEvidence
 from zkbridge.model.text import format_duration
+from zkbridge.narrative.process import Process
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import (
     NOT_SERVING_ROLES,

@@ -10,12 +10,12 @@ import time
 from collections.abc import Callable, Sequence
 
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.events.feature import EventsFeature
 from zkbridge.health.feature import HealthFeature
 from zkbridge.health.report import INTERNAL_ERROR_REASON, build_report
 from zkbridge.health.scan_commands import SCAN_TITLES, create_scanners
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.limits import ServerLimits
+from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
 from zkbridge.protocol.health import Health, ScanName
 from zkbridge.runtime.connection import Connection, ConnectionConfig

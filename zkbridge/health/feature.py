@@ -7,7 +7,6 @@ import asyncio
 from msgspec.structs import replace
 
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.events.feature import EventsFeature
 from zkbridge.health.check import CheckResult, Monitor
 from zkbridge.health.oversized_sessions import OversizedSessionMonitor
 from zkbridge.health.report import FindingHistory, GuardedMonitor, build_report, filter_findings
@@ -18,6 +17,7 @@ from zkbridge.health.silences import Silences
 from zkbridge.health.tree_monitor import TreeMonitor
 from zkbridge.health.visibility import FindingVisibility
 from zkbridge.mirror.unlisted import Revocation
+from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms, Path
 from zkbridge.protocol.health import Health, Scan, Silence, SilenceFinding, UnsilenceFinding

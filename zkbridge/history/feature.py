@@ -12,7 +12,6 @@ from functools import partial
 
 from zkbridge.alerts.feature import AlertsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.events.feature import EventsFeature, RevocationFilter
 from zkbridge.history.change_recorder import ChangeRecorder
 from zkbridge.history.frame_recorder import FrameRecorder
 from zkbridge.history.importer import ChangeImporter
@@ -27,6 +26,7 @@ from zkbridge.history.usage import UsageCommands
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import SessionStatus, format_hex
+from zkbridge.narrative.feature import EventsFeature, RevocationFilter
 from zkbridge.protocol.base import CommandError, Ms, Path
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context

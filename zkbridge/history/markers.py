@@ -6,10 +6,10 @@ from collections import deque
 from collections.abc import Callable
 
 from zkbridge.alerts.topic import AlertEvent, AlertsTopic
-from zkbridge.events import types as ev
-from zkbridge.events.correlator import EventCorrelator, session_end_cause
-from zkbridge.events.descriptions import event_sources, format_sentence, is_implied
-from zkbridge.events.types import Event
+from zkbridge.narrative import types as ev
+from zkbridge.narrative.correlator import EventCorrelator, session_end_cause
+from zkbridge.narrative.descriptions import event_sources, format_sentence, is_implied
+from zkbridge.narrative.types import Event
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
 from zkbridge.protocol.recording import MarkerKind, RecordedMarker

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.events import process
 from zkbridge.lab.description import LabInfo
 from zkbridge.model.observations import ResourceUsage
 from zkbridge.model.process_log import ProcessRecord, format_record_slowdown, server_id_of
 from zkbridge.model.quorum import ENSEMBLE, describe_quorum_loss, directed_links, server_pairs
+from zkbridge.narrative import process
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import LinkFault
 from zkbridge.protocol.lab import EndedNode, Fault, FaultKind, Lab, Link, Machine, Process

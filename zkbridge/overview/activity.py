@@ -11,7 +11,7 @@ from itertools import count
 
 from zkbridge.model.znode import common_ancestor, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
-from zkbridge.protocol.events import Burst, BurstKind
+from zkbridge.protocol.narrative import Burst, BurstKind
 from zkbridge.protocol.znodes import Change
 
 MAX_BURSTS = 50

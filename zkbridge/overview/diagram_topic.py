@@ -15,22 +15,22 @@ from typing import Literal
 import msgspec
 
 from zkbridge.applications.detector import ApplicationDetector
-from zkbridge.events import types as ev
-from zkbridge.events.correlator import EventCorrelator, session_end_cause
-from zkbridge.events.log import iter_causes
-from zkbridge.events.member_slots import GroupSlots, Slot, is_succession_order
-from zkbridge.events.process import Process
-from zkbridge.events.types import Event
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import ListedWatches, format_hex, parse_hex
 from zkbridge.model.process_log import ProcessRecord, is_node
 from zkbridge.model.znode import name_of, parent_of
+from zkbridge.narrative import types as ev
+from zkbridge.narrative.correlator import EventCorrelator, session_end_cause
+from zkbridge.narrative.log import iter_causes
+from zkbridge.narrative.member_slots import GroupSlots, Slot, is_succession_order
+from zkbridge.narrative.process import Process
+from zkbridge.narrative.types import Event
 from zkbridge.overview.failover import last_failover
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Phone
 from zkbridge.protocol.ensemble import LinkFault
-from zkbridge.protocol.events import Lane
 from zkbridge.protocol.groups import Diagram, Failover, Fired, Node, NodeState
+from zkbridge.protocol.narrative import Lane
 from zkbridge.sessions.registry import MAX_REPORT_AGE_MS, SessionRegistry, TrackedSession
 from zkbridge.tracing.topic import TracingTopic
 

@@ -6,10 +6,10 @@ znode is deleted. The election lasts from that deletion until a new leader takes
 
 from __future__ import annotations
 
-from zkbridge.events import types as ev
-from zkbridge.events.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
-from zkbridge.events.log import iter_causes
-from zkbridge.events.types import Event
+from zkbridge.narrative import types as ev
+from zkbridge.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
+from zkbridge.narrative.log import iter_causes
+from zkbridge.narrative.types import Event
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.groups import Failover, FailoverTiming, FailureCause
 

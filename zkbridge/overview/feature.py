@@ -12,11 +12,11 @@ from typing import TypeVar
 
 from zkbridge.applications.zooscope import ZOOSCOPE
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.events.feature import EventsFeature, RevocationFilter
-from zkbridge.events.types import Event, GroupRemoved
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import parent_of
+from zkbridge.narrative.feature import EventsFeature, RevocationFilter
+from zkbridge.narrative.types import Event, GroupRemoved
 from zkbridge.overview.activity import BurstTracker
 from zkbridge.overview.commands import DismissCommand
 from zkbridge.overview.diagram_topic import DiagramTopic
@@ -26,8 +26,8 @@ from zkbridge.overview.previous_runs import PreviousRuns, Scoped
 from zkbridge.overview.summary import InitialState, SummaryBuilder
 from zkbridge.overview.timeline import TimelineBuilder
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.events import Activity, Burst, Span, Summary, SummaryEntry, Timeline, TimelineEvent
 from zkbridge.protocol.groups import Groups, Leadership, Node
+from zkbridge.protocol.narrative import Activity, Burst, Span, Summary, SummaryEntry, Timeline, TimelineEvent
 from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context

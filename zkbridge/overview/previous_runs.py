@@ -21,8 +21,17 @@ from zkbridge.overview.leader_history import MAX_TERMS_PER_GROUP, RETENTION_MS
 from zkbridge.overview.summary import MAX_ENTRIES
 from zkbridge.overview.timeline import ENSEMBLE_LANE, get_window_start
 from zkbridge.protocol.base import Ms, Path, Sources
-from zkbridge.protocol.events import INITIAL_ENTRY_ID, Burst, Part, Span, Summary, SummaryEntry, Timeline, TimelineEvent
 from zkbridge.protocol.groups import Leadership
+from zkbridge.protocol.narrative import (
+    INITIAL_ENTRY_ID,
+    Burst,
+    Part,
+    Span,
+    Summary,
+    SummaryEntry,
+    Timeline,
+    TimelineEvent,
+)
 from zkbridge.storage.records import Record
 
 # Timeline events, spans and leader terms are each limited to this number, because busy locks can produce far more.

@@ -15,9 +15,12 @@ from collections.abc import Callable
 
 import msgspec
 
-from zkbridge.events import types as ev
-from zkbridge.events.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
-from zkbridge.events.descriptions import (
+from zkbridge.model.process_log import is_node
+from zkbridge.model.text import capitalize_name, format_count, format_timeout, sanitize_name
+from zkbridge.model.znode import common_ancestor, parent_of
+from zkbridge.narrative import types as ev
+from zkbridge.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
+from zkbridge.narrative.descriptions import (
     MAX_NAMED_MEMBERS,
     ClauseWriter,
     event_sources,
@@ -30,17 +33,14 @@ from zkbridge.events.descriptions import (
     is_implied,
     part_sources,
 )
-from zkbridge.events.log import chronological_key, iter_causes
-from zkbridge.events.sentence import Sentence
-from zkbridge.events.types import Event
-from zkbridge.model.process_log import is_node
-from zkbridge.model.text import capitalize_name, format_count, format_timeout, sanitize_name
-from zkbridge.model.znode import common_ancestor, parent_of
+from zkbridge.narrative.log import chronological_key, iter_causes
+from zkbridge.narrative.sentence import Sentence
+from zkbridge.narrative.types import Event
 from zkbridge.overview.failover import measure_failover
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.ensemble import Quorum
-from zkbridge.protocol.events import INITIAL_ENTRY_ID, MarkerTarget, Part, Summary, SummaryEntry
 from zkbridge.protocol.groups import Group
+from zkbridge.protocol.narrative import INITIAL_ENTRY_ID, MarkerTarget, Part, Summary, SummaryEntry
 from zkbridge.protocol.scenarios import ResultSpan, ScenarioRun, Step
 
 MAX_ENTRIES = 50

@@ -11,13 +11,13 @@ from collections.abc import Collection, Sequence
 
 import msgspec
 
-from zkbridge.events import types as ev
-from zkbridge.events.correlator import EventCorrelator
-from zkbridge.events.descriptions import event_sources, format_label, format_short_label, get_template, is_implied
-from zkbridge.events.types import Event
 from zkbridge.model.process_log import is_node, server_id_of
+from zkbridge.narrative import types as ev
+from zkbridge.narrative.correlator import EventCorrelator
+from zkbridge.narrative.descriptions import event_sources, format_label, format_short_label, get_template, is_implied
+from zkbridge.narrative.types import Event
 from zkbridge.protocol.base import Ms, Path, Sources
-from zkbridge.protocol.events import Lane, Span, SpanKind, Timeline, TimelineEvent
+from zkbridge.protocol.narrative import Lane, Span, SpanKind, Timeline, TimelineEvent
 
 WINDOW_MS = 600_000
 _WINDOW_STEP_MS = 10_000

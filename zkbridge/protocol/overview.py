@@ -9,8 +9,8 @@ from typing import Literal
 
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.ensemble import Quorum, Server
-from zkbridge.protocol.events import Burst
 from zkbridge.protocol.frames import ClusterCondition
+from zkbridge.protocol.narrative import Burst
 
 ClusterHealth = Literal["healthy", "warning", "critical", "unknown"]
 

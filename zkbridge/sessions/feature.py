@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.events.feature import EventsFeature
 from zkbridge.model.observations import Probe, SessionStatus
+from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.znodes import Change

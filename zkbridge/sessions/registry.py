@@ -17,12 +17,12 @@ import msgspec
 
 from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.events.correlator import EventCorrelator
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import OWN_SESSION_NAME, ClientConnection, Probe, SessionStatus, format_hex, parse_hex
 from zkbridge.model.process_log import is_node
 from zkbridge.model.text import format_count
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
+from zkbridge.narrative.correlator import EventCorrelator
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.sessions import (

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pathlib
 from dataclasses import dataclass
 
-from zkbridge.events.feature import EventsFeature
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import parse_hex
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.visibility import Visibility
+from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services

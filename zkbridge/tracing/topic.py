@@ -12,13 +12,13 @@ from functools import partial
 import msgspec
 
 from zkbridge.applications.detector import ApplicationDetector
-from zkbridge.events.correlator import EventCorrelator
-from zkbridge.events.names import put_bounded
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import format_hex
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.visibility import ANY_ZXID, Visibility
 from zkbridge.model.znode import join, name_of, parent_of
+from zkbridge.narrative.correlator import EventCorrelator
+from zkbridge.narrative.names import put_bounded
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import TracedClient, Tracing
 from zkbridge.protocol.znodes import get_sequence_number

@@ -16,9 +16,9 @@ from dataclasses import dataclass
 from zkbridge.applications.declarations import Declaration
 from zkbridge.applications.row_cache import MAX_CACHE_BYTES, RowCache, Selection
 from zkbridge.applications.tables import STATES_BY_SEVERITY, Row, RowQuery, Steps, T, Table
-from zkbridge.events.feature import EventsFeature
 from zkbridge.mirror.tree import Difference
 from zkbridge.model.znode import Znode
+from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol import calls
 from zkbridge.protocol.application_tables import STATUS_COLUMN, ApplicationTable, ReadTable, TableRow, TableSummary
 from zkbridge.protocol.base import CommandError, Ms, Path

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from zkbridge.events.feature import EventsFeature
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import OWN_SESSION_NAME, SessionStatus, parse_hex
 from zkbridge.model.process_log import ProcessRecord
+from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic

@@ -21,12 +21,12 @@ from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
-from zkbridge.events.sentence import format_plain
 from zkbridge.launcher.readiness import free_ports
+from zkbridge.narrative.sentence import format_plain
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.ensemble import LeaderTerm, Servers
-from zkbridge.protocol.events import Summary, Timeline
 from zkbridge.protocol.groups import Groups, Leadership
+from zkbridge.protocol.narrative import Summary, Timeline
 from zkbridge.storage.records import SAVE_INTERVAL_SECONDS
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(300 * TIMEOUT_SCALE)]

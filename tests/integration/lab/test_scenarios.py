@@ -25,7 +25,6 @@ from tests.support.ensemble import TIMEOUT_SCALE, connected, wait_for
 from tests.support.recorded import assert_recorded
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
-from zkbridge.events.sentence import format_plain
 from zkbridge.history.frame_recorder import RECORDED_TOPICS
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
@@ -44,7 +43,8 @@ from zkbridge.model.workload import (
     sort_tasks,
 )
 from zkbridge.model.znode import next_sequence_number
-from zkbridge.protocol.events import Summary
+from zkbridge.narrative.sentence import format_plain
+from zkbridge.protocol.narrative import Summary
 from zkbridge.protocol.scenarios import FinishedRun, ScenarioRun
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]

@@ -15,13 +15,13 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from tests.support.nodes import Nodes
 from zkbridge.bridge import Features
-from zkbridge.events.sentence import format_plain
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.feature import LabFeature
 from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.model.process_log import ProcessRecord
-from zkbridge.protocol.events import Summary, Timeline
+from zkbridge.narrative.sentence import format_plain
+from zkbridge.protocol.narrative import Summary, Timeline
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse_topic
 from zkbridge.runtime.context import Context

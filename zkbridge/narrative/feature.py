@@ -12,16 +12,16 @@ import msgspec
 
 from zkbridge.applications import course
 from zkbridge.applications.detector import ApplicationDetector, OrderedGroupDetector
-from zkbridge.events.correlator import EventCorrelator
-from zkbridge.events.log import EventLog
-from zkbridge.events.names import ClientNames
-from zkbridge.events.types import Event, MemberAbsent
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import Probe, SessionStatus, parse_hex
 from zkbridge.model.process_log import ProcessRecord, is_node
 from zkbridge.model.visibility import Visibility, with_ancestors
+from zkbridge.narrative.correlator import EventCorrelator
+from zkbridge.narrative.log import EventLog
+from zkbridge.narrative.names import ClientNames
+from zkbridge.narrative.types import Event, MemberAbsent
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.topics import Topic

@@ -5,12 +5,12 @@ The timeline has one *lane* (row) for each process. A *span* is a period in whic
 
 from __future__ import annotations
 
-from zkbridge.events import types as ev
-from zkbridge.events.correlator import EventCorrelator
-from zkbridge.events.log import MAX_EVENTS, EventLog
-from zkbridge.events.names import ClientNames
+from zkbridge.narrative import types as ev
+from zkbridge.narrative.correlator import EventCorrelator
+from zkbridge.narrative.log import MAX_EVENTS, EventLog
+from zkbridge.narrative.names import ClientNames
 from zkbridge.overview.timeline import WINDOW_MS, TimelineBuilder
-from zkbridge.protocol.events import Lane, Timeline
+from zkbridge.protocol.narrative import Lane, Timeline
 
 
 class TimelineFixture:

@@ -9,11 +9,11 @@ from collections.abc import Sequence
 
 import msgspec
 
-from zkbridge.events import types as ev
-from zkbridge.events.correlator import EventCorrelator
-from zkbridge.events.log import iter_causes
-from zkbridge.events.types import Event
 from zkbridge.model.process_log import is_node
+from zkbridge.narrative import types as ev
+from zkbridge.narrative.correlator import EventCorrelator
+from zkbridge.narrative.log import iter_causes
+from zkbridge.narrative.types import Event
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Group, Member
 from zkbridge.protocol.znodes import get_sequence_number

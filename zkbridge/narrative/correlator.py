@@ -23,17 +23,17 @@ from typing import Any, NamedTuple, TypeVar
 import msgspec
 
 from zkbridge.applications.detector import MAX_MEMBERS
-from zkbridge.events import types as ev
-from zkbridge.events.detection import LeadershipLoss, LossTracker
-from zkbridge.events.log import EventKey, EventLog, iter_causes, link_cause
-from zkbridge.events.names import ClientNames, put_bounded
-from zkbridge.events.process import Process
-from zkbridge.events.types import Event
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.observations import Probe, format_hex
 from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord, is_node
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.znode import name_of, parent_of
+from zkbridge.narrative import types as ev
+from zkbridge.narrative.detection import LeadershipLoss, LossTracker
+from zkbridge.narrative.log import EventKey, EventLog, iter_causes, link_cause
+from zkbridge.narrative.names import ClientNames, put_bounded
+from zkbridge.narrative.process import Process
+from zkbridge.narrative.types import Event
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.ensemble import SERVING_ROLES, Quorum, Role
 from zkbridge.protocol.groups import Group, Member

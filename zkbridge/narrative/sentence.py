@@ -3,7 +3,7 @@
 The text is a sequence of spans. A span is plain text, a reference, or a mark. A reference points to a server, a znode,
 an application or a node (a client process). A mark is a number that links a clause to an element of the diagram.
 
-`zkbridge.overview.summary` decides the content, and `zkbridge.events.descriptions` has the template for each event.
+`zkbridge.overview.summary` decides the content, and `zkbridge.narrative.descriptions` has the template for each event.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Literal
 from zkbridge.model.text import capitalize_name, sanitize_name, shorten_name
 from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.events import Mark, MarkerTarget, Part
+from zkbridge.protocol.narrative import Mark, MarkerTarget, Part
 
 
 class Sentence:
