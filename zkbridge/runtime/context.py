@@ -11,7 +11,8 @@ from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.limits import ServerLimits
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.runtime.signals import Inputs, Phase
+from zkbridge.protocol.events import Event
+from zkbridge.runtime.signals import Inputs, Phase, Signal
 from zkbridge.runtime.topics import TopicRegistry
 
 
@@ -51,6 +52,7 @@ class Context:
         name: The cluster's display name.
         cpu_clock: Returns the elapsed CPU time in seconds. Features use this clock to limit the work that they do in
             each update. If it is None, the work is not limited.
+        event_observed: Features send this signal to report an event.
         session: The latest state of the bridge's own session.
     """
 
@@ -65,6 +67,7 @@ class Context:
     limits: ServerLimits = field(default_factory=ServerLimits)
     inputs: Inputs = field(default_factory=Inputs, init=False)
     topics: TopicRegistry = field(default_factory=TopicRegistry, init=False)
+    event_observed: Signal[[Event]] = field(default_factory=Signal, init=False)
     session: SessionStatus = field(init=False)
 
     def __post_init__(self) -> None:

@@ -1,0 +1,105 @@
+"""Events, for the ``events`` topic and ``GET /api/events``. An event is one fact that Zooscope has observed."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from zkbridge.protocol.base import Hex, Message, Ms, Path, Request, Sources
+
+EventKind = Literal[
+    # Servers and the quorum
+    "server-unreachable",
+    "server-not-serving",
+    "server-serving",
+    "leader-elected",
+    "quorum-lost",
+    "quorum-restored",
+    "reconfigured",
+    "rolling-restart-started",
+    "rolling-restart-finished",
+    "data-lost",
+    "data-loss-accepted",
+    # Zooscope
+    "zooscope-started",
+    "zooscope-disconnected",
+    "zooscope-connected",
+    # Problems
+    "problem-started",
+    "problem-resolved",
+    # Applications and sessions
+    "application-leader-elected",
+    "application-leader-lost",
+    "member-joined",
+    "member-left",
+    "session-expired",
+    # Bursts of znode changes
+    "znodes-created",
+    "znodes-changed",
+    "znodes-deleted",
+    "acls-changed",
+]
+
+EventSource = Literal["probe", "session", "tree", "transactions", "check", "user", "zooscope"]
+"""How Zooscope knows: from polling the servers, its own session, the tree, the transaction stream, a health check, a
+user's request, or its own process."""
+
+MAX_EVENTS_PER_PAGE = 1_000
+
+
+class Event(Message, frozen=True):
+    """One fact. It is stored without ``message``, which is rendered when the event is read.
+
+    Attributes:
+        at: When Zooscope observed the event. The event happened at this time or earlier.
+        earliest: If set, the event happened between this time and ``at``.
+        id: Assigned by the event log. An event that is reported again with the same ID replaces the earlier one.
+        server: The ID of the server that the event is about.
+        application: The path of the application that the event is about.
+        name: The display name of the member, client or problem that the event is about.
+        role: The role that a server took, or had until the event. Or an application's term for its leader.
+        epoch: The epoch of an elected leader.
+        duration_ms: The observed length of the period that the event ends, such as an outage. This is an estimate.
+        count: The number of znodes or changes that the event covers.
+        detail: What a server, the network stack or a check reported. Never a guess.
+        user: The Zooscope user who requested the action.
+        problem: The ID of the problem that started or was resolved.
+    """
+
+    kind: EventKind
+    at: Ms
+    source: EventSource
+    earliest: Ms | None = None
+    id: str = ""
+    server: str = ""
+    session: Hex = ""
+    path: Path = ""
+    application: Path = ""
+    name: str = ""
+    role: str = ""
+    epoch: int | None = None
+    duration_ms: float | None = None
+    count: int | None = None
+    detail: str = ""
+    user: str = ""
+    problem: str = ""
+    message: str = ""
+    sources: Sources = Sources()
+
+
+class Events(Message, frozen=True):
+    """Events, newest first. ``has_more`` is true if older events match too."""
+
+    events: list[Event] = []
+    has_more: bool = False
+
+
+class ReadEvents(Request, frozen=True):
+    """``events.read``: list the events that match all of the given filters. ``path`` matches a subtree."""
+
+    since: Ms | None = None
+    until: Ms | None = None
+    kind: list[EventKind] = []
+    server: str = ""
+    session: Hex = ""
+    path: Path = ""
+    limit: int = 100

@@ -1,0 +1,210 @@
+"""Problems and incidents. A problem is the only representation of something that is wrong with a cluster.
+
+The bridge computes and ranks the problems. The pages, the REST API, ``/metrics``, ``zooscope doctor`` and notifications
+all show its list.
+"""
+
+from __future__ import annotations
+
+from typing import Literal, get_args
+
+from zkbridge.protocol.base import ErrorInfo, Message, Ms, Request, Sources
+
+Severity = Literal["advice", "warning", "critical"]
+"""``critical``: act now. ``warning``: act today. ``advice``: a recommendation, which does not affect the status."""
+
+# In increasing order.
+SEVERITIES: tuple[Severity, ...] = get_args(Severity)
+
+HealthStatus = Literal["healthy", "warning", "critical", "unknown"]
+SubjectKind = Literal["ensemble", "server", "znode", "session", "application", "zooscope"]
+Unit = Literal["bytes", "count", "ms", "per-minute"]
+ScanName = Literal["acls", "replicas"]
+
+LimitSource = Literal["server", "configured", "assumed", "fixed"]
+"""Where a limit comes from: a server, Zooscope's configuration, ZooKeeper's default, or a constant such as 2**31."""
+
+MAX_SILENCE_SECONDS = 365 * 24 * 3600
+MAX_SILENCE_REASON_LENGTH = 500
+
+
+class Measurement(Message, frozen=True):
+    """The value that caused a problem, and the limit at which ZooKeeper fails, if there is one."""
+
+    value: float
+    unit: Unit
+    limit: float | None = None
+    limit_source: LimitSource | None = None
+
+
+class Silence(Message, frozen=True):
+    """A user's decision to ignore a problem while it is no worse than ``severity``."""
+
+    reason: str
+    author: str
+    expires_at: Ms
+    severity: Severity = "critical"
+
+
+class Problem(Message, frozen=True):
+    """Something that is wrong. The text fields may contain inline code in backticks.
+
+    Attributes:
+        id: Identifies the check and the subject. It stays the same while the problem lasts, and across restarts.
+        check: The ID of a built-in check, or the name of a rule.
+        title: The display name of the check.
+        subject: A server ID, a session ID or the path of a znode or an application. Otherwise equal to
+            ``subject_kind``. Its length is bounded.
+        message: What is wrong. It names the subject, so that it can be shown on its own.
+        impact: What happens if nobody acts.
+        remedy: What to do.
+        docs: The check's documentation, as a path to append to Zooscope's URL.
+        state: ``pending`` until the condition has held for the check's pending period. Only active problems are
+            published.
+        evidence: How Zooscope knows.
+        subject_name: A display name for the subject, such as the client that owns a session.
+        snippet: A setting or a command that applies the remedy.
+        limit_reached_at: When the value is expected to reach the limit. This is an estimate unless the limit is a date.
+        since: When Zooscope first observed the condition.
+        unconfirmed_since: Set while the check lacks the data to tell whether the problem persists.
+        resolved_at: When the condition cleared.
+        caused_by: The ID of an active problem that explains this one. This one is then not notified separately.
+        incident: The ID of the incident that the problem belongs to. Advice has none.
+    """
+
+    id: str
+    check: str
+    title: str
+    severity: Severity
+    subject_kind: SubjectKind
+    subject: str
+    message: str
+    impact: str
+    remedy: str
+    docs: str
+    state: Literal["pending", "active", "resolved"]
+    evidence: str = ""
+    subject_name: str = ""
+    snippet: str = ""
+    measurement: Measurement | None = None
+    limit_reached_at: Ms | None = None
+    since: Ms | None = None
+    unconfirmed_since: Ms | None = None
+    resolved_at: Ms | None = None
+    caused_by: str = ""
+    incident: str = ""
+    silence: Silence | None = None
+    sources: Sources = Sources()
+
+
+class CheckName(Message, frozen=True):
+    check: str
+    title: str
+
+
+class SkippedChecks(Message, frozen=True):
+    """The checks that could not run, or could run only in part, for one reason.
+
+    Attributes:
+        reason: What is missing.
+        snippet: The ``zoo.cfg`` line that provides it.
+        scan: The scan that provides it.
+    """
+
+    reason: str
+    checks: list[CheckName]
+    snippet: str = ""
+    scan: ScanName | None = None
+
+
+class Scan(Message, frozen=True):
+    """The latest run of a scan. Scans put load on the ensemble, so they run only on request."""
+
+    state: Literal["running", "finished", "canceled", "failed"]
+    started_at: Ms
+    finished_at: Ms | None = None
+    znodes_read: int = 0
+    znodes_expected: int = 0
+    problem: ErrorInfo | None = None
+
+
+class Health(Message, frozen=True):
+    """The value of the ``health`` topic, the response of ``GET /api/health`` and the report of ``zooscope doctor``.
+
+    The ``security`` topic has the same type. It holds the advice, and the passed and skipped checks, that a user needs
+    an extra permission to see.
+
+    Attributes:
+        status: The highest severity among the problems that are not silenced. Without one, ``healthy`` if Zooscope can
+            read the tree and confirm the quorum, and ``unknown`` otherwise.
+        summary: One sentence: the message of the first problem, why the status is unknown, or what was checked.
+        problems: The active warnings and critical problems, in the order in which they need attention. Each is followed
+            by those that it causes. Silenced problems come last.
+        advice: The active problems with the severity ``advice``.
+        omitted_count: The number of problems that were cut from the ends of the two lists, which are bounded.
+        scans: The latest run of each scan, keyed by `ScanName`. Scans that have never run are omitted.
+    """
+
+    status: HealthStatus
+    summary: str
+    problems: list[Problem] = []
+    advice: list[Problem] = []
+    omitted_count: int = 0
+    passed: list[CheckName] = []
+    skipped: list[SkippedChecks] = []
+    scans: dict[str, Scan] = {}
+
+
+class Incident(Message, frozen=True):
+    """The period during which a problem was active. The events and charts of that period describe what happened.
+
+    Attributes:
+        id: Safe to use in a URL.
+        problem: The problem when it became active, or when it last became more severe.
+        until: When the problem cleared. None while it is active.
+        related: The problems that this one caused.
+    """
+
+    id: str
+    since: Ms
+    problem: Problem
+    until: Ms | None = None
+    related: list[Problem] = []
+
+
+class Incidents(Message, frozen=True):
+    """The ``incidents`` topic and the result of ``incidents.read``: incidents, newest first."""
+
+    incidents: list[Incident] = []
+    has_more: bool = False
+
+
+class ReadIncidents(Request, frozen=True):
+    """``incidents.read``: list the incidents that overlap a time range, or only the one with this ``id``."""
+
+    id: str = ""
+    since: Ms | None = None
+    until: Ms | None = None
+    limit: int = 100
+
+
+class ProblemTrend(Message, frozen=True):
+    """The value of the ``trend`` topic: the recent measurements of one problem, the oldest first."""
+
+    times: list[Ms] = []
+    values: list[float] = []
+
+
+class SilenceProblem(Request, frozen=True):
+    problem: str
+    reason: str
+    duration_seconds: int
+    actor: str = ""
+
+
+class UnsilenceProblem(Request, frozen=True):
+    problem: str
+
+
+class ScanRequest(Request, frozen=True):
+    scan: ScanName
