@@ -97,6 +97,15 @@ class Problem(Message, frozen=True):
     sources: Sources = Sources()
 
 
+class ProblemCount(Message, frozen=True):
+    """The number of active problems of one check and severity. ``count`` excludes the silenced ones."""
+
+    check: str
+    severity: Severity
+    count: int = 0
+    silenced: int = 0
+
+
 class CheckName(Message, frozen=True):
     check: str
     title: str
@@ -142,6 +151,7 @@ class Health(Message, frozen=True):
             by those that it causes. Silenced problems come last.
         advice: The active problems with the severity ``advice``.
         omitted_count: The number of problems that were cut from the ends of the two lists, which are bounded.
+        counts: The totals of both lists, including the problems that were cut.
         scans: The latest run of each scan, keyed by `ScanName`. Scans that have never run are omitted.
     """
 
@@ -150,6 +160,7 @@ class Health(Message, frozen=True):
     problems: list[Problem] = []
     advice: list[Problem] = []
     omitted_count: int = 0
+    counts: list[ProblemCount] = []
     passed: list[CheckName] = []
     skipped: list[SkippedChecks] = []
     scans: dict[str, Scan] = {}
