@@ -253,7 +253,7 @@ class Hub:
         if not isinstance(value, dict) or not self._bridge.is_state_known:
             return "connecting"
         state: ClusterCondition = value["state"]
-        return "critical" if state == "live" and value.get("critical_findings") else state
+        return "critical" if state == "live" and value.get("health") == "critical" else state
 
     # Browsers
 

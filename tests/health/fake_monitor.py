@@ -1,4 +1,4 @@
-"""A fake health monitor that returns the findings that a test gives it."""
+"""A fake health monitor that returns the problems that a test gives it."""
 
 from __future__ import annotations
 
@@ -6,33 +6,33 @@ from zkbridge.bridge import Features
 from zkbridge.health.check import Check, CheckResult
 from zkbridge.health.report import GuardedMonitor
 from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.health import Finding, Measurement, Severity
+from zkbridge.protocol.problems import Measurement, Problem, Severity
 
 SIZE = Check("size", "Size", "znode", "Writes fail.", "Split the `data`.")
 OWNER = Check("owner", "Owner", "session", "Closing it fails.", "Use more sessions.")
 OPEN_ACL = Check("open-acl", "Open ACL", "znode", "Anyone can write.", "Set an ACL.", is_security=True)
 
 
-def make_finding(path: str = "/app/big", severity: Severity = "critical", value: float = 900) -> Finding:
-    return SIZE.build_finding(severity, path, "It is large.", measurement=Measurement(value, "bytes", 1_000))
+def make_problem(path: str = "/app/big", severity: Severity = "critical", value: float = 900) -> Problem:
+    return SIZE.build_problem(severity, path, "It is large.", measurement=Measurement(value, "bytes", 1_000))
 
 
-def make_session_finding(path: str) -> Finding:
-    """Return a finding whose subject is a session and whose message mentions ``path``."""
-    return OWNER.build_finding("critical", "0x1", f"It owns {path}.", sources=Sources([path]))
+def make_session_problem(path: str) -> Problem:
+    """Return a problem whose subject is a session and whose message mentions ``path``."""
+    return OWNER.build_problem("critical", "0x1", f"It owns {path}.", sources=Sources([path]))
 
 
 class FakeMonitor:
     """A monitor that installs itself in place of all real monitors. Set ``results`` to None to make it raise."""
 
-    def __init__(self, features: Features, *findings: Finding) -> None:
+    def __init__(self, features: Features, *problems: Problem) -> None:
         self.results: list[CheckResult] | None = None
-        self.report(*findings)
+        self.report(*problems)
         features.health.monitors = [GuardedMonitor(self)]
 
-    def report(self, *findings: Finding) -> None:
+    def report(self, *problems: Problem) -> None:
         self.results = [
-            CheckResult(check, [finding for finding in findings if finding.check == check.id])
+            CheckResult(check, [problem for problem in problems if problem.check == check.id])
             for check in (SIZE, OWNER, OPEN_ACL)
         ]
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.health.releases import TABLE_DATE
 from zkbridge.model.observations import FaultCounters, Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
-from zkbridge.protocol.health import Finding, Health
+from zkbridge.protocol.problems import Health, Problem
 
 # The counters of a healthy server: fast fsyncs, short pauses and no errors.
 QUIET = FaultCounters(MetricSummary(100, 100), 5, MetricSummary(100, 20), 2, 0, 0, 0, 0)
@@ -60,13 +60,13 @@ class SimulatedServers(SimulatedCluster):
                     self.inputs.server_metrics.send(replace(report, at=self.now), self.now)
             self.inputs.tick.send(self.now)
 
-    def find(self, check: str) -> Finding:
-        (finding,) = self._list_findings(check)
-        return finding
+    def find(self, check: str) -> Problem:
+        (problem,) = self._list_problems(check)
+        return problem
 
     def outcome(self, check: str) -> str:
-        """Return the severity of the check's single finding. If there is no finding, return 'passed' or 'skipped'."""
-        if self._list_findings(check):
+        """Return the severity of the check's single problem. If there is no problem, return 'passed' or 'skipped'."""
+        if self._list_problems(check):
             return self.find(check).severity
         return "skipped" if self.skip_reason(check) else "passed"
 
@@ -78,6 +78,6 @@ class SimulatedServers(SimulatedCluster):
     def health(self) -> Health:
         return self.features.health.report
 
-    def _list_findings(self, check: str) -> list[Finding]:
-        findings = self.health.findings | self.features.health.security_report.findings
-        return [finding for finding in findings.values() if finding.check == check]
+    def _list_problems(self, check: str) -> list[Problem]:
+        problems = [*self.health.problems, *self.health.advice, *self.features.health.security_report.advice]
+        return [problem for problem in problems if problem.check == check]

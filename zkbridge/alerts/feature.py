@@ -112,7 +112,7 @@ class AlertsFeature:
             rate,
             len(self._sessions.registry.sessions) if self._sessions.topics.coverage else None,
             self._sessions.churn.value,
-            self._health.report.findings.values(),
+            (),
             self._health.results,
             now_ms,
         )

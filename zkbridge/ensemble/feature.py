@@ -17,6 +17,7 @@ from zkbridge.model.observations import MirrorOverhead, Probe, ServerMetricsRepo
 from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.ensemble import Ensemble, LastSeen, LeaderTerm, LinkFault, Role, Servers
+from zkbridge.protocol.problems import HealthStatus
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
@@ -60,7 +61,7 @@ class EnsembleFeature:
         self._overhead_meter = OverheadMeter()
         self._storage_problems: dict[str, ErrorInfo | None] = {}
         self._history_end: tuple[int, Ms] | None = None
-        self._critical_finding_count = 0
+        self._health: HealthStatus = "unknown"
         self._sampled_second = 0
 
         inputs = context.inputs
@@ -140,9 +141,9 @@ class EnsembleFeature:
         self._history_end = (zxid, at)
         self._status_changed.send()
 
-    def set_critical_finding_count(self, count: int) -> None:
-        if count != self._critical_finding_count:
-            self._critical_finding_count = count
+    def set_health(self, health: HealthStatus) -> None:
+        if health != self._health:
+            self._health = health
             self._status_changed.send()
 
     def _build_ensemble(self, topic: Topic, now_ms: Ms) -> Ensemble:
@@ -170,7 +171,7 @@ class EnsembleFeature:
             mark_stale(status, context.session, self._history_end),
             chroot=context.chroot,
             problem=problem or storage_problem,
-            critical_findings=self._critical_finding_count,
+            health=self._health,
         )
 
     def _note_response(self, status: SessionStatus, now_ms: Ms) -> None:

@@ -10,14 +10,14 @@ from dataclasses import dataclass
 
 from msgspec.structs import replace
 
-from zkbridge.health.check import MAX_FINDINGS_PER_CHECK, Check, CheckResult
+from zkbridge.health.check import MAX_PROBLEMS_PER_CHECK, Check, CheckResult
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.text import format_count, format_list
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import AclEntry
-from zkbridge.protocol.health import Finding
 from zkbridge.protocol.prefixes import covers
+from zkbridge.protocol.problems import Problem
 
 WORLD_WRITABLE = Check(
     "world-writable",
@@ -146,7 +146,7 @@ class AclSummary:
         if not permissions:
             return
         # Group the znodes by their top-level ancestor, and put "/" in a group of its own. The root is usually writable,
-        # so a single group would merge everything into one finding for "/".
+        # so a single group would merge everything into one problem for "/".
         top_level_name = path.split("/", 2)[1]
         subtree = self._writable.setdefault(top_level_name, _WritableSubtree(path, set()))
         while not covers(subtree.root, path):
@@ -168,37 +168,37 @@ class AclSummary:
         ``scope_reasons`` contains messages that describe which parts of the tree the configuration excludes.
         """
         subtrees = sorted(self._writable.values(), key=lambda subtree: (-subtree.count, subtree.root))
-        writable = [_build_writable_finding(subtree) for subtree in subtrees[:MAX_FINDINGS_PER_CHECK]]
+        writable = [_build_writable_problem(subtree) for subtree in subtrees[:MAX_PROBLEMS_PER_CHECK]]
         credentials = [
-            _build_credentials_finding(path, store, count)
-            for (path, store), count in self._credential_counts.most_common(MAX_FINDINGS_PER_CHECK)
+            _build_credentials_problem(path, store, count)
+            for (path, store), count in self._credential_counts.most_common(MAX_PROBLEMS_PER_CHECK)
         ]
         reasons = list(scope_reasons)
         if self.unreadable_count:
             subtree_count = format_count(self.unreadable_count, "unreadable subtree")
             reasons.append(f"{subtree_count} could not be scanned. Give Zooscope credentials with read access.")
         return [
-            CheckResult(check, _note_omitted(findings, total), " ".join(reasons), "acls", is_partial=True)
-            for check, findings, total in (
+            CheckResult(check, _note_omitted(problems, total), " ".join(reasons), "acls", is_partial=True)
+            for check, problems, total in (
                 (WORLD_WRITABLE, writable, len(subtrees)),
                 (WORLD_READABLE_CREDENTIALS, credentials, len(self._credential_counts)),
             )
         ]
 
 
-def _build_writable_finding(subtree: _WritableSubtree) -> Finding:
+def _build_writable_problem(subtree: _WritableSubtree) -> Problem:
     names = format_list([name for letter, name in _WRITE_PERMISSIONS.items() if letter in subtree.permissions])
     znodes = "this znode" if subtree.count == 1 else f"{subtree.count:,} znodes in this subtree"
-    finding = WORLD_WRITABLE.build_finding("warning", subtree.root, f"Anyone has {names} permission on {znodes}.")
-    return replace(finding, snippet=_format_set_acl(subtree.root))
+    problem = WORLD_WRITABLE.build_problem("warning", subtree.root, f"Anyone has {names} permission on {znodes}.")
+    return replace(problem, snippet=_format_set_acl(subtree.root))
 
 
-def _build_credentials_finding(path: Path, store: CredentialStore, count: int) -> Finding:
+def _build_credentials_problem(path: Path, store: CredentialStore, count: int) -> Problem:
     znodes = f"{format_count(count, 'child', 'children')} of this znode" if store.is_directory else "this znode"
-    finding = WORLD_READABLE_CREDENTIALS.build_finding(
+    problem = WORLD_READABLE_CREDENTIALS.build_problem(
         "warning", path, f"Anyone can read {store.contents} in {znodes}."
     )
-    return replace(finding, remedy=f"{store.advice} {finding.remedy}", snippet=_format_set_acl(path))
+    return replace(problem, remedy=f"{store.advice} {problem.remedy}", snippet=_format_set_acl(path))
 
 
 def _format_set_acl(path: Path) -> str:
@@ -216,8 +216,8 @@ def _format_set_acl(path: Path) -> str:
     return "\n".join(["addauth digest APP_USER:PASSWORD", "addauth digest ZOOSCOPE_USER:PASSWORD", *commands])
 
 
-def _note_omitted(findings: list[Finding], total: int) -> list[Finding]:
-    if total == len(findings):
-        return findings
-    note = f"Only the largest {len(findings)} of {total:,} affected subtrees are listed."
-    return [replace(finding, message=f"{finding.message} {note}") for finding in findings]
+def _note_omitted(problems: list[Problem], total: int) -> list[Problem]:
+    if total == len(problems):
+        return problems
+    note = f"Only the largest {len(problems)} of {total:,} affected subtrees are listed."
+    return [replace(problem, message=f"{problem.message} {note}") for problem in problems]

@@ -10,17 +10,17 @@ from typing import Protocol
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.znode import join, parent_of
 from zkbridge.protocol.base import Ms, Path, Sources
-from zkbridge.protocol.health import Finding, Measurement, ScanName, Severity, SubjectKind
+from zkbridge.protocol.problems import Measurement, Problem, ScanName, Severity, SubjectKind
 
 DOCS_PAGE = "/health/reference"
 
-# The subject of a finding that concerns no particular znode, session or server.
+# The subject of a problem that concerns no particular znode, session or server.
 ENSEMBLE = "ensemble"
 
-MAX_FINDINGS_PER_CHECK = 20
+MAX_PROBLEMS_PER_CHECK = 20
 
-# In a finding, a path longer than this is replaced with one of its ancestors. ZooKeeper allows paths of up to a
-# megabyte, but findings must stay small because they are rebuilt every second and copied into alerts and recordings.
+# In a problem, a path longer than this is replaced with one of its ancestors. ZooKeeper allows paths of up to a
+# megabyte, but problems must stay small because they are rebuilt every second and copied into alerts and recordings.
 MAX_PATH_CHARS = 500
 
 _UNIT_SUFFIXES = {"bytes": " bytes", "count": "", "ms": " ms", "per-minute": " per minute"}
@@ -37,7 +37,7 @@ def shorten_path(path: Path) -> Path:
 
 
 def format_path(path: Path) -> str:
-    """Format a znode path as inline code for a finding's text. A long path is truncated with `shorten_path`."""
+    """Format a znode path as inline code for a problem's text. A long path is truncated with `shorten_path`."""
     shortened = shorten_path(path)
     text = path if shortened == path else join(shortened, "…")
     return "`" + sanitize_name(text).replace("`", "\\x60") + "`"
@@ -52,11 +52,14 @@ def format_measurement(measurement: Measurement) -> str:
 
 @dataclass(frozen=True)
 class Check:
-    """The definition of a health check. `zkbridge.protocol.health.Finding` describes the text fields.
+    """The definition of a health check. `zkbridge.protocol.problems.Problem` describes the text fields.
 
     Attributes:
         id: Lowercase words joined by hyphens. It is also the heading of the check's section in the documentation.
         is_security: Whether the results would help an attacker. Such results are published in a separate topic.
+        pending_ms: How long the condition must hold before its problem becomes active. Advice is active at once.
+        recovery_ms: How long the condition must be absent before its problem is resolved. A recurrence within this
+            period continues the same problem.
     """
 
     id: str
@@ -66,41 +69,53 @@ class Check:
     remedy: str
     snippet: str = ""
     is_security: bool = False
+    pending_ms: float = 0
+    recovery_ms: float = 0
 
-    def build_finding(
+    def get_problem_id(self, subject: str) -> str:
+        """Return the ID of this check's problem about ``subject``. A long path is replaced with a checksum."""
+        if len(subject) > MAX_PATH_CHARS:
+            subject = join(shorten_path(subject), f"…{zlib.crc32(subject.encode()):08x}")
+        return f"{self.id}:{subject}"
+
+    def build_problem(
         self,
         severity: Severity,
         subject: str,
         message: str,
         *,
+        evidence: str = "",
+        caused_by: str = "",
+        since: Ms | None = None,
         subject_name: str = "",
         measurement: Measurement | None = None,
         limit_reached_at: Ms | None = None,
         sources: Sources | None = None,
-    ) -> Finding:
-        """Build a finding of this check.
+    ) -> Problem:
+        """Build a problem of this check.
 
-        ``sources`` lists the znodes that the finding reveals. They determine who is allowed to see the finding. If the
-        subject is a znode, ``sources`` defaults to that znode's path.
+        ``sources`` lists the znodes that the problem reveals. They determine who is allowed to see the problem. If the
+        subject is a path, ``sources`` defaults to that path. ``since`` is the start of the condition, if that was
+        earlier than this evaluation.
         """
-        key = subject
-        if self.subject_kind == "znode" and len(subject) > MAX_PATH_CHARS:
-            checksum = zlib.crc32(subject.encode())
-            subject = shorten_path(subject)
-            key = join(subject, f"…{checksum:08x}")
+        shortened = shorten_path(subject)
         if sources is None:
-            sources = Sources.of([subject]) if self.subject_kind == "znode" else Sources()
-        return Finding(
-            id=f"{self.id}:{key}",
+            sources = Sources.of([shortened]) if subject.startswith("/") else Sources()
+        return Problem(
+            id=self.get_problem_id(subject),
             check=self.id,
             title=self.title,
             severity=severity,
             subject_kind=self.subject_kind,
-            subject=subject,
+            subject=shortened,
             message=message,
             impact=self.impact,
             remedy=self.remedy,
             docs=f"{DOCS_PAGE}#{self.id}",
+            state="pending",
+            evidence=evidence,
+            caused_by=caused_by,
+            since=since,
             subject_name=subject_name,
             snippet=self.snippet,
             measurement=measurement,
@@ -111,18 +126,18 @@ class Check:
 
 @dataclass(frozen=True)
 class CheckResult:
-    """The current outcome of a check. The check has passed if there are no findings and no ``skip_reason``.
+    """The current outcome of a check. The check has passed if there are no problems and no ``skip_reason``.
 
     Attributes:
         skip_reason: Explains which input is missing or incomplete, and which setting would provide it.
         scan: The scan that would provide the missing input.
         is_partial: Whether the check was skipped only in part. For example, it may have covered everything except the
-            hidden paths. While ``skip_reason`` is set, the check's alerts can resolve only if this flag is True.
+            hidden paths. While ``skip_reason`` is set, the check's problems can resolve only if this flag is True.
         unchecked_subjects: The subjects that a partial check did not cover, such as a server that is down.
     """
 
     check: Check
-    findings: Sequence[Finding] = ()
+    problems: Sequence[Problem] = ()
     skip_reason: str = ""
     scan: ScanName | None = None
     is_partial: bool = False
@@ -133,7 +148,7 @@ class CheckResult:
         return self.is_partial or not self.skip_reason
 
     def would_report(self, subject: str) -> bool:
-        """Return whether the check covered ``subject``. Only then can an alert about ``subject`` be resolved."""
+        """Return whether the check covered ``subject``. Only then can a problem about ``subject`` be resolved."""
         return self.is_current and subject not in self.unchecked_subjects
 
 

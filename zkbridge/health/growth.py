@@ -180,12 +180,12 @@ class GrowthTracker:
             if subtree.rate <= MIN_ANCESTOR_RATE_FACTOR * explained_rate:
                 continue
             explained_rates[path] = subtree.rate - explained_rate
-            if path in reported or self._deserves_new_finding(path):
+            if path in reported or self._deserves_new_problem(path):
                 self._update_writer(path, subtree)
                 growing.append(Growth(path, round(subtree.trend.increase), subtree.trend.duration_ms, subtree.writer))
         return growing
 
-    def _deserves_new_finding(self, path: Path) -> bool:
+    def _deserves_new_problem(self, path: Path) -> bool:
         """Return whether a subtree is still growing, and no single descendant accounts for most of the growth."""
         subtree = self._subtrees[path]
         increase = subtree.trend.increase

@@ -10,13 +10,13 @@ from heapq import nlargest
 
 import msgspec
 
-from zkbridge.health.check import MAX_FINDINGS_PER_CHECK, CheckResult
+from zkbridge.health.check import MAX_PROBLEMS_PER_CHECK, CheckResult
 from zkbridge.health.server_reports import ServerReports
 from zkbridge.health.tree_checks import SESSION_CLOSE_SIZE
 from zkbridge.health.tree_monitor import TreeMonitor
 from zkbridge.model.observations import parse_hex
 from zkbridge.protocol.base import Hex, Ms
-from zkbridge.protocol.health import Finding, Measurement
+from zkbridge.protocol.problems import Measurement, Problem
 from zkbridge.runtime.context import Context
 from zkbridge.sessions.registry import SessionRegistry
 from zkbridge.storage.records import Collection, Record, RecordStore
@@ -47,7 +47,7 @@ class OversizedSession(msgspec.Struct, frozen=True):
 
 
 class OversizedSessionMonitor:
-    """Extend the results of a `TreeMonitor` with a finding for each session that ended while it was oversized."""
+    """Extend the results of a `TreeMonitor` with a problem for each session that ended while it was oversized."""
 
     def __init__(
         self, context: Context, tree_monitor: TreeMonitor, registry: SessionRegistry, reports: ServerReports
@@ -84,23 +84,23 @@ class OversizedSessionMonitor:
         limit = self._context.limits.transaction_bytes
         sessions = dict(self._sessions)
         if result.is_current:
-            for finding in result.findings:
-                if finding.measurement is not None and finding.measurement.value > limit.value:
+            for problem in result.problems:
+                if problem.measurement is not None and problem.measurement.value > limit.value:
                     # Keep the largest size seen. When a session ends, its znodes may disappear from Zooscope's copy of
                     # the tree in several steps, so later measurements can be too small.
-                    previous_bytes = sessions[finding.subject].size_bytes if finding.subject in sessions else 0
-                    size_bytes = max(int(finding.measurement.value), previous_bytes)
-                    sessions[finding.subject] = OversizedSession(size_bytes, now_ms)
+                    previous_bytes = sessions[problem.subject].size_bytes if problem.subject in sessions else 0
+                    size_bytes = max(int(problem.measurement.value), previous_bytes)
+                    sessions[problem.subject] = OversizedSession(size_bytes, now_ms)
         oversized_sessions = {}
         for session_id, session in sessions.items():
             updated = self._update(session_id, session, now_ms) if result.is_current else session
             if updated is not None and updated.size_bytes > limit.value:
                 oversized_sessions[session_id] = updated
         self._sessions = dict(
-            nlargest(MAX_FINDINGS_PER_CHECK, oversized_sessions.items(), key=lambda item: item[1].size_bytes)
+            nlargest(MAX_PROBLEMS_PER_CHECK, oversized_sessions.items(), key=lambda item: item[1].size_bytes)
         )
-        ended = [self._build_finding(key, session) for key, session in self._sessions.items() if session.has_ended]
-        return replace(result, findings=[*result.findings, *ended])
+        ended = [self._build_problem(key, session) for key, session in self._sessions.items() if session.has_ended]
+        return replace(result, problems=[*result.problems, *ended])
 
     def _update(self, session_id: Hex, session: OversizedSession, now_ms: Ms) -> OversizedSession | None:
         """Return the session's new state, or None if the session no longer needs to be tracked."""
@@ -119,12 +119,12 @@ class OversizedSessionMonitor:
             return OversizedSession(session.size_bytes, now_ms, has_ended=True)
         return session if now_ms - session.at_ms <= SETTLE_MS else None
 
-    def _build_finding(self, session_id: Hex, session: OversizedSession) -> Finding:
-        finding = _ENDED_SESSION.build_finding(
+    def _build_problem(self, session_id: Hex, session: OversizedSession) -> Problem:
+        problem = _ENDED_SESSION.build_problem(
             "critical",
             session_id,
             f"Session {session_id} appears to have ended while it was too large to close. The transaction log now "
             f"holds a record of up to {session.size_bytes:,} bytes, which the servers cannot read at startup.",
             measurement=Measurement(session.size_bytes, "bytes", *self._context.limits.transaction_bytes),
         )
-        return msgspec.structs.replace(finding, snippet=f"-Djute.maxbuffer={session.size_bytes}")
+        return msgspec.structs.replace(problem, snippet=f"-Djute.maxbuffer={session.size_bytes}")

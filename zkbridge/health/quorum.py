@@ -12,7 +12,7 @@ from zkbridge.health.server_reports import NO_SERVERS, format_servers
 from zkbridge.model.text import capitalize_name, format_count
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, SERVING_ROLES, Quorum
-from zkbridge.protocol.health import Finding, Severity
+from zkbridge.protocol.problems import Problem, Severity
 
 # How long a fault must last before it is reported, so that a leader election or one slow probe is not reported.
 GRACE_MS = 5_000
@@ -86,8 +86,8 @@ class QuorumMonitor:
         self._ensemble = ensemble
         self._quorum_outage = _Outage(expects_startup)
         self._server_outage = _Outage(expects_startup)
-        self._quorum_findings: list[Finding] = []
-        self._tolerance_findings: list[Finding] = []
+        self._quorum_problems: list[Problem] = []
+        self._tolerance_problems: list[Problem] = []
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         quorum = self._ensemble.quorum()
@@ -106,40 +106,40 @@ class QuorumMonitor:
             message = "The ensemble appears to have no quorum: no server that Zooscope can reach has a leader."
         else:
             reason = "Too few servers respond to determine whether there is a quorum."
-            return CheckResult(QUORUM_LOST, self._quorum_findings, reason if ensemble.has_responded else NO_SERVERS)
+            return CheckResult(QUORUM_LOST, self._quorum_problems, reason if ensemble.has_responded else NO_SERVERS)
         outage = self._quorum_outage
         if not outage.update(bool(message), now_ms):
             self.lost_at_ms = None
-            self._quorum_findings = []
+            self._quorum_problems = []
             return CheckResult(QUORUM_LOST, skip_reason="A leader election may be in progress." if message else "")
         self.lost_at_ms = outage.started_at_ms if outage.was_ever_healthy else None
         message = f"{message} {self._describe_missing_voters()}".strip()
-        self._quorum_findings = [QUORUM_LOST.build_finding("critical", ENSEMBLE, message)]
-        return CheckResult(QUORUM_LOST, self._quorum_findings)
+        self._quorum_problems = [QUORUM_LOST.build_problem("critical", ENSEMBLE, message)]
+        return CheckResult(QUORUM_LOST, self._quorum_problems)
 
     def _check_fault_tolerance(self, quorum: Quorum, now_ms: Ms) -> CheckResult:
         if not self._are_voters_known(quorum):
-            return CheckResult(FAULT_TOLERANCE, self._tolerance_findings, _UNKNOWN_VOTERS)
+            return CheckResult(FAULT_TOLERANCE, self._tolerance_problems, _UNKNOWN_VOTERS)
         rule = self._ensemble.rule
         if not rule.fault_tolerance(rule.voters):
-            self._tolerance_findings = [_build_too_few_voters_finding(len(rule.voters))]
-            return CheckResult(FAULT_TOLERANCE, self._tolerance_findings)
+            self._tolerance_problems = [_build_too_few_voters_problem(len(rule.voters))]
+            return CheckResult(FAULT_TOLERANCE, self._tolerance_problems)
         if not quorum.has_quorum:
-            return CheckResult(FAULT_TOLERANCE, self._tolerance_findings, "No quorum is confirmed.")
+            return CheckResult(FAULT_TOLERANCE, self._tolerance_problems, "No quorum is confirmed.")
         missing = self._describe_missing_voters()
         if not self._server_outage.update(bool(missing), now_ms):
-            self._tolerance_findings = []
+            self._tolerance_problems = []
             return CheckResult(FAULT_TOLERANCE, skip_reason=missing)
         tolerance = rule.fault_tolerance(self._ensemble.serving())
         if tolerance:
             verdict = f"The ensemble can still lose {format_count(tolerance, 'server')}."
         else:
             verdict = f"The ensemble {'may have' if quorum.lower_bound else 'has'} no fault tolerance left."
-        finding = FAULT_TOLERANCE.build_finding("info" if tolerance else "warning", ENSEMBLE, f"{missing} {verdict}")
+        problem = FAULT_TOLERANCE.build_problem("advice" if tolerance else "warning", ENSEMBLE, f"{missing} {verdict}")
         if tolerance:
-            finding = replace(finding, impact="The ensemble survives fewer failures than it was designed for.")
-        self._tolerance_findings = [finding]
-        return CheckResult(FAULT_TOLERANCE, self._tolerance_findings)
+            problem = replace(problem, impact="The ensemble survives fewer failures than it was designed for.")
+        self._tolerance_problems = [problem]
+        return CheckResult(FAULT_TOLERANCE, self._tolerance_problems)
 
     def _check_voter_count(self, quorum: Quorum) -> CheckResult:
         if not self._are_voters_known(quorum):
@@ -149,7 +149,7 @@ class QuorumMonitor:
         if rule.groups or count % 2:  # A hierarchical quorum depends on weights, not on the number of voters.
             return CheckResult(EVEN_VOTERS)
         message = f"The ensemble has {count} voters, which tolerate no more failures than {count - 1}."
-        return CheckResult(EVEN_VOTERS, [EVEN_VOTERS.build_finding("warning", ENSEMBLE, message)])
+        return CheckResult(EVEN_VOTERS, [EVEN_VOTERS.build_problem("warning", ENSEMBLE, message)])
 
     def _are_voters_known(self, quorum: Quorum) -> bool:
         """Return whether the voters are known for certain, rather than guessed from the connect string."""
@@ -169,9 +169,9 @@ class QuorumMonitor:
         return " ".join(sentences)
 
 
-def _build_too_few_voters_finding(voter_count: int) -> Finding:
+def _build_too_few_voters_problem(voter_count: int) -> Problem:
     # A single server is usually a deliberate choice for development.
-    severity: Severity = "info" if voter_count == 1 else "warning"
+    severity: Severity = "advice" if voter_count == 1 else "warning"
     message = f"With {format_count(voter_count, 'voter')}, this configuration has no fault tolerance."
-    finding = FAULT_TOLERANCE.build_finding(severity, ENSEMBLE, message)
-    return replace(finding, impact="The failure or restart of one server is an outage.", remedy=_TOO_FEW_VOTERS_REMEDY)
+    problem = FAULT_TOLERANCE.build_problem(severity, ENSEMBLE, message)
+    return replace(problem, impact="The failure or restart of one server is an outage.", remedy=_TOO_FEW_VOTERS_REMEDY)

@@ -14,7 +14,7 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.text import format_count
 from zkbridge.model.znode import QUOTA_ROOT
 from zkbridge.protocol.base import Ms, Path, Sources
-from zkbridge.protocol.health import Finding, Measurement, Unit
+from zkbridge.protocol.problems import Measurement, Problem, Unit
 
 # The keys of ZooKeeper's StatsTrack, which looks like "count=4,bytes=-1=;byteHardLimit=-1;countHardLimit=10".
 _HARD_LIMIT_KEYS: dict[str, Unit] = {"countHardLimit": "count", "byteHardLimit": "bytes"}
@@ -47,7 +47,7 @@ class QuotaCheck:
 
     def evaluate(self, usage_by_root: Mapping[Path, QuotaUsage], now_ms: Ms) -> CheckResult:
         limits_by_root = {root: self._read_limits(root) for root in usage_by_root}
-        findings: dict[Path, Finding] = {}
+        problems: dict[Path, Problem] = {}
         for kind, keys, thresholds in (
             ("hard", _HARD_LIMIT_KEYS, self._hard_thresholds),
             ("soft", _SOFT_LIMIT_KEYS, self._soft_thresholds),
@@ -60,7 +60,7 @@ class QuotaCheck:
             for root, rating in thresholds.rate({root: used.fraction for root, used in usages.items()}, now_ms).items():
                 value, limit, unit = usages[root]
                 amount = format_count(value, "znode") if unit == "count" else f"{format_count(value, 'byte')} of data"
-                finding = QUOTA.build_finding(
+                problem = QUOTA.build_problem(
                     rating.severity,
                     root,
                     f"{format_path(root)} holds {amount}. Its {kind} quota is {limit:,}.",
@@ -68,11 +68,11 @@ class QuotaCheck:
                     limit_reached_at=rating.limit_reached_at,
                     sources=Sources.of([root], data=[_get_limits_path(root)]),
                 )
-                findings.setdefault(root, finding)
+                problems.setdefault(root, problem)
         unreadable = {root for root, limits in limits_by_root.items() if limits is None}
         skip_reason = UNREADABLE_REASON if unreadable else ""
         return CheckResult(
-            QUOTA, list(findings.values()), skip_reason, is_partial=bool(unreadable), unchecked_subjects=unreadable
+            QUOTA, list(problems.values()), skip_reason, is_partial=bool(unreadable), unchecked_subjects=unreadable
         )
 
     def _read_limits(self, root: Path) -> dict[str, int] | None:

@@ -24,7 +24,7 @@ from zkbridge.model.text import format_count
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Path
 
-MAX_FINDINGS = 50
+MAX_PROBLEMS = 50
 
 REPLICA_DIVERGENCE = Check(
     "replica-divergence",
@@ -123,7 +123,7 @@ class Comparison:
     Attributes:
         servers: The IDs of the servers that were compared.
         unavailable: Maps the ID of each server that could not be read to the reason.
-        differences: Maps the path of each differing znode to a description. Only the `MAX_FINDINGS` paths closest to
+        differences: Maps the path of each differing znode to a description. Only the `MAX_PROBLEMS` paths closest to
             the root are kept.
         unreadable_count: The number of znodes that at least one server did not allow Zooscope to read.
     """
@@ -137,7 +137,7 @@ class Comparison:
     def add_difference(self, path: Path, description: str) -> None:
         self.difference_count += 1
         self.differences[path] = description
-        if len(self.differences) > MAX_FINDINGS:
+        if len(self.differences) > MAX_PROBLEMS:
             del self.differences[max(self.differences, key=lambda path: (path.count("/"), path))]
 
     def keep_unverified(self, previous: Comparison) -> None:
@@ -160,9 +160,9 @@ class Comparison:
         total = ""
         if self.difference_count > len(self.differences):
             total = f" In total, {self.difference_count:,} znodes differ; {len(self.differences)} are listed."
-        findings = [
-            REPLICA_DIVERGENCE.build_finding("critical", path, description + total)
+        problems = [
+            REPLICA_DIVERGENCE.build_problem("critical", path, description + total)
             for path, description in sorted(self.differences.items())
         ]
         reason = " ".join([*reasons, *scope_reasons])
-        return CheckResult(REPLICA_DIVERGENCE, findings, reason, "replicas", is_partial=True)
+        return CheckResult(REPLICA_DIVERGENCE, problems, reason, "replicas", is_partial=True)

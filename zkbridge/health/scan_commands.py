@@ -20,7 +20,7 @@ from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.observations import Member
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
-from zkbridge.protocol.health import Scan, ScanName, ScanRequest
+from zkbridge.protocol.problems import Scan, ScanName, ScanRequest
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.dispatcher import Dispatcher

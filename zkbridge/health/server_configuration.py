@@ -100,11 +100,11 @@ class ServerConfigurationMonitor:
         self._settings = settings
 
     def _check_versions_agree(self, skip_reason: str) -> CheckResult:
-        findings = []
+        problems = []
         if difference := _describe_difference(self._versions):
             message = f"The servers run different versions: {difference}."
-            findings.append(VERSION_MISMATCH.build_finding("warning", ENSEMBLE, message))
-        return CheckResult(VERSION_MISMATCH, findings, skip_reason)
+            problems.append(VERSION_MISMATCH.build_problem("warning", ENSEMBLE, message))
+        return CheckResult(VERSION_MISMATCH, problems, skip_reason)
 
     def _check_settings_agree(self, now_ms: Ms) -> CheckResult:
         if [probe.mode for probe in self._ensemble.probes] == ["standalone"]:
@@ -116,8 +116,8 @@ class ServerConfigurationMonitor:
             }
             if difference := _describe_difference(values):
                 sentences.append(f"`{name}` is {difference}.")
-        findings = [SETTINGS_MISMATCH.build_finding("warning", ENSEMBLE, " ".join(sentences))] if sentences else []
-        return self._reports.build_result(SETTINGS_MISMATCH, findings, _explain_missing_settings, now_ms)
+        problems = [SETTINGS_MISMATCH.build_problem("warning", ENSEMBLE, " ".join(sentences))] if sentences else []
+        return self._reports.build_result(SETTINGS_MISMATCH, problems, _explain_missing_settings, now_ms)
 
 
 def _get_settings(report: ServerMetricsReport | None) -> Mapping[str, int]:
@@ -169,8 +169,8 @@ def _check_end_of_life(versions: list[Version], skip_reason: str) -> CheckResult
         f"{subject_name} {'are' if len(names) > 1 else 'is'} no longer supported. "
         f"As of {releases.TABLE_DATE:%B %Y}, the current releases are {current}."
     )
-    finding = END_OF_LIFE.build_finding("warning", ENSEMBLE, message, subject_name=subject_name)
-    return CheckResult(END_OF_LIFE, [finding], skip_reason)
+    problem = END_OF_LIFE.build_problem("warning", ENSEMBLE, message, subject_name=subject_name)
+    return CheckResult(END_OF_LIFE, [problem], skip_reason)
 
 
 def _check_vulnerabilities(versions: list[Version], skip_reason: str) -> CheckResult:
@@ -186,10 +186,10 @@ def _check_vulnerabilities(versions: list[Version], skip_reason: str) -> CheckRe
         f"fixed in {format_version(releases.get_upgrade(version))}."
         for version, cves in affected.items()
     ]
-    finding = KNOWN_VULNERABILITIES.build_finding(
+    problem = KNOWN_VULNERABILITIES.build_problem(
         "warning",
         ENSEMBLE,
         f"{' '.join(sentences)} This is as of {releases.TABLE_DATE:%B %Y}, and ignores backported fixes.",
         subject_name=f"ZooKeeper {format_list([format_version(version) for version in affected])}",
     )
-    return CheckResult(KNOWN_VULNERABILITIES, [finding], skip_reason)
+    return CheckResult(KNOWN_VULNERABILITIES, [problem], skip_reason)

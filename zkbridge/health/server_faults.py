@@ -12,9 +12,9 @@ from zkbridge.health.server_reports import ServerReports, explain_missing_mntr, 
 from zkbridge.model.observations import FaultCounters, MetricSummary, ServerMetricsReport
 from zkbridge.model.text import format_count, format_duration
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.health import Evidence, Finding, Measurement, Severity
+from zkbridge.protocol.problems import Measurement, Problem, Severity
 
-# A finding remains active for this long after the fault last occurred.
+# A problem remains active for this long after the fault last occurred.
 WINDOW_MS = 15 * 60_000
 
 # The defaults of fsync.warningthresholdms and jvm.pause.info-threshold.ms, above which ZooKeeper logs a message.
@@ -159,18 +159,9 @@ class ServerFaultsMonitor:
             self._fingerprint = fingerprint
         return iter(self._results)
 
-    def list_evidence(self, since_ms: Ms) -> Iterator[Evidence]:
-        """For each check and server, yield the worst fault since ``since_ms``."""
-        for check in CHECKS:
-            for server_id, faults in self._servers.items():
-                recent = [occurrence for occurrence in faults.occurrences[check] if occurrence.at_ms >= since_ms]
-                if recent:
-                    at_ms, amount = max(recent, key=lambda occurrence: occurrence.amount)
-                    yield Evidence(at_ms, check.id, f"{_describe(check, server_id, amount)}.")
-
     def _evaluate_check(self, check: Check, now_ms: Ms) -> CheckResult:
-        findings = [finding for faults in self._servers.values() if (finding := _build_finding(check, faults))]
-        result = self._reports.build_result(check, findings, partial(_explain_missing_counter, check), now_ms)
+        problems = [problem for faults in self._servers.values() if (problem := _build_problem(check, faults))]
+        result = self._reports.build_result(check, problems, partial(_explain_missing_counter, check), now_ms)
         too_early = [
             server_id
             for server_id, faults in self._servers.items()
@@ -184,7 +175,7 @@ def _explain_missing_counter(check: Check, report: ServerMetricsReport) -> str:
     return explain_missing_mntr(report) or hint
 
 
-def _build_finding(check: Check, faults: _ServerFaults) -> Finding | None:
+def _build_problem(check: Check, faults: _ServerFaults) -> Problem | None:
     server_id = faults.last.server
     is_duration = check in _DURATION_CHECKS
     severity: Severity
@@ -204,9 +195,9 @@ def _build_finding(check: Check, faults: _ServerFaults) -> Finding | None:
             amount = 0 if is_window_observed else _get_total(check, faults.first) or 0
         if amount < {SLOW_FSYNC: SLOW_FSYNC_MS, JVM_PAUSES: LONG_PAUSE_MS}.get(check, 1):
             return None
-        severity = "warning" if check in (DIGEST_MISMATCHES, UNRECOVERABLE_ERRORS) else "info"
+        severity = "warning" if check in (DIGEST_MISMATCHES, UNRECOVERABLE_ERRORS) else "advice"
         period = "since it started"
-    return check.build_finding(
+    return check.build_problem(
         severity,
         server_id,
         f"{_describe(check, server_id, amount)} {period}.",

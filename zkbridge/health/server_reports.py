@@ -10,7 +10,7 @@ from zkbridge.health.check import Check, CheckResult
 from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.model.text import format_list
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.health import Finding
+from zkbridge.protocol.problems import Problem
 
 # Servers are polled every 5 s, so this tolerates two failed polls.
 MAX_REPORT_AGE_MS = 20_000
@@ -72,7 +72,7 @@ def skip_servers(result: CheckResult, server_ids: Collection[str], reason: str) 
 class ServerReports:
     """Keep the latest metrics report of each server in the ensemble.
 
-    A report is kept while its server is down, so that the findings about that server do not disappear.
+    A report is kept while its server is down, so that the problems about that server do not disappear.
 
     Attributes:
         latest: Maps each server ID to its latest report.
@@ -113,7 +113,7 @@ class ServerReports:
         )
 
     def build_result(
-        self, check: Check, findings: Sequence[Finding], explain: Callable[[ServerMetricsReport], str], now_ms: Ms
+        self, check: Check, problems: Sequence[Problem], explain: Callable[[ServerMetricsReport], str], now_ms: Ms
     ) -> CheckResult:
         """Build the result of a check. The check is marked as skipped unless there is current data from every server.
 
@@ -124,7 +124,7 @@ class ServerReports:
         gaps = {probe.member.id: self._explain_gap(probe, explain, now_ms) for probe in probes}
         return CheckResult(
             check,
-            findings,
+            problems,
             skip_reason=describe_gaps(gaps) or explain_unknown_members(probes),
             is_partial=bool(probes) and check.subject_kind == "server",
             unchecked_subjects={server_id for server_id, reason in gaps.items() if reason},

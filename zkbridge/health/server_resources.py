@@ -14,7 +14,7 @@ from zkbridge.health.trend import Trend
 from zkbridge.model.observations import CertificateValidity, ServerMetricsReport
 from zkbridge.model.text import format_bytes, format_duration
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.health import Finding, Measurement, Severity
+from zkbridge.protocol.problems import Measurement, Problem, Severity
 
 HOUR_MS = 3_600_000
 DAY_MS = 24 * HOUR_MS
@@ -22,7 +22,7 @@ DAY_MS = 24 * HOUR_MS
 MAX_ZXID_COUNTER = 0xFFFFFFFF
 ZXID_WARNING_FRACTION = 0.8
 ZXID_CRITICAL_FRACTION = 0.98
-# The counter is rounded down to a multiple of this, so that the finding does not change with every write.
+# The counter is rounded down to a multiple of this, so that the problem does not change with every write.
 ZXID_PRECISION = 1_000_000
 
 FILES_WARNING_FRACTION = 0.8
@@ -88,12 +88,12 @@ class ZxidMonitor:
         self._ensemble = ensemble
         self._epoch = 0
         self._trend = Trend()
-        self._findings: list[Finding] = []
+        self._problems: list[Problem] = []
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         probes = [probe for probe in self._ensemble.probes if probe.zxid is not None]
         if not probes:
-            yield CheckResult(ZXID_ROLLOVER, self._findings, "No server reports its zxid in response to `srvr`.")
+            yield CheckResult(ZXID_ROLLOVER, self._problems, "No server reports its zxid in response to `srvr`.")
             return
         epoch, counter = divmod(max(probe.zxid or 0 for probe in probes), MAX_ZXID_COUNTER + 1)
         if epoch != self._epoch:
@@ -101,10 +101,10 @@ class ZxidMonitor:
             self._trend.clear()
         self._trend.add(now_ms, counter)
         fraction = counter / MAX_ZXID_COUNTER
-        self._findings = []
+        self._problems = []
         # Only a leader checks for rollover (Leader.propose). On a standalone server, overflow is harmless.
         if fraction >= ZXID_WARNING_FRACTION and any(probe.mode != "standalone" for probe in probes):
-            finding = ZXID_ROLLOVER.build_finding(
+            problem = ZXID_ROLLOVER.build_problem(
                 "critical" if fraction >= ZXID_CRITICAL_FRACTION else "warning",
                 ENSEMBLE,
                 f"Epoch {epoch} has used {int(fraction * 100)}% of its transaction IDs.",
@@ -112,8 +112,8 @@ class ZxidMonitor:
                 measurement=Measurement(counter - counter % ZXID_PRECISION, "count", MAX_ZXID_COUNTER, "fixed"),
                 limit_reached_at=self._trend.estimate_limit_reached_at(MAX_ZXID_COUNTER),
             )
-            self._findings = [finding]
-        yield CheckResult(ZXID_ROLLOVER, self._findings)
+            self._problems = [problem]
+        yield CheckResult(ZXID_ROLLOVER, self._problems)
 
 
 @dataclass
@@ -139,7 +139,7 @@ class _ServerResources:
     files_thresholds: Thresholds[str] = field(
         default_factory=lambda: Thresholds(warning=FILES_WARNING_FRACTION, critical=FILES_CRITICAL_FRACTION)
     )
-    files_finding: Finding | None = None
+    files_problem: Problem | None = None
     directory: _Directory | None = None
     certificate: CertificateValidity | None = None
 
@@ -158,7 +158,7 @@ class ServerResourcesMonitor:
         server = self._servers.setdefault(report.server, _ServerResources())
         server.certificate = report.certificate
         if report.open_files is not None and report.max_files:
-            server.files_finding = _check_files(
+            server.files_problem = _check_files(
                 report.server, server.files_thresholds, report.open_files, report.max_files, report.at
             )
         if report.settings is not None and report.settings.directory_bytes is not None:
@@ -167,39 +167,39 @@ class ServerResourcesMonitor:
             del self._servers[server_id]
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
-        findings = [server.files_finding for server in self._servers.values() if server.files_finding]
-        yield self._reports.build_result(FILE_DESCRIPTORS, findings, _explain_missing_files, now_ms)
+        problems = [server.files_problem for server in self._servers.values() if server.files_problem]
+        yield self._reports.build_result(FILE_DESCRIPTORS, problems, _explain_missing_files, now_ms)
         yield self._check_directories(now_ms)
-        findings = [
-            finding
+        problems = [
+            problem
             for server_id, server in self._servers.items()
-            for finding in _check_certificate(CERTIFICATE_EXPIRY, server_id, server.certificate, now_ms)
+            for problem in _check_certificate(CERTIFICATE_EXPIRY, server_id, server.certificate, now_ms)
         ]
-        yield self._reports.build_result(CERTIFICATE_EXPIRY, findings, _explain_missing_certificate, now_ms)
+        yield self._reports.build_result(CERTIFICATE_EXPIRY, problems, _explain_missing_certificate, now_ms)
         # Without a client certificate, the check does not apply.
         if self._client_certificate is not None:
-            findings = _check_certificate(CLIENT_CERTIFICATE_EXPIRY, ENSEMBLE, self._client_certificate, now_ms)
-            yield CheckResult(CLIENT_CERTIFICATE_EXPIRY, findings)
+            problems = _check_certificate(CLIENT_CERTIFICATE_EXPIRY, ENSEMBLE, self._client_certificate, now_ms)
+            yield CheckResult(CLIENT_CERTIFICATE_EXPIRY, problems)
 
     def _check_directories(self, now_ms: Ms) -> CheckResult:
         directories = {server_id: server.directory for server_id, server in self._servers.items() if server.directory}
-        findings = [
-            finding
+        problems = [
+            problem
             for server_id, directory in directories.items()
-            for finding in _check_directory(server_id, directory)
+            for problem in _check_directory(server_id, directory)
         ]
-        result = self._reports.build_result(DATA_DIRECTORY_GROWTH, findings, _explain_missing_size, now_ms)
+        result = self._reports.build_result(DATA_DIRECTORY_GROWTH, problems, _explain_missing_size, now_ms)
         too_early = [server_id for server_id, directory in directories.items() if not directory.is_purging_known]
         return skip_servers(result, too_early, _NO_PURGE_YET)
 
 
 def _check_files(
     server_id: str, thresholds: Thresholds[str], open_files: int, max_files: int, at_ms: Ms
-) -> Finding | None:
+) -> Problem | None:
     rating = thresholds.rate({server_id: open_files / max_files}, at_ms).get(server_id)
     if rating is None:
         return None
-    return FILE_DESCRIPTORS.build_finding(
+    return FILE_DESCRIPTORS.build_problem(
         rating.severity,
         server_id,
         f"Server {server_id} uses {open_files:,} of its {max_files:,} file descriptors.",
@@ -228,26 +228,26 @@ def _update_directory(directory: _Directory | None, size_bytes: int, at_ms: Ms) 
     return directory
 
 
-def _check_directory(server_id: str, directory: _Directory) -> list[Finding]:
+def _check_directory(server_id: str, directory: _Directory) -> list[Problem]:
     growth_bytes = directory.size_bytes - directory.baseline_bytes
     has_grown = growth_bytes >= MIN_DIRECTORY_GROWTH_BYTES
     severity: Severity
     if has_grown and directory.age_ms >= MAX_PURGE_INTERVAL_MS:
         severity = "warning"
     elif not directory.was_purged and (has_grown or directory.size_bytes >= LARGE_DIRECTORY_BYTES):
-        severity = "info"
+        severity = "advice"
     else:
         return []
     message = f"Server {server_id} stores {format_bytes(directory.size_bytes)} of snapshots or transaction logs."
     if has_grown:
         message += f" They grew by {format_bytes(growth_bytes)} in {format_duration(directory.age_ms)} without a purge."
     measurement = Measurement(directory.size_bytes, "bytes")
-    return [DATA_DIRECTORY_GROWTH.build_finding(severity, server_id, message, measurement=measurement)]
+    return [DATA_DIRECTORY_GROWTH.build_problem(severity, server_id, message, measurement=measurement)]
 
 
 def _check_certificate(
     check: Check, subject: str, certificate: CertificateValidity | None, now_ms: Ms
-) -> list[Finding]:
+) -> list[Problem]:
     if certificate is None or certificate.expires_at - now_ms > CERTIFICATE_WARNING_MS:
         return []
     remaining_ms = certificate.expires_at - now_ms
@@ -256,11 +256,11 @@ def _check_certificate(
     is_own = check is CLIENT_CERTIFICATE_EXPIRY
     name = "Zooscope's client certificate" if is_own else f"The certificate of server {subject}"
     date = datetime.fromtimestamp(certificate.expires_at / 1000, UTC)
-    finding = check.build_finding(
+    problem = check.build_problem(
         "critical" if is_critical else "warning",
         subject,
         f"{name} {'expires' if remaining_ms > 0 else 'expired'} on {date:%Y-%m-%d at %H:%M} UTC.",
         subject_name="Zooscope" if is_own else "",
         limit_reached_at=certificate.expires_at,
     )
-    return [finding]
+    return [problem]

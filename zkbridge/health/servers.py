@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.health.check import Monitor
-from zkbridge.health.incidents import IncidentLog, SessionExpiries
 from zkbridge.health.quorum import QuorumMonitor
 from zkbridge.health.server_configuration import ServerConfigurationMonitor
 from zkbridge.health.server_faults import ServerFaultsMonitor
@@ -23,9 +22,7 @@ class ServerChecks:
         quorum = QuorumMonitor(ensemble, expects_startup=context.profile.is_managed)
         faults = ServerFaultsMonitor(reports)
         resources = ServerResourcesMonitor(reports)
-        expiries = SessionExpiries(sessions.registry)
         self.reports = reports
-        self.incident_log = IncidentLog(ensemble, sessions.registry, quorum, faults, expiries)
         self.monitors: list[Monitor] = [
             quorum,
             ZxidMonitor(ensemble),
@@ -39,11 +36,7 @@ class ServerChecks:
             reports.add(report)
             faults.add_report(report)
             resources.add_report(report)
-            expiries.add_report(report)
 
         inputs = context.inputs
         inputs.server_metrics.connect(on_report)
         inputs.client_certificate.connect(resources.set_client_certificate)
-        inputs.transactions.connect(
-            lambda transactions, chroot, now_ms: expiries.add_transactions(transactions, now_ms)
-        )

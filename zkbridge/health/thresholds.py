@@ -10,19 +10,19 @@ from dataclasses import dataclass, field
 from heapq import nlargest
 from typing import Generic, NamedTuple, TypeVar
 
-from zkbridge.health.check import MAX_FINDINGS_PER_CHECK
+from zkbridge.health.check import MAX_PROBLEMS_PER_CHECK
 from zkbridge.health.trend import Trend
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.health import Severity
+from zkbridge.protocol.problems import Severity
 
 Subject = TypeVar("Subject", bound=Hashable)
 
-# A finding is "overtaken" when it is no longer among the `MAX_FINDINGS_PER_CHECK` worst findings. It is still reported,
-# so that its alert does not resolve by mistake. This is the maximum number of overtaken findings to report.
-MAX_OVERTAKEN_FINDINGS = 30
+# A problem is "overtaken" when it is no longer among the `MAX_PROBLEMS_PER_CHECK` worst problems. It is still reported,
+# so that its alert does not resolve by mistake. This is the maximum number of overtaken problems to report.
+MAX_OVERTAKEN_PROBLEMS = 30
 
 # To limit the work per check, only this many of the largest subjects are rated, plus any that are already tracked.
-MAX_RATED_SUBJECTS = 5 * MAX_FINDINGS_PER_CHECK
+MAX_RATED_SUBJECTS = 5 * MAX_PROBLEMS_PER_CHECK
 
 # A subject keeps its severity until its value falls below this fraction of the threshold. This prevents flapping.
 RECOVERY_FRACTION = 0.95
@@ -66,15 +66,15 @@ class Thresholds(Generic[Subject]):
         def get_rank(subject: Subject) -> tuple[bool, float]:
             """Rank the subjects with the highest severity first.
 
-            Subjects that are already tracked get a small bonus, which keeps the list of findings stable.
+            Subjects that are already tracked get a small bonus, which keeps the list of problems stable.
             """
             fraction = fractions[subject]
             return fraction >= highest_threshold, fraction / (RECOVERY_FRACTION if subject in self._states else 1)
 
-        worst = nlargest(MAX_FINDINGS_PER_CHECK, fractions, key=get_rank)
+        worst = nlargest(MAX_PROBLEMS_PER_CHECK, fractions, key=get_rank)
         reported = [subject for subject, state in self._states.items() if state.threshold and subject in fractions]
         overtaken = nlargest(
-            MAX_OVERTAKEN_FINDINGS, (subject for subject in reported if subject not in worst), key=get_rank
+            MAX_OVERTAKEN_PROBLEMS, (subject for subject in reported if subject not in worst), key=get_rank
         )
         self._states = {subject: self._states.get(subject) or _SubjectState() for subject in worst + overtaken}
         ratings = {}

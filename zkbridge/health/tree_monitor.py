@@ -7,7 +7,7 @@ from dataclasses import replace
 from heapq import nlargest
 from typing import TypeVar
 
-from zkbridge.health.check import MAX_FINDINGS_PER_CHECK, Check, CheckResult, format_path, shorten_path
+from zkbridge.health.check import MAX_PROBLEMS_PER_CHECK, Check, CheckResult, format_path, shorten_path
 from zkbridge.health.growth import MIN_DURATION_MS, GrowthTracker
 from zkbridge.health.quotas import QuotaCheck
 from zkbridge.health.thresholds import Thresholds
@@ -28,7 +28,7 @@ from zkbridge.model.text import format_count, format_duration
 from zkbridge.model.transaction_size import close_session_bytes
 from zkbridge.model.znode import STAT, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
-from zkbridge.protocol.health import Finding, Measurement, Unit
+from zkbridge.protocol.problems import Measurement, Problem, Unit
 from zkbridge.protocol.topics import MAX_PATH_DEPTH
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
@@ -67,7 +67,7 @@ TOO_EARLY_REASON = f"Needs {format_duration(MIN_DURATION_MS)} of observation."
 
 
 class TreeMonitor:
-    """Keep a `TreeIndex` and a `GrowthTracker` up to date, and turn them into findings.
+    """Keep a `TreeIndex` and a `GrowthTracker` up to date, and turn them into problems.
 
     Args:
         get_session_name: Returns the name of a session's client, or ''.
@@ -118,7 +118,7 @@ class TreeMonitor:
         if self._index.is_complete:
             self._results = self._run_checks(now_ms)
         if skip_reason:
-            return [CheckResult(result.check, result.findings, skip_reason) for result in self._results]
+            return [CheckResult(result.check, result.problems, skip_reason) for result in self._results]
         return [self._mark_if_partial(result) for result in self._results]
 
     def _run_checks(self, now_ms: Ms) -> list[CheckResult]:
@@ -166,7 +166,7 @@ class TreeMonitor:
             return replace(result, skip_reason=UNREADABLE_REASON, is_partial=True)
         return result
 
-    def _check_data_sizes(self, now_ms: Ms) -> Iterator[Finding]:
+    def _check_data_sizes(self, now_ms: Ms) -> Iterator[Problem]:
         limit = self._context.limits.packet_bytes
         lengths = self._data_thresholds.select(self._index.data_lengths)
         is_limit_disproved = limit.source == "assumed" and max(lengths.values(), default=0) > limit.value
@@ -180,7 +180,7 @@ class TreeMonitor:
             if is_limit_disproved:
                 severity = "warning"
                 message += " The servers have accepted more than the default limit. Set `jute_maxbuffer`."
-            yield ZNODE_DATA_SIZE.build_finding(
+            yield ZNODE_DATA_SIZE.build_problem(
                 severity,
                 path,
                 message,
@@ -188,9 +188,9 @@ class TreeMonitor:
                 limit_reached_at=rating.limit_reached_at,
             )
 
-    def _check_child_lists(self, now_ms: Ms) -> list[Finding]:
+    def _check_child_lists(self, now_ms: Ms) -> list[Problem]:
         list_sizes = self._child_list_thresholds.select(self._index.child_lists.large)
-        return _build_znode_findings(
+        return _build_znode_problems(
             CHILD_LIST_SIZE,
             self._child_list_thresholds,
             {path: size + REPLY_OVERHEAD_BYTES for path, size in list_sizes.items()},
@@ -203,8 +203,8 @@ class TreeMonitor:
             now_ms,
         )
 
-    def _check_sequence_counters(self, now_ms: Ms) -> list[Finding]:
-        return _build_znode_findings(
+    def _check_sequence_counters(self, now_ms: Ms) -> list[Problem]:
+        return _build_znode_problems(
             SEQUENCE_COUNTER,
             self._sequence_thresholds,
             self._sequence_thresholds.select(self._index.sequence_numbers),
@@ -214,8 +214,8 @@ class TreeMonitor:
             now_ms,
         )
 
-    def _check_depths(self, now_ms: Ms) -> list[Finding]:
-        return _build_znode_findings(
+    def _check_depths(self, now_ms: Ms) -> list[Problem]:
+        return _build_znode_problems(
             TREE_DEPTH,
             self._depth_thresholds,
             {branch: max(depths.values()) for branch, depths in self._index.deep_branches.items()},
@@ -225,7 +225,7 @@ class TreeMonitor:
             now_ms,
         )
 
-    def _check_sessions(self, now_ms: Ms) -> Iterator[Finding]:
+    def _check_sessions(self, now_ms: Ms) -> Iterator[Problem]:
         if not self._context.limits.close_session_txn:
             return
         limit = self._context.limits.transaction_bytes
@@ -236,7 +236,7 @@ class TreeMonitor:
             name = self._get_session_name(session_id)
             paths = self._tree.owners[session]
             example_parent = parent_of(next(iter(paths)))
-            yield SESSION_CLOSE_SIZE.build_finding(
+            yield SESSION_CLOSE_SIZE.build_problem(
                 rating.severity,
                 session_id,
                 f"{name or f'Session {session_id}'} owns {format_count(len(paths), 'ephemeral znode')}, for example "
@@ -248,9 +248,9 @@ class TreeMonitor:
                 sources=Sources.of([shorten_path(example_parent)]) | self._get_name_sources(session_id),
             )
 
-    def _check_growth(self) -> Iterator[Finding]:
+    def _check_growth(self) -> Iterator[Problem]:
         existing = [growth for growth in self._growth.growing if growth.path in self._tree]
-        for path, znodes, duration_ms, writer in nlargest(MAX_FINDINGS_PER_CHECK, existing, key=lambda row: row.znodes):
+        for path, znodes, duration_ms, writer in nlargest(MAX_PROBLEMS_PER_CHECK, existing, key=lambda row: row.znodes):
             duration = format_duration(round(duration_ms / 60_000) * 60_000)
             message = f"{format_path(path)} has grown steadily, by {znodes:,} znodes in {duration}."
             sources = Sources.of([shorten_path(path)])
@@ -260,7 +260,7 @@ class TreeMonitor:
                 client = f"{name} (session {session_id})" if name else f"session {session_id}"
                 message += f" Most of the recent ones were created by {client}."
                 sources |= self._get_name_sources(session_id)
-            yield SUBTREE_GROWTH.build_finding(
+            yield SUBTREE_GROWTH.build_problem(
                 "warning", path, message, measurement=Measurement(znodes, "count"), sources=sources
             )
 
@@ -269,7 +269,7 @@ def _to_fractions(values: Mapping[Subject, int], limit: Limit) -> dict[Subject, 
     return {subject: value / limit.value for subject, value in values.items()}
 
 
-def _build_znode_findings(
+def _build_znode_problems(
     check: Check,
     thresholds: Thresholds[Path],
     values: Mapping[Path, int],
@@ -277,10 +277,10 @@ def _build_znode_findings(
     limit: Limit,
     describe: Callable[[Path, int], str],
     now_ms: Ms,
-) -> list[Finding]:
-    """Build a finding for each value that has reached a threshold. ``describe`` returns the text after the path."""
+) -> list[Problem]:
+    """Build a problem for each value that has reached a threshold. ``describe`` returns the text after the path."""
     return [
-        check.build_finding(
+        check.build_problem(
             rating.severity,
             path,
             f"{format_path(path)} {describe(path, values[path])}",

@@ -46,8 +46,8 @@ RECORDED_TOPICS: tuple[str, ...] = (
 # different znode, at least one of these topics changes.
 NAMING_TOPICS = frozenset({"groups", "sessions"})
 
-# Maps each topic that lists events or findings to the field that holds them.
-EVENT_FIELDS = {"summary": "entries", "activity": "bursts", "timeline": "events", "health": "findings"}
+# Maps each topic that lists events to the field that holds them.
+EVENT_FIELDS = {"summary": "entries", "activity": "bursts", "timeline": "events"}
 
 # Each group (such as an election or a lock) has its own diagram. If the number of groups other than the main group
 # exceeds this limit, only the main diagram is recorded. The limit must be less than the number of diagrams that
@@ -465,15 +465,15 @@ class FrameRecorder:
 
 
 def _list_event_sources(topic_key: str, value: Json) -> Iterator[str]:
-    """Yield the znodes from which the events or findings in a topic's value are derived.
+    """Yield the znodes from which the events or problems in a topic's value are derived.
 
     An event remains in the topic's value after the segment in which it happened has ended, and even after a restart.
     Its znodes must therefore be listed again for every new segment.
     """
-    if topic_key not in EVENT_FIELDS:
-        return
-    causes = (cause for incident in value.get("incidents", ()) for cause in incident.get("possible_causes", ()))
-    for event in (*value.get(EVENT_FIELDS[topic_key], {}).values(), *causes):
+    records = [*value.get("problems", ()), *value.get("advice", ())] if topic_key == "health" else []
+    if topic_key in EVENT_FIELDS:
+        records += value.get(EVENT_FIELDS[topic_key], {}).values()
+    for event in records:
         sources = event.get("sources") or {}
         yield from map(parent_of, sources.get("paths", ()))
         yield from sources.get("data", ())

@@ -8,7 +8,6 @@ import time
 
 from zkbridge.launcher.readiness import follow_status
 from zkbridge.launcher.site import DATABASE_VARIABLE, BridgeSpec, Site
-from zkbridge.model.text import format_count
 from zkbridge.protocol.status import SERVED_STATES, MirrorStatus, Status
 
 # A status message that recurs within this time is printed again only if the state or the number of critical findings
@@ -112,11 +111,11 @@ class StatusFilter:
             if now_seconds - seen_seconds < DEDUPLICATION_WINDOW_SECONDS
         }
         is_duplicate = message == self._last_message or message in self._last_seen_seconds
-        has_changed = (status.state, status.critical_findings) != (self._reported_state, self._reported_finding_count)
+        has_changed = (status.state, status.health) != (self._reported_state, self._reported_finding_count)
         is_new = has_changed or not is_duplicate
         self._last_seen_seconds[message] = now_seconds
         self._reported_state = status.state
-        self._reported_finding_count = status.critical_findings
+        self._reported_finding_count = status.health
         self._last_message = message
         return message if is_new else None
 
@@ -143,6 +142,6 @@ def format_status(status: Status) -> str:
         "no-quorum": "the ensemble has no quorum",
         "data-directory": "serving a data directory",
     }[status.state]
-    if status.critical_findings:
-        summary += f", {format_count(status.critical_findings, 'critical finding')} (see the Health page)"
+    if status.health == "critical":
+        summary += ", critical problems (see the Health page)"
     return summary + problem

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from zkbridge.protocol.clusters import DEFAULT_JUTE_MAXBUFFER_BYTES, Cluster
-from zkbridge.protocol.health import LimitSource
+from zkbridge.protocol.problems import LimitSource
 
 # The minimum for jute.maxbuffer.extrasize. ZooKeeper's BinaryInputArchive raises a lower setting to this value.
 MIN_EXTRA_SIZE_BYTES = 1_024

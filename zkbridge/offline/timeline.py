@@ -102,7 +102,7 @@ class Timeline:
         stop = min(start + FRAMES_PER_SEGMENT, end_index)
         begin_ms = times_ms[start]
         end_ms = times_ms[stop] if stop < end_index else last_ms + 1
-        frames = [{"at": begin_ms, "topic": "status", "data": msgspec.structs.replace(status, critical_findings=0)}]
+        frames = [{"at": begin_ms, "topic": "status", "data": msgspec.structs.replace(status, health="unknown")}]
         for index in range(start, stop):
             patch = {"zxid": format_hex(self._zxids[index]), "znodes": self._znode_counts[index]}
             frames.append({"at": times_ms[index], "topic": "status", "patch": patch})

@@ -15,9 +15,9 @@ from zkbridge.protocol import (
     classroom,
     editing,
     ensemble,
-    health,
     history,
     lab,
+    problems,
     recording,
     scenarios,
     search,
@@ -142,10 +142,11 @@ ENSEMBLE_RESTART = _declare("ensemble.restart", ensemble.RestartServers, ensembl
 ENSEMBLE_ACCEPT = _declare("ensemble.accept", Request, Message, "ensemble.accept")
 
 # Health checks
-HEALTH_SILENCE = _declare("health.silence", health.SilenceFinding, health.Silence, "health.silence")
-HEALTH_UNSILENCE = _declare("health.unsilence", health.UnsilenceFinding, Message, "health.silence")
-HEALTH_SCAN = _declare("health.scan", health.ScanRequest, health.Scan, "health.scan")
-HEALTH_SCAN_CANCEL = _declare("health.scan.cancel", health.ScanRequest, health.Scan, "health.scan")
+HEALTH_SILENCE = _declare("health.silence", problems.SilenceProblem, problems.Silence, "health.silence")
+HEALTH_UNSILENCE = _declare("health.unsilence", problems.UnsilenceProblem, Message, "health.silence")
+HEALTH_SCAN = _declare("health.scan", problems.ScanRequest, problems.Scan, "health.scan")
+HEALTH_SCAN_CANCEL = _declare("health.scan.cancel", problems.ScanRequest, problems.Scan, "health.scan")
+INCIDENTS_READ = _declare("incidents.read", problems.ReadIncidents, problems.Incidents)
 
 # Alerts
 ALERTS_READ = _declare("alerts.read", Request, alerts.AlertRules)
@@ -266,7 +267,7 @@ PROBLEM_STATUS: dict[str, int] = {
     "no-such-job": 404,
     "no-such-token": 404,
     "no-such-session": 404,
-    "no-such-finding": 404,
+    "no-such-problem": 404,
     "no-such-application": 404,
     "no-recording": 404,
     "bad-path": 400,

@@ -58,7 +58,7 @@ TOPICS: dict[str, type[Message]] = {
 FIELDS: dict[type[Message], str] = {
     status.Status: (
         "state since cluster epoch lab zxid server session timeout znodes rate rates read transactions overhead"
-        " stale_since critical_findings data_directory"
+        " stale_since health data_directory"
     ),
     status.DataDirectory: "zxid at",
     status.Overhead: "watches requests received_bytes checked mismatches last_mismatch_at",

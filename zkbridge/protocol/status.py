@@ -6,6 +6,7 @@ from typing import Literal
 
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms
+from zkbridge.protocol.problems import HealthStatus
 
 MirrorStatus = Literal["connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "data-directory"]
 """The state of the bridge's copy of the tree.
@@ -107,6 +108,6 @@ class Status(Message, frozen=True):
     If the bridge started during the outage, it has no tree and ``znodes`` is 0. This field and ``zxid`` then give the
     point at which the recorded history ends.
     """
-    critical_findings: int = 0
-    """The number of critical findings that are not silenced."""
+    health: HealthStatus = "unknown"
+    """The ``status`` of the ``health`` topic."""
     data_directory: DataDirectory | None = None
