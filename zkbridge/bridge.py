@@ -9,22 +9,21 @@ import asyncio
 import signal
 import time
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Protocol
 
-from zkbridge.alerts.feature import AlertsFeature
-from zkbridge.alerts.notifier import MonitoringConfig
 from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.health.feature import HealthFeature
+from zkbridge.history.charts import ChartSampler
 from zkbridge.history.feature import HistoryFeature
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.limits import ServerLimits
 from zkbridge.narrative.feature import EventsFeature
+from zkbridge.notifications.feature import NotificationConfig, NotificationsFeature
 from zkbridge.overview.feature import OverviewFeature
-from zkbridge.protocol.alert_rules import DEFAULT_RULES, Rule
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.clusters import Bridges
 from zkbridge.protocol.frames import Hello
@@ -59,7 +58,7 @@ class BridgeConfig:
     hidden: PathFilter = NO_FILTER
     limits: ServerLimits = field(default_factory=ServerLimits)
     allow_changes: bool = False
-    monitoring: MonitoringConfig = field(default_factory=MonitoringConfig)
+    notifications: NotificationConfig = field(default_factory=NotificationConfig)
     history: HistoryConfig = field(default_factory=HistoryConfig)
     tracing_proxy: ProxyConfig | None = None
     remote: Bridges | None = None
@@ -72,7 +71,7 @@ class Features:
     within each `zkbridge.runtime.signals.Phase`, a feature that was constructed earlier receives a signal earlier.
     """
 
-    def __init__(self, context: Context, alert_rules: Mapping[str, Rule] = DEFAULT_RULES) -> None:
+    def __init__(self, context: Context) -> None:
         self.context = context
         self.events = EventsFeature(context)
         self.znodes = ZnodesFeature(context, self.events)
@@ -80,8 +79,9 @@ class Features:
         self.tracing = TracingFeature(context, self.events)
         self.sessions = SessionsFeature(context, self.events, self.ensemble)
         self.health = HealthFeature(context, self.events, self.ensemble, self.sessions)
-        self.alerts = AlertsFeature(context, self.events, self.ensemble, self.sessions, self.health, alert_rules)
-        self.history = HistoryFeature(context, self.events, self.znodes, self.ensemble, self.sessions, self.alerts)
+        self.notifications = NotificationsFeature(context, self.health)
+        self.charts = ChartSampler(context, self.ensemble, self.sessions)
+        self.history = HistoryFeature(context, self.events, self.znodes, self.ensemble, self.sessions)
         self.overview = OverviewFeature(context, self.events, self.ensemble, self.sessions, self.tracing)
 
     def attach(self, services: Services, config: BridgeConfig) -> None:
@@ -100,7 +100,7 @@ class Features:
         self.tracing.attach(services, config.tracing_proxy)
         self.sessions.attach(services)
         self.health.attach(services, records)
-        self.alerts.attach(services, config.monitoring, database, records)
+        self.charts.attach(services, records)
         self.history.attach(services, database, self.znodes.published.values)
         self.overview.attach(services, records)
 
@@ -134,7 +134,7 @@ class Bridge:
             cpu_clock=time.thread_time,
         )
         create_connection = extension.create_connection if extension else Connection
-        self.features = Features(context, config.monitoring.rules)
+        self.features = Features(context)
         self.services = Services(
             create_connection(context, config.connection, clock), Dispatcher(allow_changes=config.allow_changes)
         )

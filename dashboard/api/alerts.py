@@ -1,4 +1,4 @@
-"""/api/alerts: list, replace and test alert rules."""
+"""/api/alerts: list, replace and test alert rules, and test receivers."""
 
 from typing import Annotated, Any
 
@@ -10,7 +10,7 @@ from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge, run_action
 from dashboard.api.schemas import protocol_response
-from zkbridge.protocol.alerts import AlertRules, RuleTestResult
+from zkbridge.protocol.alerts import AlertRules, ReceiverTestResult, RuleTestResult
 
 router = Router(tags=["alerts"])
 
@@ -34,6 +34,12 @@ class RuleTestRequest(Schema):
     rule: RuleDefinition
     # Whether to send a test notification to the rule's receivers.
     send: bool = False
+
+
+class ReceiverTestRequest(Schema):
+    model_config = ConfigDict(extra="forbid", strict=True)
+
+    receiver: Annotated[str, Field(min_length=1, max_length=60)]
 
 
 @router.get("", summary="List alert rules", openapi_extra=protocol_response(AlertRules))
@@ -62,3 +68,10 @@ async def test_rule(request: ApiRequest, body: RuleTestRequest) -> HttpResponse:
         return await run_action(request, "alerts.test", audit_target=body.name, **body.model_dump())
     await permissions.require(request.auth, PERMISSION)
     return JsonResponse(await query_bridge(request, "alerts.test", body.model_dump()))
+
+
+@router.post(
+    "/notify", summary="Send a test notification", openapi_extra=protocol_response(ReceiverTestResult, is_action=True)
+)
+async def test_receiver(request: ApiRequest, body: ReceiverTestRequest) -> HttpResponse:
+    return await run_action(request, "alerts.notify", audit_target=body.receiver, receiver=body.receiver)

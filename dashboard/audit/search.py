@@ -22,6 +22,7 @@ ACTIONS = (
     *WORKLOAD_METHODS,
     *(name for name in COMMANDS if name.startswith("classroom.")),
     "alerts.test",
+    "alerts.notify",
     "health.unsilence",
     "health.scan.cancel",
     "user.create",

@@ -15,13 +15,12 @@ from msgspec.structs import replace
 
 from dashboard.core import clusters
 from dashboard.management.base import ZooscopeCommand, check_environment
-from zkbridge.alerts import apprise
-from zkbridge.alerts.notifier import MonitoringConfig
 from zkbridge.launcher import options, run_dir, site
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.model import connect_string
 from zkbridge.model.observations import format_address
-from zkbridge.protocol.alert_rules import DEFAULT_RULES
+from zkbridge.notifications import receivers
+from zkbridge.notifications.feature import NotificationConfig
 from zkbridge.protocol.clusters import (
     DEFAULT_HISTORY_SIZE_MB,
     DEFAULT_JUTE_MAXBUFFER_BYTES,
@@ -281,13 +280,12 @@ def read_clusters(*, config: str, zookeeper: str, **cluster_options: Any) -> tup
     return file, selected
 
 
-def build_monitoring_config(cluster: Cluster) -> MonitoringConfig:
+def build_notification_config(cluster: Cluster) -> NotificationConfig:
     """Build a bridge's settings for alerts.
 
     Raises:
         SettingError: The webhook URL or the notification URLs are unreadable or invalid.
     """
-    rules = DEFAULT_RULES if cluster.alerts is None else cluster.alerts
     webhook = cluster.webhook
     url = webhook.url if webhook is not None else ""
     if webhook is not None and webhook.url_env:
@@ -295,7 +293,7 @@ def build_monitoring_config(cluster: Cluster) -> MonitoringConfig:
         if not is_valid_url(url):
             raise SettingError("webhook.url_env", f"{webhook.url_env} must be an http:// or https:// URL.")
     apprise_targets = _read_apprise_targets(cluster.notifications) if cluster.notifications is not None else ()
-    return MonitoringConfig(cluster.name, rules, url, apprise_targets, cluster.election_path)
+    return NotificationConfig(cluster.name, cluster.alerts, (), url, apprise_targets, cluster.election_path)
 
 
 def build_history_config(cluster: Cluster, data_dir: str) -> HistoryConfig:
@@ -309,13 +307,13 @@ def build_history_config(cluster: Cluster, data_dir: str) -> HistoryConfig:
     return HistoryConfig(directory, cluster.history_size_mb * 1_000_000, cluster.history_retention_days)
 
 
-def _read_apprise_targets(notifications: Notifications) -> tuple[apprise.AppriseTarget, ...]:
+def _read_apprise_targets(notifications: Notifications) -> tuple[receivers.AppriseTarget, ...]:
     """Read the notification URLs from their variable or file, or raise `SettingError`."""
     if notifications.urls_env:
         lines = secret_files.read_secret_variable("notifications.urls_env", notifications.urls_env, os.environ).split()
     else:
         lines = secret_files.read_text_file("notifications.urls_file", notifications.urls_file).splitlines()
-    return tuple(apprise.AppriseTarget.parse(line) for line in lines if line.strip() and not line.startswith("#"))
+    return tuple(receivers.AppriseTarget.parse(line) for line in lines if line.strip() and not line.startswith("#"))
 
 
 def check_history_dir(cluster: Cluster) -> None:
@@ -340,11 +338,11 @@ def validate_cluster(cluster: Cluster, file: str) -> None:
     """Raise `ConfigError` if a setting is unusable. ``file`` is the configuration file to name in the message."""
     validate_connection(cluster, file)
     with _locate_errors(cluster, file):
-        monitoring_config = build_monitoring_config(cluster)
+        notification_config = build_notification_config(cluster)
         if cluster.notifications is not None:
             try:
-                apprise.validate_targets(monitoring_config.apprise_targets)
-            except apprise.InvalidTargetsError as error:
+                receivers.validate_targets(notification_config.apprise_targets)
+            except receivers.InvalidTargetsError as error:
                 key = "urls_env" if cluster.notifications.urls_env else "urls_file"
                 raise SettingError(f"notifications.{key}", str(error)) from None
         check_history_dir(cluster)

@@ -190,21 +190,16 @@ def _add_health(metrics: _MetricBuilder, cluster: str, health: Health) -> None:
 
 
 def _add_alerts(metrics: _MetricBuilder, cluster: str, alerts: dict[str, Any]) -> None:
-    firing = Counter(alert["rule"] for alert in alerts.get("firing", {}).values())
-    for name, rule in alerts.get("rules", {}).items():
-        help_text = "Firing alerts, by rule."
-        metrics.gauge("alerts_firing", help_text, firing[name], cluster=cluster, alert=name, severity=rule["severity"])
     sender = alerts.get("sender")
-    help_text = "Whether this instance is the elected alert sender."
-    is_sender = float(sender == "this") if sender in ("this", "another", "nobody") else None
-    metrics.gauge("alerts_sender", help_text, is_sender, cluster=cluster)
-    for name, receiver in (("webhook", "the webhook"), ("notifications", "Apprise receivers")):
-        delivery = alerts.get(name, {})
-        is_up = {"ok": 1.0, "failing": 0.0}.get(delivery.get("state", ""))
-        help_text = f"Whether the last delivery to {receiver} succeeded."
-        metrics.gauge(f"{name}_up", help_text, is_up, cluster=cluster)
-        help_text = f"Notifications queued for {receiver}."
-        metrics.gauge(f"{name}_queued", help_text, delivery.get("queued", 0) if delivery else None, cluster=cluster)
+    help_text = "Whether this instance is the elected sender of notifications."
+    metrics.gauge("alerts_sender", help_text, {"this": 1.0, "another": 0.0}.get(sender or ""), cluster=cluster)
+    for receiver, delivery in alerts.get("receivers", {}).items():
+        labels = {"cluster": cluster, "receiver": receiver}
+        is_up = {"ok": 1.0, "failing": 0.0}.get(delivery["state"])
+        metrics.gauge("receiver_up", "Whether the last delivery to the receiver succeeded.", is_up, **labels)
+        metrics.gauge("receiver_queued", "Notifications queued for the receiver.", delivery.get("queued", 0), **labels)
+        help_text = "Notifications that were dropped since the bridge started."
+        metrics.gauge("receiver_dropped", help_text, delivery.get("dropped", 0), **labels)
 
 
 def _split_zxid(text: str) -> tuple[int | None, int | None]:

@@ -6,7 +6,7 @@ process of the lab, and a "topic" is a value that browsers subscribe to.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from zkbridge.bridge import Features
@@ -19,7 +19,6 @@ from zkbridge.model.observations import ClientConnection, Member, Probe, Session
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.znode import Znode, join, parent_of
 from zkbridge.narrative.sentence import format_plain
-from zkbridge.protocol.alert_rules import DEFAULT_RULES, Rule
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.narrative import Summary, SummaryEntry, Timeline
@@ -35,9 +34,7 @@ TICK_MS = 1_000
 class SimulatedCluster:
     """Simulate a lab with three servers, in which server 2 is the leader."""
 
-    def __init__(
-        self, *, lab: bool = True, live: bool = True, rules: Mapping[str, Rule] = DEFAULT_RULES, now: float = START_MS
-    ) -> None:
+    def __init__(self, *, lab: bool = True, live: bool = True, now: float = START_MS) -> None:
         self.now = now
         self.zxid = 0x500000000
         self.last_probe_ms = 0.0
@@ -50,7 +47,7 @@ class SimulatedCluster:
         self.context = context
         self.inputs = context.inputs
         self.topics = context.topics
-        self.features = Features(context, rules)
+        self.features = Features(context)
         if lab:
             self.lab = LabFeature(self.features, lab_info)
         self.scenarios = Scenarios({}, [])

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import msgspec
-
 from zkbridge.alerts.deduplication import AlertSnapshot
 from zkbridge.alerts.store import STATE_NAME
+
 from zkbridge.storage.database import DATABASE_FILE, read_state
 
 

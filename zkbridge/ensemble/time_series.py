@@ -239,6 +239,17 @@ class TimeSeries:
             has_older_data=has_older_data,
         )
 
+    def read(self, since_ms: Ms, until_ms: Ms) -> Charts:
+        """Return the rows that overlap a time range, at the best resolution that reaches back to its start."""
+        charts = self.value(next((span for span, ring in self.rings.items() if ring.start_ms <= since_ms), SPANS[-1]))
+        rows = {
+            key: row for key, row in charts.rows.items() if since_ms - charts.step < int(key) * charts.step <= until_ms
+        }
+        has_older_data = any(ring.has_row_before(since_ms) for ring in self.rings.values())
+        return msgspec.structs.replace(
+            charts, length=int(until_ms - since_ms), rows=rows, has_older_data=has_older_data
+        )
+
 
 def _create_collection(span: str, ring: BucketRing, clock: Callable[[], Ms]) -> Collection[Row]:
     return Collection(

@@ -10,7 +10,6 @@ import contextlib
 from collections.abc import Collection
 from functools import partial
 
-from zkbridge.alerts.feature import AlertsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.history.change_recorder import ChangeRecorder
 from zkbridge.history.frame_recorder import FrameRecorder
@@ -51,7 +50,6 @@ class HistoryFeature:
         znodes: ZnodesFeature,
         ensemble: EnsembleFeature,
         sessions: SessionsFeature,
-        alerts: AlertsFeature,
     ) -> None:
         self._context = context
         self._events = events
@@ -59,7 +57,7 @@ class HistoryFeature:
         self._ensemble = ensemble
         self._sessions = sessions
         self._has_read_tree = False
-        self.markers = MarkerCollector(events.correlator, alerts.monitor.alerts)
+        self.markers = MarkerCollector(events.correlator)
         context.inputs.revocation.connect(self._on_revocation)
 
     def attach(self, services: Services, database: Database, values: TopicCache) -> None:

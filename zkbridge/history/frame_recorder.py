@@ -38,7 +38,7 @@ from zkbridge.storage.directory import StorageError
 
 # Every viewer can read the recording, so it must not include the ``security`` topic.
 RECORDED_TOPICS: tuple[str, ...] = (
-    *("status", "ensemble", "servers", "lab", "diagram", "groups", "summary", "timeline", "workload", "alerts"),
+    *("status", "ensemble", "servers", "lab", "diagram", "groups", "summary", "timeline", "workload"),
     *("scenario", "classroom", "health", "activity", SESSIONS_FIRST_PAGE),
 )
 

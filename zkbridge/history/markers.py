@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 
-from zkbridge.alerts.topic import AlertEvent, AlertsTopic
 from zkbridge.narrative import types as ev
 from zkbridge.narrative.correlator import EventCorrelator, session_end_cause
 from zkbridge.narrative.descriptions import event_sources, format_sentence, is_implied
@@ -45,14 +44,12 @@ MARKER_KINDS: dict[type[Event], MarkerKind] = {
 class MarkerCollector:
     """Buffer notable events and alerts until `collect` turns them into markers."""
 
-    def __init__(self, correlator: EventCorrelator, alerts: AlertsTopic) -> None:
+    def __init__(self, correlator: EventCorrelator) -> None:
         self._correlator = correlator
         self._events = deque[Event](maxlen=MAX_PENDING_EVENTS)
-        self._alerts = deque[AlertEvent](maxlen=MAX_PENDING_EVENTS)
         self._leader_markers = deque[RecordedMarker](maxlen=MAX_PENDING_EVENTS)
         self._classroom_leader = ""
         correlator.log.listeners.append(self._on_event)
-        alerts.listeners.append(self._alerts.append)
 
     def _on_event(self, event: Event) -> None:
         if type(event) in MARKER_KINDS and event.at >= self._correlator.started_at and not event.is_inferred:
@@ -61,9 +58,6 @@ class MarkerCollector:
     def retain(self, is_visible: Callable[[Event], bool], is_allowed: Callable[[Sources], bool]) -> None:
         """Keep only the pending events and alerts that viewers are still allowed to see."""
         self._events = deque(filter(is_visible, self._events), MAX_PENDING_EVENTS)
-        for alert in list(self._alerts):
-            if not is_allowed(Sources([alert.subject]) if alert.subject.startswith("/") else alert.sources):
-                self._alerts.remove(alert)
 
     def on_classroom(self, classroom: Classroom) -> None:
         """Add a marker when the classroom gets a new leader. The event log does not include these changes."""
@@ -86,13 +80,6 @@ class MarkerCollector:
         """Return the markers that have become ready since the last call."""
         markers = list(self._leader_markers)
         self._leader_markers.clear()
-        while self._alerts:
-            alert = self._alerts.popleft()
-            # `sources` lists the znodes that a marker's text reveals. An alert whose subject is a path may reveal any
-            # znode in that subtree, so use None (unknown). Such a marker is deleted if any znode recorded before it
-            # becomes unreadable.
-            sources = None if alert.subject.startswith("/") else alert.sources
-            markers.append(RecordedMarker(alert.at, "alert", alert.message, "", sources))
         unsettled = [event for event in self._events if 0 <= now - event.at < SETTLE_DELAY_MS]
         for event in self._events:
             if event not in unsettled and self._is_notable(event):

@@ -8,7 +8,8 @@ from typing import Any, get_args
 
 import msgspec
 
-from zkbridge.protocol.alerts import RuleKind, Severity
+from zkbridge.protocol.alerts import RuleKind
+from zkbridge.protocol.problems import SEVERITIES, Severity
 from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 MAX_RULES = 50
@@ -26,14 +27,6 @@ DEFAULT_CLEAR_RATIO = 0.8
 _RULE_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9 ._-]{0,59}")
 _COMMON_KEYS = ("kind", "severity", "for", "clear_for", "to", "text")
 _KEYS_BY_KIND: dict[str, tuple[str, ...]] = {
-    "no-quorum": (),
-    "no-fault-tolerance": (),
-    "server-down": (),
-    "stale": (),
-    "application": (),
-    "outside-quorum": (),
-    "separate-installations": (),
-    "health": (),
     "lag": ("above", "clear"),
     "latency": ("above", "clear"),
     "sessions": ("above", "clear"),
@@ -53,8 +46,6 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
 
     A ``members`` rule is breached when the group at ``path`` has fewer than ``below`` members, and clears when the
     group has at least ``clear`` members.
-
-    A ``health`` rule is breached by each health check finding that is at least as severe as the rule's ``severity``.
     """
 
     kind: RuleKind
@@ -78,20 +69,6 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
         if self.kind == "members":
             return float(self.below or 0)
         return (self.above or 0) * DEFAULT_CLEAR_RATIO
-
-
-DEFAULT_RULES: dict[str, Rule] = {
-    "no-quorum": Rule("no-quorum", "critical", for_seconds=3, clear_for=3),
-    "server-down": Rule("server-down", for_seconds=5, clear_for=5),
-    "lag": Rule("lag", for_seconds=30, clear_for=30, above=1_000, clear=100),
-    "stale": Rule("stale", for_seconds=15, clear_for=5),
-    # The delay avoids false alarms: a Solr shard briefly has no leader during an election or while it is being created.
-    "application": Rule("application", "critical", for_seconds=15, clear_for=5),
-    "outside-quorum": Rule("outside-quorum", for_seconds=30, clear_for=5),
-    "separate-installations": Rule("separate-installations", "critical", for_seconds=3, clear_for=5),
-    "health": Rule("health", "critical", for_seconds=3, clear_for=10),
-}
-"""The rules that apply if the configuration defines none."""
 
 
 class InvalidRuleError(ValueError):
@@ -121,7 +98,7 @@ def _parse_rule(name: str, table: Any) -> Rule:
         raise InvalidRuleError("must be a table.", name)
     kind = _get_choice(name, table, "kind", get_args(RuleKind))
     if "severity" in table:
-        _get_choice(name, table, "severity", get_args(Severity))
+        _get_choice(name, table, "severity", SEVERITIES)
     valid_keys = (*_COMMON_KEYS, *_KEYS_BY_KIND[kind])
     for key in table:
         if key not in valid_keys:

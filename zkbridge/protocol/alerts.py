@@ -1,114 +1,82 @@
-"""Message types for the ``alerts`` topic and the alert commands.
+"""Message types for the ``alerts`` topic and its commands: rules, routes and receivers.
 
-Browsers subscribe to the topic to get the firing and resolved alerts, and the delivery state of their notifications.
+What is wrong with a cluster is not here, but in `zkbridge.protocol.problems`.
 """
 
 from __future__ import annotations
 
 from typing import Any, Literal
 
-from zkbridge.protocol.base import Message, Ms, Request, Sources
+from zkbridge.protocol.base import Message, Ms, Request
+from zkbridge.protocol.problems import Severity
 
-Severity = Literal["info", "warning", "critical"]
-RuleKind = Literal[
-    "no-quorum",
-    "no-fault-tolerance",
-    "server-down",
-    "lag",
-    "latency",
-    "members",
-    "sessions",
-    "stale",
-    "application",
-    "outside-quorum",
-    "separate-installations",
-    "health",
-]
+RuleKind = Literal["lag", "latency", "members", "sessions"]
 
-Sender = Literal["", "this", "another", "nobody", "unknown"]
+Sender = Literal["", "this", "another", "unknown"]
+"""Which bridge is elected to send notifications, or '' without an election. Only ``another`` stops this bridge."""
 
 
 class AlertRule(Message, frozen=True):
-    """The current state of an alert rule. The rule's settings are in `zkbridge.protocol.alert_rules.Rule`."""
+    """A summary of a rule. Its settings are in `zkbridge.protocol.alert_rules.Rule`.
+
+    Attributes:
+        description: The rule's condition.
+        receivers: The names of the receivers that are notified of the rule's problems.
+    """
 
     kind: RuleKind
     severity: Severity
     description: str
-    """A description of the rule's condition."""
-    state: Literal["inactive", "pending", "firing", "unknown"] = "inactive"
-    """``pending`` means that the condition is true, but has not been true for long enough to fire an alert.
-
-    ``unknown`` means that the rule has no data, so none of its alerts can fire or resolve.
-    """
+    receivers: list[str] = []
 
 
-class Alert(Message, frozen=True):
-    """A firing alert."""
+class Route(Message, frozen=True):
+    """Sends the matching problems to receivers. A problem goes to the receivers of every route that it matches."""
 
-    rule: str
-    severity: Severity
-    since: Ms
-    """When the condition became true."""
-    fired_at: Ms
-    message: str
-    subject: str = ""
-    """What the alert is about: a server ID, a path or a finding ID. Empty for ensemble-wide alerts."""
-    value: float | None = None
-    """The measured value that the rule compares with its threshold, if the rule has one."""
-    unknown: bool = False
-    """True if the rule currently has no data. It is then unknown whether the condition still holds."""
-    recovering: bool = False
-    """True if the condition cleared less than ``clear_for`` seconds ago, so the alert has not resolved yet."""
-    sources: Sources = Sources()
-    """For a ``health`` alert, the znodes from which the message is derived."""
-
-
-class ResolvedAlert(Message, frozen=True):
-    rule: str
-    severity: Severity
-    since: Ms
-    fired_at: Ms
-    ended_at: Ms
-    message: str
-    """The alert's last message before it resolved."""
-    subject: str = ""
-    sources: Sources = Sources()
+    to: tuple[str, ...] = ()
+    """Names of the receivers. Defaults to all of them."""
+    severity: Severity = "warning"
+    """Lowest severity that matches."""
+    checks: tuple[str, ...] = ()
+    """IDs of the checks and names of the rules that match. Defaults to all of them."""
+    text: str = ""
+    """Text to add to the notifications, such as a link to a runbook."""
 
 
 class Delivery(Message, frozen=True):
-    """The delivery state of the webhook, or of all Apprise receivers combined."""
+    """The delivery state of one receiver since the bridge started.
+
+    Attributes:
+        state: The result of the last attempt, or ``unknown`` if there has been none.
+        queued: The number of notifications that are waiting to be delivered.
+        dropped: The number of notifications that the receiver rejected, or that did not fit in the queue.
+        since: When deliveries started to fail. Set only while they are failing.
+        error: Why the last unsuccessful attempt failed. It is kept after a success, to explain ``dropped``.
+    """
 
     state: Literal["ok", "failing", "unknown"]
-    """The result of the last delivery attempt, or ``unknown`` if there has been none since the bridge started."""
     queued: int = 0
-    """The number of notifications that have not been delivered yet."""
     dropped: int = 0
-    """The number of notifications that were dropped because the queue was full."""
     since: Ms | None = None
-    """When deliveries started to fail."""
-    reason: str = ""
-    """Why the last attempt failed."""
+    error: str = ""
 
 
 class Alerts(Message, frozen=True):
-    rules: dict[str, AlertRule] = {}
-    firing: dict[str, Alert] = {}
-    """Firing alerts by ID."""
-    resolved: dict[str, ResolvedAlert] = {}
-    """The last 50 resolved alerts, keyed by an increasing number."""
-    webhook: Delivery | None = None
-    notifications: Delivery | None = None
-    """The combined state of all Apprise receivers."""
-    changed_at: Ms | None = None
-    """When the rules were edited in the dashboard. None if the configured rules apply."""
-    sender: Sender = ""
-    """Which bridge process sends the alerts. This applies only if several bridges elect one of them as the sender.
+    """The value of the ``alerts`` topic.
 
-    Only the sender reports ``webhook`` and ``notifications``.
+    Attributes:
+        rules: The user-defined rules by name. A rule's name is the ``check`` of its problems.
+        routes: The routes in effect.
+        receivers: The receivers by name.
+        changed_at: When the rules were edited in the dashboard. None if the configured rules apply.
     """
 
+    rules: dict[str, AlertRule] = {}
+    routes: list[Route] = []
+    receivers: dict[str, Delivery] = {}
+    changed_at: Ms | None = None
+    sender: Sender = ""
 
-# Parameters and results of the commands that read, change and test the rules.
 
 RuleTable = dict[str, Any]
 """A rule in the same format as in the configuration file. See `zkbridge.protocol.alert_rules.parse_rules`."""
@@ -147,6 +115,18 @@ class RuleTestResult(Message, frozen=True):
     has_data: bool
     """Whether the rule could be evaluated."""
     messages: list[str] = []
-    """The message of each alert whose condition holds now."""
+    """The message of each problem whose condition holds now."""
     deliveries: dict[str, str] = {}
     """Maps each receiver to an error message, or to '' if the test notification was sent successfully."""
+
+
+class NotifyReceiver(Request, frozen=True):
+    """``alerts.notify``: send a test notification to one receiver."""
+
+    receiver: str
+    actor: str = ""
+
+
+class ReceiverTestResult(Message, frozen=True):
+    error: str = ""
+    """Why the test notification was not delivered, or '' if it was."""

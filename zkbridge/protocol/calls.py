@@ -12,6 +12,7 @@ from typing import Any, Generic, Literal, TypeVar, get_args
 from zkbridge.protocol import (
     alerts,
     application_tables,
+    charts,
     classroom,
     editing,
     ensemble,
@@ -140,6 +141,7 @@ ENSEMBLE_RECONFIG = _declare(
 ENSEMBLE_OUTCOME = _declare("ensemble.outcome", ensemble.ResolveReconfigOutcome, editing.WriteOutcome)
 ENSEMBLE_RESTART = _declare("ensemble.restart", ensemble.RestartServers, ensemble.RollingRestart, "ensemble.restart")
 ENSEMBLE_ACCEPT = _declare("ensemble.accept", Request, Message, "ensemble.accept")
+CHARTS_READ = _declare("charts.read", charts.ReadCharts, charts.Charts)
 
 # Health checks
 HEALTH_SILENCE = _declare("health.silence", problems.SilenceProblem, problems.Silence, "health.silence")
@@ -152,6 +154,9 @@ INCIDENTS_READ = _declare("incidents.read", problems.ReadIncidents, problems.Inc
 ALERTS_READ = _declare("alerts.read", Request, alerts.AlertRules)
 ALERTS_CHANGE = _declare("alerts.change", alerts.ChangeRules, alerts.AlertRules, "alerts.change")
 ALERTS_TEST = _declare("alerts.test", alerts.EvaluateRule, alerts.RuleTestResult, "alerts.change", timeout_seconds=65)
+ALERTS_NOTIFY = _declare(
+    "alerts.notify", alerts.NotifyReceiver, alerts.ReceiverTestResult, "alerts.change", timeout_seconds=65
+)
 
 # Overview
 NODE_DISMISS = _declare("node.dismiss", lab.Target, Message, "node.dismiss")

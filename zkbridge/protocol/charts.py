@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import ErrorInfo, Message
+from zkbridge.protocol.base import ErrorInfo, Message, Ms, Request
 
 SeriesKind = Literal[
     "rate",
@@ -73,6 +73,16 @@ class Charts(Message, frozen=True):
     """Why the series cannot be stored on disk at the moment."""
     has_older_data: bool = False
     """Whether a longer span has data from before this span. If so, missing rows at the start are a gap."""
+
+
+class ReadCharts(Request, frozen=True):
+    """``charts.read``: return the buckets that overlap a time range, from the shortest span that reaches back to it.
+
+    In the result, ``length`` is the length of the range.
+    """
+
+    since: Ms
+    until: Ms
 
 
 class MetricSeries(Message, frozen=True):

@@ -177,7 +177,7 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
         DEFAULT_RETENTION_DAYS
     )
     """How long the history is retained."""
-    alerts: dict[str, Rule] | None = None  # None selects `zkbridge.protocol.alert_rules.DEFAULT_RULES`.
+    alerts: dict[str, Rule] = {}
     webhook: Webhook | None = None
     notifications: Notifications | None = None
     bridges: Bridges | None = None
@@ -426,7 +426,7 @@ def _check_cluster(cluster: Cluster) -> None:
         _check_election(cluster)
     if "/" in cluster.hidden:
         raise _InvalidKeyError("would hide the whole tree. Make the cluster private instead.", "hidden")
-    for name, rule in (cluster.alerts or {}).items():
+    for name, rule in cluster.alerts.items():
         if rule.path and is_covered(cluster.hidden, rule.path):
             message = "is hidden on this cluster, so it cannot be monitored. Move the rule to a cluster that shows it."
             raise _InvalidKeyError(message, "path", f"{_ALERTS}.{name}")

@@ -19,7 +19,6 @@ from typing import Any, Protocol
 from msgspec import inspect
 
 from zkbridge.protocol import (
-    alerts,
     classroom,
     ensemble,
     groups,
@@ -39,7 +38,6 @@ TOPICS: dict[str, type[Message]] = {
     "status": status.Status,
     "ensemble": ensemble.Ensemble,
     "servers": ensemble.Servers,
-    "alerts": alerts.Alerts,
     "health": health.Health,
     "sessions": sessions.Sessions,
     "groups": groups.Groups,
@@ -87,10 +85,6 @@ FIELDS: dict[type[Message], str] = {
     ),
     ensemble.RollingRestart: "user started_at servers message next safe ended_at forced",
     ensemble.RestartedServer: "state down_at up_at",
-    alerts.Alerts: "rules firing resolved changed_at sender",
-    alerts.AlertRule: "kind severity description state",
-    alerts.Alert: "rule severity since fired_at message subject value unknown recovering",
-    alerts.ResolvedAlert: "rule severity since fired_at ended_at message subject",
     health.Health: "findings passed skipped incidents current",
     health.Finding: (
         "id check title severity subject_kind subject message impact remedy docs subject_name snippet measurement"
@@ -175,21 +169,6 @@ FIELDS: dict[type[Message], str] = {
     classroom.Question: "id text options answers participant_count open correct explanation source introduction",
 }
 
-# Alert rules of these kinds are safe to export, because they describe only servers and Zooscope's own connection.
-SERVER_RULE_KINDS = frozenset(
-    {
-        "no-quorum",
-        "no-fault-tolerance",
-        "server-down",
-        "lag",
-        "latency",
-        "sessions",
-        "stale",
-        "outside-quorum",
-        "separate-installations",
-    }
-)
-
 MAX_CACHED_RECORDS = 50_000
 
 
@@ -232,7 +211,6 @@ class TopicExporter:
             sessions.Session: self._export_session,
             sessions.EndedSession: self._export_session,
             sessions.GroupRole: self._has_allowed_path,
-            alerts.Alerts: self._export_alerts,
             health.Finding: self._export_observation,
             health.Evidence: self._export_observation,
             health.Silence: self._omit_reason,
@@ -368,21 +346,6 @@ class TopicExporter:
             _remove(session, "name")
         if "ephemerals" in session:
             session["ephemerals"] = [path for path in session["ephemerals"] if self._is_allowed_path(path)]
-        return True
-
-    def _export_alerts(self, topic: Json) -> bool:
-        rules = topic.get("rules", {})
-
-        def is_allowed(alert: Json) -> bool:
-            kind = rules.get(alert["rule"], {}).get("kind")
-            subject = alert.get("subject", "")
-            if subject.startswith("/"):
-                return kind == "members" and self._is_allowed_path(subject)
-            return kind in SERVER_RULE_KINDS
-
-        for field in ("firing", "resolved"):
-            topic[field] = {key: alert for key, alert in topic.get(field, {}).items() if is_allowed(alert)}
-        topic["rules"] = {name: rule for name, rule in rules.items() if rule["kind"] in SERVER_RULE_KINDS}
         return True
 
     def _export_observation(self, record: Json) -> bool:

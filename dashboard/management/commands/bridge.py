@@ -14,7 +14,6 @@ from django.core.management.base import CommandError, CommandParser
 from dashboard.core import clusters
 from dashboard.management import start
 from dashboard.management.base import ZooscopeCommand
-from zkbridge.alerts.notifier import MonitoringConfig
 from zkbridge.bridge import Bridge, BridgeConfig, Extension
 from zkbridge.launcher import options
 from zkbridge.model import connect_string
@@ -108,7 +107,7 @@ class Command(ZooscopeCommand):
                 hidden=PathFilter(selected.hidden, selected.redacted),
                 limits=ServerLimits.from_cluster(selected),
                 allow_changes=selected.allow_changes,
-                monitoring=start.build_monitoring_config(selected),
+                notifications=start.build_notification_config(selected),
                 history=start.build_history_config(selected, data_dir),
                 tracing_proxy=ProxyConfig(trace[0], Path(trace[1])) if trace is not None else None,
                 remote=clusters.resolve_redis_url(selected).bridges,
@@ -159,4 +158,4 @@ def _load_offline_extension(
     except files.DataDirectoryError as error:
         raise CommandError(str(error)) from None
     history = build_history_config(config.history.directory)
-    return extension, replace(config, monitoring=MonitoringConfig(rules={}), history=history)
+    return extension, replace(config, history=history)
