@@ -21,6 +21,7 @@ from dashboard.api import (
     health,
     history,
     identity,
+    incidents,
     jobs,
     links,
     me,
@@ -58,7 +59,7 @@ TAG_DESCRIPTIONS = {
     "applications": "Leaders and members of the applications that use the ensemble.",
     "sessions": "Client sessions, watches and tracing.",
     "ensemble": "Servers, their metrics and settings, reconfiguration and rolling restarts.",
-    "health": "Findings of the health checks, silences and scans.",
+    "health": "Problems, advice, incidents, silences and scans.",
     "alerts": "Alerts and their rules.",
     "users": "The current user, and user management.",
     "tokens": "Your API tokens.",
@@ -102,6 +103,7 @@ api.add_router("/workload", workload.router)
 api.add_router("/phones", classroom.router)
 api.add_router("/classroom", classroom.lecturer_router)
 api.add_router("/health", health.router)
+api.add_router("/incidents", incidents.router)
 api.add_router("/alerts", alerts.router)
 api.add_router("/actions", actions.router)
 api.add_router("/tokens", tokens.router)

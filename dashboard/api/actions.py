@@ -319,7 +319,7 @@ async def query_bridge(request: ApiRequest, method: str, parameters: dict[str, A
 
 
 async def read_topic(request: ApiRequest, topic: str, value_type: type[TopicValue]) -> TopicValue:
-    """Return the current value of a topic that every viewer can read. Raise `RequestError` if that fails."""
+    """Return the current value of a topic, or raise `RequestError`. The caller must check `TOPIC_PERMISSIONS`."""
     try:
         snapshots = await get_hub(request).get_snapshots([topic], SNAPSHOT_TIMEOUT_SECONDS)
     except CallError as error:

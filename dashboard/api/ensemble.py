@@ -20,7 +20,7 @@ from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import ENSEMBLE_ACCEPT
-from zkbridge.protocol.charts import Charts, ChartSpan, MetricSeries, MetricSeriesList
+from zkbridge.protocol.charts import Charts, ChartSpan, MetricSeriesList
 from zkbridge.protocol.ensemble import (
     Ensemble,
     Preview,
@@ -57,19 +57,8 @@ async def list_servers(request: ApiRequest) -> HttpResponse:
 @router.get("/metrics", summary="Get the time series of the charts", openapi_extra=protocol_response(MetricSeriesList))
 async def get_metrics(request: ApiRequest, span: ChartSpan = "10m") -> HttpResponse:
     charts = await read_topic(request, f"charts?span={span}", Charts)
-    return HttpResponse(await asyncio.to_thread(_encode_series, charts), content_type="application/json")
-
-
-def _encode_series(charts: Charts) -> bytes:
-    """Convert the compact rows of ``charts`` to one list of points per series, and encode the result as JSON."""
-    all_series = [MetricSeries(line.kind, line.server, []) for line in charts.lines]
-    for bucket in sorted(charts.rows, key=int):
-        for series, cell in zip(all_series, charts.rows[bucket].split(), strict=False):
-            # A cell is "-" if there is no data. Otherwise it is one value, or "minimum/average/maximum".
-            if cell != "-":
-                values = [float(value) for value in cell.split("/")]
-                series.points.append((int(bucket) * charts.step, values[0], values[len(values) // 2], values[-1]))
-    return msgspec.json.encode(MetricSeriesList(charts.step, all_series))
+    series = await asyncio.to_thread(charts.to_series)
+    return HttpResponse(msgspec.json.encode(series), content_type="application/json")
 
 
 class AddedServer(Schema):

@@ -1,4 +1,4 @@
-"""/api/health: the results of the health checks, silences, and the scans that run on request."""
+"""/api/health: the status, problems and advice, silences, and the scans that run on request."""
 
 from typing import Annotated, Any
 
@@ -9,36 +9,31 @@ from pydantic import ConfigDict, Field
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
-from dashboard.api.actions import Command, execute_command, get_hub, run_action
+from dashboard.api.actions import Command, execute_command, read_topic, run_action
 from dashboard.api.schemas import protocol_response
 from dashboard.core.errors import RequestError, make_problem
-from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Message
-from zkbridge.protocol.health import (
+from zkbridge.protocol.problems import (
+    BRIDGE_NOT_RESPONDING,
     MAX_SILENCE_REASON_LENGTH,
     MAX_SILENCE_SECONDS,
-    SEVERITIES,
     Health,
-    HealthReport,
     Scan,
     ScanName,
     Silence,
 )
-from zkbridge.protocol.status import SERVED_STATES, Status
 
 router = Router(tags=["health"])
 
-SNAPSHOT_TIMEOUT_SECONDS = 5.0
 
-
-class FindingRequest(Schema):
+class ProblemRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    finding: Annotated[str, Field(min_length=1, description="the finding's ID")]
+    problem: Annotated[str, Field(min_length=1, description="the problem's ID")]
 
 
-class SilenceRequest(FindingRequest):
+class SilenceRequest(ProblemRequest):
     reason: Annotated[str, Field(max_length=MAX_SILENCE_REASON_LENGTH, pattern=r"\S")]
     duration_seconds: Annotated[int, Field(ge=1, le=MAX_SILENCE_SECONDS)]
 
@@ -49,30 +44,29 @@ class HealthScanRequest(Schema):
     scan: ScanName
 
 
-@router.get("", summary="Get the results of the health checks", openapi_extra=protocol_response(HealthReport))
+@router.get("", summary="Get the status, problems and advice", openapi_extra=protocol_response(Health))
 async def get_health(request: ApiRequest) -> HttpResponse:
-    """Findings are sorted by severity. Only users with the `health.security` permission see the security checks."""
-    status, health, security = await _read_topics(request)
-    findings = [*health.findings.values(), *security.findings.values()]
-    report = HealthReport(
-        current=status.state in SERVED_STATES and health.current,
-        findings=sorted(findings, key=lambda finding: (-SEVERITIES.index(finding.severity), finding.id)),
-        passed=health.passed + security.passed,
-        skipped=health.skipped + security.skipped,
-        scans=health.scans,
-        incidents=health.incidents,
-    )
-    return JsonResponse(msgspec.to_builtins(report))
+    """Only users with the `health.security` permission see the security checks.
+
+    If the bridge does not respond, the status is `unknown`.
+    """
+    try:
+        health, security = await _read_topics(request)
+    except RequestError as error:
+        if error.problem.code != "bridge-unavailable":
+            raise
+        return JsonResponse(msgspec.to_builtins(BRIDGE_NOT_RESPONDING))
+    return JsonResponse(msgspec.to_builtins(health.with_security(security)))
 
 
-@router.post("/silence", summary="Silence a finding", openapi_extra=protocol_response(Silence, is_action=True))
-async def silence_finding(request: ApiRequest, body: SilenceRequest) -> HttpResponse:
-    """Suppress the finding's alert and banner until the silence expires. Any existing silence is replaced."""
+@router.post("/silence", summary="Silence a problem", openapi_extra=protocol_response(Silence, is_action=True))
+async def silence_problem(request: ApiRequest, body: SilenceRequest) -> HttpResponse:
+    """A silenced problem affects neither the status nor notifications. Any existing silence is replaced."""
     return await _change_silence(request, calls.HEALTH_SILENCE.name, body)
 
 
 @router.post("/unsilence", summary="Remove a silence", openapi_extra=protocol_response(Message, is_action=True))
-async def unsilence_finding(request: ApiRequest, body: FindingRequest) -> HttpResponse:
+async def unsilence_problem(request: ApiRequest, body: ProblemRequest) -> HttpResponse:
     return await _change_silence(request, calls.HEALTH_UNSILENCE.name, body)
 
 
@@ -88,36 +82,26 @@ async def cancel_scan(request: ApiRequest, body: HealthScanRequest) -> HttpRespo
 
 
 class SecuritySilenceCommand(Command):
-    """Silence or unsilence a security finding. Only users with ``health.security`` can read the audit log entry."""
+    """Silence or unsilence a security problem. Only users with ``health.security`` can read the audit log entry."""
 
     @property
     def audit_parameters(self) -> dict[str, Any]:
         return {**self.parameters, "requires": calls.HEALTH_SECURITY}
 
 
-async def _change_silence(request: ApiRequest, method: str, body: FindingRequest) -> HttpResponse:
+async def _change_silence(request: ApiRequest, method: str, body: ProblemRequest) -> HttpResponse:
     await permissions.require(request.auth, calls.COMMANDS[method].permission)
-    _, health, security = await _read_topics(request)
-    if body.finding not in health.findings and body.finding not in security.findings:
-        raise RequestError(make_problem("no-such-finding", "The finding does not exist.", "It may have been resolved."))
-    command_type = SecuritySilenceCommand if body.finding in security.findings else Command
-    return await execute_command(request, command_type(method, body.finding, body.model_dump()))
+    health, security = await _read_topics(request)
+    if all(problem.id != body.problem for problem in (*health.problems, *health.advice, *security.advice)):
+        raise RequestError(make_problem("no-such-problem", "The problem does not exist.", "It may have been resolved."))
+    is_security = any(problem.id == body.problem for problem in security.advice)
+    command_type = SecuritySilenceCommand if is_security else Command
+    return await execute_command(request, command_type(method, body.problem, body.model_dump()))
 
 
-async def _read_topics(request: ApiRequest) -> tuple[Status, Health, Health]:
-    """Return the ``status``, ``health`` and ``security`` topics. ``security`` is empty if the user cannot read it."""
-    topics = ["status", "health"]
+async def _read_topics(request: ApiRequest) -> tuple[Health, Health]:
+    """Return the ``health`` and ``security`` topics. ``security`` is empty if the user cannot read it."""
+    health = await read_topic(request, "health", Health)
     if await permissions.allows(request.auth, calls.HEALTH_SECURITY):
-        topics.append("security")
-    try:
-        snapshots = await get_hub(request).get_snapshots(topics, SNAPSHOT_TIMEOUT_SECONDS)
-    except CallError as error:
-        raise RequestError(error.problem) from None
-    if len(snapshots) < len(topics):
-        message = "The health checks cannot be read because the bridge is unavailable."
-        raise RequestError(make_problem("bridge-unavailable", message, "Try again shortly."))
-    return (
-        msgspec.convert(snapshots["status"], Status),
-        msgspec.convert(snapshots["health"], Health),
-        msgspec.convert(snapshots.get("security", {}), Health),
-    )
+        return health, await read_topic(request, "security", Health)
+    return health, Health(health.status, "")

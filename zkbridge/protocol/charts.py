@@ -74,6 +74,16 @@ class Charts(Message, frozen=True):
     has_older_data: bool = False
     """Whether a longer span has data from before this span. If so, missing rows at the start are a gap."""
 
+    def to_series(self) -> MetricSeriesList:
+        """Convert the compact rows to one list of points per line."""
+        all_series = [MetricSeries(line.kind, line.server, []) for line in self.lines]
+        for bucket in sorted(self.rows, key=int):
+            for series, cell in zip(all_series, self.rows[bucket].split(), strict=False):
+                if cell != "-":
+                    values = [float(value) for value in cell.split("/")]
+                    series.points.append((int(bucket) * self.step, values[0], values[len(values) // 2], values[-1]))
+        return MetricSeriesList(self.step, all_series)
+
 
 class ReadCharts(Request, frozen=True):
     """``charts.read``: return the buckets that overlap a time range, from the shortest span that reaches back to it.

@@ -41,7 +41,7 @@ ClusterCondition = Literal[
 """The overall state of a cluster.
 
 This is usually the state in the cluster's ``status`` topic. It is ``down`` if the cluster's bridge is down. A live
-cluster that has a critical health finding is ``critical``.
+cluster that has a critical problem is ``critical``.
 """
 
 

@@ -1,27 +1,13 @@
-"""The response types of ``GET /api/overview`` and ``GET /api/clusters``.
-
-The web process builds these responses from the topics that browsers subscribe to.
-"""
+"""The responses that the web process assembles from several topics or commands."""
 
 from __future__ import annotations
 
-from typing import Literal
-
 from zkbridge.protocol.base import Message, Ms
+from zkbridge.protocol.charts import MetricSeriesList
 from zkbridge.protocol.ensemble import Quorum, Server
+from zkbridge.protocol.events import Event
 from zkbridge.protocol.frames import ClusterCondition
-from zkbridge.protocol.narrative import Burst
-
-ClusterHealth = Literal["healthy", "warning", "critical", "unknown"]
-
-
-class ClusterProblem(Message, frozen=True):
-    """Something that needs attention. ``subject`` is a server ID, an application's path or a finding's ID."""
-
-    severity: Literal["critical", "warning"]
-    kind: Literal["connection", "server", "application", "finding", "alert"]
-    subject: str
-    message: str
+from zkbridge.protocol.problems import HealthStatus, Incident, Problem
 
 
 class KeyMetrics(Message, frozen=True):
@@ -40,33 +26,48 @@ class KeyMetrics(Message, frozen=True):
 
 
 class ClusterStatus(Message, frozen=True):
-    """The health and problems of a cluster. The most severe problems are listed first."""
+    """The status of a cluster. ``health``, ``summary``, ``problems`` and ``omitted_count`` are those of `Health`."""
 
     name: str
     title: str
     label: str
-    health: ClusterHealth
+    health: HealthStatus
+    summary: str
+    problems: list[Problem]
     connection: ClusterCondition
-    problems: list[ClusterProblem]
     metrics: KeyMetrics
+    omitted_count: int = 0
     quorum: Quorum | None = None
     application_count: int | None = None
-    unknown_application_count: int = 0
 
 
 class ClusterList(Message, frozen=True):
+    """The response of ``GET /api/clusters``."""
+
     clusters: list[ClusterStatus]
 
 
-class RecentEvent(Message, frozen=True):
-    at: Ms
-    message: str
-
-
 class ClusterOverview(Message, frozen=True):
-    """The content of the Overview page. Events and bursts of znode changes are sorted newest first."""
+    """The response of ``GET /api/overview``. Events are sorted newest first."""
 
     cluster: ClusterStatus
     servers: list[Server]
-    events: list[RecentEvent]
-    bursts: list[Burst]
+    events: list[Event]
+
+
+class IncidentReport(Message, frozen=True):
+    """The response of ``GET /api/incidents/{id}``: an incident, and what was observed from ``since`` to ``until``.
+
+    The range extends a little beyond the incident, to include what led to it and the recovery.
+
+    Attributes:
+        events: Oldest first.
+        has_more_events: Whether there were too many events. Bursts of znode changes are dropped first.
+    """
+
+    incident: Incident
+    since: Ms
+    until: Ms
+    events: list[Event]
+    charts: MetricSeriesList
+    has_more_events: bool = False

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import Literal, get_args
 
+from msgspec.structs import replace
+
 from zkbridge.protocol.base import ErrorInfo, Message, Ms, Request, Sources
 
 Severity = Literal["advice", "warning", "critical"]
@@ -164,6 +166,20 @@ class Health(Message, frozen=True):
     passed: list[CheckName] = []
     skipped: list[SkippedChecks] = []
     scans: dict[str, Scan] = {}
+
+    def with_security(self, security: Health) -> Health:
+        """Return a copy to which the contents of the ``security`` topic are appended."""
+        return replace(
+            self,
+            advice=self.advice + security.advice,
+            omitted_count=self.omitted_count + security.omitted_count,
+            counts=self.counts + security.counts,
+            passed=self.passed + security.passed,
+            skipped=self.skipped + security.skipped,
+        )
+
+
+BRIDGE_NOT_RESPONDING = Health("unknown", "The bridge, which monitors ZooKeeper, is not responding.")
 
 
 class Incident(Message, frozen=True):

@@ -1,0 +1,118 @@
+"""Format an incident as Markdown, for a post-mortem."""
+
+import math
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import UTC, datetime
+from statistics import fmean
+
+from zkbridge.protocol.base import Ms
+from zkbridge.protocol.charts import MetricSeriesList, SeriesKind
+from zkbridge.protocol.overview import IncidentReport
+from zkbridge.protocol.problems import Incident
+
+KEY_FIGURES: dict[SeriesKind, str] = {
+    "rate": "Changes per second",
+    "session_count": "Sessions",
+    "latency": "Latency (ms)",
+    "fsync": "Fsync time (ms)",
+    "outstanding": "Outstanding requests",
+    "lag": "Lag (transactions)",
+    "connections": "Connections",
+}
+
+# Matches inline code that is safe to keep, even in a table, or else one character that could start markup or a link.
+_MARKUP = re.compile(r"(?P<code>`[^`|\\<]+`)|[\\`*_\[\]<>|~&#$@]|:(?=//)|(?<=www)\.")
+
+
+def format_incident(cluster_title: str, report: IncidentReport) -> str:
+    problem = report.incident.problem
+    period = _format_interval(report.since, report.until)
+    events = ((_format_interval(event.earliest, event.at), event.message, event.source) for event in report.events)
+    blocks = [
+        f"# {escape(cluster_title)}: {escape(problem.title)}",
+        *_describe_incident(report.incident, report.until),
+        "## Events",
+        f"These are the events of the period {period}. A single time is when Zooscope observed the event, which may "
+        "have happened earlier. An interval contains the time at which it happened.",
+        _format_table(("Time (UTC)", "Event", "Source"), events),
+        "There were too many events to list them all." if report.has_more_events else "",
+        "## Key figures",
+        f"These cover the same period, in intervals of {_format_duration(report.charts.step)}. "
+        "Intervals without a measurement, such as while a server was unreachable, are not included.",
+        _format_table(("Metric", "Server", "Minimum", "Mean", "Maximum", "Peak (UTC)"), _list_figures(report.charts)),
+    ]
+    return "\n\n".join(filter(None, blocks)) + "\n"
+
+
+def escape(text: str) -> str:
+    """Return text as one line of Markdown in which only inline code is markup. The text may come from a znode."""
+    return _MARKUP.sub(lambda match: match["code"] or f"\\{match[0]}", " ".join(text.split()))
+
+
+def _describe_incident(incident: Incident, now_ms: Ms) -> Iterator[str]:
+    problem = incident.problem
+    if incident.until is None:
+        end = f"still active at {_format_time(now_ms)} UTC"
+        duration = f"{_format_duration(now_ms - incident.since)} so far"
+    else:
+        end = f"{_format_time(incident.until)} UTC"
+        duration = f"about {_format_duration(incident.until - incident.since)}, as observed by Zooscope"
+    fields = {
+        "Problem": problem.message,
+        "Severity": problem.severity,
+        "First observed": f"{_format_time(incident.since)} UTC",
+        "Resolved": end,
+        "Duration": duration,
+        "Evidence": problem.evidence,
+        "Impact": problem.impact,
+        "Remedy": problem.remedy,
+        "Check": f"`{problem.check}`",
+        "Incident ID": f"`{incident.id}`",
+    }
+    yield "\n".join(f"- **{label}:** {escape(text)}" for label, text in fields.items() if text)
+    if problem.snippet:
+        fence = "`" * max(3, problem.snippet.count("`") + 1)
+        yield f"{fence}\n{problem.snippet}\n{fence}"
+    if incident.related:
+        yield "## Related problems"
+        rows = (
+            (_format_time(related.since) if related.since else "unknown", related.severity, related.message)
+            for related in incident.related
+        )
+        yield _format_table(("First observed (UTC)", "Severity", "Problem"), rows)
+
+
+def _list_figures(charts: MetricSeriesList) -> Iterator[Sequence[str]]:
+    for kind, title in KEY_FIGURES.items():
+        for series in charts.series:
+            if series.kind == kind and series.points:
+                times, minimums, means, maximums = zip(*series.points, strict=True)
+                values = (f"{round(value, 2):,.10g}" for value in (min(minimums), fmean(means), max(maximums)))
+                is_constant = min(minimums) == max(maximums)
+                peak = "" if is_constant else _format_time(times[maximums.index(max(maximums))])
+                yield title, series.server or "all", *values, peak
+
+
+def _format_table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = [f"| {' | '.join(map(escape, row))} |" for row in rows]
+    return "\n".join([f"| {' | '.join(header)} |", "|---" * len(header) + "|", *lines]) if lines else "None recorded."
+
+
+def _format_time(time_ms: Ms) -> str:
+    return f"{datetime.fromtimestamp(time_ms / 1000, UTC):%Y-%m-%d %H:%M:%S}"
+
+
+def _format_interval(earliest: Ms | None, latest: Ms) -> str:
+    """Round outward to whole seconds, so that the result still contains the true time."""
+    if earliest is None or earliest // 1000 == latest // 1000:
+        return _format_time(latest)
+    start = _format_time(earliest)
+    end = _format_time(math.ceil(latest / 1000) * 1000)
+    return f"{start} to {end.removeprefix(start.split()[0]).lstrip()}"
+
+
+def _format_duration(duration_ms: float) -> str:
+    minutes, seconds = divmod(max(1, round(duration_ms / 1000)), 60)
+    hours, minutes = divmod(minutes, 60)
+    return " ".join(f"{count} {unit}" for count, unit in ((hours, "h"), (minutes, "min"), (seconds, "s")) if count)
