@@ -10,7 +10,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metri
 
 from zkbridge.protocol.ensemble import SERVING_ROLES, Role
 from zkbridge.protocol.groups import GroupHealth, Groups
-from zkbridge.protocol.health import SEVERITIES, Health
+from zkbridge.protocol.problems import BRIDGE_NOT_RESPONDING, Health, HealthStatus
 from zkbridge.protocol.status import CURRENT_STATES, MirrorStatus
 
 # Request only one session, because the metrics use only the totals.
@@ -42,8 +42,7 @@ def collect_families(clusters: Iterable[ClusterSnapshot]) -> Iterator[Metric]:
             _add_sessions(metrics, name, snapshots[SESSIONS_TOPIC])
         if "groups" in snapshots and is_current:
             _add_applications(metrics, name, msgspec.convert(snapshots["groups"], Groups))
-        if "health" in snapshots:
-            _add_health(metrics, name, msgspec.convert(snapshots["health"], Health))
+        _add_health(metrics, name, msgspec.convert(snapshots.get("health", BRIDGE_NOT_RESPONDING), Health))
         if "alerts" in snapshots:
             _add_alerts(metrics, name, snapshots["alerts"])
     yield from metrics.families.values()
@@ -172,21 +171,18 @@ def _add_applications(metrics: _MetricBuilder, cluster: str, groups: Groups) -> 
 
 
 def _add_health(metrics: _MetricBuilder, cluster: str, health: Health) -> None:
-    """Count the findings per check. A finding's subject is not a label, because its cardinality is unbounded."""
-    findings = health.findings.values()
-    active = Counter((finding.check, finding.severity) for finding in findings if finding.silence is None)
-    silenced = Counter(finding.check for finding in findings if finding.silence is not None)
-    skipped = {entry.check for entry in health.skipped}
-    for check in sorted(
-        {*skipped, *(entry.check for entry in health.passed), *(finding.check for finding in findings)}
-    ):
-        labels = {"cluster": cluster, "check": check}
-        for severity in SEVERITIES:
-            help_text = "Findings of the health check that are not silenced."
-            metrics.gauge("health_findings", help_text, active[check, severity], **labels, severity=severity)
-        metrics.gauge("health_silenced_findings", "Silenced findings of the health check.", silenced[check], **labels)
-        help_text = "Whether the health check lacks all or part of its input."
-        metrics.gauge("health_check_skipped", help_text, float(check in skipped), **labels)
+    """Count the problems per check. A problem's subject is not a label, because its cardinality is unbounded."""
+    for status in get_args(HealthStatus):
+        help_text = "1 for the current status of the cluster."
+        metrics.gauge("health", help_text, float(health.status == status), cluster=cluster, status=status)
+    for total in health.counts:
+        labels = {"cluster": cluster, "check": total.check, "severity": total.severity}
+        metrics.gauge("problems", "Active problems that are not silenced.", total.count, **labels)
+        metrics.gauge("problems_silenced", "Active problems that are silenced.", total.silenced, **labels)
+    for check in sorted({name.check for skipped in health.skipped for name in skipped.checks}):
+        metrics.gauge(
+            "check_skipped", "1 if the check lacks all or part of its input.", 1, cluster=cluster, check=check
+        )
 
 
 def _add_alerts(metrics: _MetricBuilder, cluster: str, alerts: dict[str, Any]) -> None:

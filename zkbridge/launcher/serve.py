@@ -10,8 +10,7 @@ from zkbridge.launcher.readiness import follow_status
 from zkbridge.launcher.site import DATABASE_VARIABLE, BridgeSpec, Site
 from zkbridge.protocol.status import SERVED_STATES, MirrorStatus, Status
 
-# A status message that recurs within this time is printed again only if the state or the number of critical findings
-# has changed.
+# A status message that recurs within this time is printed again only if the state or the health has changed.
 DEDUPLICATION_WINDOW_SECONDS = 60.0
 
 # After the bridge catches up, it must stay live for this long before the recovery is reported. The delay avoids a flood
@@ -92,7 +91,7 @@ class StatusFilter:
 
     def __init__(self) -> None:
         self._reported_state: MirrorStatus | None = None
-        self._reported_finding_count = 0
+        self._reported_health = ""
         self._last_message = ""
         self._last_seen_seconds: dict[str, float] = {}
         # Whether the bridge has been live since the last outage. The first recovery is reported without a delay.
@@ -111,11 +110,11 @@ class StatusFilter:
             if now_seconds - seen_seconds < DEDUPLICATION_WINDOW_SECONDS
         }
         is_duplicate = message == self._last_message or message in self._last_seen_seconds
-        has_changed = (status.state, status.health) != (self._reported_state, self._reported_finding_count)
+        has_changed = (status.state, _format_health(status)) != (self._reported_state, self._reported_health)
         is_new = has_changed or not is_duplicate
         self._last_seen_seconds[message] = now_seconds
         self._reported_state = status.state
-        self._reported_finding_count = status.health
+        self._reported_health = _format_health(status)
         self._last_message = message
         return message if is_new else None
 
@@ -142,6 +141,8 @@ def format_status(status: Status) -> str:
         "no-quorum": "the ensemble has no quorum",
         "data-directory": "serving a data directory",
     }[status.state]
-    if status.health == "critical":
-        summary += ", critical problems (see the Health page)"
-    return summary + problem
+    return summary + _format_health(status) + problem
+
+
+def _format_health(status: Status) -> str:
+    return f", status {status.health} (see the Health page)" if status.health in ("warning", "critical") else ""

@@ -22,9 +22,9 @@ from zkbridge.protocol import (
     classroom,
     ensemble,
     groups,
-    health,
     lab,
     narrative,
+    problems,
     scenarios,
     sessions,
     status,
@@ -38,7 +38,7 @@ TOPICS: dict[str, type[Message]] = {
     "status": status.Status,
     "ensemble": ensemble.Ensemble,
     "servers": ensemble.Servers,
-    "health": health.Health,
+    "health": problems.Health,
     "sessions": sessions.Sessions,
     "groups": groups.Groups,
     "diagram": groups.Diagram,
@@ -85,17 +85,15 @@ FIELDS: dict[type[Message], str] = {
     ),
     ensemble.RollingRestart: "user started_at servers message next safe ended_at forced",
     ensemble.RestartedServer: "state down_at up_at",
-    health.Health: "findings passed skipped incidents current",
-    health.Finding: (
-        "id check title severity subject_kind subject message impact remedy docs subject_name snippet measurement"
-        " limit_reached_at since silence"
+    problems.Health: "status summary problems advice omitted_count passed skipped",
+    problems.Problem: (
+        "id check title severity subject_kind subject message impact remedy docs state evidence subject_name snippet"
+        " measurement limit_reached_at since unconfirmed_since caused_by incident silence"
     ),
-    health.Measurement: "value unit limit limit_source",
-    health.Silence: "author expires_at severity",
-    health.PassedCheck: "check title",
-    health.SkippedCheck: "check title",
-    health.Incident: "kind at message possible_causes",
-    health.Evidence: "at check message",
+    problems.Measurement: "value unit limit limit_source",
+    problems.Silence: "author expires_at severity",
+    problems.CheckName: "check title",
+    problems.SkippedChecks: "checks snippet",
     sessions.Sessions: (
         "sessions order offset matching total unconnected ephemerals ended has_leader connections countdowns missing"
         " watches_counted_at churn"
@@ -211,10 +209,10 @@ class TopicExporter:
             sessions.Session: self._export_session,
             sessions.EndedSession: self._export_session,
             sessions.GroupRole: self._has_allowed_path,
-            health.Finding: self._export_observation,
-            health.Evidence: self._export_observation,
-            health.Silence: self._omit_reason,
-            health.SkippedCheck: self._omit_reason,
+            problems.Health: self._export_health,
+            problems.Problem: self._export_observation,
+            problems.Silence: self._omit_reason,
+            problems.SkippedChecks: self._omit_reason,
             scenarios.ScenarioRun: self._export_scenario_run,
         }
         # Maps the id() of an input record to (input record, exported record). Caching by identity works because
@@ -348,8 +346,23 @@ class TopicExporter:
             session["ephemerals"] = [path for path in session["ephemerals"] if self._is_allowed_path(path)]
         return True
 
+    def _export_health(self, health: Json) -> bool:
+        """Remove the references to problems that were omitted. The summary quotes the first problem."""
+        exported = health.get("problems", [])
+        ids = {problem["id"] for problem in exported}
+        for field in health.keys() & {"problems", "advice"}:
+            health[field] = [
+                problem if problem.get("caused_by") in ids else _remove(dict(problem), "caused_by")
+                for problem in health[field]
+            ]
+        if health["status"] in ("warning", "critical") and not (
+            exported and exported[0]["message"] == health["summary"]
+        ):
+            health["summary"] = "The most urgent problem is not part of this recording."
+        return True
+
     def _export_observation(self, record: Json) -> bool:
-        # Findings and evidence always declare their sources. If the field is missing from the JSON, it was empty.
+        # Problems always declare their sources. If the field is missing from the JSON, it was empty.
         return self._scope.allows(record["sources"] or Sources())
 
     def _omit_reason(self, record: Json) -> bool:
