@@ -15,6 +15,7 @@ ROOT = Path(__file__).resolve().parent.parent
 BRIDGE_LAYERS = (
     "zkbridge.lab",
     "zkbridge.offline",
+    "zkbridge.doctor",
     "zkbridge.bridge",
     "zkbridge.overview",
     "zkbridge.history",
@@ -73,7 +74,7 @@ IO_FREE = (
     "zkbridge.ensemble.status_topic",
     "zkbridge.ensemble.time_series",
     "zkbridge.health.acls",
-    "zkbridge.health.doctor_report",
+    "zkbridge.doctor.report",
     "zkbridge.health.growth",
     "zkbridge.health.quorum",
     "zkbridge.health.quotas",

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 
+from zkbridge.doctor.report import format_json, format_text
 from zkbridge.health.check import Check, CheckResult
-from zkbridge.health.doctor_report import format_json, format_text
 from zkbridge.health.report import build_report
 from zkbridge.health.scans import NO_ACL_SCAN_REASON
 from zkbridge.protocol.health import Health, Measurement

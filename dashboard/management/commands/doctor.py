@@ -26,8 +26,8 @@ from dashboard.management.reporting import (
     get_report_width,
     write_report,
 )
-from zkbridge.health.doctor import Doctor
-from zkbridge.health.doctor_report import format_json, format_text
+from zkbridge.doctor.examination import Doctor
+from zkbridge.doctor.report import format_json, format_text
 from zkbridge.launcher.options import OptionError
 from zkbridge.model.connect_string import ConnectStringError, parse_connect_string
 from zkbridge.model.hidden import PathFilter

@@ -1,0 +1,1 @@
+"""``zooscope doctor``, which prints the status and the problems of a cluster."""
