@@ -21,6 +21,7 @@ BRIDGE_LAYERS = (
     "zkbridge.history",
     "zkbridge.notifications",
     "zkbridge.health",
+    "zkbridge.narrative.feature",
     "zkbridge.sessions",
     "zkbridge.tracing",
     "zkbridge.ensemble",

@@ -15,13 +15,14 @@ from functools import partial
 from pathlib import Path
 from typing import Protocol
 
+from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.health.feature import HealthFeature
 from zkbridge.history.charts import ChartSampler
 from zkbridge.history.feature import HistoryFeature
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.limits import ServerLimits
-from zkbridge.narrative.feature import EventsFeature
+from zkbridge.narrative.feature import NarrativeFeature
 from zkbridge.notifications.feature import NotificationConfig, NotificationsFeature
 from zkbridge.overview.feature import OverviewFeature
 from zkbridge.protocol.base import Ms
@@ -73,16 +74,21 @@ class Features:
 
     def __init__(self, context: Context) -> None:
         self.context = context
-        self.events = EventsFeature(context)
-        self.znodes = ZnodesFeature(context, self.events)
-        self.ensemble = EnsembleFeature(context, self.events)
-        self.tracing = TracingFeature(context, self.events)
-        self.sessions = SessionsFeature(context, self.events, self.ensemble)
-        self.health = HealthFeature(context, self.events, self.ensemble, self.sessions)
+        self.applications = ApplicationsFeature(context)
+        self.znodes = ZnodesFeature(context, self.applications)
+        self.ensemble = EnsembleFeature(context)
+        self.tracing = TracingFeature(context, self.applications)
+        self.sessions = SessionsFeature(context, self.applications, self.ensemble)
+        self.narrative = NarrativeFeature(context, self.applications, self.ensemble, self.sessions)
+        self.health = HealthFeature(context, self.applications, self.ensemble, self.sessions)
         self.notifications = NotificationsFeature(context, self.health)
         self.charts = ChartSampler(context, self.ensemble, self.sessions)
-        self.history = HistoryFeature(context, self.events, self.znodes, self.ensemble, self.sessions)
-        self.overview = OverviewFeature(context, self.events, self.ensemble, self.sessions, self.tracing)
+        self.history = HistoryFeature(
+            context, self.applications, self.narrative, self.znodes, self.ensemble, self.sessions
+        )
+        self.overview = OverviewFeature(
+            context, self.applications, self.narrative, self.ensemble, self.sessions, self.tracing
+        )
 
     def attach(self, services: Services, config: BridgeConfig) -> None:
         """Register the commands and the background tasks of all features."""
@@ -94,7 +100,7 @@ class Features:
         services.on_cleanup.connect(records.save_in_background)
         services.on_cleanup.connect(database.close, Phase.LATE)
 
-        self.events.attach(services)
+        self.applications.attach(services)
         self.znodes.attach(services)
         self.ensemble.attach(services, records)
         self.tracing.attach(services, config.tracing_proxy)

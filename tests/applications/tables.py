@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.model.znode import Znode
-from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.application_tables import ApplicationTable, ReadTable
 from zkbridge.protocol.base import CommandError
 from zkbridge.runtime.context import Context
@@ -23,14 +23,14 @@ class TableReader:
         outage_start: The time at which the ensemble became unavailable, or None if the ensemble is available.
     """
 
-    def __init__(self, context: Context, events: EventsFeature) -> None:
+    def __init__(self, context: Context, applications: ApplicationsFeature) -> None:
         self.full_data: dict[str, bytes] = {}
         self.protected: set[str] = set()
         self.outage_start: float | None = None
         self._tree = context.tree
         last_known = LastKnownState(context.tree, context.hidden, lambda: self.outage_start)
         self._command = ApplicationTableCommand(
-            context, events, self._read_znode, self._catch_up, last_known, lambda: context.started_at
+            context, applications, self._read_znode, self._catch_up, last_known, lambda: context.started_at
         )
 
     async def read(self, path: str, **options: Any) -> ApplicationTable:

@@ -289,7 +289,7 @@ def test_name_from_unreadable_data_is_removed_from_all_topics() -> None:
     cluster.advance(20_000)
     topics = ("summary", "groups", "timeline", "diagram", "sessions")
     assert all("secret-8" in str(cluster.value(topic)) for topic in topics[:4])
-    assert candidates[1] in cluster.features.events.detector.data_sources
+    assert candidates[1] in cluster.features.applications.detector.data_sources
     znode = cluster.tree.get(candidates[1])
     assert znode is not None
     cluster.tree.apply({candidates[1]: msgspec.structs.replace(znode, data=b"", is_unreadable=True)})
@@ -304,7 +304,7 @@ def test_problem_is_dropped_when_its_source_becomes_unreadable() -> None:
     config = f"{patroni.path}/config"
     cluster.put(config, b'{"pause": true}')
     assert get_group(cluster, patroni).problems == ["Patroni is paused: it will not fail over."]
-    assert config in cluster.features.events.detector.data_sources
+    assert config in cluster.features.applications.detector.data_sources
     cluster.tree.apply({config: Znode(is_unreadable=True)})
     cluster.notify_changes([ChangeEntry("acl", config, cluster.now)])
     assert get_group(cluster, patroni).problems == []

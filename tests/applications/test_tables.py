@@ -56,7 +56,7 @@ class Application(SimulatedCluster):
     def __init__(self, path: str, layout: Layout) -> None:
         super().__init__(lab=False)
         self.path = path
-        self.reader = TableReader(self.context, self.features.events)
+        self.reader = TableReader(self.context, self.features.applications)
         for znode_path, (owner, data) in layout.items():
             self.put(znode_path, data, owner)
         self.advance(20_000)

@@ -67,11 +67,11 @@ async def measure_ms(request: Awaitable[object]) -> tuple[float, float]:
 async def measure_queries(topic_count: int) -> list[Metric]:
     context = Context("bench", 0.0)
     context.tree.apply(generate_kafka(topic_count))
-    events = Features(context).events
+    applications = Features(context).applications
     context.inputs.session.send(SessionStatus("live", 0.0, 1), 0.0)
-    while (group := events.detector.get("/kafka")) is None or group.incomplete:
-        events.detector.refresh(0.0)
-    reader = TableReader(context, events)
+    while (group := applications.detector.get("/kafka")) is None or group.incomplete:
+        applications.detector.refresh(0.0)
+    reader = TableReader(context, applications)
 
     async def read(**options: object) -> ApplicationTable:
         while (page := await reader.read("/kafka", **options)).progress is not None:

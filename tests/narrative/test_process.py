@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.applications.names import ClientNames
 from zkbridge.narrative.correlator import EventCorrelator
 from zkbridge.narrative.log import EventLog
-from zkbridge.narrative.names import ClientNames
 
 
 @pytest.mark.parametrize(

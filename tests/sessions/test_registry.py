@@ -10,12 +10,9 @@ from hypothesis import strategies as st
 
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, START_MS, SimulatedCluster
 from zkbridge.applications.detector import ApplicationDetector
+from zkbridge.applications.names import ClientNames
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.correlator import EventCorrelator
-from zkbridge.narrative.log import EventLog
-from zkbridge.narrative.names import ClientNames
 from zkbridge.protocol.sessions import ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 from zkbridge.sessions.expiry_impact import roles_by_session
@@ -60,9 +57,7 @@ class RegistryHarness:
 
     def __init__(self) -> None:
         self.ensemble = EnsembleState(1_000)
-        self.log = EventLog()
-        correlator = EventCorrelator(self.log, START_MS, lambda session: (), ClientNames(lambda session: ()))
-        self.registry = SessionRegistry(self.ensemble, correlator)
+        self.registry = SessionRegistry(self.ensemble, ClientNames(lambda session: ()))
         self.now = START_MS
 
     def poll(
@@ -153,7 +148,7 @@ def test_session_that_reaches_its_expiry_time_is_expired_and_later_pruned() -> N
 def test_requested_expiry_is_attributed_to_the_user() -> None:
     harness = RegistryHarness()
     harness.poll([(A, START_MS)], expiries={A: START_MS + 4_000})
-    harness.log.add(ev.ExpiryRequested(harness.now, user="ann"), key=("expiry_requested", format_hex(A)))
+    harness.registry.note_expiry_request(A, "ann", harness.now)
     ended = harness.wait(1_000).poll([], expiries={}).ended[A]
     assert (ended.cause, ended.actor) == ("ended", "ann")
 
@@ -161,7 +156,7 @@ def test_requested_expiry_is_attributed_to_the_user() -> None:
 def test_later_close_is_not_attributed_to_a_failed_expiry_request() -> None:
     harness = RegistryHarness()
     harness.poll([(A, START_MS)], expiries={A: START_MS + 4_000})
-    harness.log.add(ev.ExpiryRequested(harness.now, user="ann"), key=("expiry_requested", format_hex(A)))
+    harness.registry.note_expiry_request(A, "ann", harness.now)
     harness.wait(60_000).poll([(A, harness.now)], expiries={A: harness.now + 4_000})
     ended = harness.wait(1_000).poll([], expiries={}).ended[A]
     assert (ended.cause, ended.actor) == ("closed", "")

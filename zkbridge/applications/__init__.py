@@ -3,7 +3,8 @@
 A declaration describes the znodes of one application, such as Kafka, and how to interpret them.
 
 - `declarations` defines the API for writing declarations, and `registry` lists all declarations.
-- `detector` evaluates the declarations as the tree changes.
+- `feature` connects `detector` to the bridge, which evaluates the declarations as the tree changes.
+- `names` derives display names for clients.
 - `dependencies` tracks the znodes that each evaluation read, so that it is repeated only when they change.
 - `decoding` and `budget` limit the memory and CPU time of an evaluation.
 - `tables` and `row_cache` provide the tables that show an application's details.

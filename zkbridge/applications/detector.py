@@ -17,7 +17,7 @@ from __future__ import annotations
 import logging
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any
 
@@ -998,3 +998,18 @@ def _make_member(view: ZnodeView, name: str, declaration: Declaration, notes: Ma
     # JSON can contain lone surrogates, which cannot be encoded as UTF-8.
     label = (name or default_name)[:_MAX_LABEL_CHARS].encode(errors="replace").decode()
     return Member(view.path, session, number, label, shares, sanitize_name(notes.get(view.path, "")))
+
+
+def has_role(group: Group) -> bool:
+    """Return whether the application has its own term for the leader."""
+    return group.kind == "election" and bool(group.role)
+
+
+def is_succession_order(members: Sequence[Member], leader: str) -> bool:
+    """Return whether the order of the members determines the successor.
+
+    The order does not matter if the lock is shared, or if the leader is not the first member.
+    """
+    if any(member.shares for member in members):
+        return False
+    return not leader or (bool(members) and leader == members[0].path)

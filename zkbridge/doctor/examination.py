@@ -9,13 +9,13 @@ import asyncio
 import time
 from collections.abc import Callable, Sequence
 
+from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.health.feature import HealthFeature
 from zkbridge.health.report import INTERNAL_ERROR_REASON, build_report
 from zkbridge.health.scan_commands import SCAN_TITLES, create_scanners
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.limits import ServerLimits
-from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
 from zkbridge.protocol.health import Health, ScanName
 from zkbridge.runtime.connection import Connection, ConnectionConfig
@@ -50,13 +50,13 @@ class Doctor:
     ) -> None:
         self.context = Context("", _read_clock(), hidden=hidden, chroot=config.hosts.chroot, limits=limits)
         self._on_progress = on_progress
-        events = EventsFeature(self.context)
-        ensemble = EnsembleFeature(self.context, events)
-        sessions = SessionsFeature(self.context, events, ensemble)
-        self._health = HealthFeature(self.context, events, ensemble, sessions)
+        applications = ApplicationsFeature(self.context)
+        ensemble = EnsembleFeature(self.context)
+        sessions = SessionsFeature(self.context, applications, ensemble)
+        self._health = HealthFeature(self.context, applications, ensemble, sessions)
         self._connection = Connection(self.context, config, _read_clock)
         self._services = Services(self._connection, Dispatcher(allow_changes=False))
-        events.attach(self._services)
+        applications.attach(self._services)
 
     async def run(self, scans: Sequence[ScanName] = ()) -> Health:
         """Return the results of all checks, including the security checks.

@@ -13,8 +13,9 @@ from zkbridge.ensemble.rolling_restart import RestartPlan
 from zkbridge.ensemble.servers_topic import ServerDetails
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.ensemble.status_topic import ChangeRates, OverheadMeter, add_foreign_addresses, build_status, mark_stale
+from zkbridge.model.members import MembershipChange
 from zkbridge.model.observations import MirrorOverhead, Probe, ServerMetricsReport, SessionStatus, format_address
-from zkbridge.narrative.feature import EventsFeature
+from zkbridge.narrative.process import Process
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.ensemble import Ensemble, LastSeen, LeaderTerm, LinkFault, Role, Servers
 from zkbridge.protocol.problems import HealthStatus
@@ -29,33 +30,35 @@ from zkbridge.zookeeper.discovery import LeaderCheck
 
 
 class EnsembleFeature:
-    """Track the servers and the quorum, and report their changes to the event correlator.
+    """Track the servers and the quorum.
 
     Attributes:
         describe_links: Returns the state of a process's network links, or '' if they are normal or not known.
         get_link_fault_start: Returns when the fault on a process's network links began, or None.
         changed: Sent when the state of a server may have changed.
-        roles_changed: Sent when a server's role has changed.
+        roles_changed: Sent with the ID, the old role and the new role of each server whose role has changed.
+        reconfigured: Sent when the membership has changed.
+        restart_finished: Sent with the restarted servers and the user when a rolling restart is complete.
         probed: Sent with the ensemble after each round of probes.
         sampled: Sent once per second with the ensemble, or with None before the first probe.
-        quorum_reported: Sent after each input that can affect the quorum. By then, all events for that input exist.
     """
 
     reconfig_commands: ReconfigCommands
 
-    def __init__(self, context: Context, events: EventsFeature) -> None:
+    def __init__(self, context: Context) -> None:
         self._context = context
-        self._correlator = events.correlator
-        self.state = EnsembleState(context.profile.tick_ms, events.correlator.processes)
+        self.processes: dict[str, Process] = {}
+        self.state = EnsembleState(context.profile.tick_ms, self.processes)
         self.restart_plan = RestartPlan(is_automatic=context.profile.is_managed)
         self.change_rates = ChangeRates()
         self.describe_links: Callable[[str], LinkFault] = lambda name: ""
         self.get_link_fault_start: Callable[[str], Ms | None] = lambda name: None
         self.changed: Signal[[]] = Signal()
-        self.roles_changed: Signal[[]] = Signal()
+        self.roles_changed: Signal[[Sequence[tuple[str, Role, Role]], Ms]] = Signal()
+        self.reconfigured: Signal[[MembershipChange, Ms]] = Signal()
+        self.restart_finished: Signal[[Sequence[str], str, Ms]] = Signal()
         self.probed: Signal[[Ensemble, Ms]] = Signal()
         self.sampled: Signal[[Ensemble | None, Ms]] = Signal()
-        self.quorum_reported: Signal[[]] = Signal()
         self._status_changed: Signal[[]] = Signal()
         self._server_details = ServerDetails(self.state, context.started_at)
         self._overhead_meter = OverheadMeter()
@@ -77,18 +80,8 @@ class EnsembleFeature:
         inputs.overhead.connect(self._on_overhead)
         inputs.probes.connect(self._finish_probe_round, Phase.LATE)
         inputs.tick.connect(self._sample, Phase.LATE)
-        inputs.tick.connect(self._report_quorum, Phase.LATE)
-        for signal in (
-            inputs.changes,
-            inputs.revocation,
-            inputs.session,
-            inputs.probes,
-            inputs.commit_test,
-            inputs.record,
-        ):
-            signal.connect(lambda _, now_ms: self._report_quorum(now_ms), Phase.LATE)
 
-        server_dependencies = (self.changed, inputs.server_metrics, events.server_reported)
+        server_dependencies = (self.changed, inputs.server_metrics)
         context.topics.register("ensemble", self._build_ensemble, depends_on=server_dependencies)
         context.topics.register("servers", self._build_servers, depends_on=server_dependencies)
         context.topics.register(
@@ -96,7 +89,6 @@ class EnsembleFeature:
             self._build_status,
             depends_on=[inputs.changes, inputs.revocation, inputs.session, self.changed, self._status_changed],
         )
-        self._report_quorum(context.started_at)
 
     def attach(self, services: Services, records: RecordStore) -> None:
         self.persist(records)
@@ -178,7 +170,6 @@ class EnsembleFeature:
         """Start the ensemble's timeline once a server has identified itself as ZooKeeper."""
         if status.epoch or (status.problem is not None and status.problem.code == "no-quorum"):
             self.state.note_response()
-            self._correlator.on_server_response(status.since)
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
         is_writable = status.state in ("live", "catching-up")
@@ -189,11 +180,9 @@ class EnsembleFeature:
 
     def _on_probes(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
         role_changes = self.state.add_probes(probes, now_ms)
-        if self.state.has_responded:
-            self._correlator.on_server_response(now_ms)
         if self.state.membership_change is not None:
             probed_at = max((probe.at for probe in probes), default=now_ms)
-            self._correlator.on_reconfiguration(self.state.membership_change, probed_at)
+            self.reconfigured.send(self.state.membership_change, probed_at)
         self._report_roles(role_changes, now_ms)
         self._server_details.on_round(now_ms)
         self.changed.send()
@@ -204,7 +193,7 @@ class EnsembleFeature:
         restart = self.restart_plan.value
         if has_completed and restart is not None:
             restarted = [server_id for server_id, server in restart.servers.items() if server.state == "restarted"]
-            self._correlator.on_rolling_restart(restarted, restart.user, now_ms)
+            self.restart_finished.send(restarted, restart.user, now_ms)
         self.probed.send(ensemble, now_ms)
 
     def _count_changes(self, changes: Sequence[Change], now_ms: Ms) -> None:
@@ -247,13 +236,5 @@ class EnsembleFeature:
             self._status_changed.send()
 
     def _report_roles(self, role_changes: list[tuple[str, Role, Role]], now_ms: Ms) -> None:
-        if not role_changes:
-            return
-        if self.state.has_responded:
-            self._correlator.on_role_changes(role_changes, self.state.probes, self.state.epoch(), now_ms)
-        self.roles_changed.send()
-
-    def _report_quorum(self, now_ms: Ms) -> None:
-        state = self.state
-        self._correlator.on_quorum(state.quorum(), state.leader, state.epoch(), state.quorum_lost_at, now_ms)
-        self.quorum_reported.send()
+        if role_changes:
+            self.roles_changed.send(role_changes, now_ms)

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.health.check import CheckResult, Monitor
 from zkbridge.health.oversized_sessions import OversizedSessionMonitor
@@ -18,7 +19,6 @@ from zkbridge.health.silences import Silences
 from zkbridge.health.tree_monitor import TreeMonitor
 from zkbridge.health.visibility import ProblemVisibility
 from zkbridge.mirror.unlisted import Revocation
-from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms, Path
 from zkbridge.protocol.problems import Health, Incidents, Problem, Scan, Silence, SilenceProblem, UnsilenceProblem
@@ -40,7 +40,7 @@ class HealthFeature:
     """
 
     def __init__(
-        self, context: Context, events: EventsFeature, ensemble: EnsembleFeature, sessions: SessionsFeature
+        self, context: Context, applications: ApplicationsFeature, ensemble: EnsembleFeature, sessions: SessionsFeature
     ) -> None:
         self._context = context
         self._ensemble = ensemble
@@ -58,7 +58,7 @@ class HealthFeature:
         self.report = Health("unknown", "The checks have not run yet.")
         self.security_report = Health("unknown", "The checks have not run yet.")
 
-        self.tree_monitor = TreeMonitor(context, events.get_session_name, events.get_name_sources)
+        self.tree_monitor = TreeMonitor(context, applications.get_session_name, applications.get_name_sources)
         servers = ServerChecks(context, ensemble.state, sessions)
         self.scan_monitor = ScanMonitor(context)
         self._oversized = OversizedSessionMonitor(context, self.tree_monitor, sessions.registry, servers.reports)

@@ -10,6 +10,7 @@ import contextlib
 from collections.abc import Collection
 from functools import partial
 
+from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.history.change_recorder import ChangeRecorder
 from zkbridge.history.frame_recorder import FrameRecorder
@@ -23,9 +24,9 @@ from zkbridge.history.session_activity import SessionActivityCommands
 from zkbridge.history.tree_playback import TreePlaybackCommands
 from zkbridge.history.usage import UsageCommands
 from zkbridge.history.visible_history import VisibleHistory
-from zkbridge.mirror.unlisted import Revocation
+from zkbridge.mirror.unlisted import Revocation, RevocationFilter
 from zkbridge.model.observations import SessionStatus, format_hex
-from zkbridge.narrative.feature import EventsFeature, RevocationFilter
+from zkbridge.narrative.feature import NarrativeFeature, is_event_visible
 from zkbridge.protocol.base import CommandError, Ms, Path
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
@@ -46,18 +47,20 @@ class HistoryFeature:
     def __init__(
         self,
         context: Context,
-        events: EventsFeature,
+        applications: ApplicationsFeature,
+        narrative: NarrativeFeature,
         znodes: ZnodesFeature,
         ensemble: EnsembleFeature,
         sessions: SessionsFeature,
     ) -> None:
         self._context = context
-        self._events = events
+        self._applications = applications
+        self._narrative = narrative
         self._znodes = znodes
         self._ensemble = ensemble
         self._sessions = sessions
         self._has_read_tree = False
-        self.markers = MarkerCollector(events.correlator)
+        self.markers = MarkerCollector(narrative.correlator)
         context.inputs.revocation.connect(self._on_revocation)
 
     def attach(self, services: Services, database: Database, values: TopicCache) -> None:
@@ -70,7 +73,7 @@ class HistoryFeature:
 
     def list_sources(self) -> set[Path]:
         """Return the znodes whose data or child names currently appear in the ``groups`` and ``sessions`` topics."""
-        detector = self._events.detector
+        detector = self._applications.detector
         paths = {*detector.data_sources, *detector.member_parents, *(group.path for group in detector.groups())}
         # Omit unreadable znodes, because the topics show nothing from them. After a restart, the recorder withholds
         # every frame that has an unreadable source, so listing these znodes would hide frames unnecessarily.
@@ -87,7 +90,7 @@ class HistoryFeature:
             connection.learner,
             self._context.hidden,
             services.clock,
-            session_name=self._events.get_session_name,
+            session_name=self._applications.get_session_name,
             report_problem=partial(self._ensemble.set_storage_problem, "changes"),
             describe_client=self._describe_client,
             resume_state=lambda: (
@@ -126,7 +129,7 @@ class HistoryFeature:
         inputs.session.connect(self._withhold_unreadable)
         self._context.topics.changed.connect(recorder.wake)
         services.tasks.append(recorder.run)
-        detector = self._events.detector
+        detector = self._applications.detector
         commands = PlaybackCommands(recorder, lambda: access.refresh(detector.data_sources, ACL_CHECK_TIMEOUT_SECONDS))
         commands.register(services.dispatcher)
 
@@ -135,7 +138,7 @@ class HistoryFeature:
         dispatcher = services.dispatcher
         tree = self._context.tree
         hidden = self._context.hidden
-        events = self._events
+        applications = self._applications
         sessions = self._sessions.topics
 
         def get_latest_time() -> Ms:
@@ -143,18 +146,18 @@ class HistoryFeature:
             return services.clock() if directory is None else directory.at
 
         history = VisibleHistory(
-            self.change_recorder, tree, connection.visibility, connection.mirror.recheck, events.get_session_name
+            self.change_recorder, tree, connection.visibility, connection.mirror.recheck, applications.get_session_name
         )
         for commands in (
             HistoryCommands(history, access),
-            PointInTimeCommands(history, access, events.create_detector, events.get_session_name),
+            PointInTimeCommands(history, access, applications.create_detector, applications.get_session_name),
             TreePlaybackCommands(
                 self.change_recorder,
                 connection.client,
                 hidden,
-                events.create_detector,
-                events.get_session_name,
-                events.get_name_sources,
+                applications.create_detector,
+                applications.get_session_name,
+                applications.get_name_sources,
             ),
             UsageCommands(history, tree, hidden, get_latest_time, sessions.known_sessions, self._context.chroot),
             SessionActivityCommands(history, sessions, hidden),
@@ -170,7 +173,7 @@ class HistoryFeature:
 
     def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
         visible = RevocationFilter(self._context.tree, revocation)
-        self.markers.retain(visible.allows_event, visible.allows)
+        self.markers.retain(lambda event: is_event_visible(visible, event), visible.allows)
 
     def _withhold_unreadable(self, status: SessionStatus, now_ms: Ms) -> None:
         """Withhold the recorded frames that were derived from znodes that are now unreadable.
@@ -185,7 +188,7 @@ class HistoryFeature:
         """Return a session's client address, and the user who forced the session to expire. Each is '' if unknown."""
         tracked = self._sessions.registry.sessions.get(session)
         address = tracked.client if tracked is not None else ""
-        return address, self._events.correlator.expiry_requested_by(format_hex(session))
+        return address, self._sessions.registry.get_expiry_requester(session)
 
     async def _resume_stream(self, connection: Connection, learner: Learner) -> None:
         """Ask the leader to resend the transactions that were committed while the bridge was not running."""
@@ -199,10 +202,10 @@ class HistoryFeature:
     async def _look_up_deletion_times(self) -> None:
         """For znodes that were deleted before this bridge started, look up the time of deletion in the history."""
         await self.change_recorder.reconciled.wait()
-        for path in self._events.correlator.undated_deletions:
+        for path in self._narrative.correlator.undated_deletions:
             with log_exceptions("Cannot look up an earlier deletion"), contextlib.suppress(CommandError):
                 result = await self.change_recorder.read(ReadChanges(path, kind="deleted", latest=True, limit=1))
                 for row in result.rows:
                     # Skip deletions that were inferred afterward, because their time is only the time of discovery.
                     if row.number < MIN_RECONCILED_NUMBER:
-                        self._events.date_deletion(path, row.time_ms, format_hex(row.zxid))
+                        self._narrative.date_deletion(path, row.time_ms, format_hex(row.zxid))

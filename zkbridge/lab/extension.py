@@ -21,12 +21,13 @@ from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.launcher.process_log import watch_process_log
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.hidden import PathFilter
-from zkbridge.model.observations import Member
+from zkbridge.model.observations import Member, format_hex
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import ServerSpec
 from zkbridge.protocol.znodes import Change
+from zkbridge.runtime.command_helpers import record_request
 from zkbridge.runtime.connection import Connection, ConnectionConfig, ReadCheck
 from zkbridge.runtime.context import ClusterProfile, Context
 from zkbridge.runtime.services import Services, log_exceptions
@@ -168,6 +169,7 @@ class LabExtension:
             services.clock,
             servers,
         ).register(services.dispatcher)
+        features.sessions.expiry_requested.connect(self._record_expiry_request)
         register_classroom_commands(services.dispatcher, lab.classroom)
         workload = WorkloadCommands(connection.client, self._description.has_acls, features.context.hidden)
         workload.register(services.dispatcher)
@@ -194,10 +196,14 @@ class LabExtension:
         context.inputs.record.connect(lambda record, now_ms: engine.on_record(record), Phase.LATE)
         context.inputs.changes.connect(lambda *_: engine.on_activity())
         context.inputs.session.connect(lambda *_: engine.on_activity())
-        features.ensemble.roles_changed.connect(engine.on_activity)
+        features.ensemble.roles_changed.connect(lambda *_: engine.on_activity())
         context.inputs.tick.connect(lambda now_ms: engine.tick(), Phase.LATE)
         connection.log_drained.connect(engine.on_log_replayed)
         services.on_shutdown.append(engine.close)
+
+    def _record_expiry_request(self, session: int, user: str, at: Ms) -> None:
+        record = ProcessRecord(at, "lab", "requested", action="session.expire", actor=user, session=format_hex(session))
+        record_request(self._connection.write_record, record)
 
     def _report_progress(self, process_name: str, step: str) -> None:
         """Record a step of a membership change. Errors are ignored so that they do not interrupt the change."""

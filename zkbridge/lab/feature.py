@@ -29,10 +29,10 @@ class LabFeature:
     def __init__(self, features: Features, info: LabInfo) -> None:
         self._features = features
         context = features.context
-        events = features.events
+        narrative = features.narrative
         ensemble = features.ensemble
-        self._faults = LabTopicState(ensemble.state, events.correlator.processes, info)
-        self.workload = WorkloadView(context.tree, events.correlator, context.profile.registry)
+        self._faults = LabTopicState(ensemble.state, narrative.correlator.processes, info)
+        self.workload = WorkloadView(context.tree, narrative.correlator, context.profile.registry)
         self._scenarios = Scenarios({}, [])
         self._classroom = Classroom()
         self.usage_measured: Signal[[ResourceUsage]] = Signal()
@@ -43,8 +43,8 @@ class LabFeature:
 
         ensemble.describe_links = self._faults.describe_links
         ensemble.get_link_fault_start = self._faults.get_fault_start
-        events.change_filters.append(self.workload.owns)
-        events.tree_reloaded.connect(self.workload.rescan)
+        narrative.change_filters.append(self.workload.owns)
+        features.applications.tree_reloaded.connect(self.workload.rescan)
         inputs = context.inputs
         # The workload must process each change early, before the change filter above calls `WorkloadView.owns`.
         inputs.changes.connect(lambda changes, now_ms: self.workload.apply_changes(changes), Phase.EARLY)
@@ -76,10 +76,10 @@ class LabFeature:
         self._report_workload()
 
     def _report_workload(self) -> None:
-        events = self._features.events
+        narrative = self._features.narrative
         for report in self.workload.drain_reports():
-            events.correlator.on_workload(report, self._features.overview.diagram.leader, self.workload.worker_count)
-            events.events_changed.send()
+            narrative.correlator.on_workload(report, self._features.overview.diagram.leader, self.workload.worker_count)
+            narrative.events_changed.send()
 
     def _on_scenarios(self, scenarios: Scenarios, now_ms: Ms) -> None:
         previous = self._scenarios.current

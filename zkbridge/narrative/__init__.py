@@ -3,7 +3,6 @@
 - `types` defines the events, `correlator` creates them, and `log` stores them.
 - `descriptions` and `sentence` render events as text.
 - `process` tracks the state of each process.
-- `names` derives display names for clients.
 - `member_slots` assigns positions in the diagram.
 - `detection` determines whether an application's leader crashed or resigned.
 """

@@ -23,15 +23,14 @@ from typing import Any, NamedTuple, TypeVar
 import msgspec
 
 from zkbridge.applications.detector import MAX_MEMBERS
+from zkbridge.applications.names import ClientNames, find_changed_members, put_bounded
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.observations import Probe, format_hex
 from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord, is_node
-from zkbridge.model.text import sanitize_name
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.narrative import types as ev
 from zkbridge.narrative.detection import LeadershipLoss, LossTracker
 from zkbridge.narrative.log import EventKey, EventLog, iter_causes, link_cause
-from zkbridge.narrative.names import ClientNames, put_bounded
 from zkbridge.narrative.process import Process
 from zkbridge.narrative.types import Event
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
@@ -256,7 +255,7 @@ class EventCorrelator:
                 self._update_leader(new, old, at, is_initial)
                 if old is not None and new.stable_names and max(len(new.members), len(old.members)) < MAX_MEMBERS:
                     # The arguments are swapped on purpose, to find the old members that have left or changed.
-                    departed = _changed_members(new, old)
+                    departed = find_changed_members(new, old)
                     self._log_absent_members(new, departed, at)
 
     def _update_groups(self, groups: Mapping[Path, Group | None], previous_groups: Mapping[Path, Group | None]) -> None:
@@ -269,11 +268,10 @@ class EventCorrelator:
                 self._vacancies.pop(path, None)
                 continue
             self.groups[path] = group
-            changed_members = _changed_members(previous_groups[path], group)
+            changed_members = find_changed_members(previous_groups[path], group)
             for member in changed_members:
                 self._remember(self._groups_by_member, member.path, path)
                 self._remember(self._owners, member.path, member.session)
-            self.names.update(group, changed_members)
 
     def _log_change(
         self, change: Change, previous_groups: Mapping[Path, Group | None], deletion_counts: Counter[Hex]
@@ -906,43 +904,6 @@ class EventCorrelator:
         """Log the end of a rolling restart."""
         self._add(ev.RollingRestartFinished, at, server_ids=tuple(server_ids), user=user)
 
-    def on_session_removed(self, session: Hex, reported_cause: SessionEndCause, at: Ms) -> tuple[SessionEndCause, str]:
-        """Handle a session that the servers no longer list.
-
-        Args:
-            reported_cause: Why the session ended, as inferred by the session registry.
-
-        Returns:
-            Why the session ended, and the name of the user who expired it. The name is '' if no user did.
-        """
-        session_end = self.log.get(("session_ended", session))
-        deletion = self.log.get(("left", session))
-        if reported_cause in ("closed", "expired"):
-            self.losses.record_closure(session, "expired" if reported_cause == "expired" else "released")
-        if reported_cause in ("closed", "expired") and not self.is_detailed:  # Lab nodes report more precise causes.
-            if session_end is None and deletion is not None:
-                session_end = self._add(
-                    ev.SessionEnded,
-                    deletion.at,
-                    session,
-                    deletion.path,
-                    key=("session_ended", session),
-                    group=deletion.group,
-                )
-                link_cause(deletion, session_end)
-            if isinstance(session_end, ev.SessionEnded):
-                session_end.reported_cause = reported_cause
-        request = self._find_expiry_request(session, at)
-        if request is not None:
-            return "ended", sanitize_name(request.user, _MAX_USER_NAME_LENGTH)
-        inferred_cause = session_end_cause(session_end) if session_end is not None else ""
-        return inferred_cause or reported_cause, ""
-
-    def expiry_requested_by(self, session: Hex) -> str:
-        """Return the user who requested the session's expiry, or ''."""
-        request = self.log.get(("expiry_requested", session))
-        return request.user if isinstance(request, ev.ExpiryRequested) else ""
-
     def _find_expiry_request(self, session: Hex, at: Ms) -> ev.ExpiryRequested | None:
         """Return the expiry request that explains why a session ended at ``at``, if there is one."""
         request = self.log.get(("expiry_requested", session))
@@ -1084,14 +1045,6 @@ def session_end_cause(session_end: Event) -> SessionEndCause:
         isinstance(event, ev.ProcessStopping) for event in iter_causes(cause)
     )
     return "closed" if isinstance(cause, ev.ProcessStopping) or is_clean_stop else "expired"
-
-
-def _changed_members(old: Group | None, new: Group) -> list[Member]:
-    """Return the members of ``new`` that were added or changed in comparison with ``old``."""
-    if old is None or (old.kind, old.stable_names) != (new.kind, new.stable_names):
-        return new.members
-    old_members = {member.path: member for member in old.members}
-    return [member for member in new.members if old_members.get(member.path) != member]
 
 
 def stable_name(name: str) -> str:

@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from typing import ClassVar, NamedTuple
 
+from zkbridge.applications.detector import has_role
 from zkbridge.model.dynamic_config import format_quorum_change
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.process_log import format_slowdown, is_node
@@ -424,11 +425,6 @@ def format_sentence(event: Event, correlator: EventCorrelator) -> str:
     sentence = Sentence()
     ClauseWriter(sentence, correlator).write(get_template(event, correlator).singular, [event])
     return sanitize_name(format_plain(sentence.parts), _MAX_LABEL_LENGTH)
-
-
-def has_role(group: Group) -> bool:
-    """Return whether the application has its own term for the leader."""
-    return group.kind == "election" and bool(group.role)
 
 
 def format_leading_verb(group: Group | None, adverb: str = "") -> str:

@@ -5,8 +5,6 @@ A member is either a node, which is a client process of the lab, or an external 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 import msgspec
 
 from zkbridge.model.process_log import is_node
@@ -135,13 +133,3 @@ class GroupSlots:
             slot.departure = event
         elif slot is not None and slot.departure is not None and slot.path == event.path:
             slot.departure = event
-
-
-def is_succession_order(members: Sequence[Member], leader: str) -> bool:
-    """Return whether the order of the members determines the successor.
-
-    The order does not matter if the lock is shared, or if the leader is not the first member.
-    """
-    if any(member.shares for member in members):
-        return False
-    return not leader or (bool(members) and leader == members[0].path)

@@ -14,7 +14,7 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.applications.detector import ApplicationDetector
+from zkbridge.applications.detector import ApplicationDetector, is_succession_order
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import ListedWatches, format_hex, parse_hex
 from zkbridge.model.process_log import ProcessRecord, is_node
@@ -22,7 +22,7 @@ from zkbridge.model.znode import name_of, parent_of
 from zkbridge.narrative import types as ev
 from zkbridge.narrative.correlator import EventCorrelator, session_end_cause
 from zkbridge.narrative.log import iter_causes
-from zkbridge.narrative.member_slots import GroupSlots, Slot, is_succession_order
+from zkbridge.narrative.member_slots import GroupSlots, Slot
 from zkbridge.narrative.process import Process
 from zkbridge.narrative.types import Event
 from zkbridge.overview.failover import last_failover

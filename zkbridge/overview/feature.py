@@ -10,12 +10,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar
 
+from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.applications.zooscope import ZOOSCOPE
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.mirror.unlisted import Revocation
+from zkbridge.mirror.unlisted import Revocation, RevocationFilter
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import parent_of
-from zkbridge.narrative.feature import EventsFeature, RevocationFilter
+from zkbridge.narrative.feature import NarrativeFeature, is_event_visible
 from zkbridge.narrative.types import Event, GroupRemoved
 from zkbridge.overview.activity import BurstTracker
 from zkbridge.overview.commands import DismissCommand
@@ -51,26 +52,27 @@ class OverviewFeature:
     def __init__(
         self,
         context: Context,
-        events: EventsFeature,
+        applications: ApplicationsFeature,
+        narrative: NarrativeFeature,
         ensemble: EnsembleFeature,
         sessions: SessionsFeature,
         tracing: TracingFeature,
     ) -> None:
         self._context = context
-        self._correlator = events.correlator
-        self._detector = events.detector
+        self._correlator = narrative.correlator
+        self._detector = applications.detector
         self._ensemble_state = ensemble.state
-        self._leader_history = LeaderHistory(events.correlator)
-        self._absences = AbsenceTracker(events.correlator)
+        self._leader_history = LeaderHistory(narrative.correlator)
+        self._absences = AbsenceTracker(narrative.correlator)
         self._initial_state = InitialState(context.name, znode_count=len(context.tree))
-        self.summary = SummaryBuilder(events.correlator, self._initial_state)
-        self._timeline = TimelineBuilder(events.correlator)
-        self._activity = BurstTracker(self._is_own_znode, events.get_session_name, events.get_name_sources)
+        self.summary = SummaryBuilder(narrative.correlator, self._initial_state)
+        self._timeline = TimelineBuilder(narrative.correlator)
+        self._activity = BurstTracker(self._is_own_znode, applications.get_session_name, applications.get_name_sources)
         self._previous_runs = PreviousRuns(context.started_at)
         self.diagram = DiagramTopic(
             context.tree,
-            events.correlator,
-            events.detector,
+            narrative.correlator,
+            applications.detector,
             context.profile.election,
             sessions.registry,
             # Look the function up on each call, because an extension can replace it later.
@@ -85,12 +87,12 @@ class OverviewFeature:
         self._summary_version = 0
 
         inputs = context.inputs
-        events.list_main_members = self.diagram.present_members
-        events.add_missing_members = self._absences.annotate
-        events.correlator.log.listeners.append(self._on_event)
-        events.groups_detected.connect(self.diagram.on_groups)
-        events.node_reported.connect(self.diagram.on_record)
-        ensemble.quorum_reported.connect(self._on_events_complete)
+        narrative.list_main_members = self.diagram.present_members
+        applications.add_missing_members = self._absences.annotate
+        narrative.correlator.log.listeners.append(self._on_event)
+        applications.groups_changed.connect(self.diagram.on_groups)
+        narrative.node_reported.connect(self.diagram.on_record)
+        narrative.quorum_reported.connect(self._on_events_complete)
         inputs.changes.connect(self._on_changes)
         inputs.revocation.connect(self._on_revocation)
         inputs.session.connect(self._on_session)
@@ -98,8 +100,8 @@ class OverviewFeature:
         inputs.tick.connect(self._on_tick, Phase.LATE)
 
         topics = context.topics
-        group_dependencies = (inputs.changes, inputs.revocation, events.groups_changed)
-        node_dependencies = (*group_dependencies, inputs.record, events.events_changed, self.layout_changed)
+        group_dependencies = (inputs.changes, inputs.revocation, applications.groups_changed, narrative.events_changed)
+        node_dependencies = (*group_dependencies, inputs.record, self.layout_changed)
         topics.register(
             "diagram",
             lambda topic, now_ms: self.diagram.value(topic.parameters.get("group", ""), now_ms),
@@ -112,31 +114,31 @@ class OverviewFeature:
                 tracing.changed,
                 self.diagram_changed,
             ],
-            reveals=events.get_data_sources,
+            reveals=applications.get_data_sources,
         )
         topics.register(
             "timeline",
             self._build_timeline,
             depends_on=[*node_dependencies, inputs.session, ensemble.roles_changed, self._previous_runs_changed],
-            reveals=events.get_data_sources,
+            reveals=applications.get_data_sources,
         )
         topics.register(
             "groups",
             self._build_groups,
-            depends_on=[*group_dependencies, events.losses_changed, self._previous_runs_changed],
-            reveals=events.get_data_sources,
+            depends_on=[*group_dependencies, narrative.losses_changed, self._previous_runs_changed],
+            reveals=applications.get_data_sources,
         )
         topics.register(
             "summary",
             self._build_summary,
             depends_on=[inputs.revocation, self._summary_changed, self._previous_runs_changed],
-            reveals=events.get_data_sources,
+            reveals=applications.get_data_sources,
         )
         topics.register(
             "activity",
             lambda topic, now_ms: Activity(self._previous_runs.extend_bursts(self._activity.bursts)),
             depends_on=[inputs.revocation, self._activity_changed, self._previous_runs_changed],
-            reveals=events.get_data_sources,
+            reveals=applications.get_data_sources,
         )
 
     def attach(self, services: Services, records: RecordStore) -> None:
@@ -262,7 +264,7 @@ class OverviewFeature:
 
     def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
         visible = RevocationFilter(self._context.tree, revocation)
-        self.summary.retain(visible.allows, visible.allows_event)
+        self.summary.retain(visible.allows, lambda event: is_event_visible(visible, event))
         self._activity.retain(visible.allows)
         self.diagram.retain(visible.allows)
         self._absences.retain(visible.allows_group)

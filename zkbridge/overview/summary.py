@@ -15,6 +15,7 @@ from collections.abc import Callable
 
 import msgspec
 
+from zkbridge.applications.detector import has_role
 from zkbridge.model.process_log import is_node
 from zkbridge.model.text import capitalize_name, format_count, format_timeout, sanitize_name
 from zkbridge.model.znode import common_ancestor, parent_of
@@ -29,7 +30,6 @@ from zkbridge.narrative.descriptions import (
     format_label,
     format_leading_verb,
     get_template,
-    has_role,
     is_implied,
     part_sources,
 )

@@ -12,10 +12,9 @@ from collections.abc import Callable
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member, format_address, format_hex, parse_hex
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.transaction_size import close_session_bytes
 from zkbridge.protocol import calls, prefixes
-from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.editing import WriteOutcome
 from zkbridge.protocol.sessions import (
     ExpiredSession,
@@ -66,7 +65,7 @@ class SessionExpiryCommands:
         client: CommandClient,
         registry: SessionTopics,
         tree: TreeReader,
-        record_action: Callable[[ProcessRecord], None],
+        report_request: Callable[[int, str, Ms], None],
         catch_up: CatchUp,
         members: Callable[[], tuple[Member, ...]],
         *,
@@ -77,7 +76,7 @@ class SessionExpiryCommands:
         self._client = client
         self._registry = registry
         self._tree = tree
-        self._record_action = record_action
+        self._report_request = report_request
         self._hidden = hidden
         self._catch_up = catch_up
         self._members = members
@@ -221,19 +220,7 @@ class SessionExpiryCommands:
         async def before_close(ephemeral_paths: list[str]) -> None:
             # Unlike the mirror, the server's list includes unreadable znodes and those outside the chroot.
             await self._check_close_size(close_session_bytes(ephemeral_paths))
-            record = ProcessRecord(
-                self._client.clock(),
-                "lab",
-                "requested",
-                action="session.expire",
-                actor=user,
-                session=format_hex(session),
-            )
-            try:
-                self._record_action(record)
-            except OSError as error:
-                message = f"The session was not expired because the action cannot be recorded: {error.strerror}."
-                raise CommandError("failed", message) from error
+            self._report_request(session, user, self._client.clock())
 
         problems: list[str] = []
         had_ephemerals = session in self._tree.owners

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from zkbridge.applications.detector import ApplicationDetector
+from zkbridge.applications.detector import ApplicationDetector, has_role, is_succession_order
 from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.text import capitalize_name, format_count, sanitize_name
 from zkbridge.model.znode import name_of
-from zkbridge.narrative.descriptions import has_role
-from zkbridge.narrative.member_slots import is_succession_order
 from zkbridge.protocol.base import Hex, Path
 from zkbridge.protocol.groups import Group, Member
 from zkbridge.protocol.sessions import GroupImpact, GroupRole

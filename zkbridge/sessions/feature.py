@@ -4,34 +4,44 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.model.observations import Probe, SessionStatus
-from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
+from zkbridge.runtime.signals import Phase, Signal
 from zkbridge.sessions.commands import SessionExpiryCommands
 from zkbridge.sessions.registry import SessionRegistry, SessionTopics
 from zkbridge.sessions.watches_query import WatchCommands
 
 
 class SessionsFeature:
-    def __init__(self, context: Context, events: EventsFeature, ensemble: EnsembleFeature) -> None:
+    """Track client sessions.
+
+    Attributes:
+        expiry_requested: Sent with the session and the user, just before Zooscope expires a session. A receiver can
+            raise `CommandError` to prevent that.
+    """
+
+    def __init__(self, context: Context, applications: ApplicationsFeature, ensemble: EnsembleFeature) -> None:
         self._context = context
-        self._events = events
-        self.registry = SessionRegistry(ensemble.state, events.correlator)
+        self._applications = applications
+        self.registry = SessionRegistry(ensemble.state, applications.names)
         self.topics = SessionTopics(
             context.tree,
             self.registry,
-            events.correlator,
-            events.detector,
+            applications.names,
+            applications.detector,
             context.chroot,
             bool(context.hidden.hidden),
             context.limits.packet_bytes.value,
         )
         self.churn = self.topics.churn
+        self.expiry_requested: Signal[[int, str, Ms]] = Signal()
+        self.expiry_requested.connect(self.registry.note_expiry_request, Phase.LATE)
 
         inputs = context.inputs
         inputs.changes.connect(self._on_changes)
@@ -44,8 +54,8 @@ class SessionsFeature:
         )
         inputs.probe_session.connect(self.churn.add_probe_session)
         inputs.revocation.connect(self._mark_dirty)
-        inputs.record.connect(self._mark_dirty)
-        events.tree_reloaded.connect(self._mark_dirty)
+        applications.names.managed_changed.connect(self._mark_dirty)
+        applications.tree_reloaded.connect(self._mark_dirty)
         ensemble.sampled.connect(self._update_churn)
 
         for name in ("sessions", "session"):
@@ -53,7 +63,7 @@ class SessionsFeature:
                 name,
                 lambda topic, now_ms: self.topics.value(topic),
                 depends_on=[self.topics.changed],
-                reveals=events.get_data_sources,
+                reveals=applications.get_data_sources,
             )
 
     def attach(self, services: Services) -> None:
@@ -62,7 +72,7 @@ class SessionsFeature:
             connection.client,
             self.topics,
             self._context.tree,
-            connection.write_record,
+            self.expiry_requested.send,
             connection.mirror.catch_up,
             connection.get_members,
             hidden=self._context.hidden,
@@ -85,10 +95,8 @@ class SessionsFeature:
 
     def _on_probes(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
         self.topics.on_probes(probes, now_ms)
-        if any(ended.at == now_ms for ended in self.registry.ended.values()):
-            self._events.events_changed.send()  # A session just ended, so an event may now show why it ended.
         if not self._context.profile.is_managed:  # Processes that Zooscope started report their own names.
-            self._events.detector.name_members_by_host(self.registry.host)
+            self._applications.detector.name_members_by_host(self.registry.host)
 
     def _update_churn(self, ensemble: Ensemble | None, now_ms: Ms) -> None:
         # The "sessions" topic picks up the new churn figures the next time the servers are polled.

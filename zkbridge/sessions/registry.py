@@ -16,15 +16,14 @@ from typing import Any, Literal
 import msgspec
 
 from zkbridge.applications.detector import ApplicationDetector
+from zkbridge.applications.names import ClientNames, put_bounded
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import OWN_SESSION_NAME, ClientConnection, Probe, SessionStatus, format_hex, parse_hex
-from zkbridge.model.process_log import is_node
-from zkbridge.model.text import format_count
+from zkbridge.model.text import format_count, sanitize_name
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
-from zkbridge.narrative.correlator import EventCorrelator
 from zkbridge.protocol import topics
-from zkbridge.protocol.base import ErrorInfo, Ms
+from zkbridge.protocol.base import ErrorInfo, Hex, Ms
 from zkbridge.protocol.sessions import (
     EndedSession,
     ExpiryPreview,
@@ -65,6 +64,11 @@ def describe_fingerprint_change(previous: str, current: str) -> str:
 
 MAX_REPORT_AGE_MS = 5_000.0  # How long a server's list of sessions remains valid.
 ENDED_RETENTION_MS = 8_000.0
+# An expiry request counts as the cause if the session ends within this time.
+_EXPIRY_REQUEST_WINDOW_MS = 30_000
+
+_MAX_USER_NAME_LENGTH = 40
+
 MAX_ENDED_SESSIONS = 100
 RATE_WINDOW_MS = 5_000.0
 
@@ -152,7 +156,7 @@ class SessionRegistry:
         has_responded: Whether any server has responded yet.
     """
 
-    def __init__(self, ensemble: EnsembleState, correlator: EventCorrelator) -> None:
+    def __init__(self, ensemble: EnsembleState, names: ClientNames) -> None:
         self.sessions: dict[int, TrackedSession] = {}
         self.ended: dict[int, EndedRecord] = {}
         self.lists_connections = True
@@ -160,7 +164,7 @@ class SessionRegistry:
         self.missing = ""
         self.server_ids_by_address: dict[str, str] = {}
         self._ensemble = ensemble
-        self._correlator = correlator
+        self._names = names
         # Maps each server ID to (the time of its latest report, the connections in that report).
         self._connections_by_server: dict[str, tuple[Ms, tuple[ClientConnection, ...]]] = {}
         # The expiry time of each session according to the leader, or None without a recent report.
@@ -168,6 +172,16 @@ class SessionRegistry:
         self._expiries_reported_at: Ms = 0
         self._own_session = 0
         self.has_responded = False
+        # Who asked Zooscope to expire each session, and when.
+        self._expiry_requests: dict[Hex, tuple[str, Ms]] = {}
+
+    def note_expiry_request(self, session: int, user: str, at: Ms) -> None:
+        request = sanitize_name(user, _MAX_USER_NAME_LENGTH), at
+        put_bounded(self._expiry_requests, format_hex(session), request, MAX_ENDED_SESSIONS)
+
+    def get_expiry_requester(self, session: int) -> str:
+        """Return the user who asked Zooscope to expire the session, or ''."""
+        return self._expiry_requests.get(format_hex(session), ("", 0))[0]
 
     @property
     def has_quorum(self) -> bool:
@@ -198,14 +212,11 @@ class SessionRegistry:
             return None, False
         if self._expiries is not None and tracked.session in self._expiries:
             return self._expiries[tracked.session], True
-        last_activity_times = [tracked.last_seen_at]
-        timeout = tracked.timeout
-        hex_id = format_hex(tracked.session)
-        process = self._correlator.get_process(self._correlator.subject_of(hex_id))
-        if process.session == hex_id:
-            last_activity_times.append(process.paused_at or process.exited_at)
-            timeout = process.timeout_ms or timeout
-        last_activity_at = max((at for at in last_activity_times if at is not None), default=None)
+        process = self._names.get_managed(format_hex(tracked.session))
+        timeout = process.timeout_ms or tracked.timeout
+        last_activity_at = max(
+            (at for at in (tracked.last_seen_at, process.stopped_at) if at is not None), default=None
+        )
         if last_activity_at is None or not timeout:
             return None, False
         # A new leader restarts the timeout of every session.
@@ -342,7 +353,11 @@ class SessionRegistry:
         if tracked.connected is None and not tracked.has_ephemerals:
             return  # The server stopped listing its connections, so there is no evidence that the session ended.
         inferred_cause = self._infer_end_cause(tracked, confirmed_by_leader=expiries is not None, now=now)
-        cause, actor = self._correlator.on_session_removed(format_hex(tracked.session), inferred_cause, now)
+        hex_id = format_hex(tracked.session)
+        actor, requested_at = self._expiry_requests.get(hex_id, ("", -math.inf))
+        cause: SessionEndCause = "ended"
+        if now - requested_at > _EXPIRY_REQUEST_WINDOW_MS:
+            cause, actor = self._names.get_managed(hex_id).end_cause or inferred_cause, ""
         self.ended[tracked.session] = EndedRecord(tracked, now, cause, actor)
         while len(self.ended) > MAX_ENDED_SESSIONS:
             del self.ended[next(iter(self.ended))]
@@ -457,7 +472,7 @@ class SessionTopics:
         self,
         tree: TreeReader,
         registry: SessionRegistry,
-        correlator: EventCorrelator,
+        names: ClientNames,
         detector: ApplicationDetector,
         chroot: str = "",
         has_hidden_paths: bool = False,
@@ -468,7 +483,7 @@ class SessionTopics:
         self._has_hidden_paths = has_hidden_paths
         self._tree = tree
         self._registry = registry
-        self._correlator = correlator
+        self._names = names
         self._detector = detector
         self.changed: Signal[[]] = Signal()
         self._own_status = SessionStatus("connecting", 0)
@@ -568,7 +583,7 @@ class SessionTopics:
         owned = self._tree.owners.get(session, ())
         roles = expiry_impact.roles_by_session(self._detector.groups()).get(session, [])
         row = self._build_row(tracked, len(owned), roles)
-        impacts = expiry_impact.group_impacts(session, self._detector, self._correlator.name_of_session)
+        impacts = expiry_impact.group_impacts(session, self._detector, self._names.get_by_id)
         close_bytes = close_session_bytes(owned, self._chroot)
         is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.unreadable)
         refusal = None
@@ -618,14 +633,13 @@ class SessionTopics:
             name = OWN_SESSION_NAME
             node = ""
         else:
-            subject = self._correlator.subject_of(format_hex(tracked.session))
-            name = self._correlator.name_of_subject(subject)
-            node = subject if is_node(subject) else ""
+            name = self._names.get_by_id(tracked.session)
+            node = self._names.get_managed(format_hex(tracked.session)).name
         return SessionRow(tracked, name, node, ephemeral_count, roles, self._watches.count_for(tracked))
 
     def _build_session(self, row: SessionRow, hex_id: str) -> Session:
         tracked = row.tracked
-        process = self._correlator.get_process(row.node)
+        process = self._names.get_managed(hex_id)
         owned = self._tree.owners.get(tracked.session, ())
         timeout = tracked.timeout or process.timeout_ms
         is_own = tracked.session == self._own_status.session
@@ -650,15 +664,15 @@ class SessionTopics:
             roles=row.roles[:MAX_LISTED_ROLES],
             own=is_own,
             since=tracked.since,
-            sources=self._correlator.names.sources(row.node or hex_id),
+            sources=self._names.sources(hex_id),
         )
 
     def _build_ended(self) -> dict[str, EndedSession]:
         ended_sessions = {}
         for session, ended in self._registry.ended.items():
             hex_id = format_hex(session)
-            name = self._correlator.name_of_session(session)
-            sources = self._correlator.names.sources(self._correlator.subject_of(hex_id))
+            name = self._names.get(hex_id)
+            sources = self._names.sources(hex_id)
             ended_sessions[hex_id] = EndedSession(
                 hex_id, ended.at, name, ended.tracked.client, ended.cause, ended.actor, sources
             )

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pathlib
 from dataclasses import dataclass
 
+from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import parse_hex
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.visibility import Visibility
-from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
@@ -41,10 +41,16 @@ class TracingFeature:
 
     _services: Services
 
-    def __init__(self, context: Context, events: EventsFeature) -> None:
+    def __init__(self, context: Context, applications: ApplicationsFeature) -> None:
         self._context = context
         self._proxy: ProxyConfig | None = None
-        self.topic = TracingTopic(context.tree, events.correlator, events.detector, Visibility(NO_FILTER, context.tree))
+        self.topic = TracingTopic(
+            context.tree,
+            applications.names,
+            applications.detector,
+            Visibility(NO_FILTER, context.tree),
+            context.started_at,
+        )
         self.client_traced: Signal[[ClientTrace]] = Signal()
         self.changed: Signal[[]] = Signal()
 

@@ -12,13 +12,12 @@ from functools import partial
 import msgspec
 
 from zkbridge.applications.detector import ApplicationDetector
+from zkbridge.applications.names import ClientNames, put_bounded
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import format_hex
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.visibility import ANY_ZXID, Visibility
 from zkbridge.model.znode import join, name_of, parent_of
-from zkbridge.narrative.correlator import EventCorrelator
-from zkbridge.narrative.names import put_bounded
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import TracedClient, Tracing
 from zkbridge.protocol.znodes import get_sequence_number
@@ -60,10 +59,16 @@ class TracingTopic:
     """Collect the traced clients. Call `assess_clients` after the clients or the tree have changed."""
 
     def __init__(
-        self, tree: TreeReader, correlator: EventCorrelator, detector: ApplicationDetector, visibility: Visibility
+        self,
+        tree: TreeReader,
+        names: ClientNames,
+        detector: ApplicationDetector,
+        visibility: Visibility,
+        started_at: Ms,
     ) -> None:
         self._tree = tree
-        self._correlator = correlator
+        self._names = names
+        self._started_at = started_at
         self._detector = detector
         self._visibility = visibility
         # Traced paths that Zooscope was not allowed to list. They must stay hidden even if their parent is recreated.
@@ -105,7 +110,7 @@ class TracingTopic:
     def _conceal(self, client: ClientTrace, protected_until: Mapping[Path, int]) -> None:
         for step in client.steps:
             # The proxy can outlive the bridge, and the bridge does not know which ACLs applied before it started.
-            predates_bridge = step.at < self._correlator.started_at
+            predates_bridge = step.at < self._started_at
             if not step.path:
                 continue
             if predates_bridge or self._visibility.unlistable_ancestor(step.path, ANY_ZXID, protected_until):
@@ -177,7 +182,7 @@ class TracingTopic:
             result.assessment.verdict,
             result.assessment.message,
             sorted(child_watches)[:MAX_SHOWN_PATHS],
-            self._correlator.name_of_subject(self._correlator.subject_of(session)) if session else "",
+            self._names.get(session),
             client.address,
             client.first_connected_at,
             client.timeout_ms,

@@ -14,11 +14,11 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 
 from zkbridge.applications.declarations import Declaration
+from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.applications.row_cache import MAX_CACHE_BYTES, RowCache, Selection
 from zkbridge.applications.tables import STATES_BY_SEVERITY, Row, RowQuery, Steps, T, Table
 from zkbridge.mirror.tree import Difference
 from zkbridge.model.znode import Znode
-from zkbridge.narrative.feature import EventsFeature
 from zkbridge.protocol import calls
 from zkbridge.protocol.application_tables import STATUS_COLUMN, ApplicationTable, ReadTable, TableRow, TableSummary
 from zkbridge.protocol.base import CommandError, Ms, Path
@@ -63,14 +63,14 @@ class ApplicationTableCommand:
     def __init__(
         self,
         context: Context,
-        events: EventsFeature,
+        applications: ApplicationsFeature,
         read_znode: Callable[[Path], Awaitable[tuple[Znode, bytes] | None]],
         catch_up: Callable[..., Awaitable[None]],
         last_known: LastKnownState,
         clock: Callable[[], Ms],
     ) -> None:
         self._context = context
-        self._events = events
+        self._applications = applications
         self._read_znode = read_znode
         self._catch_up = catch_up
         self._last_known = last_known
@@ -119,15 +119,15 @@ class ApplicationTableCommand:
                 )
 
     def _find_application(self, path: Path) -> tuple[Group, Declaration]:
-        group = self._events.detector.get(path)
-        declaration = self._events.detector.get_declaration(path)
+        group = self._applications.detector.get(path)
+        declaration = self._applications.detector.get_declaration(path)
         if group is None or declaration is None or not declaration.tables:
             raise CommandError(
                 "no-such-application",
                 f"There is no application with tables at {path[:200]}.",
                 "Use the path of an application for which GET /api/applications reports has_tables.",
             )
-        return self._events.add_missing_members(group, self._clock()), declaration
+        return self._applications.add_missing_members(group, self._clock()), declaration
 
     def _get_or_create_entry(self, path: Path, declaration: Declaration) -> _Entry:
         if path in self._entries and self._entries[path].cache.declaration is not declaration:
@@ -135,7 +135,9 @@ class ApplicationTableCommand:
         entry = self._entries.pop(path, None)
         if entry is None:
             root_path = declaration.root_path(path)
-            entry = _Entry(RowCache(self._context.tree, root_path, declaration, self._events.detector.create_context))
+            entry = _Entry(
+                RowCache(self._context.tree, root_path, declaration, self._applications.detector.create_context)
+            )
         entry.used_at = self._clock()
         self._entries[path] = entry
         return entry

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.mirror.unlisted import Revocation
-from zkbridge.model.observations import OWN_SESSION_NAME, SessionStatus, parse_hex
-from zkbridge.model.process_log import ProcessRecord
-from zkbridge.narrative.feature import EventsFeature
-from zkbridge.protocol.base import ErrorInfo, Ms
+from zkbridge.model.observations import OWN_SESSION_NAME, SessionStatus
+from zkbridge.protocol.base import ErrorInfo, Hex, Ms
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change, Changes, Znode
@@ -34,21 +33,21 @@ class ZnodesFeature:
     last_known: LastKnownState
     published: PublishedTopics
 
-    def __init__(self, context: Context, events: EventsFeature) -> None:
+    def __init__(self, context: Context, applications: ApplicationsFeature) -> None:
         self._context = context
-        self._events = events
-        self._detector = events.detector
-        self._correlator = events.correlator
+        self._applications = applications
+        self._detector = applications.detector
+        self._names = applications.names
         self._children = ChildrenTopic(
-            context.tree, context.change_log, events.detector, events.correlator.name_of_session
+            context.tree, context.change_log, applications.detector, applications.names.get_by_id
         )
         self._authors = ChangeAuthors()
         self._versions = PathVersions()
         self._uses_transaction_stream = False
 
         inputs = context.inputs
-        # The row of a deleted znode still shows its owner's name. Run early to look up that name before the correlator
-        # processes the deletion.
+        # The row of a deleted znode still shows its owner's name. Run early to look up that name before the deletion
+        # changes it.
         inputs.changes.connect(self._on_changes, Phase.EARLY)
         inputs.revocation.connect(self._on_revocation)
         inputs.session.connect(self._on_session)
@@ -57,8 +56,8 @@ class ZnodesFeature:
         )
         inputs.stream_problem.connect(self._on_stream_problem)
         inputs.tick.connect(self._on_tick)
-        events.tree_reloaded.connect(self._on_tree_reloaded)
-        events.node_reported.connect(self._on_node_reported)
+        applications.tree_reloaded.connect(self._on_tree_reloaded)
+        applications.names.managed_changed.connect(self._on_client_changed)
 
         # These two topics are versioned per path. They need no `depends_on`, because the signals above already wake the
         # publisher.
@@ -74,9 +73,9 @@ class ZnodesFeature:
                 inputs.revocation,
                 inputs.transactions,
                 inputs.stream_problem,
-                events.tree_reloaded,
+                applications.tree_reloaded,
             ],
-            reveals=events.get_data_sources,
+            reveals=applications.get_data_sources,
         )
 
     def attach(self, services: Services) -> None:
@@ -97,16 +96,14 @@ class ZnodesFeature:
         SearchCommand(client, tree, connection.config.preview_bytes, subtrees.catch_up, last_known).register(dispatcher)
         BatchWriteCommands(client).register(dispatcher)
         ApplicationTableCommand(
-            self._context, self._events, connection.mirror.read, subtrees.catch_up, last_known, services.clock
+            self._context, self._applications, connection.mirror.read, subtrees.catch_up, last_known, services.clock
         ).register(dispatcher)
 
     def _get_version(self, topic: Topic) -> int:
         return self._versions.get(topic.parameters["path"])
 
     def _build_znode(self, topic: Topic, now_ms: Ms) -> Znode:
-        return build_znode(
-            topic.parameters["path"], self._context.tree, self._detector, self._correlator.name_of_session
-        )
+        return build_znode(topic.parameters["path"], self._context.tree, self._detector, self._names.get_by_id)
 
     def _build_changes(self, topic: Topic, now_ms: Ms) -> Changes:
         return build_changes(topic, self._context.change_log, self._context.tree, self._authors, self._get_author_name)
@@ -114,7 +111,7 @@ class ZnodesFeature:
     def _get_author_name(self, session: int) -> str:
         if session and session == self._context.session.session:
             return OWN_SESSION_NAME
-        return self._correlator.name_of_session(session)
+        return self._names.get_by_id(session)
 
     def _on_changes(self, changes: Sequence[Change], now_ms: Ms) -> None:
         for change in changes:
@@ -141,10 +138,9 @@ class ZnodesFeature:
     def _on_stream_problem(self, problem: ErrorInfo | None) -> None:
         self._authors.problem = problem
 
-    def _on_node_reported(self, record: ProcessRecord) -> None:
-        """Invalidate the ephemeral znodes of a lab node (a client process), because their rows show the node's name."""
-        session = parse_hex(self._correlator.get_process(record.process_id).session)
-        for path in self._context.tree.owners.get(session, ()):
+    def _on_client_changed(self, session: Hex) -> None:
+        """Invalidate the session's ephemeral znodes, because their rows show the client's name."""
+        for path in self._applications.get_ephemerals(session):
             self._versions.invalidate(path, ancestor_count=1)
 
     def _on_tick(self, now_ms: Ms) -> None:

@@ -7,7 +7,7 @@ from itertools import permutations
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.narrative.names import MAX_NAMES, ClientNames
+from zkbridge.applications.names import MAX_NAMES, ClientNames
 from zkbridge.protocol.groups import Group, GroupKind, Member
 
 

@@ -6,9 +6,12 @@ from collections.abc import Callable, Collection, Iterable
 from itertools import islice
 from typing import NamedTuple, TypeVar, get_args
 
+from zkbridge.model.observations import format_hex
 from zkbridge.model.text import sanitize_name
-from zkbridge.protocol.base import Hex, Path, Sources
+from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.groups import Group, GroupKind, Member
+from zkbridge.protocol.sessions import SessionEndCause
+from zkbridge.runtime.signals import Signal
 
 # The number of names to keep. The names of live sessions are never evicted, so the limit can be exceeded.
 MAX_NAMES = 20_000
@@ -48,6 +51,17 @@ class _Name(NamedTuple):
     group_data: tuple[Path, ...]
 
 
+class ManagedClient(NamedTuple):
+    """What is known about a client because Zooscope started its process, as it does in the lab."""
+
+    name: str = ""
+    timeout_ms: int = 0
+    requested_timeout_ms: int = 0
+    # When the process was paused or exited.
+    stopped_at: Ms | None = None
+    end_cause: SessionEndCause = ""
+
+
 class ClientNames:
     """Map sessions to display names, which remain available after the session ends.
 
@@ -56,6 +70,9 @@ class ClientNames:
 
     Args:
         get_ephemerals: Returns the ephemerals that a session owns now.
+
+    Attributes:
+        managed_changed: Sent with a session when its `ManagedClient` has changed.
     """
 
     def __init__(self, get_ephemerals: Callable[[Hex], Collection[Path]]) -> None:
@@ -63,6 +80,17 @@ class ClientNames:
         self._names: dict[Hex, _Name] = {}
         # Incremented when a client is renamed, or loses its name because the source data is no longer readable.
         self.version = 0
+        self._managed: dict[Hex, ManagedClient] = {}
+        self.managed_changed: Signal[[Hex]] = Signal()
+
+    def set_managed(self, session: Hex, client: ManagedClient) -> None:
+        if self._managed.get(session) != client:
+            put_bounded(self._managed, session, client, MAX_NAMES, self._get_ephemerals)
+            self.managed_changed.send(session)
+
+    def get_managed(self, session: Hex) -> ManagedClient:
+        """Return what is known about the session's process. The fields are empty for an external client."""
+        return self._managed.get(session) or ManagedClient()
 
     def update(self, group: Group, members: Iterable[Member]) -> None:
         """Update the names of these members."""
@@ -93,11 +121,22 @@ class ClientNames:
     def get(self, session: Hex) -> str:
         """Return the session's name, or '' if it has none."""
         name = self._names.get(session)
-        return name.text if name is not None else ""
+        return self.get_managed(session).name or (name.text if name is not None else "")
+
+    def get_by_id(self, session: int) -> str:
+        return self.get(format_hex(session))
 
     def sources(self, session: Hex) -> Sources:
         """Return the znodes that the session's name is derived from."""
         name = self._names.get(session)
-        if name is None:
+        if name is None or session in self._managed:
             return Sources()
         return Sources.of([name.member_path], name.own_data + name.group_data, [session] if name.own_data else [])
+
+
+def find_changed_members(old: Group | None, new: Group) -> list[Member]:
+    """Return the members of ``new`` that were added or changed in comparison with ``old``."""
+    if old is None or (old.kind, old.stable_names) != (new.kind, new.stable_names):
+        return new.members
+    old_members = {member.path: member for member in old.members}
+    return [member for member in new.members if old_members.get(member.path) != member]

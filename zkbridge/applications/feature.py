@@ -1,0 +1,132 @@
+"""Set up the application detector and the names of clients, which the other features depend on.
+
+The detector finds groups in the tree. A group is an application, an election, a lock or a registry.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+
+from zkbridge.applications import course
+from zkbridge.applications.detector import ApplicationDetector, OrderedGroupDetector
+from zkbridge.applications.names import ClientNames, find_changed_members
+from zkbridge.mirror.tree import TreeReader
+from zkbridge.mirror.unlisted import Revocation, RevocationFilter
+from zkbridge.model.observations import SessionStatus, parse_hex
+from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.protocol.groups import Group
+from zkbridge.protocol.topics import Topic
+from zkbridge.protocol.znodes import Change
+from zkbridge.runtime.context import Context
+from zkbridge.runtime.data_fetcher import DataFetcher
+from zkbridge.runtime.services import Services
+from zkbridge.runtime.signals import Signal
+
+MAX_CONCURRENT_FETCHES = 8
+
+GroupChanges = Mapping[Path, tuple[Group | None, Group | None]]
+"""The old and the new state of each group that changed. None means that the group does not exist."""
+
+
+class ApplicationsFeature:
+    """Keep the groups and the names of their members up to date with the tree.
+
+    Attributes:
+        add_missing_members: Returns the given group, annotated with its missing members as in the ``groups`` topic.
+        is_loaded: Whether the tree has been read. It is still false while the groups of that first read are reported.
+        groups_changed: Sent after the names have been updated. A ``failed`` group's members are unknown, not gone.
+        tree_reloaded: Sent after the whole tree has been reread. Individual changes may have been missed.
+    """
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        profile = context.profile
+        self._layouts = (
+            {} if profile.election is None else {profile.election: course.ELECTION, profile.registry: course.REGISTRY}
+        )
+        self.detector = ApplicationDetector(
+            context.tree, self._layouts, cpu_clock=context.cpu_clock, hidden=context.hidden
+        )
+        self.names = ClientNames(self.get_ephemerals)
+        self.add_missing_members: Callable[[Group, Ms], Group] = lambda group, now_ms: group
+        self.is_loaded = False
+        self.groups_changed: Signal[[GroupChanges, Ms]] = Signal()
+        self.tree_reloaded: Signal[[]] = Signal()
+        self._previous_session = context.session
+
+        inputs = context.inputs
+        inputs.changes.connect(self._on_changes)
+        inputs.revocation.connect(self._on_read_access_lost)
+        inputs.session.connect(self._on_session)
+        inputs.tick.connect(self._detect_groups)  # Detection may have been postponed.
+
+    def attach(self, services: Services) -> None:
+        """Fetch the znodes whose full data the detector needs, a few at a time."""
+
+        def on_data(path: Path, mzxid: int, data: bytes) -> None:
+            self.detector.on_full_data(path, mzxid, data)
+            self._detect_groups(services.clock())
+
+        def fetch_more(*_: object) -> None:
+            for path in self.detector.next_fetches(services.clock(), MAX_CONCURRENT_FETCHES - len(fetcher.in_flight)):
+                fetcher.request(path)
+
+        fetcher = DataFetcher(services, on_data)
+        fetcher.finished.connect(fetch_more)
+        self._context.inputs.changes.connect(fetch_more)
+        self._context.inputs.tick.connect(fetch_more)
+
+    def get_data_sources(self, topic: Topic) -> Collection[Path]:
+        """Return the paths of the znodes whose data is used for client names and application details.
+
+        A topic that shows those names or details reveals the data of these znodes.
+        """
+        return self.detector.data_sources
+
+    def get_session_name(self, session: Hex) -> str:
+        """Return a session's display name, or '' if it has none."""
+        return self.names.get(session)
+
+    def get_name_sources(self, session: Hex) -> Sources:
+        """Return the znodes that a session's display name is derived from."""
+        return self.names.sources(session)
+
+    def get_ephemerals(self, session: Hex) -> Collection[Path]:
+        return self._context.tree.owners.get(parse_hex(session), ())
+
+    def create_detector(self, tree: TreeReader) -> OrderedGroupDetector:
+        """Return a detector that finds elections and locks in ``tree``, such as a past state of this cluster."""
+        return OrderedGroupDetector(tree, self._layouts)
+
+    def _on_changes(self, changes: Sequence[Change], now_ms: Ms) -> None:
+        self.detector.on_changes(changes)
+        if any(change.overloaded for change in changes):
+            self._reload(now_ms)
+        else:
+            self._detect_groups(now_ms)
+
+    def _on_read_access_lost(self, revocation: Revocation, now_ms: Ms) -> None:
+        self.detector.on_changes(Change(0, now_ms, "deleted", path) for path in revocation.pruned)
+        self.detector.on_changes(Change(0, now_ms, "acl", path) for path in revocation.protected)
+        self._detect_groups(now_ms)
+        self.names.retain(RevocationFilter(self._context.tree, revocation).allows)
+
+    def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
+        previous = self._previous_session
+        self._previous_session = status
+        if status.is_serving and (not previous.is_serving or previous.epoch != status.epoch):
+            self._reload(now_ms)
+            self.is_loaded = True
+
+    def _reload(self, now_ms: Ms) -> None:
+        self.detector.rescan()
+        self._detect_groups(now_ms)
+        self.tree_reloaded.send()
+
+    def _detect_groups(self, now_ms: Ms) -> None:
+        changes = self.detector.refresh(now_ms)
+        for old, new in changes.values():
+            if new is not None and not new.failed:
+                self.names.update(new, find_changed_members(old, new))
+        if changes:
+            self.groups_changed.send(changes, now_ms)
