@@ -17,6 +17,7 @@ from typing import Protocol
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
+from zkbridge.events.feature import EventLogFeature
 from zkbridge.health.feature import HealthFeature
 from zkbridge.history.charts import ChartSampler
 from zkbridge.history.feature import HistoryFeature
@@ -73,6 +74,7 @@ class Features:
     """
 
     def __init__(self, context: Context) -> None:
+        self.event_log = EventLogFeature(context)
         self.context = context
         self.applications = ApplicationsFeature(context)
         self.znodes = ZnodesFeature(context, self.applications)
@@ -96,6 +98,7 @@ class Features:
         records = RecordStore(database, services.clock)
         records.problem_changed.connect(partial(self.ensemble.set_storage_problem, "records"))
         services.on_startup.append(records.synchronize)
+        self.event_log.attach(services, records)
         services.tasks.append(records.run)
         services.on_cleanup.connect(records.save_in_background)
         services.on_cleanup.connect(database.close, Phase.LATE)

@@ -18,6 +18,7 @@ from dashboard.api import (
     decoders,
     downloads,
     ensemble,
+    events,
     health,
     history,
     identity,
@@ -54,6 +55,7 @@ TAG_DESCRIPTIONS = {
     "subtrees": "Count and export a znode and its descendants.",
     "jobs": "Background jobs for recursive operations, diffs, imports and restores.",
     "decoders": "Decode and encode znode data.",
+    "events": "What Zooscope has observed, one fact per event.",
     "history": "Past changes to znodes and sessions.",
     "recording": "The state of the cluster at an earlier time.",
     "applications": "Leaders and members of the applications that use the ensemble.",
@@ -87,6 +89,7 @@ api.add_router("/nodes", nodes.router)
 api.add_router("/servers", servers.router)
 api.add_router("/sessions", sessions.router)
 api.add_router("/applications", applications.router)
+api.add_router("/events", events.router)
 api.add_router("/history", history.router)
 api.add_router("/recording", recording.router)
 api.add_router("/recording/topic", point_in_time.router)

@@ -39,7 +39,7 @@ class Topics(msgspec.Struct, frozen=True, rename={"sessions": SESSIONS_FIRST_PAG
     groups: Groups | None = None
     health: Health = BRIDGE_NOT_RESPONDING
     sessions: Sessions | None = None
-    events: Events = Events()
+    events: Events = Events([])
 
 
 @router.get("/overview", summary="Get the status of the cluster", openapi_extra=protocol_response(ClusterOverview))

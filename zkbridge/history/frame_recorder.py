@@ -39,7 +39,7 @@ from zkbridge.storage.directory import StorageError
 # Every viewer can read the recording, so it must not include the ``security`` topic.
 RECORDED_TOPICS: tuple[str, ...] = (
     *("status", "ensemble", "servers", "lab", "diagram", "groups", "summary", "timeline", "workload"),
-    *("scenario", "classroom", "health", "activity", SESSIONS_FIRST_PAGE),
+    *("scenario", "classroom", "health", "activity", "events", SESSIONS_FIRST_PAGE),
 )
 
 # The topics that display session names. Session names are derived from znodes. When a session gets its name from a
@@ -471,6 +471,8 @@ def _list_event_sources(topic_key: str, value: Json) -> Iterator[str]:
     Its znodes must therefore be listed again for every new segment.
     """
     records = [*value.get("problems", ()), *value.get("advice", ())] if topic_key == "health" else []
+    if topic_key == "events":
+        records = value.get("events", [])
     if topic_key in EVENT_FIELDS:
         records += value.get(EVENT_FIELDS[topic_key], {}).values()
     for event in records:

@@ -16,6 +16,7 @@ from zkbridge.protocol import (
     classroom,
     editing,
     ensemble,
+    events,
     history,
     lab,
     problems,
@@ -105,6 +106,7 @@ SUBTREE_CHECK = _declare("subtree.check", editing.ApplyBatch, editing.BatchResul
 SUBTREE_APPLY = _declare("subtree.apply", editing.ApplyBatch, editing.BatchResult, mutates=True)
 
 # History
+EVENTS_READ = _declare("events.read", events.ReadEvents, events.Events)
 HISTORY_READ = _declare("history.read", history.ReadHistory, history.History)
 HISTORY_SUBTREE = _declare("history.subtree", history.ReadPastSubtree, history.PastSubtreePage, timeout_seconds=60)
 HISTORY_DIFF = _declare("history.diff", history.ReadDiff, history.DiffPage, timeout_seconds=60)

@@ -43,6 +43,8 @@ EventSource = Literal["probe", "session", "tree", "transactions", "check", "user
 """How Zooscope knows: from polling the servers, its own session, the tree, the transaction stream, a health check, a
 user's request, or its own process."""
 
+BURST_KINDS: tuple[EventKind, ...] = ("znodes-created", "znodes-changed", "znodes-deleted", "acls-changed")
+
 MAX_EVENTS_PER_PAGE = 1_000
 
 
@@ -51,7 +53,7 @@ class Event(Message, frozen=True):
 
     Attributes:
         at: When Zooscope observed the event. The event happened at this time or earlier.
-        earliest: If set, the event happened between this time and ``at``.
+        earliest: If set, the event happened between this time and ``at``. A burst lasted from this time until ``at``.
         id: Assigned by the event log. An event that is reported again with the same ID replaces the earlier one.
         server: The ID of the server that the event is about.
         application: The path of the application that the event is about.
@@ -60,9 +62,12 @@ class Event(Message, frozen=True):
         epoch: The epoch of an elected leader.
         duration_ms: The observed length of the period that the event ends, such as an outage. This is an estimate.
         count: The number of znodes or changes that the event covers.
+        incomplete: Whether ``count`` is a lower bound, because Zooscope could not follow each change.
+        recursive: Whether several znodes changed. ``path`` is then their deepest common ancestor.
         detail: What a server, the network stack or a check reported. Never a guess.
         user: The Zooscope user who requested the action.
         problem: The ID of the problem that started or was resolved.
+        incident: The ID of that problem's incident.
     """
 
     kind: EventKind
@@ -79,9 +84,12 @@ class Event(Message, frozen=True):
     epoch: int | None = None
     duration_ms: float | None = None
     count: int | None = None
+    incomplete: bool = False
+    recursive: bool = False
     detail: str = ""
     user: str = ""
     problem: str = ""
+    incident: str = ""
     message: str = ""
     sources: Sources = Sources()
 
@@ -89,7 +97,7 @@ class Event(Message, frozen=True):
 class Events(Message, frozen=True):
     """Events, newest first. ``has_more`` is true if older events match too."""
 
-    events: list[Event] = []
+    events: list[Event]
     has_more: bool = False
 
 

@@ -21,6 +21,7 @@ from msgspec import inspect
 from zkbridge.protocol import (
     classroom,
     ensemble,
+    events,
     groups,
     lab,
     narrative,
@@ -44,6 +45,7 @@ TOPICS: dict[str, type[Message]] = {
     "diagram": groups.Diagram,
     "summary": narrative.Summary,
     "activity": narrative.Activity,
+    "events": events.Events,
     "timeline": narrative.Timeline,
     "lab": lab.Lab,
     "workload": workload.Workload,
@@ -131,6 +133,11 @@ FIELDS: dict[type[Message], str] = {
     narrative.Mark: "n at on ref event path label also",
     narrative.Activity: "bursts",
     narrative.Burst: "kind path count start end recursive ephemeral owner_name ongoing incomplete",
+    events.Events: "events has_more",
+    events.Event: (
+        "kind at source earliest id server session path application name role epoch duration_ms count incomplete"
+        " recursive user message"
+    ),
     narrative.Timeline: "lanes events spans start omitted_count",
     narrative.Lane: "id name",
     narrative.TimelineEvent: "id lane at kind label zxid delta cause path short_label",
@@ -196,6 +203,7 @@ class TopicExporter:
             narrative.Summary: self._export_summary,
             narrative.SummaryEntry: self._has_allowed_sources,
             narrative.Burst: self._has_allowed_sources,
+            events.Event: self._export_observation,
             narrative.Timeline: self._export_timeline,
             narrative.TimelineEvent: self._has_allowed_sources,
             narrative.Lane: self._export_lane,

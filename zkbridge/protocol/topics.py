@@ -22,6 +22,7 @@ TOPIC_PARAMETERS: dict[str, frozenset[str]] = {
     "groups": frozenset(),
     "summary": frozenset(),
     "activity": frozenset(),
+    "events": frozenset({"path"}),
     "timeline": frozenset({"group"}),
     "workload": frozenset(),
     "classroom": frozenset(),
@@ -99,7 +100,7 @@ def parse_topic(key: str) -> Topic:
     for field in ("path", "group", "prefix"):
         if field in parameters:
             check_path(parameters[field])
-    if "path" in TOPIC_PARAMETERS[name] and "path" not in parameters:
+    if name in ("children", "znode") and "path" not in parameters:
         raise _make_error("bad-topic", f"Topic {name!r} needs the parameter 'path'.", f"For example {name}?path=%2F")
     if "id" in TOPIC_PARAMETERS[name] and "id" not in parameters:
         raise _make_error("bad-topic", f"Topic {name!r} needs the parameter 'id', the ID of the {name}.")

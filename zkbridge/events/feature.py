@@ -1,0 +1,61 @@
+"""Set up the event log, the ``events`` topic and the ``events.read`` command."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from msgspec.structs import replace
+
+from zkbridge.events.log import EventLog
+from zkbridge.model.znode import parent_of
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import CommandError, Ms, Path
+from zkbridge.protocol.events import MAX_EVENTS_PER_PAGE, Event, Events, ReadEvents
+from zkbridge.protocol.topics import Topic
+from zkbridge.runtime.context import Context
+from zkbridge.runtime.services import Services
+from zkbridge.storage.records import Collection, RecordStore
+from zkbridge.storage.visibility import RecordVisibility
+
+
+class EventLogFeature:
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self._visibility = RecordVisibility(context)
+        self.log = EventLog(context.started_at, self._visibility.allows)
+        self._start = Event("zooscope-started", context.started_at, "zooscope", id=self.log.generate_id())
+        if not context.profile.is_data_directory:
+            self.log.add(self._start)
+
+        context.event_observed.connect(self.log.add)
+        self._visibility.restricted.connect(lambda allows: self.log.retain(lambda event: allows(event.sources)))
+        context.topics.register(
+            "events", self._build_feed, depends_on=[self.log.changed], reveals=self._list_revealed_paths
+        )
+
+    def attach(self, services: Services, records: RecordStore) -> None:
+        self.persist(records)
+        services.dispatcher.register(calls.EVENTS_READ, self._read)
+
+    def persist(self, records: RecordStore) -> None:
+        records.register(
+            Collection("events", Event, self.log.list_records, self._restore, lambda: self.log.changed.count)
+        )
+
+    def _restore(self, events: Mapping[str, Event], stopped_at: Ms) -> None:
+        self.log.restore(events)
+        if stopped_at < self._start.at:
+            self.log.add(replace(self._start, earliest=stopped_at, duration_ms=self._start.at - stopped_at))
+
+    def _build_feed(self, topic: Topic, now_ms: Ms) -> Events:
+        return self.log.build_feed(topic.parameters.get("path", ""), now_ms)
+
+    def _list_revealed_paths(self, topic: Topic) -> set[Path]:
+        sources = [event.sources for event in self._build_feed(topic, self._context.started_at).events]
+        paths = {path for source in sources for path in (*source.data, *map(parent_of, source.paths))}
+        return {path for path in paths if path in self._context.tree}
+
+    async def _read(self, query: ReadEvents) -> Events:
+        if not 1 <= query.limit <= MAX_EVENTS_PER_PAGE:
+            raise CommandError("bad-request", f"The limit must be from 1 to {MAX_EVENTS_PER_PAGE:,}.")
+        return self.log.read(query)

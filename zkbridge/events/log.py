@@ -1,0 +1,180 @@
+"""Store a bounded number of events, and select the ones that a reader asks for."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from enum import Enum, auto
+from itertools import count, islice
+
+from msgspec.structs import replace
+
+from zkbridge.events.templates import format_event
+from zkbridge.model.text import sanitize_name
+from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, Events, ReadEvents
+from zkbridge.runtime.signals import Signal
+from zkbridge.storage.records import Record
+
+MAX_EVENTS_PER_CATEGORY = 2_000
+MAX_TEXT_LENGTH = 500
+MAX_SOURCES_LENGTH = 4_000
+
+FEED_ROWS = 30
+# Overview shows this many rows of the feed until the user asks for more.
+FIRST_ROWS = 8
+# Routine events never push a notable event of this age out of the first rows. They can push out a few older ones.
+RECENT_MS = 3_600_000
+MAX_DISPLACED_ROWS = 3
+
+
+class Category(Enum):
+    """Each category has its own capacity, so that a flood of events in one evicts nothing from the others."""
+
+    ENSEMBLE = auto()
+    PROBLEMS = auto()
+    LEADERS = auto()
+    MEMBERS = auto()
+    ZNODES = auto()
+
+
+_CATEGORIES: dict[EventKind, Category] = {
+    "problem-started": Category.PROBLEMS,
+    "problem-resolved": Category.PROBLEMS,
+    "application-leader-elected": Category.LEADERS,
+    "application-leader-lost": Category.LEADERS,
+    "member-joined": Category.MEMBERS,
+    "member-left": Category.MEMBERS,
+    "session-expired": Category.MEMBERS,
+    **dict.fromkeys(BURST_KINDS, Category.ZNODES),
+}
+
+
+def get_category(event: Event) -> Category:
+    return _CATEGORIES.get(event.kind, Category.ENSEMBLE)
+
+
+class EventLog:
+    """Hold the events of this run and of earlier runs.
+
+    Args:
+        started_at: When this run started. It is part of each generated ID, to keep IDs unique across restarts.
+        is_visible: Returns whether a record that is derived from these znodes may be shown now.
+
+    Attributes:
+        added: Sent with each new event, but not when an event is replaced or restored.
+        changed: Sent when the events have changed in any way.
+    """
+
+    def __init__(self, started_at: Ms, is_visible: Callable[[Sources], bool]) -> None:
+        self.added: Signal[[Event]] = Signal()
+        self.changed: Signal[[]] = Signal()
+        self._is_visible = is_visible
+        self._ids = (f"{started_at:.0f}-{number:06d}" for number in count(1))
+        # Each dict is keyed by ID, and starts with the event that was reported longest ago.
+        self._events: dict[Category, dict[str, Event]] = {category: {} for category in Category}
+
+    def generate_id(self) -> str:
+        return next(self._ids)
+
+    def add(self, event: Event) -> None:
+        event = _limit_size(replace(event, id=event.id or self.generate_id()))
+        is_new = event.id not in self._events[get_category(event)]
+        self._store(event)
+        self.changed.send()
+        if is_new:
+            self.added.send(event)
+
+    def retain(self, is_kept: Callable[[Event], bool]) -> None:
+        for category, events in self._events.items():
+            self._events[category] = {event.id: event for event in events.values() if is_kept(event)}
+        self.changed.send()
+
+    def restore(self, stored: Mapping[str, Event]) -> None:
+        current = list(self._list_all())
+        self._events = {category: {} for category in Category}
+        for event in (*sorted(stored.values(), key=_get_order), *current):
+            self._store(event)
+        self.changed.send()
+
+    def list_records(self) -> dict[str, Record[Event]]:
+        return {event.id: Record(event.at, event) for event in self._list_all()}
+
+    def read(self, query: ReadEvents) -> Events:
+        matching = self._list_visible(event for event in self._list_all() if _matches(event, query))
+        events = list(islice(matching, query.limit + 1))
+        return Events([_render(event) for event in events[: query.limit]], has_more=len(events) > query.limit)
+
+    def build_feed(self, path: Path, now_ms: Ms) -> Events:
+        """Return the newest events, with only as many routine ones as leave the notable ones in the first rows.
+
+        Args:
+            path: Selects the events about one application, whose members are then notable too. If it is empty, the
+                feed covers the whole cluster.
+        """
+        query = ReadEvents(path=path)
+        routine_categories = (Category.ZNODES,) if path else (Category.MEMBERS, Category.ZNODES)
+        notable: list[Event] = []
+        routine: list[Event] = []
+        for category, events in self._events.items():
+            matching = [event for event in events.values() if _matches(event, query)] if path else events.values()
+            rows = routine if category in routine_categories else notable
+            rows.extend(islice(self._list_visible(matching), FEED_ROWS + 1))
+
+        def is_recent(event: Event) -> bool:
+            return now_ms - event.at < RECENT_MS
+
+        displaceable_rows = min(MAX_DISPLACED_ROWS, FIRST_ROWS - sum(map(is_recent, notable)))
+        routine_rows = max(0, displaceable_rows, FIRST_ROWS - len(notable))
+        routine.sort(key=lambda event: (event.kind not in BURST_KINDS and is_recent(event), event.at), reverse=True)
+        feed = sorted((*notable, *routine[:routine_rows]), key=_get_order, reverse=True)[:FEED_ROWS]
+        return Events([_render(event) for event in feed], has_more=len(feed) < len(notable) + len(routine))
+
+    def _store(self, event: Event) -> None:
+        events = self._events[get_category(event)]
+        events.pop(event.id, None)
+        events[event.id] = event
+        if len(events) > MAX_EVENTS_PER_CATEGORY:
+            del events[next(iter(events))]
+
+    def _list_all(self) -> Iterator[Event]:
+        return (event for events in self._events.values() for event in events.values())
+
+    def _list_visible(self, events: Iterable[Event]) -> Iterator[Event]:
+        """Yield the events that may be shown, newest first."""
+        return (event for event in sorted(events, key=_get_order, reverse=True) if self._is_visible(event.sources))
+
+
+def _get_order(event: Event) -> tuple[Ms, str]:
+    return event.at, event.id
+
+
+def _render(event: Event) -> Event:
+    return replace(event, message=format_event(event))
+
+
+def _matches(event: Event, query: ReadEvents) -> bool:
+    """Return whether an event passes all filters. It is in a time range if any part of its interval is."""
+    prefix = query.path.rstrip("/") + "/"
+    return (
+        (query.since is None or event.at >= query.since)
+        and (query.until is None or (event.earliest or event.at) <= query.until)
+        and (not query.kind or event.kind in query.kind)
+        and query.server in ("", event.server)
+        and query.session in ("", event.session)
+        and (not query.path or any(path and f"{path}/".startswith(prefix) for path in (event.path, event.application)))
+    )
+
+
+def _limit_size(event: Event) -> Event:
+    sources = event.sources | Sources.of([event.path, event.application])
+    if sum(map(len, (*sources.paths, *sources.data, *sources.sessions))) > MAX_SOURCES_LENGTH:
+        # Visibility cannot be checked with shortened paths, so keep nothing that is derived from the znodes.
+        return replace(event, path="", application="", name="", detail="", problem="", incident="", sources=Sources())
+    return replace(
+        event,
+        server=sanitize_name(event.server),
+        name=sanitize_name(event.name),
+        user=sanitize_name(event.user),
+        detail=sanitize_name(event.detail, MAX_TEXT_LENGTH),
+        sources=sources,
+    )
