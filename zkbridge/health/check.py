@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import zlib
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Protocol
 
 from zkbridge.model.text import sanitize_name
@@ -17,11 +18,22 @@ DOCS_PAGE = "/health/reference"
 # The subject of a problem that concerns no particular znode, session or server.
 ENSEMBLE = "ensemble"
 
+# The subject of a problem with Zooscope itself.
+ZOOSCOPE = "zooscope"
+
 MAX_PROBLEMS_PER_CHECK = 20
 
+# The skip reason of every check that needs more four-letter words than `srvr`. They are all listed as one item.
+NEEDS_WHITELIST = (
+    "The servers do not allow the four-letter words that these checks need. Put this line in each `zoo.cfg`, add any "
+    "other words that you allow today, and restart the servers one at a time. Alternatively, set `admin_port`."
+)
+WHITELIST_LINE = "4lw.commands.whitelist=srvr,mntr,conf,cons,wchs,wchp"
+
 # In a problem, a path longer than this is replaced with one of its ancestors. ZooKeeper allows paths of up to a
-# megabyte, but problems must stay small because they are rebuilt every second and copied into alerts and recordings.
+# megabyte, but problems must stay small because they are rebuilt every second and copied into incidents and events.
 MAX_PATH_CHARS = 500
+MAX_TEXT_CHARS = 2_000
 
 _UNIT_SUFFIXES = {"bytes": " bytes", "count": "", "ms": " ms", "per-minute": " per minute"}
 _LIMIT_SOURCES = {
@@ -108,12 +120,12 @@ class Check:
             severity=severity,
             subject_kind=self.subject_kind,
             subject=shortened,
-            message=message,
+            message=sanitize_name(message, MAX_TEXT_CHARS),
             impact=self.impact,
             remedy=self.remedy,
             docs=f"{DOCS_PAGE}#{self.id}",
             state="pending",
-            evidence=evidence,
+            evidence=sanitize_name(evidence, MAX_TEXT_CHARS),
             caused_by=caused_by,
             since=since,
             subject_name=subject_name,
@@ -128,12 +140,15 @@ class Check:
 class CheckResult:
     """The current outcome of a check. The check has passed if there are no problems and no ``skip_reason``.
 
+    ``problems`` holds only what current data shows. The tracker remembers the problems that a check cannot confirm.
+
     Attributes:
         skip_reason: Explains which input is missing or incomplete, and which setting would provide it.
         scan: The scan that would provide the missing input.
         is_partial: Whether the check was skipped only in part. For example, it may have covered everything except the
             hidden paths. While ``skip_reason`` is set, the check's problems can resolve only if this flag is True.
         unchecked_subjects: The subjects that a partial check did not cover, such as a server that is down.
+        is_unknown_subject: Identifies further subjects that were not covered, if the check cannot list them.
     """
 
     check: Check
@@ -142,6 +157,7 @@ class CheckResult:
     scan: ScanName | None = None
     is_partial: bool = False
     unchecked_subjects: Collection[str] = ()
+    is_unknown_subject: Callable[[str], bool] = lambda subject: False
 
     @property
     def is_current(self) -> bool:
@@ -149,7 +165,11 @@ class CheckResult:
 
     def would_report(self, subject: str) -> bool:
         """Return whether the check covered ``subject``. Only then can a problem about ``subject`` be resolved."""
-        return self.is_current and subject not in self.unchecked_subjects
+        return self.is_current and subject not in self._unchecked and not self.is_unknown_subject(subject)
+
+    @cached_property
+    def _unchecked(self) -> set[str]:
+        return set(map(shorten_path, self.unchecked_subjects))
 
 
 class Monitor(Protocol):

@@ -10,29 +10,56 @@ from msgspec.structs import replace
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.health.check import CheckResult, Monitor
+from zkbridge.health.incidents import IncidentLog
 from zkbridge.health.oversized_sessions import OversizedSessionMonitor
-from zkbridge.health.report import GuardedMonitor, ProblemHistory, build_report, filter_problems
+from zkbridge.health.report import (
+    INTERNAL_ERROR_REASON,
+    GuardedMonitor,
+    ProblemTrends,
+    build_report,
+    filter_problems,
+    rank_problems,
+)
 from zkbridge.health.scan_commands import ScanCommands, create_scanners
 from zkbridge.health.scans import ScanMonitor
 from zkbridge.health.servers import ServerChecks
 from zkbridge.health.silences import Silences
+from zkbridge.health.tracker import ProblemTracker
 from zkbridge.health.tree_monitor import TreeMonitor
 from zkbridge.health.visibility import ProblemVisibility
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms, Path
-from zkbridge.protocol.problems import Health, Incidents, Problem, Scan, Silence, SilenceProblem, UnsilenceProblem
+from zkbridge.protocol.problems import (
+    Health,
+    Incidents,
+    Problem,
+    ReadIncidents,
+    Scan,
+    Silence,
+    SilenceProblem,
+    UnsilenceProblem,
+)
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
 from zkbridge.runtime.signals import Phase, Signal
 from zkbridge.sessions.feature import SessionsFeature
 from zkbridge.storage.records import RecordStore
 
+INCIDENTS_IN_TOPIC = 50
+
+# The status is healthy only if this check has passed.
+_QUORUM_CHECK = "ensemble-unavailable"
+
 
 class HealthFeature:
-    """Evaluate the monitors once a second, and publish their results.
+    """Evaluate the monitors once a second, and publish the resulting problems.
+
+    Args:
+        is_one_shot: Whether problems become active without waiting for their pending period, as in ``doctor``.
 
     Attributes:
+        evaluated: Sent after each evaluation with all active problems, ranked, followed by those that it has resolved.
         scans: The latest run of each scan, by name. Changes are published at the next evaluation.
         results: The results of the last evaluation, without the problems that users are not allowed to see.
         report: The value of the ``health`` topic.
@@ -40,19 +67,26 @@ class HealthFeature:
     """
 
     def __init__(
-        self, context: Context, applications: ApplicationsFeature, ensemble: EnsembleFeature, sessions: SessionsFeature
+        self,
+        context: Context,
+        applications: ApplicationsFeature,
+        ensemble: EnsembleFeature,
+        sessions: SessionsFeature,
+        *,
+        is_one_shot: bool = False,
     ) -> None:
         self._context = context
         self._ensemble = ensemble
         self._visibility = ProblemVisibility(context.hidden, context.tree)
-        self._history = ProblemHistory()
+        self._incidents = IncidentLog(self._visibility.allows, context.event_observed)
+        self.tracker = ProblemTracker(self._incidents, is_one_shot=is_one_shot)
+        self._trends = ProblemTrends()
         self._silences = Silences()
         self._indexing_lock = asyncio.Lock()
         self._trends_changed: Signal[[]] = Signal()
         self._security_changed: Signal[[]] = Signal()
         self.report_changed: Signal[[]] = Signal()
         self.evaluated: Signal[[Sequence[Problem], Ms]] = Signal()
-        self._active: dict[str, Problem] = {}
         self.scans: dict[str, Scan] = {}
         self.results: list[CheckResult] = []
         self.report = Health("unknown", "The checks have not run yet.")
@@ -65,8 +99,7 @@ class HealthFeature:
         monitors: list[Monitor] = [self._oversized, *servers.monitors, self.scan_monitor]
         self.monitors = [GuardedMonitor(monitor) for monitor in monitors]
 
-        # `ensemble.sampled` also triggers the alert rules. Call `evaluate` through `send_robust`, so that an exception
-        # in a health check does not prevent the alert rules from running.
+        # Call `evaluate` through `send_robust`, so that an exception does not affect the other receivers.
         second_passed: Signal[[Ms]] = Signal()
         second_passed.connect(self.evaluate)
         ensemble.sampled.connect(lambda _, now_ms: second_passed.send_robust(now_ms))
@@ -83,11 +116,14 @@ class HealthFeature:
         topics.register("security", lambda topic, now_ms: self.security_report, depends_on=[self._security_changed])
         topics.register(
             "trend",
-            lambda topic, now_ms: self._history.get_trend(topic.parameters["id"]),
+            lambda topic, now_ms: self._trends.get(topic.parameters["id"]),
             depends_on=[self._trends_changed],
         )
-
-        topics.register("incidents", lambda topic, now_ms: Incidents(), depends_on=[self.report_changed])
+        topics.register(
+            "incidents",
+            lambda topic, now_ms: self._incidents.read(ReadIncidents(limit=INCIDENTS_IN_TOPIC)),
+            depends_on=[self._incidents.changed, context.inputs.revocation, context.inputs.session],
+        )
 
     def add_monitor(self, monitor: Monitor) -> None:
         self.monitors.append(GuardedMonitor(monitor))
@@ -100,6 +136,9 @@ class HealthFeature:
             self.unsilence(request, services.clock())
             return Message()
 
+        async def read_incidents(request: ReadIncidents) -> Incidents:
+            return self._incidents.read(request)
+
         def start_indexing(now_ms: Ms) -> None:
             if not self._indexing_lock.locked() and self.tree_monitor.run_step():
                 services.spawn(self.finish_indexing())
@@ -108,6 +147,7 @@ class HealthFeature:
         self.persist(records)
         services.dispatcher.register(calls.HEALTH_SILENCE, silence)
         services.dispatcher.register(calls.HEALTH_UNSILENCE, unsilence)
+        services.dispatcher.register(calls.INCIDENTS_READ, read_incidents)
         scanners = create_scanners(self._context, services.connection, self.scan_monitor)
         scan_commands = ScanCommands(
             self._context, scanners, self.scans, services.clock, lambda: self.evaluate(services.clock())
@@ -121,13 +161,15 @@ class HealthFeature:
                 await asyncio.sleep(0)
 
     def persist(self, records: RecordStore) -> None:
-        """Store the silences and the list of oversized sessions in ``records``, so that they survive a restart."""
+        """Store the problems, incidents and silences in ``records``, so that they survive a restart."""
+        self.tracker.persist(records)
+        self._incidents.persist(records)
         self._oversized.persist(records)
         self._silences.persist(records)
 
     def silence(self, request: SilenceProblem, now_ms: Ms) -> Silence:
         """Silence a current problem, or raise `CommandError`."""
-        problem = self._active.get(request.problem)
+        problem = self.tracker.get_active(request.problem)
         if problem is None:
             raise CommandError("no-such-problem", "The problem does not exist.", "It may have been resolved.")
         silence = self._silences.add(request, problem.severity, now_ms)
@@ -140,9 +182,9 @@ class HealthFeature:
 
     def _on_read_access_lost(self, revocation: Revocation, now_ms: Ms) -> None:
         self._visibility.revoke(revocation.protected)
-        # ACLs can change many times per second, so evaluate right away only if a published result must be hidden.
-        sources = [problem.sources for result in self.results for problem in result.problems]
-        if not all(map(self._visibility.allows, sources)):
+        self._incidents.discard_invisible()
+        # ACLs can change many times per second, so evaluate right away only if a published problem must be hidden.
+        if not all(self._visibility.allows(problem.sources) for problem in self.tracker.active):
             self.evaluate(now_ms)
 
     def evaluate(self, now_ms: Ms) -> None:
@@ -152,33 +194,48 @@ class HealthFeature:
         self.results = [
             filter_problems(result, is_visible) for monitor in self.monitors for result in monitor.evaluate(now_ms)
         ]
+        has_all_checks = all(result.skip_reason != INTERNAL_ERROR_REASON for result in self.results)
+        self.tracker.retain(is_visible)
+        resolved = self.tracker.update(self.results, now_ms, has_all_checks=has_all_checks)
+        self._incidents.prune(self.tracker.get_active)
         self._silences.expire(now_ms)
-        trend_version = self._history.version
-        self._history.update(self.results, now_ms)
-        if self._history.version != trend_version:
-            self._trends_changed.send()
+        ranked = rank_problems([self._silences.apply(problem) for problem in self.tracker.active])
+        self._publish(ranked, now_ms)
+        self.evaluated.send_robust([*ranked, *map(self._silences.apply, resolved)], now_ms)
 
-        report = self._build_report(is_security=False)
+    def _publish(self, ranked: Sequence[Problem], now_ms: Ms) -> None:
+        public_results = [result for result in self.results if not result.check.is_security]
+        security_results = [result for result in self.results if result.check.is_security]
+        # Security problems are always advice. If a failure keeps its check from running, advice may be one of them.
+        public_checks = {result.check.id for result in public_results}
+        public: list[Problem] = []
+        security: list[Problem] = []
+        for problem in ranked:
+            (public if problem.severity != "advice" or problem.check in public_checks else security).append(problem)
+
+        if self._trends.update(public, now_ms):
+            self._trends_changed.send()
+        unknown_reason = self._explain_unknown_status()
+        report = replace(build_report(public, public_results, unknown_reason), scans=dict(self.scans))
         if report != self.report:
             self.report = report
             self._ensemble.set_health(report.status)
             self.report_changed.send()
-        security_report = self._build_report(is_security=True)
+        security_report = replace(build_report(security, security_results, unknown_reason), scans=report.scans)
         if security_report != self.security_report:
             self.security_report = security_report
             self._security_changed.send()
-        active = {problem.id: problem for problem in (*report.problems, *report.advice, *security_report.advice)}
-        resolved = [
-            replace(old, state="resolved", resolved_at=now_ms) for old in self._active.values() if old.id not in active
-        ]
-        self._active = active
-        self.evaluated.send_robust([*active.values(), *resolved], now_ms)
 
-    def _build_report(self, *, is_security: bool) -> Health:
-        results = (result for result in self.results if result.check.is_security == is_security)
-        return replace(build_report(results, self._history.since, self._silences.active), scans=dict(self.scans))
+    def _explain_unknown_status(self) -> str:
+        """Return why Zooscope cannot read the tree or confirm the quorum, or '' if it can do both."""
+        if reason := self.tree_monitor.explain_unusable_tree():
+            return reason
+        for result in self.results:
+            if result.check.id == _QUORUM_CHECK and not self._context.profile.is_data_directory:
+                return result.problems[0].message if result.problems else result.skip_reason
+        return ""
 
 
 def _list_data_sources(report: Health) -> set[Path]:
     """Return the paths of the znodes whose data appears in the problems, for example as a session name."""
-    return {path for problem in report.problems for path in problem.sources.data}
+    return {path for problem in (*report.problems, *report.advice) for path in problem.sources.data}

@@ -1,17 +1,33 @@
-"""Combine the results of the monitors into the ``health``, ``security`` and ``problem`` topics."""
+"""Rank the active problems, and combine them with the results of the checks into a `Health` report."""
 
 from __future__ import annotations
 
 import dataclasses
 import logging
-from collections import deque
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections import Counter, deque
+from collections.abc import Callable, Iterable, Sequence
 
-from msgspec.structs import replace
-
-from zkbridge.health.check import Check, CheckResult, Monitor
+from zkbridge.health.check import NEEDS_WHITELIST, WHITELIST_LINE, Check, CheckResult, Monitor
+from zkbridge.model.text import format_count
 from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.problems import SEVERITIES, CheckName, Health, ProblemTrend, Silence, SkippedChecks
+from zkbridge.protocol.problems import (
+    SEVERITIES,
+    CheckName,
+    Health,
+    HealthStatus,
+    Problem,
+    ProblemCount,
+    ProblemTrend,
+    ScanName,
+    SkippedChecks,
+    SubjectKind,
+)
+
+# The limit for each of the two lists in a report. It applies after ranking.
+MAX_LISTED_PROBLEMS = 200
+
+# Among problems of the same severity, those that affect the most clients come first.
+_SUBJECT_ORDER: tuple[SubjectKind, ...] = ("ensemble", "zooscope", "server", "session", "application", "znode")
 
 # A trend is the series of a problem's recent measurements. With these values, it covers one hour.
 TREND_INTERVAL_MS = 30_000
@@ -23,62 +39,50 @@ logger = logging.getLogger(__name__)
 
 
 class GuardedMonitor:
-    """Wrap a monitor and catch its exceptions.
-
-    While the monitor is failing, its checks are reported as skipped and keep their last problems.
-    """
+    """Wrap a monitor and catch its exceptions. The checks that a failure has prevented are reported as skipped."""
 
     def __init__(self, monitor: Monitor) -> None:
         self._monitor = monitor
         self._has_logged_failure = False
         # The monitor's checks are unknown until its first successful evaluation, so start with a placeholder.
-        placeholder = Check("internal-error", type(monitor).__name__, "ensemble", impact="", remedy="")
-        self._results = [CheckResult(placeholder)]
+        self._checks = [Check("internal-error", type(monitor).__name__, "zooscope", impact="", remedy="")]
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:
+        results: list[CheckResult] = []
         try:
-            self._results = list(self._monitor.evaluate(now_ms))
+            results.extend(self._monitor.evaluate(now_ms))
         except Exception:
             if not self._has_logged_failure:
                 logger.exception("The health checks of %s failed", type(self._monitor).__name__)
             self._has_logged_failure = True
-            return [CheckResult(result.check, result.problems, INTERNAL_ERROR_REASON) for result in self._results]
-        return self._results
+            finished = {result.check.id for result in results}
+            failed = [check for check in self._checks if check.id not in finished]
+            return [*results, *(CheckResult(check, skip_reason=INTERNAL_ERROR_REASON) for check in failed)]
+        self._checks = [result.check for result in results]
+        return results
 
 
-class ProblemHistory:
-    """Record the start time and the recent measurements of each current problem.
-
-    Attributes:
-        since: Maps each problem ID to the time at which the problem appeared.
-        version: A counter that increases whenever a trend changes.
-    """
+class ProblemTrends:
+    """Record the recent measurements of each active problem."""
 
     def __init__(self) -> None:
-        self.since: dict[str, Ms] = {}
-        self.version = 0
         self._samples: dict[str, deque[tuple[Ms, float]]] = {}
 
-    def update(self, results: Sequence[CheckResult], now_ms: Ms) -> None:
-        problems = [problem for result in results for problem in result.problems]
-        self.since = {problem.id: self.since.get(problem.id, now_ms) for problem in problems}
-        # Trends are visible to every viewer, so they are not recorded for security problems.
-        values = {
-            problem.id: problem.measurement.value
-            for result in results
-            for problem in result.problems
-            if problem.measurement is not None and not result.check.is_security
-        }
-        for problem_id in self._samples.keys() - values.keys():
-            del self._samples[problem_id]
-            self.version += 1
-        for problem_id, value in values.items():
-            samples = self._samples.setdefault(problem_id, deque(maxlen=MAX_TREND_SAMPLES))
-            if not samples or now_ms - samples[-1][0] >= TREND_INTERVAL_MS:
-                samples.append((now_ms, value))
-                self.version += 1
+    def update(self, problems: Iterable[Problem], now_ms: Ms) -> bool:
+        """Sample the problems, and return whether a trend has changed."""
+        previous = self._samples
+        self._samples = {}
+        has_changed = False
+        for problem in problems:
+            if problem.measurement is None:
+                continue
+            samples = self._samples[problem.id] = previous.pop(problem.id, deque(maxlen=MAX_TREND_SAMPLES))
+            if problem.unconfirmed_since is None and (not samples or now_ms - samples[-1][0] >= TREND_INTERVAL_MS):
+                samples.append((now_ms, problem.measurement.value))
+                has_changed = True
+        return has_changed or bool(previous)
 
-    def get_trend(self, problem_id: str) -> ProblemTrend:
+    def get(self, problem_id: str) -> ProblemTrend:
         samples = self._samples.get(problem_id, ())
         return ProblemTrend([at_ms for at_ms, _ in samples], [value for _, value in samples])
 
@@ -95,32 +99,86 @@ def filter_problems(result: CheckResult, is_visible: Callable[[Sources], bool]) 
     return dataclasses.replace(result, problems=problems, skip_reason=reason, is_partial=result.is_current)
 
 
-def build_report(results: Iterable[CheckResult], since: Mapping[str, Ms], silences: Mapping[str, Silence]) -> Health:
-    """Divide the results into problems, passed checks and skipped checks.
+def rank_problems(problems: Sequence[Problem]) -> list[Problem]:
+    """Sort problems in the order in which they need attention. This is the only ranking in Zooscope."""
+    causes = {problem.id: problem for problem in problems if problem.silence is None}
 
-    ``since`` and ``silences`` are keyed by problem ID.
+    def get_rank(problem: Problem) -> tuple[int, bool, int, Ms, str]:
+        # A new problem comes before an old one, which the operator is more likely to know about.
+        return (
+            -SEVERITIES.index(problem.severity),
+            problem.unconfirmed_since is not None,
+            _SUBJECT_ORDER.index(problem.subject_kind),
+            -(problem.since or 0),
+            problem.id,
+        )
+
+    return sorted(
+        problems,
+        key=lambda problem: (
+            problem.silence is not None,
+            get_rank(causes.get(problem.caused_by, problem)),
+            problem.caused_by in causes,
+            get_rank(problem),
+        ),
+    )
+
+
+def build_report(ranked: Sequence[Problem], results: Sequence[CheckResult], unknown_reason: str) -> Health:
+    """Build a report from the ranked active problems and the latest results.
+
+    Args:
+        unknown_reason: Why the cluster cannot be called healthy even if it has no problems, or ''.
     """
-    problems = {}
-    passed = []
-    skipped = []
-    for result in results:
-        check = result.check
-        for problem in result.problems:
-            severity = "advice" if check.is_security else problem.severity
-            silence = silences.get(problem.id)
-            if silence is not None and SEVERITIES.index(severity) > SEVERITIES.index(silence.severity):
-                silence = None
-            problems[problem.id] = replace(
-                problem, severity=severity, since=since.get(problem.id), silence=silence, state="active"
-            )
-        if result.skip_reason:
-            skipped.append(SkippedChecks(result.skip_reason, [CheckName(check.id, check.title)], scan=result.scan))
-        elif not result.problems:
-            passed.append(CheckName(check.id, check.title))
-    ranked = sorted(problems.values(), key=lambda problem: -SEVERITIES.index(problem.severity))
+    problems = [problem for problem in ranked if problem.severity != "advice"]
     advice = [problem for problem in ranked if problem.severity == "advice"]
-    ranked = [problem for problem in ranked if problem.severity != "advice"]
-    if not ranked:
-        return Health("healthy", "No problems found.", ranked, advice, 0, passed, skipped)
-    status = "critical" if ranked[0].severity == "critical" else "warning"
-    return Health(status, ranked[0].message, ranked, advice, 0, passed, skipped)
+    not_passed = {problem.check for problem in ranked}
+    not_passed.update(result.check.id for result in results if result.problems or result.skip_reason)
+    passed = [CheckName(result.check.id, result.check.title) for result in results if result.check.id not in not_passed]
+
+    status: HealthStatus
+    if problems and problems[0].silence is None:
+        status = "critical" if problems[0].severity == "critical" else "warning"
+        summary = problems[0].message
+    elif unknown_reason:
+        status = "unknown"
+        summary = unknown_reason
+    else:
+        status = "healthy"
+        summary = (
+            f"{format_count(len(problems), 'problem is', 'problems are')} silenced."
+            if problems
+            else "No problems found."
+        )
+        skipped_count = sum(bool(result.skip_reason) for result in results)
+        summary += f" {format_count(len(passed), 'check')} passed"
+        summary += f", and {skipped_count} could not run in full." if skipped_count else "."
+
+    return Health(
+        status,
+        summary,
+        problems=problems[:MAX_LISTED_PROBLEMS],
+        advice=advice[:MAX_LISTED_PROBLEMS],
+        omitted_count=len(problems[MAX_LISTED_PROBLEMS:]) + len(advice[MAX_LISTED_PROBLEMS:]),
+        counts=_count_problems(ranked),
+        passed=passed,
+        skipped=_group_skipped(results),
+    )
+
+
+def _count_problems(problems: Sequence[Problem]) -> list[ProblemCount]:
+    totals = Counter((problem.check, problem.severity) for problem in problems)
+    silenced = Counter((problem.check, problem.severity) for problem in problems if problem.silence is not None)
+    return [ProblemCount(*key, total - silenced[key], silenced[key]) for key, total in sorted(totals.items())]
+
+
+def _group_skipped(results: Iterable[CheckResult]) -> list[SkippedChecks]:
+    groups: dict[tuple[str, ScanName | None], list[CheckName]] = {}
+    for result in results:
+        if result.skip_reason:
+            name = CheckName(result.check.id, result.check.title)
+            groups.setdefault((result.skip_reason, result.scan), []).append(name)
+    return [
+        SkippedChecks(reason, checks, WHITELIST_LINE if reason == NEEDS_WHITELIST else "", scan)
+        for (reason, scan), checks in groups.items()
+    ]

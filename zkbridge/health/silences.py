@@ -1,12 +1,14 @@
-"""Silence (mute) health problems for a limited time.
+"""Silence problems for a limited time.
 
 A silence stays in effect until it expires, even if the problem is resolved and then recurs.
 """
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from zkbridge.protocol.base import CommandError, Ms
-from zkbridge.protocol.problems import Severity, Silence, SilenceProblem
+from zkbridge.protocol.problems import SEVERITIES, Problem, Severity, Silence, SilenceProblem
 from zkbridge.storage.records import Collection, Record, RecordStore
 
 MAX_SILENCES = 1_000
@@ -35,6 +37,13 @@ class Silences:
 
     def remove(self, problem_id: str) -> None:
         self.active.pop(problem_id, None)
+
+    def apply(self, problem: Problem) -> Problem:
+        """Return ``problem`` with its silence, unless it has become more severe since it was silenced."""
+        silence = self.active.get(problem.id)
+        if silence is None or SEVERITIES.index(problem.severity) > SEVERITIES.index(silence.severity):
+            return problem
+        return replace(problem, silence=silence)
 
     def expire(self, now_ms: Ms) -> None:
         for problem_id in [key for key, silence in self.active.items() if silence.expires_at <= now_ms]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from heapq import nlargest
@@ -10,6 +11,7 @@ from typing import TypeVar
 from zkbridge.health.check import MAX_PROBLEMS_PER_CHECK, Check, CheckResult, format_path, shorten_path
 from zkbridge.health.growth import MIN_DURATION_MS, GrowthTracker
 from zkbridge.health.quotas import QuotaCheck
+from zkbridge.health.report import INTERNAL_ERROR_REASON
 from zkbridge.health.thresholds import Thresholds
 from zkbridge.health.tree_checks import (
     CHILD_LIST_SIZE,
@@ -58,12 +60,15 @@ LOADING_REASON = "Zooscope is still reading the tree."
 STALE_REASON = "Zooscope is disconnected, so its copy of the tree may be out of date."
 READ_ONLY_REASON = "The server is in read-only mode, so its tree may be out of date."
 NO_ROOT_REASON = "The chroot does not exist."
+UNREADABLE_ROOT_REASON = "An ACL keeps Zooscope from reading `/`. Give it credentials (`digest_file` or `sasl`)."
 HIDDEN_REASON = "Znodes under the `hidden` paths are not checked. Add a private cluster entry that hides none."
 UNREADABLE_REASON = (
     "Some znodes are unreadable. Give Zooscope credentials (`digest_file` or `sasl`) that can read them."
 )
 CHROOT_REASON = "Znodes outside the chroot are not checked. Add a cluster entry without a chroot."
 TOO_EARLY_REASON = f"Needs {format_duration(MIN_DURATION_MS)} of observation."
+
+logger = logging.getLogger(__name__)
 
 
 class TreeMonitor:
@@ -92,7 +97,16 @@ class TreeMonitor:
         self._sequence_thresholds = Thresholds[Path](warning=0.75, critical=0.9)
         # On ZooKeeper 3.8.0, a tree with only 600 levels overflows the stack if the stack size is reduced to 256 kB.
         self._depth_thresholds = Thresholds[Path](warning=MAX_PATH_DEPTH / DEPTH_LIMIT.value, critical=0.65)
-        self._results = [CheckResult(check) for check in CHECKS]
+        self._checks: dict[Check, Callable[[Ms], CheckResult]] = {
+            ZNODE_DATA_SIZE: lambda now_ms: CheckResult(ZNODE_DATA_SIZE, list(self._check_data_sizes(now_ms))),
+            CHILD_LIST_SIZE: self._check_child_lists,
+            SESSION_CLOSE_SIZE: lambda now_ms: CheckResult(SESSION_CLOSE_SIZE, list(self._check_sessions(now_ms))),
+            SEQUENCE_COUNTER: self._check_sequence_counters,
+            TREE_DEPTH: self._check_depths,
+            QUOTA: lambda now_ms: self._quotas.evaluate(self._index.quota_usage, now_ms),
+            SUBTREE_GROWTH: self._check_growth,
+        }
+        self._failed_checks: set[Check] = set()
 
         tree_changed: Signal[[Sequence[Difference] | None]] = Signal()
         tree_changed.connect(self._on_tree_changed)
@@ -101,38 +115,25 @@ class TreeMonitor:
             lambda transactions, chroot, now_ms: self._growth.add_transactions(transactions, chroot)
         )
 
-    @property
-    def is_current(self) -> bool:
-        """Whether the tree is up to date and completely indexed."""
-        return not self._explain_outdated_tree()
-
     def run_step(self) -> bool:
         """Spend a few milliseconds on indexing a new tree or a burst of changes. Return whether any work remains."""
         return self._index.run_step() or self._growth.run_step()
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:
         self.run_step()
-        skip_reason = self._explain_outdated_tree()
-        if not skip_reason:
-            self._growth.sample(now_ms)
-        if self._index.is_complete:
-            self._results = self._run_checks(now_ms)
-        if skip_reason:
-            return [CheckResult(result.check, result.problems, skip_reason) for result in self._results]
-        return [self._mark_if_partial(result) for result in self._results]
+        if skip_reason := self.explain_unusable_tree():
+            return [CheckResult(check, skip_reason=skip_reason) for check in CHECKS]
+        return [self._run_check(check, now_ms) for check in CHECKS]
 
-    def _run_checks(self, now_ms: Ms) -> list[CheckResult]:
-        return [
-            CheckResult(ZNODE_DATA_SIZE, list(self._check_data_sizes(now_ms))),
-            CheckResult(CHILD_LIST_SIZE, self._check_child_lists(now_ms)),
-            CheckResult(SESSION_CLOSE_SIZE, list(self._check_sessions(now_ms))),
-            CheckResult(SEQUENCE_COUNTER, self._check_sequence_counters(now_ms)),
-            CheckResult(TREE_DEPTH, self._check_depths(now_ms)),
-            self._quotas.evaluate(self._index.quota_usage, now_ms),
-            CheckResult(
-                SUBTREE_GROWTH, list(self._check_growth()), "" if self._growth.has_enough_samples else TOO_EARLY_REASON
-            ),
-        ]
+    def _run_check(self, check: Check, now_ms: Ms) -> CheckResult:
+        """Run one check. These checks read untrusted data, so a failure must not affect the others."""
+        try:
+            return self._mark_if_partial(self._checks[check](now_ms))
+        except Exception:
+            if check not in self._failed_checks:
+                logger.exception("The health check %s failed", check.id)
+            self._failed_checks.add(check)
+            return CheckResult(check, skip_reason=INTERNAL_ERROR_REASON)
 
     def _create_index(self) -> TreeIndex:
         min_bytes = max(1, int(self._context.limits.packet_bytes.value * TRACKED_FRACTION))
@@ -145,7 +146,8 @@ class TreeMonitor:
             self._index = self._create_index()
         self._growth.add_differences(differences or ())
 
-    def _explain_outdated_tree(self) -> str:
+    def explain_unusable_tree(self) -> str:
+        """Return why the tree cannot be checked, or '' if it is readable, up to date and completely indexed."""
         session = self._context.session
         if not session.is_serving:
             return LOADING_REASON if session.state == "connecting" else STALE_REASON
@@ -153,6 +155,8 @@ class TreeMonitor:
             return READ_ONLY_REASON
         if "/" not in self._tree:
             return NO_ROOT_REASON
+        if "/" in self._tree.unreadable:
+            return UNREADABLE_ROOT_REASON
         return "" if self._index.is_complete else LOADING_REASON
 
     def _mark_if_partial(self, result: CheckResult) -> CheckResult:
@@ -188,9 +192,9 @@ class TreeMonitor:
                 limit_reached_at=rating.limit_reached_at,
             )
 
-    def _check_child_lists(self, now_ms: Ms) -> list[Problem]:
+    def _check_child_lists(self, now_ms: Ms) -> CheckResult:
         list_sizes = self._child_list_thresholds.select(self._index.child_lists.large)
-        return _build_znode_problems(
+        return _check_znodes(
             CHILD_LIST_SIZE,
             self._child_list_thresholds,
             {path: size + REPLY_OVERHEAD_BYTES for path, size in list_sizes.items()},
@@ -203,8 +207,8 @@ class TreeMonitor:
             now_ms,
         )
 
-    def _check_sequence_counters(self, now_ms: Ms) -> list[Problem]:
-        return _build_znode_problems(
+    def _check_sequence_counters(self, now_ms: Ms) -> CheckResult:
+        return _check_znodes(
             SEQUENCE_COUNTER,
             self._sequence_thresholds,
             self._sequence_thresholds.select(self._index.sequence_numbers),
@@ -214,8 +218,8 @@ class TreeMonitor:
             now_ms,
         )
 
-    def _check_depths(self, now_ms: Ms) -> list[Problem]:
-        return _build_znode_problems(
+    def _check_depths(self, now_ms: Ms) -> CheckResult:
+        return _check_znodes(
             TREE_DEPTH,
             self._depth_thresholds,
             {branch: max(depths.values()) for branch, depths in self._index.deep_branches.items()},
@@ -248,7 +252,12 @@ class TreeMonitor:
                 sources=Sources.of([shorten_path(example_parent)]) | self._get_name_sources(session_id),
             )
 
-    def _check_growth(self) -> Iterator[Problem]:
+    def _check_growth(self, now_ms: Ms) -> CheckResult:
+        self._growth.sample(now_ms)
+        skip_reason = "" if self._growth.has_enough_samples else TOO_EARLY_REASON
+        return CheckResult(SUBTREE_GROWTH, list(self._list_growing_subtrees()), skip_reason)
+
+    def _list_growing_subtrees(self) -> Iterator[Problem]:
         existing = [growth for growth in self._growth.growing if growth.path in self._tree]
         for path, znodes, duration_ms, writer in nlargest(MAX_PROBLEMS_PER_CHECK, existing, key=lambda row: row.znodes):
             duration = format_duration(round(duration_ms / 60_000) * 60_000)
@@ -269,7 +278,7 @@ def _to_fractions(values: Mapping[Subject, int], limit: Limit) -> dict[Subject, 
     return {subject: value / limit.value for subject, value in values.items()}
 
 
-def _build_znode_problems(
+def _check_znodes(
     check: Check,
     thresholds: Thresholds[Path],
     values: Mapping[Path, int],
@@ -277,9 +286,9 @@ def _build_znode_problems(
     limit: Limit,
     describe: Callable[[Path, int], str],
     now_ms: Ms,
-) -> list[Problem]:
+) -> CheckResult:
     """Build a problem for each value that has reached a threshold. ``describe`` returns the text after the path."""
-    return [
+    problems = [
         check.build_problem(
             rating.severity,
             path,
@@ -289,3 +298,4 @@ def _build_znode_problems(
         )
         for path, rating in thresholds.rate(_to_fractions(values, limit), now_ms).items()
     ]
+    return CheckResult(check, problems)

@@ -1,0 +1,136 @@
+"""Keep the incidents. An incident is the period during which a warning or a critical problem was active."""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Callable, Iterable
+from heapq import nsmallest
+
+from msgspec.structs import replace
+
+from zkbridge.protocol.base import Ms, Sources
+from zkbridge.protocol.events import Event, EventKind
+from zkbridge.protocol.problems import SEVERITIES, Incident, Incidents, Problem, ReadIncidents
+from zkbridge.runtime.signals import Signal
+from zkbridge.storage.records import Collection, Record, RecordStore
+
+# The limit applies to each severity separately, so that warnings never displace a critical incident.
+MAX_ENDED_INCIDENTS = 500
+MAX_RELATED_PROBLEMS = 20
+
+
+class IncidentLog:
+    """The open incidents and the most recent ones that have ended.
+
+    Attributes:
+        changed: Sent when an incident has changed.
+    """
+
+    def __init__(self, is_visible: Callable[[Sources], bool], event_observed: Signal[[Event]]) -> None:
+        self.changed: Signal[[]] = Signal()
+        self._is_visible = is_visible
+        self._event_observed = event_observed
+        self._incidents: dict[str, Incident] = {}
+        # Maps the ID of each problem that owns an open incident to the ID of that incident.
+        self._open: dict[str, str] = {}
+
+    def persist(self, records: RecordStore) -> None:
+        def list_records() -> dict[str, Record[Incident]]:
+            return {key: Record(incident.until, incident) for key, incident in self._incidents.items()}
+
+        def restore(incidents: dict[str, Incident], observed_until_ms: Ms) -> None:
+            for key, incident in incidents.items():
+                # If the database was unusable at startup, the problem may have a new incident by now.
+                is_superseded = incident.until is None and self._open.setdefault(incident.problem.id, key) != key
+                self._store(replace(incident, until=observed_until_ms) if is_superseded else incident)
+
+        records.register(Collection("incidents", Incident, list_records, restore, lambda: self.changed.count))
+
+    def assign(self, problem: Problem) -> Problem:
+        """Return an active problem with the ID of its incident. Open one, unless the problem joins its cause's."""
+        if problem.caused_by in self._open:
+            cause = self._incidents[self._open[problem.caused_by]]
+            is_listed = any(related.id == problem.id for related in cause.related)
+            if not is_listed and len(cause.related) < MAX_RELATED_PROBLEMS:
+                self._store(replace(cause, related=[*cause.related, problem]))
+        if problem.id in self._open:
+            incident = self._incidents[self._open[problem.id]]
+            problem = replace(problem, incident=incident.id)
+            if SEVERITIES.index(problem.severity) > SEVERITIES.index(incident.problem.severity):
+                self._store(replace(incident, problem=problem))
+        elif problem.caused_by:
+            problem = replace(problem, incident=self._open.get(problem.caused_by, problem.incident))
+        else:
+            assert problem.since is not None
+            since_ms = problem.since
+            problem = replace(problem, incident=uuid.uuid4().hex[:12])
+            self._open[problem.id] = problem.incident
+            self._store(Incident(problem.incident, since_ms, problem))
+            self._report("problem-started", problem, since_ms)
+        return problem
+
+    def resolve(self, problem: Problem) -> None:
+        """End the incident of a resolved problem, if it has one of its own."""
+        if problem.id in self._open and problem.resolved_at is not None:
+            incident = self._incidents[self._open.pop(problem.id)]
+            self._store(replace(incident, until=problem.resolved_at))
+            self._report("problem-resolved", problem, problem.resolved_at, problem.resolved_at - incident.since)
+
+    def prune(self, is_active: Callable[[str], object]) -> None:
+        """Delete the oldest incidents, and those whose problem was forgotten because it may no longer be shown."""
+        obsolete = [self._open.pop(problem_id) for problem_id in list(self._open) if not is_active(problem_id)]
+        for severity in SEVERITIES:
+            ended = [item for item in self._incidents.values() if item.until and item.problem.severity == severity]
+            excess = nsmallest(len(ended) - MAX_ENDED_INCIDENTS, ended, key=lambda incident: incident.until or 0)
+            obsolete += [incident.id for incident in excess]
+        for key in obsolete:
+            del self._incidents[key]
+            self.changed.send()
+
+    def discard_invisible(self) -> None:
+        """Delete what has become unreadable. After a restart, Zooscope could not tell that about a deleted znode."""
+        self._incidents = {incident.id: incident for incident in self._filter(self._incidents.values())}
+        self._open = {problem_id: key for problem_id, key in self._open.items() if key in self._incidents}
+        self.changed.send()
+
+    def read(self, request: ReadIncidents) -> Incidents:
+        """Return the matching incidents that may be shown, newest first."""
+        matching = self._filter(
+            incident
+            for incident in self._incidents.values()
+            if request.id in ("", incident.id)
+            and (request.until is None or incident.since <= request.until)
+            and (request.since is None or incident.until is None or incident.until >= request.since)
+        )
+        matching.sort(key=lambda incident: incident.since, reverse=True)
+        return Incidents(matching[: request.limit], has_more=len(matching) > request.limit)
+
+    def _filter(self, incidents: Iterable[Incident]) -> list[Incident]:
+        return [
+            replace(incident, related=[problem for problem in incident.related if self._is_visible(problem.sources)])
+            for incident in incidents
+            if self._is_visible(incident.problem.sources)
+        ]
+
+    def _store(self, incident: Incident) -> None:
+        self._incidents[incident.id] = incident
+        self.changed.send()
+
+    def _report(self, kind: EventKind, problem: Problem, at_ms: Ms, duration_ms: float | None = None) -> None:
+        subjects = {problem.subject_kind: problem.subject}
+        event = Event(
+            kind,
+            at_ms,
+            "check",
+            server=subjects.get("server", ""),
+            session=subjects.get("session", ""),
+            path=subjects.get("znode", ""),
+            application=subjects.get("application", ""),
+            name=problem.title,
+            duration_ms=duration_ms,
+            detail=problem.message,
+            problem=problem.id,
+            incident=problem.incident,
+            sources=problem.sources,
+        )
+        self._event_observed.send_robust(event)

@@ -1,0 +1,174 @@
+"""Follow each problem through the states pending, active and resolved.
+
+Checks report only what they see now. Everything that depends on time is decided here:
+
+- A condition must hold for the check's pending period before its problem becomes active or more severe.
+- It must be absent for the check's recovery period before the problem is resolved or becomes less severe.
+- While a check has no data about a subject, its problem stays active, and is marked as unconfirmed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+import msgspec
+from msgspec.structs import replace
+
+from zkbridge.health.check import Check, CheckResult
+from zkbridge.health.incidents import IncidentLog
+from zkbridge.protocol.base import Ms, Sources
+from zkbridge.protocol.problems import SEVERITIES, Problem
+from zkbridge.storage.records import Collection, Record, RecordStore
+
+
+class _Entry(msgspec.Struct):
+    """A pending or active problem.
+
+    Attributes:
+        better_since_ms: Since when the check has reported a lower severity, or no problem.
+        worse_since_ms: Since when the check has reported a higher severity.
+        explained_at_ms: The last time at which the problem had an active cause.
+    """
+
+    problem: Problem
+    better_since_ms: Ms | None = None
+    worse_since_ms: Ms | None = None
+    explained_at_ms: Ms = 0
+
+
+class ProblemTracker:
+    """Hold the pending and active problems, and open and close their incidents.
+
+    Args:
+        is_one_shot: Whether to ignore the pending periods, because there will be no later evaluation.
+    """
+
+    def __init__(self, incidents: IncidentLog, *, is_one_shot: bool = False) -> None:
+        self._incidents = incidents
+        self._is_one_shot = is_one_shot
+        self._entries: dict[str, _Entry] = {}
+
+    @property
+    def active(self) -> list[Problem]:
+        return [entry.problem for entry in self._entries.values() if entry.problem.state == "active"]
+
+    def get_active(self, problem_id: str) -> Problem | None:
+        entry = self._entries.get(problem_id)
+        return entry.problem if entry is not None and entry.problem.state == "active" else None
+
+    def persist(self, records: RecordStore) -> None:
+        """Keep the active problems across restarts, so that a restart resolves nothing."""
+
+        def list_records() -> dict[str, Record[Problem]]:
+            return {problem.id: Record(None, problem) for problem in self.active}
+
+        def restore(problems: dict[str, Problem], observed_until_ms: Ms) -> None:
+            for problem in problems.values():
+                unconfirmed = replace(problem, unconfirmed_since=problem.unconfirmed_since or observed_until_ms)
+                self._entries.setdefault(problem.id, _Entry(unconfirmed))
+
+        records.register(Collection("problems", Problem, list_records, restore, lambda: self.active))
+
+    def retain(self, is_visible: Callable[[Sources], bool]) -> None:
+        """Forget the problems that may no longer be shown, without claiming that they are resolved."""
+        self._entries = {key: entry for key, entry in self._entries.items() if is_visible(entry.problem.sources)}
+
+    def update(self, results: Sequence[CheckResult], now_ms: Ms, *, has_all_checks: bool = True) -> list[Problem]:
+        """Apply one evaluation, and return the problems that it has resolved.
+
+        Args:
+            has_all_checks: Whether a check that has no result has ceased to exist, like a rule that was deleted.
+        """
+        results_by_check = {result.check.id: result for result in results}
+        observed = {problem.id: problem for result in results for problem in result.problems}
+        for problem in observed.values():
+            if problem.id not in self._entries:
+                self._entries[problem.id] = _Entry(replace(problem, since=problem.since or now_ms, caused_by=""))
+
+        resolved = []
+        for problem_id, entry in list(self._entries.items()):
+            result = results_by_check.get(entry.problem.check)
+            if result is None and has_all_checks:
+                entry.better_since_ms = now_ms
+                has_ended = True
+            elif result is None or (problem_id not in observed and not result.would_report(entry.problem.subject)):
+                has_ended = _mark_unconfirmed(entry, result.check.pending_ms if result else 0, now_ms)
+            else:
+                has_ended = self._observe(entry, observed.get(problem_id), result.check, now_ms)
+            if has_ended:
+                del self._entries[problem_id]
+                if entry.problem.state == "active":
+                    resolved.append(replace(entry.problem, state="resolved", resolved_at=entry.better_since_ms))
+
+        # Causes come first, so that their effects can join their incidents.
+        for problem in sorted(observed.values(), key=lambda problem: bool(problem.caused_by)):
+            if problem.id in self._entries:
+                check = results_by_check[problem.check].check
+                self._advance(self._entries[problem.id], problem.caused_by, check, now_ms)
+        for problem in resolved:
+            self._incidents.resolve(problem)
+        return resolved
+
+    def _observe(self, entry: _Entry, observed: Problem | None, check: Check, now_ms: Ms) -> bool:
+        """Apply what the check has found about the entry's subject. Return whether the problem has ended."""
+        known = entry.problem = replace(entry.problem, unconfirmed_since=None)
+        change = SEVERITIES.index(observed.severity) - SEVERITIES.index(known.severity) if observed else -1
+        entry.better_since_ms = (entry.better_since_ms or now_ms) if change < 0 else None
+        entry.worse_since_ms = (entry.worse_since_ms or now_ms) if change > 0 else None
+        if known.state == "active":
+            if entry.better_since_ms is not None and now_ms - entry.better_since_ms < check.recovery_ms:
+                return False
+            if entry.worse_since_ms is not None and not self._has_lasted(entry.worse_since_ms, check, now_ms):
+                return False
+        # Advice has no incident, so a problem ends when it turns into advice, and begins when advice turns into one.
+        if observed is None or (change < 0 and observed.severity == "advice"):
+            return True
+        since = entry.worse_since_ms if change > 0 and known.severity == "advice" else known.since
+        entry.problem = replace(
+            observed, state=known.state, since=since, caused_by=known.caused_by, incident=known.incident
+        )
+        if change:
+            entry.better_since_ms = entry.worse_since_ms = None
+        return False
+
+    def _advance(self, entry: _Entry, caused_by: str, check: Check, now_ms: Ms) -> None:
+        """Activate an observed problem once it is due, and assign its cause and its incident."""
+        problem = entry.problem
+        if problem.severity == "advice":
+            entry.problem = replace(problem, state="active")
+            return
+        cause = self._find_cause(problem, caused_by)
+        if problem.state == "pending":
+            # Wait for a pending cause. Otherwise, one failure would be notified twice.
+            is_cause_pending = cause is not None and cause.state == "pending"
+            if is_cause_pending or not self._has_lasted(problem.since or now_ms, check, now_ms):
+                return
+            problem = replace(problem, state="active")
+        if cause is not None and cause.state == "active":
+            entry.explained_at_ms = now_ms
+            problem = replace(problem, caused_by=cause.id)
+        elif problem.caused_by:
+            entry.explained_at_ms = entry.explained_at_ms or now_ms  # After a restart, the period begins again.
+            if self._has_lasted(entry.explained_at_ms, check, now_ms):
+                problem = replace(problem, caused_by="")
+        entry.problem = self._incidents.assign(problem)
+
+    def _find_cause(self, problem: Problem, caused_by: str) -> Problem | None:
+        """Return the root cause of ``problem``. A problem is never hidden behind a less severe one."""
+        entry = self._entries.get(caused_by)
+        if entry is None:
+            return None
+        cause = self._entries.get(entry.problem.caused_by, entry).problem
+        is_severe_enough = SEVERITIES.index(cause.severity) >= SEVERITIES.index(problem.severity)
+        return cause if is_severe_enough and cause.id != problem.id else None
+
+    def _has_lasted(self, since_ms: Ms, check: Check, now_ms: Ms) -> bool:
+        return self._is_one_shot or not check.pending_ms or now_ms - since_ms >= check.pending_ms
+
+
+def _mark_unconfirmed(entry: _Entry, pending_ms: float, now_ms: Ms) -> bool:
+    """Record that the check has no data. Return whether the problem is still pending, and should be given up."""
+    since_ms = entry.problem.unconfirmed_since or now_ms
+    entry.problem = replace(entry.problem, unconfirmed_since=since_ms)
+    entry.better_since_ms = entry.worse_since_ms = None
+    return entry.problem.state == "pending" and now_ms - since_ms >= pending_ms
