@@ -13,7 +13,7 @@ commands:
   demo      start a local ensemble, sample clients and the dashboard
   serve     start the dashboard for existing clusters
   trace     like serve, plus a proxy that traces client requests
-  doctor    run the health checks once and print a report
+  doctor    print the status and the problems of a cluster
   datadir   check, browse or recover the data directory of a ZooKeeper server
   replay    view a saved recording
   scenario  run a failure scenario against the demo

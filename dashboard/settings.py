@@ -11,7 +11,6 @@ import logging
 import os
 import re
 import secrets
-import sys
 from datetime import UTC, datetime
 from ipaddress import ip_address
 from pathlib import Path
@@ -22,13 +21,8 @@ from django.core.exceptions import ImproperlyConfigured
 
 from dashboard import environment
 from dashboard.core import clusters
+from dashboard.environment import BASE_DIR, IS_CHECKOUT, PACKAGE_DIR
 from zkbridge.protocol.clusters import ConfigError
-
-PACKAGE_DIR = Path(__file__).resolve().parent
-# The root of the checkout, or site-packages.
-BASE_DIR = PACKAGE_DIR.parent
-# Only an installed package contains the templates directory, because setup.py copies it there during the build.
-IS_CHECKOUT = not (PACKAGE_DIR / "templates").is_dir()
 
 _general, _sso = environment.load(os.environ)
 
@@ -55,16 +49,8 @@ def _read_secret_key(path: Path) -> str:
     return key
 
 
-def _get_default_home() -> Path:
-    if IS_CHECKOUT:
-        return BASE_DIR / ".run"
-    if sys.platform == "darwin":
-        return Path.home() / "Library/Application Support/zooscope"
-    return Path(os.environ.get("XDG_DATA_HOME") or Path.home() / ".local/share") / "zooscope"
-
-
 # Files and clusters
-HOME = Path(_general.home or _get_default_home()).absolute()
+HOME = environment.get_home(os.environ)
 STATE_DIR = Path(_general.state_dir or HOME)
 SECRET_KEY_FILE = Path(_general.secret_key_file or STATE_DIR / "secret-key")
 try:

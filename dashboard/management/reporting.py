@@ -9,7 +9,7 @@ import time
 
 from dashboard.management.base import ZooscopeCommand
 
-EXIT_FINDINGS = 1
+EXIT_PROBLEMS = 1
 EXIT_ERROR = 2
 EXIT_INTERRUPTED = 128 + signal.SIGINT
 
@@ -42,7 +42,7 @@ def write_report(report: str) -> None:
         with open(STDOUT_DESCRIPTOR, "w", encoding="utf-8", errors="backslashreplace", closefd=False) as output:
             print(report, file=output)
     except BrokenPipeError:
-        pass  # A reader such as `head` has closed the pipe. The exit status still depends only on the findings.
+        pass  # A reader such as `head` has closed the pipe. The exit status still depends only on the report.
     except OSError as error:
         print(f"Cannot write the report: {error.strerror}.", file=sys.stderr)
         raise SystemExit(EXIT_ERROR) from None

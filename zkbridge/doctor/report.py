@@ -1,109 +1,84 @@
-"""Format the report of ``zooscope doctor``."""
+"""Format the report of ``zooscope doctor``. The problems keep the order and the wording that the bridge gave them."""
 
 from __future__ import annotations
 
 import textwrap
-from collections import Counter
+from collections.abc import Iterator, Sequence
+from functools import partial
 from itertools import groupby
+from operator import attrgetter
 
-import msgspec
+from zkbridge.health.check import format_measurement
+from zkbridge.model.text import format_count, format_duration
+from zkbridge.protocol.base import Ms
+from zkbridge.protocol.problems import Health, Problem, ScanName, SkippedChecks
 
-from zkbridge.health.check import MAX_PATH_CHARS, format_measurement
-from zkbridge.health.scans import NO_ACL_SCAN_REASON, NO_COMPARISON_REASON
-from zkbridge.health.tree_monitor import TOO_EARLY_REASON
-from zkbridge.model.text import format_count, format_duration, sanitize_name
-from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.health import SEVERITIES, Finding, Health, SkippedCheck
+SCAN_FLAGS: dict[ScanName, str] = {"acls": "--scan-acls", "replicas": "--compare-replicas"}
 
-_HINTS_BY_SKIP_REASON = {
-    NO_ACL_SCAN_REASON: "Add `--scan-acls`.",
-    NO_COMPARISON_REASON: "Add `--compare-replicas`.",
-    TOO_EARLY_REASON: "Use `zooscope serve`.",
-}
-
-
-def format_json(health: Health) -> str:
-    findings = [msgspec.structs.replace(finding, sources=Sources()) for finding in _sort_findings(health)]
-    report = {"findings": findings, "skipped": _list_skipped(health), "passed": health.passed}
-    return msgspec.json.format(msgspec.json.encode(report)).decode()
+# Consecutive problems that agree in these fields share a heading and a remedy.
+_get_heading = attrgetter("severity", "check", "impact", "remedy")
 
 
 def format_text(health: Health, now_ms: Ms, width: int) -> str:
-    """Format the findings, the most severe first, followed by the skipped checks and a summary."""
-
-    def wrap(text: str, indent: int = 2, hanging_indent: int = 2) -> str:
-        # Never split a path or a setting across lines, so that users can copy it.
-        return textwrap.fill(
-            text,
-            width,
-            initial_indent=" " * indent,
-            subsequent_indent=" " * hanging_indent,
-            break_long_words=False,
-            break_on_hyphens=False,
-        )
-
-    blocks = []
-    for _, group in groupby(_sort_findings(health), key=_get_grouping_key):
-        findings = list(group)
-        first = findings[0]
-        lines = [f"{first.severity.upper()}: {first.title} [{first.check}]"]
-        for finding in findings:
-            lines.append(f"  {_format_subject(finding)}")
-            lines += [wrap(detail, 4, 4) for detail in _list_details(finding, now_ms)]
-        lines += [wrap(f"Impact: {first.impact}"), wrap(f"Remedy: {first.remedy}")]
-        for snippet in dict.fromkeys(finding.snippet for finding in findings if finding.snippet):
-            lines.append(textwrap.indent(snippet, "      "))
-        # Point to the Markdown file, because the URL in `Finding.docs` works only while the web server is running.
-        lines.append(f"  See docs/operations/health.md#{first.check}")
-        blocks.append("\n".join(lines))
-
-    checks_by_reason: dict[str, list[str]] = {}
-    for skipped in _list_skipped(health):
-        checks_by_reason.setdefault(skipped.reason, []).append(skipped.check)
-    if checks_by_reason:
-        entries = (f"{wrap(', '.join(checks))}\n{wrap(reason, 4, 4)}" for reason, checks in checks_by_reason.items())
-        blocks.append("\n".join(["SKIPPED", *entries]))
-    if health.passed:
-        blocks.append(f"PASSED\n{wrap(', '.join(passed.check for passed in health.passed))}")
-    return "\n\n".join([*blocks, wrap(_format_summary(health), 0, 0)])
-
-
-def _sort_findings(health: Health) -> list[Finding]:
-    """Sort by severity, then by check. The findings of one check keep their order."""
-    return sorted(health.findings.values(), key=lambda finding: (-SEVERITIES.index(finding.severity), finding.check))
-
-
-def _list_skipped(health: Health) -> list[SkippedCheck]:
-    """Return the skipped checks. If a command or an option would enable a check, append that hint to the reason."""
-    return [
-        msgspec.structs.replace(skipped, reason=f"{skipped.reason} {hint}")
-        if (hint := _HINTS_BY_SKIP_REASON.get(skipped.reason))
-        else skipped
-        for skipped in health.skipped
+    """Format the problems, the advice, and the skipped and passed checks. The status comes last."""
+    blocks = [
+        _format_problems(list(problems), now_ms, width)
+        for _, problems in groupby([*health.problems, *health.advice], key=_get_heading)
     ]
+    if health.omitted_count:
+        blocks.append(f"Not shown: {format_count(health.omitted_count, 'more problem')}.")
+    if health.skipped:
+        blocks.append(_format_skipped(health.skipped, width))
+    if health.passed:
+        blocks.append(f"PASSED\n{_wrap(', '.join(passed.check for passed in health.passed), 2, width)}")
+    return "\n\n".join([*blocks, _wrap(f"Status: {health.status}. {health.summary}", 0, width)])
 
 
-def _get_grouping_key(finding: Finding) -> tuple[str, ...]:
-    return finding.severity, finding.check, finding.impact, finding.remedy
+def _format_problems(problems: Sequence[Problem], now_ms: Ms, width: int) -> str:
+    wrap = partial(_wrap, width=width)
+    first = problems[0]
+    lines = [f"{first.severity.upper()}: {first.title} [{first.check}]"]
+    for problem in problems:
+        lines += [wrap(problem.message, 2), *(wrap(detail, 4) for detail in _list_details(problem, now_ms))]
+    lines += [
+        wrap(f"{label}: {text}", 2) for label, text in (("Impact", first.impact), ("Remedy", first.remedy)) if text
+    ]
+    lines += [textwrap.indent(text, " " * 6) for text in dict.fromkeys(each.snippet for each in problems) if text]
+    # Point to the Markdown file, because the URL in `Problem.docs` works only while the web server is running.
+    if anchor := first.docs.partition("#")[2]:
+        lines.append(f"  See docs/operations/health.md#{anchor}")
+    return "\n".join(lines)
 
 
-def _format_subject(finding: Finding) -> str:
-    is_id = finding.subject_kind in ("session", "server")
-    subject = f"{finding.subject_kind} {finding.subject}" if is_id else finding.subject
-    subject = sanitize_name(subject, MAX_PATH_CHARS)
-    return f"{subject} ({finding.subject_name})" if finding.subject_name else subject
+def _list_details(problem: Problem, now_ms: Ms) -> Iterator[str]:
+    if problem.evidence:
+        yield problem.evidence
+    if problem.measurement is not None and problem.measurement.limit is not None:
+        yield format_measurement(problem.measurement)
+    if problem.limit_reached_at is not None and problem.limit_reached_at > now_ms:
+        yield f"Estimated time left: {format_duration(problem.limit_reached_at - now_ms)}."
+    if problem.caused_by:
+        yield f"Caused by [{problem.caused_by.partition(':')[0]}]."
+    if problem.unconfirmed_since is not None:
+        yield f"Not confirmed for {format_duration(now_ms - problem.unconfirmed_since)}."
+    if problem.silence is not None:
+        yield f"Silenced for another {format_duration(problem.silence.expires_at - now_ms)}."
 
 
-def _list_details(finding: Finding, now_ms: Ms) -> list[str]:
-    details = [finding.message]
-    if finding.measurement is not None and finding.measurement.limit is not None:
-        details.append(format_measurement(finding.measurement))
-    if finding.limit_reached_at is not None and finding.limit_reached_at > now_ms:
-        details.append(f"Estimated time left: {format_duration(finding.limit_reached_at - now_ms)}.")
-    return details
+def _format_skipped(groups: Sequence[SkippedChecks], width: int) -> str:
+    lines = ["SKIPPED"]
+    for group in groups:
+        hint = f" Add `{SCAN_FLAGS[group.scan]}`." if group.scan else ""
+        lines.append(_wrap(group.reason + hint, 2, width))
+        if group.snippet:
+            lines.append(textwrap.indent(group.snippet, " " * 6))
+        lines.append(_wrap(f"Checks: {', '.join(name.check for name in group.checks)}", 4, width))
+    return "\n".join(lines)
 
 
-def _format_summary(health: Health) -> str:
-    counts = Counter(finding.severity for finding in health.findings.values())
-    findings = f"{counts['critical']} critical, {format_count(counts['warning'], 'warning')}, {counts['info']} info"
-    return f"Findings: {findings}. Checks: {len(health.passed)} passed, {len(health.skipped)} skipped."
+def _wrap(text: str, indent: int, width: int) -> str:
+    """Wrap without splitting a path or a setting, so that users can copy it."""
+    margin = " " * indent
+    return textwrap.fill(
+        text, width, initial_indent=margin, subsequent_indent=margin, break_long_words=False, break_on_hyphens=False
+    )

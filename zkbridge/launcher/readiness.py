@@ -12,7 +12,7 @@ import socket
 import threading
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
-from typing import Any
+from typing import Any, TypeVar
 
 import msgspec
 import websockets
@@ -207,8 +207,22 @@ def listen_from(host: str, preferred_port: int, allow_next_port: bool = True) ->
 
 
 RECONNECT_DELAY_SECONDS = 0.1
+READ_TIMEOUT_SECONDS = 5.0
+
+TopicValue = TypeVar("TopicValue", bound=msgspec.Struct)
 
 _frame_decoder = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | ErrorFrame | Result)
+
+
+async def read_topic(socket: str, topic: str, value_type: type[TopicValue]) -> TopicValue | None:
+    """Return the current value of a topic, or None if no bridge responds on ``socket``."""
+    with contextlib.suppress(OSError, TimeoutError, websockets.WebSocketException):
+        async with asyncio.timeout(READ_TIMEOUT_SECONDS), unix_connect(socket, max_size=None) as connection:
+            await connection.send(msgspec.json.encode(Subscribe(topic)), text=True)
+            async for message in connection:
+                if isinstance(frame := _frame_decoder.decode(message), Snapshot):
+                    return msgspec.convert(_decode_raw(frame.data), value_type)
+    return None
 
 
 async def follow_status(socket: str) -> AsyncIterator[Status]:

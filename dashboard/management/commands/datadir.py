@@ -25,8 +25,8 @@ from django.core.management.base import CommandParser
 from dashboard.management.base import check_environment
 from dashboard.management.reporting import (
     EXIT_ERROR,
-    EXIT_FINDINGS,
     EXIT_INTERRUPTED,
+    EXIT_PROBLEMS,
     Progress,
     ReportCommand,
     get_report_width,
@@ -229,7 +229,7 @@ def _check(*, paths: list[Path], log_paths: list[Path], report_format: str, max_
         ]
     is_json = report_format == "json"
     write_report(format_check_json(reports) if is_json else format_check_text(reports, settings, get_report_width()))
-    return 0 if all(report.is_intact for report in reports) else EXIT_FINDINGS
+    return 0 if all(report.is_intact for report in reports) else EXIT_PROBLEMS
 
 
 def _add_prefix(prefix: str, on_progress: ProgressCallback) -> ProgressCallback:
