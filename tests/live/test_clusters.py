@@ -84,7 +84,7 @@ async def test_browser_receives_states_of_all_clusters(site: TwoClusters) -> Non
     await first_bridge.send(Snapshot("status", 1, 1, {"state": "live"}))
     await second_bridge.send(Snapshot("status", 1, 1, {"state": "no-quorum"}))
     await until("both states are reported", lambda: get_states(browser) == {"one": "live", "two": "no-quorum"})
-    await first_bridge.send(Snapshot("status", 1, 2, {"state": "live", "critical_findings": 1}))
+    await first_bridge.send(Snapshot("status", 1, 2, {"state": "live", "health": "critical"}))
     await second_bridge.stop()
     await until("both problems are reported", lambda: get_states(browser) == {"one": "critical", "two": "down"})
     assert browser.get_frames("heartbeat")[-1].get("bridge", "up") == "up"

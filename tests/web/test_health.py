@@ -1,6 +1,8 @@
-"""/api/health and the health metrics: permissions, auditing, and access to security findings."""
+"""/api/health and the health metrics: permissions, auditing, and access to security problems."""
 
 from __future__ import annotations
+
+import re
 
 import msgspec
 import pytest
@@ -9,48 +11,47 @@ from django.contrib.auth.models import Group
 from dashboard.accounts.models import Grant
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.audit.models import AuditEntry
-from tests.health.fake_monitor import OPEN_ACL, make_finding
+from tests.health.fake_monitor import OPEN_ACL, make_problem
 from tests.web.support import DEFAULT_CLUSTER, FakeHub, SignedInUser, problem
-from zkbridge.protocol.health import Health, PassedCheck, Silence, SkippedCheck
+from zkbridge.protocol.problems import BRIDGE_NOT_RESPONDING, CheckName, Health, ProblemCount, SkippedChecks
 
-CRITICAL = make_finding("/z")
-SILENCED = msgspec.structs.replace(make_finding("/a", "info"), silence=Silence("Planned", "ada", 1))
-SECURITY = OPEN_ACL.build_finding("warning", "/app", "It is open.")
-STATUS = {"state": "live", "since": 1.0, "cluster": "demo", "epoch": 1}
+CRITICAL = make_problem("/z")
+ADVICE = make_problem("/a", "advice")
+SECURITY = OPEN_ACL.build_problem("advice", "/app", "It is open.")
+HEALTH = Health(
+    "critical",
+    CRITICAL.message,
+    [CRITICAL],
+    [ADVICE],
+    omitted_count=201,
+    counts=[ProblemCount("size", "critical", 200, silenced=2), ProblemCount("size", "advice", 1)],
+    skipped=[SkippedChecks("Allow `mntr`.", [CheckName("fsync", "Fsync")])],
+)
 
 
 @pytest.fixture
 def hub() -> FakeHub:
     hub = FakeHub()
-    findings = {finding.id: finding for finding in (SILENCED, CRITICAL)}
-    skipped = [SkippedCheck("fsync", "Fsync", "Allow `mntr`.")]
-    health = Health(findings, [PassedCheck("depth", "Depth")], skipped, current=True)
-    hub.topics = msgspec.to_builtins({"status": STATUS, "health": health, "security": Health({SECURITY.id: SECURITY})})
+    security = Health("healthy", "", advice=[SECURITY], counts=[ProblemCount(SECURITY.check, "advice", 1)])
+    hub.topics = msgspec.to_builtins({"health": HEALTH, "security": security})
     return hub
 
 
-def make_silence(finding_id: str) -> dict[str, object]:
-    return {"finding": finding_id, "reason": "Planned", "duration_seconds": 60}
+def make_silence(problem_id: str) -> dict[str, object]:
+    return {"problem": problem_id, "reason": "Planned", "duration_seconds": 60}
 
 
-async def test_report_includes_security_findings_only_with_the_permission(
+async def test_report_includes_security_advice_only_with_the_permission(
     operator: SignedInUser, viewer: SignedInUser
 ) -> None:
-    for user, expected in ((operator, [CRITICAL, SECURITY, SILENCED]), (viewer, [CRITICAL, SILENCED])):
-        report = (await user.browser.get("/api/health")).json()
-        assert report["current"] and report["findings"] == msgspec.to_builtins(expected)
+    assert msgspec.convert((await viewer.browser.get("/api/health")).json(), Health) == HEALTH
+    report = msgspec.convert((await operator.browser.get("/api/health")).json(), Health)
+    assert (report.status, report.problems, report.advice) == ("critical", [CRITICAL], [ADVICE, SECURITY])
 
 
-async def test_report_is_not_current_until_the_tree_is_checked(viewer: SignedInUser, hub: FakeHub) -> None:
-    hub.topics["health"]["current"] = False
-    assert (await viewer.browser.get("/api/health")).json()["current"] is False
-
-
-async def test_report_is_not_current_during_an_outage(viewer: SignedInUser, hub: FakeHub) -> None:
-    hub.topics["status"]["state"] = "no-quorum"
-    assert (await viewer.browser.get("/api/health")).json()["current"] is False
+async def test_status_is_unknown_if_the_bridge_does_not_respond(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.state = "down"
-    assert problem(await viewer.browser.get("/api/health")) == "bridge-unavailable"
+    assert msgspec.convert((await viewer.browser.get("/api/health")).json(), Health) == BRIDGE_NOT_RESPONDING
 
 
 async def test_actions_need_a_permission_and_are_audited(
@@ -58,7 +59,7 @@ async def test_actions_need_a_permission_and_are_audited(
 ) -> None:
     actions = [
         ("health.silence", CRITICAL.id, make_silence(CRITICAL.id)),
-        ("health.unsilence", CRITICAL.id, {"finding": CRITICAL.id}),
+        ("health.unsilence", CRITICAL.id, {"problem": CRITICAL.id}),
         ("health.scan", "acls", {"scan": "acls"}),
         ("health.scan.cancel", "acls", {"scan": "acls"}),
     ]
@@ -71,10 +72,10 @@ async def test_actions_need_a_permission_and_are_audited(
     assert [(entry.action, entry.target, entry.parameters) async for entry in entries] == actions
 
 
-async def test_silencing_requires_an_existing_finding_a_reason_and_a_valid_duration(
+async def test_silencing_requires_an_existing_problem_a_reason_and_a_valid_duration(
     operator: SignedInUser, hub: FakeHub
 ) -> None:
-    assert problem(await operator.post("/api/health/silence", make_silence("size:/gone"))) == "no-such-finding"
+    assert problem(await operator.post("/api/health/silence", make_silence("size:/gone"))) == "no-such-problem"
     for invalid, explanation in (
         ({"reason": " "}, "invalid: reason."),
         ({"reason": "x" * 501}, "reason must be at most 500 characters long."),
@@ -87,25 +88,27 @@ async def test_silencing_requires_an_existing_finding_a_reason_and_a_valid_durat
     assert not hub.calls
 
 
-async def test_other_permissions_do_not_reveal_security_findings(operator: SignedInUser, viewer: SignedInUser) -> None:
+async def test_other_permissions_do_not_reveal_security_problems(operator: SignedInUser, viewer: SignedInUser) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
     for permission in ("health.silence", "audit.read", "metrics.read"):
         await Grant.objects.acreate(group=viewers, permission=permission)
-    assert problem(await viewer.post("/api/health/silence", make_silence(SECURITY.id))) == "no-such-finding"
-    for finding in (SECURITY, CRITICAL):
-        assert (await operator.post("/api/health/silence", make_silence(finding.id))).status_code == 200
+    assert problem(await viewer.post("/api/health/silence", make_silence(SECURITY.id))) == "no-such-problem"
+    for target in (SECURITY, CRITICAL):
+        assert (await operator.post("/api/health/silence", make_silence(target.id))).status_code == 200
     assert SECURITY.id in (await operator.browser.get("/api/audit")).content.decode()
     for url in ("/api/audit", "/metrics"):
         text = (await viewer.browser.get(url)).content.decode()
         assert CRITICAL.check in text and SECURITY.check not in text
 
 
-async def test_metrics_include_the_number_of_findings_per_check(operator: SignedInUser) -> None:
+async def test_metrics_count_the_problems_that_were_cut_from_the_list(operator: SignedInUser) -> None:
     lines = (await operator.browser.get("/metrics")).content.decode().splitlines()
-    assert {line.replace(f',cluster="{DEFAULT_CLUSTER}"', "") for line in lines} >= {
-        'zooscope_health_findings{check="size",severity="critical"} 1.0',
-        'zooscope_health_findings{check="size",severity="info"} 0.0',
-        'zooscope_health_findings{check="depth",severity="critical"} 0.0',
-        'zooscope_health_silenced_findings{check="size"} 1.0',
-        'zooscope_health_check_skipped{check="fsync"} 1.0',
+    cluster_label = re.compile(f',cluster="{DEFAULT_CLUSTER}"|cluster="{DEFAULT_CLUSTER}",')
+    assert {cluster_label.sub("", line) for line in lines} >= {
+        'zooscope_health{status="critical"} 1.0',
+        'zooscope_health{status="healthy"} 0.0',
+        'zooscope_problems{check="size",severity="critical"} 200.0',
+        'zooscope_problems{check="size",severity="advice"} 1.0',
+        'zooscope_problems_silenced{check="size",severity="critical"} 2.0',
+        'zooscope_check_skipped{check="fsync"} 1.0',
     }

@@ -200,7 +200,7 @@ async def test_dashboard_and_rules_use_only_existing_metrics_and_labels(
 ) -> None:
     applications = groups.Groups({"/a": groups.Group("/a", "election", "patroni", [])})
     hub.topics |= {"groups": msgspec.to_builtins(applications), "alerts": {**ALERTS, "notifications": {"state": "ok"}}}
-    hub.topics["health"] = {"passed": [{"check": "tree-depth", "title": "Tree depth"}]}
+    hub.topics["health"] = {"status": "warning", "summary": "", "counts": [{"check": "size", "severity": "warning"}]}
     hub.bridges = {"a:7400": "up"}
     known_labels: dict[str, set[str]] = {}
     for metric, labels in parse_samples(await operator.browser.get("/metrics")):
@@ -219,12 +219,14 @@ async def test_dashboard_and_rules_use_only_existing_metrics_and_labels(
 @pytest.mark.skipif(shutil.which("promtool") is None, reason="Prometheus is not installed")
 def test_prometheus_rule_fires_once_when_two_web_processes_report_quorum_loss(tmp_path: Path) -> None:
     rules = DEPLOY / "prometheus-rules.yaml"
-    series = [{"series": f'zooscope_has_quorum{{cluster="a", instance="{web}"}}', "values": "1 0 0 0"} for web in "xy"]
-    summary = "a has no quorum, so writes fail."
-    expected = {"exp_labels": {"cluster": "a", "severity": "critical"}, "exp_annotations": {"summary": summary}}
+    labels = {"cluster": "a", "check": "ensemble-unavailable", "severity": "critical"}
+    selector = ", ".join(f'{name}="{value}"' for name, value in labels.items())
+    series = [{"series": f'zooscope_problems{{{selector}, instance="{web}"}}', "values": "_ 1 1 1"} for web in "xy"]
+    summary = "The check ensemble-unavailable reports a problem on a. See Zooscope's Health page."
+    expected = {"exp_labels": labels, "exp_annotations": {"summary": summary}}
     assertions = [
-        {"eval_time": "0m", "alertname": "ZooKeeperNoQuorum", "exp_alerts": []},
-        {"eval_time": "2m", "alertname": "ZooKeeperNoQuorum", "exp_alerts": [expected]},
+        {"eval_time": "0m", "alertname": "ZooKeeperProblem", "exp_alerts": []},
+        {"eval_time": "2m", "alertname": "ZooKeeperProblem", "exp_alerts": [expected]},
     ]
     test = {
         "rule_files": [str(rules)],
@@ -240,6 +242,7 @@ async def test_cluster_metrics_are_omitted_without_bridge(operator: SignedInUser
     hub.state = "down"
     samples = parse_samples(await operator.browser.get("/metrics"))
     assert get_sample(samples, "zooscope_bridge_up") == 0
+    assert get_sample(samples, "zooscope_health", status="unknown") == 1
     stale_prefixes = ("zooscope_server", "zooscope_quorum", "zooscope_znodes", "zooscope_cluster")
     assert not [name for name, _ in samples if name.startswith(stale_prefixes)]
 

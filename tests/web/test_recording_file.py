@@ -13,11 +13,11 @@ import pytest
 
 from dashboard import recording_file
 from dashboard.audit.models import AuditEntry
-from tests.health.fake_monitor import make_finding, make_session_finding
+from tests.health.fake_monitor import make_problem, make_session_problem
 from tests.web.support import FakeHub, SignedInUser, problem
 from zkbridge.protocol.base import Sources
 from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member, Node
-from zkbridge.protocol.health import Evidence, Health, Incident, Silence
+from zkbridge.protocol.problems import Health, Silence
 from zkbridge.protocol.narrative import Part, Summary, SummaryEntry
 from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMarker
 from zkbridge.protocol.recording_export import FIELDS, TopicExporter
@@ -142,14 +142,15 @@ def test_names_are_removed_if_their_source_znode_has_an_unknown_acl() -> None:
     assert "secret" not in repr((groups, diagram))
 
 
-def test_findings_are_exported_only_if_their_sources_are_public() -> None:
-    public = msgspec.structs.replace(make_finding("/app"), silence=Silence("Moving /secret", "ada", 1))
-    findings = [public, make_finding("/secret"), make_session_finding("/secret/2")]
-    causes = [Evidence(1, "fsync", "Slow."), Evidence(1, "size", "/secret is large.", Sources(["/secret"]))]
-    health = Health({finding.id: finding for finding in findings}, incidents=[Incident("quorum-lost", 2, "", causes)])
+def test_problems_are_exported_only_if_their_sources_are_public() -> None:
+    secret = make_session_problem("/secret/2")
+    cause = make_problem("/secret")
+    public = msgspec.structs.replace(make_problem("/app"), caused_by=cause.id, silence=Silence("/secret", "ada", 1))
+    health = Health("critical", secret.message, [secret, cause, public], advice=[make_problem("/secret/3", "advice")])
     exported = export("health", health)
-    assert list(exported["findings"]) == [public.id] and len(exported["incidents"][0]["possible_causes"]) == 1
+    assert (exported["status"], [problem["id"] for problem in exported["problems"]]) == ("critical", [public.id])
     assert "secret" not in repr(exported)
+    assert export("health", Health("critical", public.message, [public]))["summary"] == public.message
     assert export("security", health) is None
 
 
@@ -173,12 +174,12 @@ def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
         "DataDirectory.problems",
         "Servers.configurations",
         "Group.has_tables",
-        "Alerts.webhook",
-        "Alerts.notifications",
+        "Health.counts",
         "Health.scans",
+        "Problem.resolved_at",
         "Silence.reason",
-        "SkippedCheck.reason",
-        "SkippedCheck.scan",
+        "SkippedChecks.reason",
+        "SkippedChecks.scan",
         "Diagram.followed_leader",
         "Node.problem",
         "Classroom.follow_url",
