@@ -73,7 +73,7 @@ class Features:
     within each `zkbridge.runtime.signals.Phase`, a feature that was constructed earlier receives a signal earlier.
     """
 
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: Context, *, is_one_shot: bool = False) -> None:
         self.event_log = EventLogFeature(context)
         self.context = context
         self.applications = ApplicationsFeature(context)
@@ -82,7 +82,7 @@ class Features:
         self.tracing = TracingFeature(context, self.applications)
         self.sessions = SessionsFeature(context, self.applications, self.ensemble)
         self.narrative = NarrativeFeature(context, self.applications, self.ensemble, self.sessions)
-        self.health = HealthFeature(context, self.applications, self.ensemble, self.sessions)
+        self.health = HealthFeature(context, self.applications, self.ensemble, self.sessions, is_one_shot=is_one_shot)
         self.notifications = NotificationsFeature(context, self.health)
         self.charts = ChartSampler(context, self.ensemble, self.sessions)
         self.history = HistoryFeature(

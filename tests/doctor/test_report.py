@@ -12,7 +12,9 @@ HEALTH = Health(
     "critical",
     "`/b` is full.",
     problems=[
-        SIZE.build_problem("critical", "/b", "`/b` is full.", measurement=Measurement(990, "bytes", 1_000, "configured")),
+        SIZE.build_problem(
+            "critical", "/b", "`/b` is full.", measurement=Measurement(990, "bytes", 1_000, "configured")
+        ),
         SIZE.build_problem("critical", "/a", "`/a` is growing.", limit_reached_at=120_000),
     ],
     advice=[FSYNC.build_problem("advice", "2", "Server 2 is slow.", evidence="It says so.")],

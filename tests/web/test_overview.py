@@ -33,7 +33,9 @@ async def get_status(user: SignedInUser) -> Any:
     return status
 
 
-async def test_overview_shows_the_problems_and_events_of_the_bridge(viewer: SignedInUser, topics: dict[str, Any]) -> None:
+async def test_overview_shows_the_problems_and_events_of_the_bridge(
+    viewer: SignedInUser, topics: dict[str, Any]
+) -> None:
     overview = (await viewer.browser.get("/api/overview")).json()
     status = overview["cluster"]
     assert (status["health"], status["problems"][0]["check"]) == ("critical", "application")

@@ -17,8 +17,8 @@ from tests.health.fake_monitor import make_problem, make_session_problem
 from tests.web.support import FakeHub, SignedInUser, problem
 from zkbridge.protocol.base import Sources
 from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member, Node
-from zkbridge.protocol.problems import Health, Silence
 from zkbridge.protocol.narrative import Part, Summary, SummaryEntry
+from zkbridge.protocol.problems import Health, Silence
 from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMarker
 from zkbridge.protocol.recording_export import FIELDS, TopicExporter
 from zkbridge.protocol.tree_playback import ExportScope, RecordedTree

@@ -17,6 +17,7 @@ from zkbridge.applications.declarations import ReadContext
 from zkbridge.applications.decoding import JsonDecoder
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import PathFilter
+from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Ms
 
 # A dependent is one call to a function of a declaration. The call must be repeated when any znode that it accessed
@@ -131,16 +132,22 @@ class DependencyTracker:
         paths = self._dependencies.get(application, {}).get("", ())
         return sum(len(self._tree.names(path[:-1] or "/")) for path in paths if path.endswith("/"))
 
+    @property
+    def is_waiting(self) -> bool:
+        """Whether data is missing that can be fetched."""
+        return any(self._get_if_fetchable(path) is not None for path, _ in self._waiting_counts)
+
+    def _get_if_fetchable(self, path: str) -> Znode | None:
+        znode = self._tree.get(path)
+        return None if znode is None or znode.is_unreadable or self._hidden.redacts(path) else znode
+
     def next_fetches(self, now: Ms, limit: int) -> list[str]:
         """Return the paths whose full data should be fetched now. Pass the results to `store_data`."""
         paths: list[str] = []
         for path, application in self._waiting_counts:
             if len(paths) >= limit:
                 break
-            if self._hidden.redacts(path):
-                continue
-            znode = self._tree.get(path)
-            if znode is None or znode.is_unreadable:
+            if (znode := self._get_if_fetchable(path)) is None:
                 continue
             requested_at, mzxid, _ = self._requests.get(path, (-math.inf, 0, ""))
             delay_ms = REFETCH_UNCHANGED_MS if mzxid == znode.mzxid else REFETCH_CHANGED_MS

@@ -445,6 +445,11 @@ class ApplicationDetector:
             group, state=state, message=message, subject="", description=_DEFERRED_MESSAGE, incomplete=True
         )
 
+    @property
+    def is_settled(self) -> bool:
+        """Whether all groups have been evaluated, with all the data that they need."""
+        return not (self._dirty or self._uncounted or self._dependencies.is_waiting)
+
     def is_pending(self, path: str) -> bool:
         """Return whether a znode may belong to a group that is waiting to be evaluated."""
         if not self._dirty:

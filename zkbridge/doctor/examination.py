@@ -1,29 +1,28 @@
-"""Implement ``zooscope doctor``, which runs the health checks once.
+"""Run the health checks once, for ``zooscope doctor``.
 
-The command uses the same monitoring code as the bridge, but it does not read or write the bridge's stored data.
+This uses the features of the bridge, but it neither reads nor writes the bridge's stored data.
 """
 
 from __future__ import annotations
 
 import asyncio
-import time
+import contextlib
 from collections.abc import Callable, Sequence
 
-from zkbridge.applications.feature import ApplicationsFeature
-from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.health.feature import HealthFeature
-from zkbridge.health.report import INTERNAL_ERROR_REASON, build_report
+from msgspec.structs import replace
+
+from zkbridge.bridge import Features, read_system_clock
+from zkbridge.health.report import INTERNAL_ERROR_REASON
 from zkbridge.health.scan_commands import SCAN_TITLES, create_scanners
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.limits import ServerLimits
-from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
-from zkbridge.protocol.health import Health, ScanName
+from zkbridge.protocol.base import CommandError, ErrorInfo
+from zkbridge.protocol.problems import CheckName, Health, ScanName, SkippedChecks
 from zkbridge.runtime.connection import Connection, ConnectionConfig
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.runtime.services import Services
-from zkbridge.sessions.feature import SessionsFeature
-from zkbridge.zookeeper.diagnosis import HINTS, PRECISE_CODES
+from zkbridge.zookeeper.diagnosis import PRECISE_CODES
 
 POLL_INTERVAL_SECONDS = 0.02
 
@@ -34,12 +33,17 @@ RETRY_MS = 3_000
 # Give up if no further znodes have been read for this long, for example because the connection keeps breaking.
 STALL_TIMEOUT_MS = 60_000
 
+# How long to wait for the data of applications, and for enough probes to tell the state of every server. Whatever is
+# still missing then is reported as unknown.
+SETTLE_TIMEOUT_SECONDS = 15
+
+NEEDS_MONITORING_REASON = (
+    "Lost data, members that have left an application, alert rules and silences need continuous monitoring. "
+    "Run `zooscope serve`."
+)
+
 # Called with a description of the current step, the number of znodes read, and the expected total (0 if unknown).
 ProgressCallback = Callable[[str, int, int], None]
-
-
-def _read_clock() -> Ms:
-    return time.time() * 1000
 
 
 class Doctor:
@@ -48,21 +52,19 @@ class Doctor:
     def __init__(
         self, config: ConnectionConfig, hidden: PathFilter, limits: ServerLimits, on_progress: ProgressCallback
     ) -> None:
-        self.context = Context("", _read_clock(), hidden=hidden, chroot=config.hosts.chroot, limits=limits)
+        self.context = Context("", read_system_clock(), hidden=hidden, chroot=config.hosts.chroot, limits=limits)
         self._on_progress = on_progress
-        applications = ApplicationsFeature(self.context)
-        ensemble = EnsembleFeature(self.context)
-        sessions = SessionsFeature(self.context, applications, ensemble)
-        self._health = HealthFeature(self.context, applications, ensemble, sessions)
-        self._connection = Connection(self.context, config, _read_clock)
+        self._features = Features(self.context, is_one_shot=True)
+        self._health = self._features.health
+        self._connection = Connection(self.context, config, read_system_clock)
         self._services = Services(self._connection, Dispatcher(allow_changes=False))
-        applications.attach(self._services)
+        self._features.applications.attach(self._services)
 
     async def run(self, scans: Sequence[ScanName] = ()) -> Health:
         """Return the results of all checks, including the security checks.
 
         Raises:
-            CommandError: The cluster could not be examined.
+            CommandError: The connection settings are wrong, or a check failed.
         """
         stopping = asyncio.Event()
         examination = asyncio.create_task(self._examine(scans))
@@ -75,42 +77,48 @@ class Doctor:
             await asyncio.wait([examination])
 
     async def _examine(self, scans: Sequence[ScanName]) -> Health:
-        await self._wait_for_tree()
+        connection_error = await self._wait_for_tree()
         await self._connection.poll_servers()
-        for name in scans:
-            await self._scan(name)
-        await self._wait_for_tree()
+        if connection_error is None:
+            for name in scans:
+                await self._scan(name)
+            connection_error = await self._wait_for_tree()
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(SETTLE_TIMEOUT_SECONDS):
+                while not self._is_settled():  # noqa: ASYNC110 - Many inputs affect this, and there is no signal for it.
+                    await asyncio.sleep(POLL_INTERVAL_SECONDS)
         await self._health.finish_indexing()
-        self._health.evaluate(_read_clock())
-        results = self._health.results
-        if any(result.skip_reason == INTERNAL_ERROR_REASON for result in results):
+        self._health.evaluate(read_system_clock())
+        if any(result.skip_reason == INTERNAL_ERROR_REASON for result in self._health.results):
             raise CommandError("failed", "A health check failed with an internal error.", "See the traceback above.")
-        return build_report(results, since={}, silences={})
+        health = self._health.report.with_security(self._health.security_report)
+        # If the ensemble is not at fault, nothing was checked, and a mere warning would let the command succeed.
+        if connection_error is not None and health.status != "critical":
+            raise _to_error(connection_error)
+        return _skip_data_loss_check(health)
 
-    async def _wait_for_tree(self) -> None:
+    def _is_settled(self) -> bool:
+        return self._features.applications.detector.is_settled
+
+    async def _wait_for_tree(self) -> ErrorInfo | None:
+        """Wait until the tree has been read, or else return why it cannot be. Raise if the settings are at fault."""
         session = self._connection.session
         znodes_read = 0
-        advanced_at = _read_clock()
+        advanced_at = read_system_clock()
         while not self.context.session.is_serving:
             if self.context.session.znodes_read > znodes_read:
                 znodes_read = self.context.session.znodes_read
-                advanced_at = _read_clock()
+                advanced_at = read_system_clock()
                 self._on_progress("Reading the tree", znodes_read, 0)
+            if session.problem is not None and session.problem.code in PRECISE_CODES and not session.connected:
+                raise _to_error(session.problem)
             is_unreachable = session.failed_round_started_at - advanced_at > RETRY_MS
-            is_stalled = _read_clock() - advanced_at > STALL_TIMEOUT_MS
-            is_permanent = session.problem is not None and session.problem.code in PRECISE_CODES
-            if is_unreachable or is_stalled or (is_permanent and not session.connected):
-                raise _to_error(session.problem or ErrorInfo("failed", "The servers stopped sending the tree."))
+            if is_unreachable or read_system_clock() - advanced_at > STALL_TIMEOUT_MS:
+                return session.problem or ErrorInfo("failed", "The servers stopped sending the tree.")
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
-        if session.read_only:
-            message = f"{session.server} has no quorum and is in read-only mode, so its tree may be outdated."
-            raise _to_error(ErrorInfo("no-quorum", message, HINTS["no-quorum"]))
         if "/" not in self.context.tree:
             raise CommandError("no-chroot", f"The chroot {self.context.chroot} does not exist.", "Check the spelling.")
-        # A server accepts any digest password, so a wrong password goes unnoticed until an ACL denies access.
-        if "/" in self.context.tree.unreadable:
-            message = f"The ACL of {self.context.chroot or '/'} does not allow Zooscope to read it."
-            raise CommandError("acl-denied", message, HINTS["auth-refused"])
+        return None
 
     async def _scan(self, name: ScanName) -> None:
         read_count = 0
@@ -121,6 +129,13 @@ class Doctor:
             self._on_progress(f"Running the {SCAN_TITLES[name]}", read_count, len(self.context.tree))
 
         await create_scanners(self.context, self._connection, self._health.scan_monitor)[name](add_progress)
+
+
+def _skip_data_loss_check(health: Health) -> Health:
+    """List the check as skipped. It passes trivially, because there is no earlier state to compare with."""
+    skipped = SkippedChecks(NEEDS_MONITORING_REASON, [CheckName("data-loss", "Data loss")])
+    passed = [name for name in health.passed if name.check != "data-loss"]
+    return replace(health, passed=passed, skipped=[*health.skipped, skipped])
 
 
 def _to_error(problem: ErrorInfo) -> CommandError:
