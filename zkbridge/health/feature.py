@@ -56,7 +56,7 @@ class HealthFeature:
     """Evaluate the monitors once a second, and publish the resulting problems.
 
     Args:
-        is_one_shot: Whether problems become active without waiting for their pending period, as in ``doctor``.
+        is_one_shot: Whether the caller evaluates once, as ``doctor`` does. Pending periods are then ignored.
 
     Attributes:
         evaluated: Sent after each evaluation with all active problems, ranked, followed by those that it has resolved.
@@ -102,7 +102,8 @@ class HealthFeature:
         # Call `evaluate` through `send_robust`, so that an exception does not affect the other receivers.
         second_passed: Signal[[Ms]] = Signal()
         second_passed.connect(self.evaluate)
-        ensemble.sampled.connect(lambda _, now_ms: second_passed.send_robust(now_ms))
+        if not is_one_shot:
+            ensemble.sampled.connect(lambda _, now_ms: second_passed.send_robust(now_ms))
         # When Zooscope loses read access to znodes, the monitors must be updated before the problems are filtered.
         context.inputs.revocation.connect(self._on_read_access_lost, Phase.LATE)
 

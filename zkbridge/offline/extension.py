@@ -10,7 +10,7 @@ from zkbridge.bridge import Features
 from zkbridge.datadir.files import DataDirectory, DataDirectoryError, describe_os_error
 from zkbridge.datadir.report import replace_control_characters
 from zkbridge.health.acls import WORLD_READABLE_CREDENTIALS, WORLD_WRITABLE
-from zkbridge.health.check import CheckResult, Monitor
+from zkbridge.health.check import ENSEMBLE, Check, CheckResult, Monitor
 from zkbridge.health.report import GuardedMonitor
 from zkbridge.health.tree_checks import SUBTREE_GROWTH
 from zkbridge.health.tree_monitor import CHECKS as TREE_CHECKS
@@ -34,6 +34,14 @@ UNLIMITED_BYTES = 1 << 50
 
 OFFLINE_CHECKS = frozenset({*TREE_CHECKS, WORLD_WRITABLE, WORLD_READABLE_CREDENTIALS}) - {SUBTREE_GROWTH}
 NO_SERVERS_REASON = "This check needs running servers."
+
+DAMAGED_FILES = Check(
+    "damaged-files",
+    "Damaged files",
+    "ensemble",
+    impact="The tree and the history may lack changes, and a server may not start from these files.",
+    remedy="Run `zooscope datadir check`, and prefer the directory of another server.",
+)
 
 
 def build_history_config(directory: str) -> HistoryConfig:
@@ -146,7 +154,22 @@ class _OfflineMonitor:
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         for result in self._monitor.evaluate(now_ms):
-            yield result if result.check in OFFLINE_CHECKS else CheckResult(result.check, skip_reason=NO_SERVERS_REASON)
+            can_run = result.check in OFFLINE_CHECKS or result.check.subject_kind == "application"
+            yield result if can_run else CheckResult(result.check, skip_reason=NO_SERVERS_REASON)
+
+
+class _FileMonitor:
+    """Report the damage that the loader has found as one problem."""
+
+    def __init__(self, loader: Loader) -> None:
+        self._loader = loader
+
+    def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
+        problems = []
+        if damage := self._loader.problems:
+            evidence = " ".join(error.message for error in damage[1:])
+            problems.append(DAMAGED_FILES.build_problem("warning", ENSEMBLE, damage[0].message, evidence=evidence))
+        yield CheckResult(DAMAGED_FILES, problems)
 
 
 class OfflineExtension:
@@ -171,6 +194,7 @@ class OfflineExtension:
         importer.import_history = connection.import_history
         health = features.health
         health.monitors = [GuardedMonitor(_OfflineMonitor(monitor)) for monitor in health.monitors]
+        health.add_monitor(_FileMonitor(self._loader))
 
         async def read_segment(request: ReadSegment) -> EncodedSegment:
             importer.require_history()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import secrets
 import signal
@@ -11,14 +10,17 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
+import msgspec
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.cli import CHECKOUT
+from tests.support.cli import CHECKOUT, Command
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.secured_server import secured_server
+from tests.support.signed_in_user import SignedInUser
 from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.launcher.readiness import free_ports
+from zkbridge.protocol.problems import Health
 
 pytestmark = pytest.mark.thorough
 
@@ -39,6 +41,18 @@ def run_doctor(*arguments: str, cwd: Path | None = None, **variables: str) -> su
         env=build_environment(**variables),
         check=False,
     )
+
+
+def parse_report(result: subprocess.CompletedProcess[str]) -> Health:
+    assert result.stdout, result.stderr
+    return msgspec.json.decode(result.stdout, type=Health)
+
+
+def get_verdict(hosts: str, **variables: str) -> tuple[int, str, list[str]]:
+    """Return the exit status, the status, and the check of each problem."""
+    result = run_doctor("--zookeeper", hosts, "--format", "json", cwd=None, **variables)
+    health = parse_report(result)
+    return result.returncode, health.status, [problem.check for problem in health.problems]
 
 
 def assert_cannot_run(result: subprocess.CompletedProcess[str], message: str) -> None:
@@ -74,19 +88,17 @@ def test_default_server_passes_and_nothing_is_written(server: RunningEnsemble, t
         assert [client.exists(path) for path in ("/", "/app", "/zookeeper")] == before
     assert result.returncode == 0, result.stdout + result.stderr
     assert not list(tmp_path.iterdir())
-    report = json.loads(result.stdout)
-    assert all({"check", "severity", "subject", "message"} <= finding.keys() for finding in report["findings"])
-    assert ("world-writable", "/app") in [(finding["check"], finding["subject"]) for finding in report["findings"]]
-    assert "replica-divergence" in [skipped["check"] for skipped in report["skipped"]]
+    health = parse_report(result)
+    assert (health.status, health.problems) == ("healthy", [])
+    assert "world-writable" in [problem.check for problem in health.advice]
+    assert {"replica-divergence", "data-loss"} <= {name.check for group in health.skipped for name in group.checks}
+    assert len([group for group in health.skipped if "4lw.commands.whitelist" in group.snippet]) == 1
 
 
-def test_critical_finding_fails_the_run_even_if_only_srvr_is_whitelisted(server: RunningEnsemble) -> None:
+def test_critical_problem_fails_the_run_even_if_only_srvr_is_whitelisted(server: RunningEnsemble) -> None:
     with server.client() as client:
         client.create("/large", bytes(1_040_000))
-    result = run_doctor("--zookeeper", server.hosts, "--format", "json")
-    assert result.returncode == 1, result.stderr
-    finding = json.loads(result.stdout)["findings"][0]
-    assert (finding["check"], finding["severity"], finding["subject"]) == ("znode-data-size", "critical", "/large")
+    assert get_verdict(server.hosts) == (1, "critical", ["znode-data-size"])
     assert run_doctor("--zookeeper", server.hosts, "--jute-maxbuffer", "4000000").returncode == 0
 
 
@@ -102,17 +114,51 @@ def test_ascii_encoding_and_closed_stdout_do_not_change_the_exit_status(server: 
     assert process.returncode == 0
 
 
-def test_fail_on_option_makes_warnings_fail_the_run(server: RunningEnsemble) -> None:
+def test_fail_on_option_makes_warnings_but_not_advice_fail_the_run(server: RunningEnsemble) -> None:
     result = run_doctor("--zookeeper", server.hosts, "--scan-acls", "--fail-on", "warning")
-    assert result.returncode == 1, result.stderr
-    assert "WARNING: World-writable znodes" in result.stdout
+    assert result.returncode == 0 and "ADVICE: World-writable znodes" in result.stdout, result.stdout + result.stderr
+    with server.client() as client:
+        client.create("/large", bytes(900_000))
+    assert run_doctor("--zookeeper", server.hosts, "--fail-on", "warning").returncode == 1
 
 
-def test_unreadable_root_is_an_error_unless_the_credentials_are_right(server: RunningEnsemble) -> None:
+def test_solr_without_live_nodes_is_critical(server: RunningEnsemble) -> None:
+    # After its last node is killed, Solr's state still calls every replica active. It is too large to be mirrored.
+    replica = {"core": "core", "node_name": "solr1:8983_solr", "state": "active", "type": "NRT", "leader": "true"}
+    shards = {f"shard{n}": {"state": "active", "replicas": {f"core_node{n}": replica}} for n in range(50)}
+    with server.client() as client:
+        for path in ("live_nodes", "overseer/queue", "overseer_elect/election", "configs", "aliases.json"):
+            client.ensure_path(f"/solr/{path}")
+        state = msgspec.json.encode({"films": {"shards": shards}})
+        client.create("/solr/collections/films/state.json", state, makepath=True)
+    assert get_verdict(server.hosts) == (1, "critical", ["application"])
+
+
+def test_report_is_that_of_a_running_zooscope(server: RunningEnsemble, tmp_path: Path) -> None:
+    with server.client() as client:
+        client.create("/large", bytes(1_040_000))
+        client.create("/other")
+    home = str(tmp_path)
+    serve = Command(tmp_path, "serve", "--zookeeper", server.hosts)
+    try:
+        serve.wait_until_ready()
+        serve.wait_for_output("status critical")
+        user = SignedInUser(serve.link("Operator"))
+        silence = {"problem": "znode-data-size:/large", "reason": "Planned", "duration_seconds": 600}
+        assert user.post("/api/health/silence", silence)[0] == 200
+        wait_for("the silence applies", lambda: user.send("GET", "/api/health")[1]["status"] == "healthy")
+        assert get_verdict(server.hosts, ZOOSCOPE_HOME=home) == (0, "healthy", ["znode-data-size"])
+        assert get_verdict(f"{server.hosts}/other", ZOOSCOPE_HOME=home) == (0, "healthy", [])
+    finally:
+        serve.destroy()
+    assert get_verdict(server.hosts, ZOOSCOPE_HOME=home) == (1, "critical", ["znode-data-size"])
+
+
+def test_status_is_unknown_unless_the_credentials_are_right(server: RunningEnsemble) -> None:
     with server.client() as client:
         client.create("/private", acl=BOB_ONLY_ACL)
     hosts = f"{server.hosts}/private"
-    assert_cannot_run(run_doctor("--zookeeper", hosts, ZOOSCOPE_DIGEST="bob:wrong"), "does not allow Zooscope to read")
+    assert get_verdict(hosts, ZOOSCOPE_DIGEST="bob:wrong") == (2, "unknown", [])
     assert run_doctor("--zookeeper", hosts, ZOOSCOPE_DIGEST=BOB_CREDENTIALS).returncode == 0
 
 
@@ -120,9 +166,10 @@ def test_missing_chroot_is_an_error(server: RunningEnsemble) -> None:
     assert_cannot_run(run_doctor("--zookeeper", f"{server.hosts}/typo"), "The chroot /typo does not exist.")
 
 
-def test_unreachable_server_is_an_error() -> None:
+def test_unreachable_server_is_critical() -> None:
     (port,) = free_ports(1)
-    assert_cannot_run(run_doctor("--zookeeper", f"127.0.0.1:{port}", "--format", "json"), "connection refused")
+    exit_status, status, checks = get_verdict(f"127.0.0.1:{port}")
+    assert (exit_status, status, checks[0]) == (1, "critical", "ensemble-unavailable")
 
 
 @pytest.mark.parametrize(
@@ -137,20 +184,20 @@ def test_invalid_usage_is_an_error(arguments: tuple[str, ...], variables: dict[s
     assert_cannot_run(run_doctor(*arguments, cwd=None, **variables), message)
 
 
-def test_lost_server_is_a_finding_and_lost_quorum_is_an_error(make_ensemble: Factory) -> None:
+def test_lost_server_is_a_warning_and_lost_quorum_is_critical(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
     leader = ensemble.leader()
     first, second = (server for server in "123" if server != leader)
     ensemble.kill(first)
     result = run_doctor("--zookeeper", ensemble.hosts, "--compare-replicas", COLUMNS="100")
     assert result.returncode == 0, result.stdout + result.stderr
-    print(result.stdout)
     assert f"Server {first} was not compared" in result.stdout
-    assert "WARNING: Fault tolerance" in result.stdout
+    assert "[server-unavailable]" in result.stdout and "Status: warning." in result.stdout
 
     ensemble.kill(second)
     wait_for("the quorum is lost", lambda: not ensemble.mode(leader))
-    assert_cannot_run(run_doctor("--zookeeper", ensemble.hosts), "no quorum")
+    exit_status, status, checks = get_verdict(ensemble.hosts)
+    assert (exit_status, status, checks[0]) == (1, "critical", "ensemble-unavailable")
 
 
 def test_tls_and_sasl_settings_are_used(tmp_path: Path) -> None:

@@ -142,11 +142,12 @@ def test_search_and_application_detection_and_usage_work_without_servers(api: Ap
 
 
 def test_server_checks_are_skipped_and_writes_are_rejected(api: ApiClient) -> None:
-    wait_for("the checks have run", lambda: api.get("/api/health")["current"])
+    wait_for("the checks have run", lambda: api.get("/api/health")["status"] == "healthy")
     health = api.get("/api/health")
-    assert not health["findings"] and not health.get("incidents")
+    assert "problems" not in health and not api.get("/api/incidents").get("incidents")
     assert {check["check"] for check in health["passed"]} == {
-        *("znode-data-size", "child-list-size", "session-close-size", "sequence-counter", "tree-depth", "quota")
+        *("znode-data-size", "child-list-size", "session-close-size", "sequence-counter", "tree-depth", "quota"),
+        *("application", "damaged-files"),
     }
     assert not api.get("/api/ensemble").get("servers")
     assert "no servers" in json.dumps(api.post("/api/znodes", {"path": "/new"}))
@@ -162,6 +163,8 @@ def test_missing_log_is_reported_and_its_changes_are_inferred_from_a_snapshot(
         assert "Viewers" in opened.command.output
         assert "missing" in next(line for line in opened.command.output.splitlines() if "warning" in line)
         api = ApiClient(opened)
+        wait_for("the damage is a problem", lambda: api.get("/api/health")["status"] == "warning")
+        assert [problem["check"] for problem in api.get("/api/overview")["cluster"]["problems"]] == ["damaged-files"]
         *_, gap, deleted = read_history(api, "/app/lost", gaps="true")
         assert gap["kind"] == "gap" and gap["from"] > incident.checkpoints["deleted"].at_ms
         assert (deleted["kind"], deleted["certain"], deleted["session"]) == ("deleted", False, "")
