@@ -24,7 +24,8 @@ from zkbridge.history.feature import HistoryFeature
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.limits import ServerLimits
 from zkbridge.narrative.feature import NarrativeFeature
-from zkbridge.notifications.feature import NotificationConfig, NotificationsFeature
+from zkbridge.notifications.feature import NotificationsFeature
+from zkbridge.notifications.notifier import NotificationConfig
 from zkbridge.overview.feature import OverviewFeature
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.clusters import Bridges
@@ -73,7 +74,9 @@ class Features:
     within each `zkbridge.runtime.signals.Phase`, a feature that was constructed earlier receives a signal earlier.
     """
 
-    def __init__(self, context: Context, *, is_one_shot: bool = False) -> None:
+    def __init__(
+        self, context: Context, notifications: NotificationConfig | None = None, *, is_one_shot: bool = False
+    ) -> None:
         self.event_log = EventLogFeature(context)
         self.context = context
         self.applications = ApplicationsFeature(context)
@@ -83,7 +86,7 @@ class Features:
         self.sessions = SessionsFeature(context, self.applications, self.ensemble)
         self.narrative = NarrativeFeature(context, self.applications, self.ensemble, self.sessions)
         self.health = HealthFeature(context, self.applications, self.ensemble, self.sessions, is_one_shot=is_one_shot)
-        self.notifications = NotificationsFeature(context, self.health)
+        self.notifications = NotificationsFeature(context, self.health, notifications or NotificationConfig())
         self.charts = ChartSampler(context, self.ensemble, self.sessions)
         self.history = HistoryFeature(
             context, self.applications, self.narrative, self.znodes, self.ensemble, self.sessions
@@ -109,6 +112,7 @@ class Features:
         self.tracing.attach(services, config.tracing_proxy)
         self.sessions.attach(services)
         self.health.attach(services, records)
+        self.notifications.attach(services, database, records)
         self.charts.attach(services, records)
         self.history.attach(services, database, self.znodes.published.values)
         self.overview.attach(services, records)
@@ -143,7 +147,7 @@ class Bridge:
             cpu_clock=time.thread_time,
         )
         create_connection = extension.create_connection if extension else Connection
-        self.features = Features(context)
+        self.features = Features(context, config.notifications)
         self.services = Services(
             create_connection(context, config.connection, clock), Dispatcher(allow_changes=config.allow_changes)
         )

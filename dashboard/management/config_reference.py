@@ -73,9 +73,9 @@ combine them with a configuration file, with `bridge --cluster`, or with `demo`,
 
 {subtables}
 
-### `[clusters.NAME.alerts]`
+### `[clusters.NAME.alerts]` and `[[clusters.NAME.routes]]`
 
-Alert rules can only be configured in the file or in the dashboard. See [Alerts](../operations/alerts.md).
+[Rules](../operations/alerts.md#add-rules) and [routes](../operations/alerts.md#route-notifications) have no variables.
 
 ### Secrets in variables
 

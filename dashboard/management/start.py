@@ -19,8 +19,16 @@ from zkbridge.launcher import options, run_dir, site
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.model import connect_string
 from zkbridge.model.observations import format_address
-from zkbridge.notifications import receivers
-from zkbridge.notifications.feature import NotificationConfig
+from zkbridge.notifications.notifier import NotificationConfig
+from zkbridge.notifications.receivers import (
+    AppriseReceiver,
+    InvalidUrlsError,
+    Receiver,
+    Webhook,
+    check_apprise_urls,
+    parse_apprise_urls,
+)
+from zkbridge.protocol.alerts import Route
 from zkbridge.protocol.clusters import (
     DEFAULT_HISTORY_SIZE_MB,
     DEFAULT_JUTE_MAXBUFFER_BYTES,
@@ -281,19 +289,30 @@ def read_clusters(*, config: str, zookeeper: str, **cluster_options: Any) -> tup
 
 
 def build_notification_config(cluster: Cluster) -> NotificationConfig:
-    """Build a bridge's settings for alerts.
+    """Build a bridge's settings for notifications.
 
     Raises:
-        SettingError: The webhook URL or the notification URLs are unreadable or invalid.
+        SettingError: A URL is unreadable or invalid, or a rule or a route names an unknown receiver.
     """
-    webhook = cluster.webhook
-    url = webhook.url if webhook is not None else ""
-    if webhook is not None and webhook.url_env:
-        url = secret_files.read_secret_variable("webhook.url_env", webhook.url_env, os.environ)
+    receivers: list[Receiver] = []
+    if (webhook := cluster.webhook) is not None:
+        url = webhook.url or secret_files.read_secret_variable("webhook.url_env", webhook.url_env, os.environ)
         if not is_valid_url(url):
             raise SettingError("webhook.url_env", f"{webhook.url_env} must be an http:// or https:// URL.")
-    apprise_targets = _read_apprise_targets(cluster.notifications) if cluster.notifications is not None else ()
-    return NotificationConfig(cluster.name, cluster.alerts, (), url, apprise_targets, cluster.election_path)
+        receivers.append(Webhook(url))
+    if cluster.notifications is not None:
+        receivers += _read_apprise_urls(cluster.notifications)
+    names = [receiver.name for receiver in receivers]
+    references = [(f"alerts.{name}.to", rule.to) for name, rule in cluster.alerts.items()]
+    for key, to in (*references, *(("routes.to", route.to) for route in cluster.routes)):
+        if unknown := [name for name in to if name not in names]:
+            raise SettingError(
+                key, f"unknown receiver {unknown[0]}. Configured receivers: {', '.join(names) or 'none'}."
+            )
+    routes = cluster.routes or (Route(),)
+    return NotificationConfig(
+        cluster.name, settings.URL, cluster.alerts, routes, tuple(receivers), cluster.election_path
+    )
 
 
 def build_history_config(cluster: Cluster, data_dir: str) -> HistoryConfig:
@@ -307,13 +326,21 @@ def build_history_config(cluster: Cluster, data_dir: str) -> HistoryConfig:
     return HistoryConfig(directory, cluster.history_size_mb * 1_000_000, cluster.history_retention_days)
 
 
-def _read_apprise_targets(notifications: Notifications) -> tuple[receivers.AppriseTarget, ...]:
-    """Read the notification URLs from their variable or file, or raise `SettingError`."""
+def _read_apprise_urls(notifications: Notifications, *, check: bool = False) -> list[AppriseReceiver]:
+    """Read the notification URLs, or raise `SettingError`. With ``check``, also ask Apprise if it supports them."""
     if notifications.urls_env:
-        lines = secret_files.read_secret_variable("notifications.urls_env", notifications.urls_env, os.environ).split()
+        key = "notifications.urls_env"
+        lines = secret_files.read_secret_variable(key, notifications.urls_env, os.environ).split()
     else:
-        lines = secret_files.read_text_file("notifications.urls_file", notifications.urls_file).splitlines()
-    return tuple(receivers.AppriseTarget.parse(line) for line in lines if line.strip() and not line.startswith("#"))
+        key = "notifications.urls_file"
+        lines = secret_files.read_text_file(key, notifications.urls_file).splitlines()
+    try:
+        receivers = parse_apprise_urls(lines)
+        if check:
+            check_apprise_urls(receivers)
+    except InvalidUrlsError as error:
+        raise SettingError(key, str(error)) from None
+    return receivers
 
 
 def check_history_dir(cluster: Cluster) -> None:
@@ -338,13 +365,9 @@ def validate_cluster(cluster: Cluster, file: str) -> None:
     """Raise `ConfigError` if a setting is unusable. ``file`` is the configuration file to name in the message."""
     validate_connection(cluster, file)
     with _locate_errors(cluster, file):
-        notification_config = build_notification_config(cluster)
+        build_notification_config(cluster)
         if cluster.notifications is not None:
-            try:
-                receivers.validate_targets(notification_config.apprise_targets)
-            except receivers.InvalidTargetsError as error:
-                key = "urls_env" if cluster.notifications.urls_env else "urls_file"
-                raise SettingError(f"notifications.{key}", str(error)) from None
+            _read_apprise_urls(cluster.notifications, check=True)
         check_history_dir(cluster)
         clusters.resolve_redis_url(cluster, file)
 

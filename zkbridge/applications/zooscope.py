@@ -1,11 +1,10 @@
-"""The election in which Zooscope instances choose the alert sender. See `zkbridge.alerts.sender_election`."""
+"""The election in which Zooscope instances choose the alert sender. See `zkbridge.notifications.election`."""
 
 from __future__ import annotations
 
 from zkbridge.applications.declarations import SEQUENCE, Declaration
 
 CANDIDATE_PREFIX = "zooscope-"
-ALERTS_ZNODE = "alerts"
 
 ZOOSCOPE = Declaration(
     "Zooscope",
@@ -13,5 +12,4 @@ ZOOSCOPE = Declaration(
     "election",
     is_ordered=True,
     role="alert sender",
-    owned_children=frozenset((ALERTS_ZNODE,)),
 )

@@ -20,6 +20,7 @@ from zkbridge.health.report import (
     filter_problems,
     rank_problems,
 )
+from zkbridge.health.rules import RuleMonitor
 from zkbridge.health.scan_commands import ScanCommands, create_scanners
 from zkbridge.health.scans import ScanMonitor
 from zkbridge.health.servers import ServerChecks
@@ -96,7 +97,8 @@ class HealthFeature:
         servers = ServerChecks(context, ensemble.state, sessions)
         self.scan_monitor = ScanMonitor(context)
         self._oversized = OversizedSessionMonitor(context, self.tree_monitor, sessions.registry, servers.reports)
-        monitors: list[Monitor] = [self._oversized, *servers.monitors, self.scan_monitor]
+        self.rule_monitor = RuleMonitor(context, applications, ensemble.state, sessions, self.tracker)
+        monitors: list[Monitor] = [self._oversized, *servers.monitors, self.scan_monitor, self.rule_monitor]
         self.monitors = [GuardedMonitor(monitor) for monitor in monitors]
 
         # Call `evaluate` through `send_robust`, so that an exception does not affect the other receivers.

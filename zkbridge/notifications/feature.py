@@ -1,27 +1,179 @@
-"""Set up notifications, the ``alerts`` topic, and the commands that edit and test rules."""
+"""Set up notifications, the ``alerts`` topic, and the commands that edit rules and send test notifications."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import asyncio
+import contextlib
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any
 
 import msgspec
 
 from zkbridge.health.feature import HealthFeature
-from zkbridge.notifications.receivers import AppriseTarget
-from zkbridge.protocol.alert_rules import Rule
-from zkbridge.protocol.alerts import Alerts, Route
+from zkbridge.health.rules import describe_rule
+from zkbridge.notifications.edited_rules import EditedRules, read_rules, write_rules
+from zkbridge.notifications.election import SenderElection
+from zkbridge.notifications.messages import build_test_notification
+from zkbridge.notifications.notifier import NotificationConfig, Notifier
+from zkbridge.protocol import calls
+from zkbridge.protocol.alert_rules import InvalidRuleError, Rule, parse_rules
+from zkbridge.protocol.alerts import (
+    AlertRule,
+    AlertRules,
+    Alerts,
+    ChangeRules,
+    EvaluateRule,
+    NotifyReceiver,
+    ReceiverTestResult,
+    RuleTestResult,
+)
+from zkbridge.protocol.base import CommandError, Ms, Request
+from zkbridge.protocol.problems import Problem, Severity
+from zkbridge.protocol.topics import Topic
 from zkbridge.runtime.context import Context
+from zkbridge.runtime.services import Services
+from zkbridge.runtime.signals import Signal
+from zkbridge.storage.database import Database
+from zkbridge.storage.directory import StorageError
+from zkbridge.storage.records import RecordStore
 
-
-class NotificationConfig(msgspec.Struct, frozen=True):
-    cluster: str = ""
-    rules: Mapping[str, Rule] = {}
-    routes: tuple[Route, ...] = ()
-    webhook: str = ""
-    apprise_targets: tuple[AppriseTarget, ...] = ()
-    election_path: str = ""
+LOAD_RETRY_SECONDS = 0.5
 
 
 class NotificationsFeature:
-    def __init__(self, context: Context, health: HealthFeature) -> None:
-        context.topics.register("alerts", lambda topic, now_ms: Alerts(), depends_on=[])
+    """Give the rules to the health checks, and their problems to the notifier."""
+
+    _services: Services
+    _database: Database
+
+    def __init__(self, context: Context, health: HealthFeature, config: NotificationConfig) -> None:
+        self.notifier = Notifier(config)
+        self._context = context
+        self._config = config
+        self._monitor = health.rule_monitor
+        self._monitor.rules = config.rules
+        self._edited: EditedRules | None = None
+        self._is_loaded = False
+        self._election: SenderElection | None = None
+        self._changed: Signal[[]] = Signal()
+
+        health.evaluated.connect(self._on_evaluated)
+        outbox_signals = [outbox.changed for outbox in self.notifier.outboxes.values()]
+        context.topics.register("alerts", self._build_topic, depends_on=[self._changed, *outbox_signals])
+
+    def attach(self, services: Services, database: Database, records: RecordStore) -> None:
+        self._services = services
+        self._database = database
+        self.notifier.persist(records)
+        services.tasks += [partial(outbox.run, services.clock) for outbox in self.notifier.outboxes.values()]
+        if path := self._config.election_path:
+            connection = services.connection
+            self._election = SenderElection(
+                path, connection.session, connection.mirror, self._context.tree, services.clock()
+            )
+            services.tasks.append(self._election.run)
+        if database.config.directory:
+            services.on_startup.append(self._load_rules)
+            services.tasks.append(self._keep_loading_rules)
+        services.dispatcher.register(calls.ALERTS_READ, self._read)
+        services.dispatcher.register(calls.ALERTS_CHANGE, self._change)
+        services.dispatcher.register(calls.ALERTS_TEST, self._test_rule)
+        services.dispatcher.register(calls.ALERTS_NOTIFY, self._test_receiver)
+
+    def _on_evaluated(self, problems: Sequence[Problem], now_ms: Ms) -> None:
+        election = self._election
+        if election is not None and election.update(now_ms):
+            self._changed.send()
+        self.notifier.update(problems, self._monitor.rules, election is not None and not election.role.sends, now_ms)
+
+    def _build_topic(self, topic: Topic, now_ms: Ms) -> Alerts:
+        return Alerts(
+            rules={
+                name: AlertRule(
+                    rule.kind, rule.severity, describe_rule(rule), [*self._config.route(name, rule.severity, rule)]
+                )
+                for name, rule in self._monitor.rules.items()
+            },
+            routes=list(self._config.routes),
+            receivers={name: outbox.delivery for name, outbox in self.notifier.outboxes.items()},
+            changed_at=self._edited.at if self._edited is not None else None,
+            sender=self._election.role.sender if self._election is not None else "",
+        )
+
+    async def _load_rules(self) -> None:
+        with contextlib.suppress(StorageError):  # The record store reports this.
+            self._apply(await self._database.call(read_rules, self._database, self._context.hidden))
+
+    async def _keep_loading_rules(self) -> None:
+        """Retry until the rules are loaded. The previous bridge may still have had the database locked."""
+        while not self._is_loaded:
+            await asyncio.sleep(LOAD_RETRY_SECONDS)
+            await self._load_rules()
+
+    def _apply(self, edited: EditedRules | None) -> None:
+        self._is_loaded = True
+        self._edited = edited
+        self._monitor.rules = self._config.rules if edited is None else edited.rules
+        self._changed.send()
+
+    async def _read(self, request: Request) -> AlertRules:
+        rules = {name: msgspec.to_builtins(rule) for name, rule in self._monitor.rules.items()}
+        if self._edited is None:
+            return AlertRules(rules, list(self.notifier.outboxes))
+        return AlertRules(rules, list(self.notifier.outboxes), self._edited.user, self._edited.at)
+
+    async def _change(self, request: ChangeRules) -> AlertRules:
+        edited = None
+        if request.rules is not None:
+            edited = EditedRules(self._parse_rules(request.rules), request.actor, self._services.clock())
+        if self._database.config.directory:
+            try:
+                await self._database.call(write_rules, self._database, edited)
+            except StorageError as error:
+                hint = "Check the history directory and its free disk space."
+                raise CommandError("invalid-state", f"Cannot save the rules: {error}.", hint) from None
+        self._apply(edited)
+        return await self._read(Request())
+
+    async def _test_rule(self, request: EvaluateRule) -> RuleTestResult:
+        name = request.name
+        rule = self._parse_rules({name: request.rule})[name]
+        result = self._monitor.evaluate_rule(name, rule, self._services.clock())
+        texts = self._config.route(name, rule.severity, rule) if request.send else {}
+        errors = await asyncio.gather(
+            *(self._send_test(receiver, name, rule.severity, text, request.actor) for receiver, text in texts.items())
+        )
+        messages = [problem.message for problem in result.problems]
+        return RuleTestResult(describe_rule(rule), result.is_current, messages, dict(zip(texts, errors, strict=True)))
+
+    async def _test_receiver(self, request: NotifyReceiver) -> ReceiverTestResult:
+        self._check_receiver(request.receiver, "Unknown receiver")
+        return ReceiverTestResult(await self._send_test(request.receiver, "test", "warning", "", request.actor))
+
+    async def _send_test(self, receiver: str, alert: str, severity: Severity, text: str, user: str) -> str:
+        """Send a test notification. Return the error, or '' if it was delivered."""
+        now_ms = self._services.clock()
+        notification = build_test_notification(alert, severity, text, self._config.cluster, user, now_ms)
+        failure = await self.notifier.outboxes[receiver].send(notification, now_ms)
+        return failure.error if failure is not None else ""
+
+    def _parse_rules(self, tables: Mapping[str, Any]) -> dict[str, Rule]:
+        """Parse the rules. Raise `CommandError` if a rule is invalid or cannot be used on this cluster."""
+        try:
+            rules = parse_rules(tables)
+        except InvalidRuleError as error:
+            location = ", ".join(filter(None, (f"Rule {error.name!r}" if error.name else "Rules", error.key)))
+            raise CommandError("bad-request", f"{location}: {error.message}") from None
+        for name, rule in rules.items():
+            for receiver in rule.to:
+                self._check_receiver(receiver, f"Rule {name!r}, to: unknown receiver")
+            if rule.path and self._context.hidden.hides(rule.path):
+                message = f"Rule {name!r}, path: is hidden on this cluster, so its members cannot be counted."
+                raise CommandError("bad-request", message)
+        return rules
+
+    def _check_receiver(self, name: str, complaint: str) -> None:
+        if name not in self.notifier.outboxes:
+            configured = ", ".join(self.notifier.outboxes) or "none"
+            raise CommandError("bad-request", f"{complaint} {name!r}.", f"Configured receivers: {configured}.")

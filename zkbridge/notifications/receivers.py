@@ -1,70 +1,150 @@
-"""Send alert notifications by email, chat and pager through Apprise."""
+"""The destinations of notifications: a webhook, and email, chat and paging services through Apprise.
+
+Their URLs are secrets, so no error message contains one.
+"""
 
 from __future__ import annotations
 
+import asyncio
 import importlib.util
 import json
-import re
+import os
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
-from zkbridge.protocol.alert_rules import RECEIVER_NAME_PATTERN, WEBHOOK_RECEIVER
+import aiohttp
+
+from zkbridge.notifications.messages import Notification, format_for_people, format_for_webhook
+from zkbridge.protocol.alert_rules import RECEIVER_NAME_PATTERN
+
+WEBHOOK_NAME = "webhook"
+WEBHOOK_TIMEOUT_SECONDS = 5.0
 
 # The timeout is long because Apprise must load its plugins first, and a mail server can be slow.
-SEND_TIMEOUT_SECONDS = 60.0
+APPRISE_TIMEOUT_SECONDS = 60.0
 
 WORKER_COMMAND = (sys.executable, "-P", str(Path(__file__).with_name("apprise_worker.py")))
 
-# Finds mentions that notify a whole chat channel, such as '@all', '@**all**', '<!channel>' and '<at id="all">'.
-# The match is empty and lies just after the '@' or '<', so that a substitution inserts text there.
-_BROADCAST_MENTION = re.compile(
-    r"(?<=@)(?=_?\**(everyone|here|(all|channel|online|room|stream|team|topic)(?![^\W_])))"
-    r"|(?<=<)(?=!|@&|@all|at\b)",
-    re.I,
-)
-
-_APPRISE_TYPES = {"critical": "failure", "warning": "warning", "info": "info"}
+# Request Timeout, Too Early and Too Many Requests. Other client errors would recur on every attempt.
+_TEMPORARY_CLIENT_ERRORS = (408, 425, 429)
 
 
-class AppriseTarget(NamedTuple):
-    """A destination for notifications.
+class Failure(NamedTuple):
+    """Why a notification was not delivered, and whether sending it again is pointless."""
 
-    Attributes:
-        name: The name that selects this target in an alert rule, or '' if the target is unnamed.
-        url: The Apprise URL, which is a secret.
-    """
+    error: str
+    is_permanent: bool = False
 
+
+class Receiver(Protocol):
+    @property
+    def name(self) -> str:
+        """The name that rules and routes use."""
+
+    async def send(self, notification: Notification) -> Failure | None:
+        """Try once to deliver a notification."""
+
+
+@dataclass(frozen=True)
+class Webhook:
+    """Post notifications as JSON. Redirects are not followed, so that they reach only the configured host."""
+
+    url: str = field(repr=False)
+    name: str = WEBHOOK_NAME
+
+    async def send(self, notification: Notification) -> Failure | None:
+        timeout = aiohttp.ClientTimeout(total=WEBHOOK_TIMEOUT_SECONDS)
+        try:
+            async with (
+                aiohttp.ClientSession(timeout=timeout, headers={"User-Agent": "Zooscope"}) as session,
+                session.post(self.url, json=format_for_webhook(notification), allow_redirects=False) as response,
+            ):
+                return None if 200 <= response.status < 300 else _describe_status(response.status)
+        except TimeoutError:
+            return Failure(f"timed out after {WEBHOOK_TIMEOUT_SECONDS:g} s")
+        except aiohttp.ClientConnectorCertificateError:
+            return Failure("certificate verification failed")
+        except aiohttp.ClientSSLError:
+            return Failure("TLS handshake failed")
+        except aiohttp.ClientConnectorError as error:
+            code = error.os_error.errno
+            return Failure(os.strerror(code).lower() if code and code > 0 else "host not found")
+        except (aiohttp.ClientError, OSError, ValueError):
+            return Failure("connection lost")
+
+
+@dataclass(frozen=True)
+class AppriseReceiver:
+    """Send notifications to an Apprise URL, each in a new process."""
+
+    url: str = field(repr=False)
     name: str
-    url: str
 
-    @classmethod
-    def parse(cls, line: str) -> AppriseTarget:
-        """Parse 'URL' or 'NAME=URL'."""
-        name, separator, url = line.partition("=")
-        is_named = separator and RECEIVER_NAME_PATTERN.fullmatch(name.strip()) and "://" in url
-        return cls(name.strip(), url.strip()) if is_named else cls("", line.strip())
+    async def send(self, notification: Notification) -> Failure | None:
+        request = {"addresses": [self.url], **format_for_people(notification)}
+        try:
+            process = await asyncio.create_subprocess_exec(
+                *WORKER_COMMAND, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+            )
+        except OSError:
+            return Failure("Apprise failed to start")
+        try:
+            async with asyncio.timeout(APPRISE_TIMEOUT_SECONDS):
+                output, _ = await process.communicate(json.dumps(request).encode())
+            result = json.loads(output)
+        except TimeoutError:
+            return Failure(f"timed out after {APPRISE_TIMEOUT_SECONDS:g} s")
+        except ValueError:
+            return Failure("Apprise exited unexpectedly")
+        finally:
+            if process.returncode is None:
+                process.kill()
+                await process.wait()
+        if not result["failed"]:
+            return None
+        return _describe_status(result["status"]) if result["status"] >= 400 else Failure("delivery failed")
 
 
-class InvalidTargetsError(ValueError):
-    """The configured targets are unusable. The message identifies a URL by position, since URLs are secrets."""
+def _describe_status(status: int) -> Failure:
+    if 300 <= status < 400:
+        return Failure(f"HTTP {status} (redirects are not followed)")
+    return Failure(f"HTTP {status}", is_permanent=400 <= status < 500 and status not in _TEMPORARY_CLIENT_ERRORS)
 
 
-def validate_targets(targets: Sequence[AppriseTarget]) -> None:
-    """Raise `InvalidTargetsError` unless Apprise is installed and supports every URL. Nothing is sent."""
-    if not targets:
-        raise InvalidTargetsError("contains no URL.")
+class InvalidUrlsError(ValueError):
+    """The configured Apprise URLs are unusable. The message identifies a URL by its position."""
+
+
+def parse_apprise_urls(lines: Iterable[str]) -> list[AppriseReceiver]:
+    """Parse lines of the form 'URL' or 'NAME=URL'. An unnamed receiver is named after its position, as in 'url-2'.
+
+    Raises:
+        InvalidUrlsError: There is no URL, or a name is not unique.
+    """
+    receivers: list[AppriseReceiver] = []
+    for number, line in enumerate((line for line in map(str.strip, lines) if line and not line.startswith("#")), 1):
+        name, _, url = (part.strip() for part in line.partition("="))
+        if not RECEIVER_NAME_PATTERN.fullmatch(name) or "://" not in url:
+            name, url = f"url-{number}", line
+        if name in (WEBHOOK_NAME, *(receiver.name for receiver in receivers)):
+            raise InvalidUrlsError(f"has a receiver named {name}, but that name is taken. Choose another one.")
+        receivers.append(AppriseReceiver(url, name))
+    if not receivers:
+        raise InvalidUrlsError("contains no URL.")
+    return receivers
+
+
+def check_apprise_urls(receivers: Sequence[AppriseReceiver]) -> None:
+    """Raise `InvalidUrlsError` unless Apprise is installed and supports every URL. Nothing is sent."""
     if importlib.util.find_spec("apprise") is None:
-        raise InvalidTargetsError("requires Apprise. In the clone, run: pip install '.[notifications]'")
-    if any(target.name == WEBHOOK_RECEIVER for target in targets):
-        raise InvalidTargetsError(
-            f"names a receiver {WEBHOOK_RECEIVER}, but that name is reserved. Choose another one."
-        )
-    request = json.dumps({"addresses": [target.url for target in targets]})
+        raise InvalidUrlsError("requires Apprise. In the clone, run: pip install '.[notifications]'")
+    request = json.dumps({"addresses": [receiver.url for receiver in receivers]})
     result = subprocess.run(WORKER_COMMAND, input=request, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     if result.returncode:
-        raise InvalidTargetsError("cannot be validated because Apprise failed to start.")
-    if unsupported := json.loads(result.stdout):
-        raise InvalidTargetsError(f"has a URL that Apprise does not support (number {unsupported[0] + 1}).")
+        raise InvalidUrlsError("cannot be validated because Apprise failed to start.")
+    if unsupported := json.loads(result.stdout)["failed"]:
+        raise InvalidUrlsError(f"has a URL that Apprise does not support (number {unsupported[0] + 1}).")

@@ -1,21 +1,20 @@
-"""Parsing and validation of alert rules, the ``[clusters.NAME.alerts.RULE]`` tables of the configuration."""
+"""Parsing and validation of rules and routes: ``[clusters.NAME.alerts.RULE]`` and ``[[clusters.NAME.routes]]``."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any, get_args
 
 import msgspec
 
-from zkbridge.protocol.alerts import RuleKind
+from zkbridge.protocol.alerts import Route, RuleKind
 from zkbridge.protocol.problems import SEVERITIES, Severity
 from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 MAX_RULES = 50
+MAX_ROUTES = 50
 MAX_TEXT_LENGTH = 500
-
-WEBHOOK_RECEIVER = "webhook"
 
 RECEIVER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,59}")
 
@@ -23,6 +22,18 @@ MAX_DURATION_SECONDS = 86_400
 
 # If a rule does not set `clear`, that threshold defaults to this fraction of its `above` threshold.
 DEFAULT_CLEAR_RATIO = 0.8
+
+# The configuration is validated without a bridge, so the IDs are repeated here. A test compares them with the checks.
+BUILT_IN_CHECKS = frozenset(
+    """
+    application certificate-expiry child-list-size client-certificate-expiry data-directory-growth data-loss
+    digest-mismatches disconnected end-of-life ensemble-unavailable even-voters fault-tolerance file-descriptors
+    internal-error jvm-pauses known-vulnerabilities quorum-lost quota rejected-connections replica-divergence
+    replica-lag separate-installations sequence-counter server-unavailable session-churn session-close-size
+    settings-mismatch slow-fsync storage subtree-growth tree-depth unrecoverable-errors version-mismatch
+    world-readable-credentials world-writable znode-data-size zxid-rollover
+    """.split()  # noqa: SIM905 - One line per ID would be harder to read.
+)
 
 _RULE_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9 ._-]{0,59}")
 _COMMON_KEYS = ("kind", "severity", "for", "clear_for", "to", "text")
@@ -36,10 +47,10 @@ _KEYS_BY_KIND: dict[str, tuple[str, ...]] = {
 
 
 class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
-    """An alert rule.
+    """A user-defined check.
 
-    The alert fires once the rule has been breached for ``for_seconds``. It resolves once the condition has been clear
-    for ``clear_for`` seconds.
+    Its problem becomes active once the rule has been breached for ``for_seconds``, and is resolved once the condition
+    has been clear for ``clear_for`` seconds.
 
     A ``lag``, ``latency`` or ``sessions`` rule is breached when its value exceeds ``above``, and clears when the value
     is at most ``clear``. The units are transactions, milliseconds, and ended sessions per minute, respectively.
@@ -57,22 +68,25 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
     path: str = ""
     below: int | None = None
     to: tuple[str, ...] = ()
-    """The names of the receivers to notify. An empty tuple means all receivers."""
+    """The names of the receivers to notify. If there are none, the routes decide."""
     text: str = ""
     """Text to add to notifications, such as a link to a runbook."""
+
+    @property
+    def threshold(self) -> float:
+        """The value beyond which the rule is breached."""
+        return self.above or self.below or 0
 
     @property
     def clear_threshold(self) -> float:
         """The value at which the condition clears."""
         if self.clear is not None:
             return self.clear
-        if self.kind == "members":
-            return float(self.below or 0)
-        return (self.above or 0) * DEFAULT_CLEAR_RATIO
+        return self.threshold if self.kind == "members" else self.threshold * DEFAULT_CLEAR_RATIO
 
 
 class InvalidRuleError(ValueError):
-    """An alert rule is invalid. ``name`` identifies the rule, and ``key`` identifies the invalid setting."""
+    """A rule or a route is invalid. ``name`` identifies the rule, and ``key`` identifies the invalid setting."""
 
     def __init__(self, message: str, name: str = "", key: str = "") -> None:
         super().__init__(message)
@@ -90,15 +104,38 @@ def parse_rules(tables: Any) -> dict[str, Rule]:
     return {name: _parse_rule(name, table) for name, table in tables.items()}
 
 
+def parse_routes(tables: Any, rule_names: Collection[str]) -> tuple[Route, ...]:
+    """Parse the configuration's route tables. Raise `InvalidRuleError` if any is invalid."""
+    if not isinstance(tables, list) or len(tables) > MAX_ROUTES or not all(isinstance(table, dict) for table in tables):
+        raise InvalidRuleError(f"must be at most {MAX_ROUTES} tables [[clusters.NAME.routes]].")
+    for table in tables:
+        for key in table.keys() - Route.__struct_fields__:
+            raise InvalidRuleError(f"unknown key. Valid keys: {', '.join(Route.__struct_fields__)}.", key=key[:60])
+        _check_notification("", table)
+        checks = table.get("checks", [])
+        if not isinstance(checks, list) or not all(isinstance(check, str) for check in checks):
+            raise InvalidRuleError("must be a list of check IDs and rule names.", key="checks")
+        if unknown := [check for check in checks if check not in BUILT_IN_CHECKS and check not in rule_names]:
+            raise InvalidRuleError(f"{unknown[0][:60]!r} is neither a built-in check nor a rule.", key="checks")
+    return msgspec.convert(tables, tuple[Route, ...])
+
+
 def _parse_rule(name: str, table: Any) -> Rule:
     if not _RULE_NAME_PATTERN.fullmatch(name):
         message = "the name must be 1 to 60 letters, digits, spaces, '.', '_' or '-', starting with a letter or digit."
         raise InvalidRuleError(message, name[:60])
     if not isinstance(table, dict):
         raise InvalidRuleError("must be a table.", name)
-    kind = _get_choice(name, table, "kind", get_args(RuleKind))
-    if "severity" in table:
-        _get_choice(name, table, "severity", SEVERITIES)
+    kind = table.get("kind", "")
+    if kind not in get_args(RuleKind):
+        message = (
+            f"must be one of {', '.join(get_args(RuleKind))}. Other conditions, such as a lost quorum, are built-in"
+        )
+        raise InvalidRuleError(
+            f"{message} checks, which need no rule. Use routes to choose their receivers.", name, "kind"
+        )
+    if name in BUILT_IN_CHECKS:
+        raise InvalidRuleError("the name belongs to a built-in check. Choose another one.", name)
     valid_keys = (*_COMMON_KEYS, *_KEYS_BY_KIND[kind])
     for key in table:
         if key not in valid_keys:
@@ -114,14 +151,6 @@ def _parse_rule(name: str, table: Any) -> Rule:
         return msgspec.convert(table, Rule)
     except msgspec.ValidationError:
         raise InvalidRuleError("is not valid.", name) from None
-
-
-def _get_choice(name: str, table: Mapping[str, Any], key: str, allowed: tuple[str, ...]) -> str:
-    value = table.get(key)
-    if value is None or not isinstance(value, str) or value not in allowed:
-        requirement = "is required and must be" if key not in table else "must be"
-        raise InvalidRuleError(f"{requirement} one of {', '.join(allowed)}.", name, key)
-    return value
 
 
 def _check_thresholds(name: str, kind: str, table: Mapping[str, Any]) -> None:
@@ -147,6 +176,8 @@ def _check_thresholds(name: str, kind: str, table: Mapping[str, Any]) -> None:
 def _check_notification(name: str, table: Mapping[str, Any]) -> None:
     receivers = table.get("to", [])
     text = table.get("text", "")
+    if table.get("severity", "warning") not in SEVERITIES:
+        raise InvalidRuleError(f"must be one of {', '.join(SEVERITIES)}.", name, "severity")
     if not isinstance(receivers, list) or not all(map(_is_receiver_name, receivers)):
         raise InvalidRuleError("must be a list of receiver names.", name, "to")
     if not isinstance(text, str) or len(text) > MAX_TEXT_LENGTH or not text.isprintable():

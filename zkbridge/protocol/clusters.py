@@ -20,6 +20,7 @@ from msgspec import Meta
 
 from zkbridge.protocol import alert_rules
 from zkbridge.protocol.alert_rules import Rule
+from zkbridge.protocol.alerts import Route
 from zkbridge.protocol.config_fields import InvalidFieldError, convert_fields
 from zkbridge.protocol.prefixes import covers, get_prefixes_under, is_covered
 from zkbridge.protocol.topics import InvalidTopicError, check_path
@@ -82,16 +83,16 @@ class Sasl(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Webhook(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Sends alerts to a webhook. Set exactly one key."""
+    """Sends notifications to a webhook. Set exactly one key."""
 
     url: Annotated[str, Meta(title="an http:// or https:// URL")] = ""
-    """URL to which alerts are posted."""
+    """URL to which notifications are posted."""
     url_env: VariableName = ""
     """Variable with the URL, if the URL is a secret."""
 
 
 class Notifications(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Sends alerts to email, chat and paging services through Apprise.
+    """Sends notifications to email, chat and paging services through Apprise.
 
     Requires the `notifications` extra. Set exactly one key.
     """
@@ -169,21 +170,22 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
     learner: Literal["", "plain", "tls"] = ""
     """Enables the transaction stream from the leader's quorum port. Use `tls` if the servers have `sslQuorum=true`."""
     history_dir: LocalPath = ""
-    """Directory for the history (znode changes, time travel, events and charts) and the alert state. Defaults to a
-    subdirectory of Zooscope's data directory."""
+    """Directory for the history (znode changes, time travel, events, incidents and charts) and edited rules.
+    Defaults to a subdirectory of Zooscope's data directory."""
     history_size_mb: Annotated[int, Meta(title=_HISTORY_SIZE_VALUES)] = DEFAULT_HISTORY_SIZE_MB
-    """Disk limit of the history, in millions of bytes. With 0, only the alert state is stored."""
+    """Disk limit of the history, in millions of bytes. With 0, only edited rules are stored."""
     history_retention_days: Annotated[int, Meta(ge=RETENTION_DAYS_RANGE[0], le=RETENTION_DAYS_RANGE[-1])] = (
         DEFAULT_RETENTION_DAYS
     )
     """How long the history is retained."""
     alerts: dict[str, Rule] = {}
+    routes: tuple[Route, ...] = ()
     webhook: Webhook | None = None
     notifications: Notifications | None = None
     bridges: Bridges | None = None
     election_path: Annotated[str, Meta(title="a znode path")] = ""
-    """Znode, such as `/zooscope`, under which the cluster's bridges elect the one that sends alerts. By default, every
-    bridge sends all alerts."""
+    """Znode, such as `/zooscope`, under which the cluster's bridges elect the one that sends notifications. By default,
+    every bridge sends them."""
 
     @property
     def is_data_directory(self) -> bool:
@@ -226,7 +228,8 @@ SUBTABLES: dict[str, type[msgspec.Struct]] = {
 SECRET_VARIABLES = ("ZOOSCOPE_DIGEST", "ZOOSCOPE_SASL_PASSWORD", "ZOOSCOPE_WEBHOOK_URL", "ZOOSCOPE_BRIDGES_REDIS_URL")
 
 _ALERTS = "alerts"
-_KEYS_WITHOUT_VARIABLE = (*SUBTABLES, _ALERTS, "name", "title", "socket")
+_ROUTES = "routes"
+_KEYS_WITHOUT_VARIABLE = (*SUBTABLES, _ALERTS, _ROUTES, "name", "title", "socket")
 _CLUSTER_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,59}")
 
 # Users may try to put a secret directly in the file. This maps the keys that they might use to the supported keys.
@@ -361,7 +364,7 @@ def _from_table(name: str, table: Any, file_name: str, directory: str) -> Cluste
 
 
 def _build_cluster(name: str, table: Mapping[str, Any], directory: str, *, from_text: bool) -> Cluster:
-    scalars = {key: value for key, value in table.items() if key not in (*SUBTABLES, _ALERTS)}
+    scalars = {key: value for key, value in table.items() if key not in (*SUBTABLES, _ALERTS, _ROUTES)}
     _reject_unknown_keys(scalars, [key for key in Cluster.__struct_fields__ if key != "name"], "")
     values = _convert_table(scalars | {"name": name}, Cluster, "", directory, from_text)
     values["title"] = values.get("title") or name
@@ -371,8 +374,11 @@ def _build_cluster(name: str, table: Mapping[str, Any], directory: str, *, from_
                 raise _InvalidKeyError("must be a table.", subtable)
             _reject_unknown_keys(table[subtable], list(struct.__struct_fields__), subtable)
             values[subtable] = struct(**_convert_table(table[subtable], struct, subtable, directory, from_text))
-    if _ALERTS in table:
-        values[_ALERTS] = _parse_rules(table[_ALERTS])
+    values[_ALERTS] = _parse_rules(table.get(_ALERTS, {}))
+    try:
+        values[_ROUTES] = alert_rules.parse_routes(table.get(_ROUTES, []), values[_ALERTS])
+    except alert_rules.InvalidRuleError as error:
+        raise _InvalidKeyError(error.message, error.key, _ROUTES) from None
     cluster = Cluster(**values)
     _check_cluster(cluster)
     return cluster
@@ -465,7 +471,7 @@ def _check_election(cluster: Cluster) -> None:
     if is_covered(concealed, path) or get_prefixes_under(concealed, path):
         raise _InvalidKeyError("must not be hidden or redacted, because Zooscope has to read it.", "election_path")
     if cluster.webhook is None and cluster.notifications is None:
-        message = "has no effect without an alert receiver. Add a webhook or notifications table, or remove this key."
+        message = "has no effect without a receiver. Add a webhook or notifications table, or remove this key."
         raise _InvalidKeyError(message, "election_path")
 
 

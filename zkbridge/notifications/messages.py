@@ -1,0 +1,135 @@
+"""The content of a notification, as JSON for a webhook and as text for people."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+import uuid
+from typing import Any, Literal
+from urllib.parse import urlencode
+
+import msgspec
+
+from zkbridge.model.text import format_count, format_duration
+from zkbridge.protocol.alert_rules import MAX_TEXT_LENGTH
+from zkbridge.protocol.base import Ms
+from zkbridge.protocol.problems import Problem, Severity
+
+# With the remedy, the user's text and the link, a message stays within Discord's limit of 2,000 characters.
+MAX_MESSAGE_CHARS = 700
+MAX_REMEDY_CHARS = 400
+
+# Matches the positions at which a zero-width space breaks the syntax of a mention or a link.
+_MENTION_OR_LINK = re.compile(
+    r"""
+    (?<=[@<\#~])(?=\S)            # @all, <!here>, <@&12>, #channel, ~channel
+    | (?<=:)(?=/)                 # https://host
+    | (?<=\])(?=[(\[:])           # [text](target)
+    | (?<=\w\.)(?=[^\W\d_]{2})    # example.com
+    """,
+    re.VERBOSE,
+)
+
+_APPRISE_TYPES = {"critical": "failure", "warning": "warning", "advice": "info"}
+
+
+class Notification(msgspec.Struct, frozen=True, kw_only=True):
+    """A message about one problem. docs/operations/alerts.md describes the fields.
+
+    Attributes:
+        problem: The ID of the problem.
+        text: The text that a user added to the rule or the route. Unlike ``message``, it is trusted.
+    """
+
+    id: str
+    alert: str
+    state: Literal["firing", "resolved"]
+    severity: Severity
+    cluster: str
+    subject: str = ""
+    since: Ms
+    at: Ms
+    message: str
+    value: float | None = None
+    incident: str = ""
+    remedy: str = ""
+    url: str = ""
+    omitted: int = 0
+    problem: str = ""
+    text: str = ""
+
+
+def build_notification(problem: Problem, text: str, cluster: str, public_url: str, now_ms: Ms) -> Notification:
+    """Build the notification that a problem is active or resolved. ``public_url`` is '' if it is not known."""
+    since_ms = now_ms if problem.since is None else problem.since
+    is_resolved = problem.state == "resolved"
+    message = problem.message
+    if is_resolved:
+        message = f"Resolved after {format_duration((problem.resolved_at or now_ms) - since_ms)}. Was: {message}"
+    # The ID depends only on what the tracker stores, so that a repetition after a restart has the same one.
+    identity = [cluster, problem.id, round(since_ms), problem.state, problem.severity]
+    query = urlencode({"incident": problem.incident}) if problem.incident else ""
+    return Notification(
+        id=hashlib.sha256(msgspec.json.encode(identity)).hexdigest()[:24],
+        alert=problem.check,
+        state="resolved" if is_resolved else "firing",
+        severity=problem.severity,
+        cluster=cluster,
+        subject=problem.subject,
+        since=since_ms,
+        at=now_ms,
+        message=_truncate(message.replace("`", ""), MAX_MESSAGE_CHARS),
+        value=problem.measurement.value if problem.measurement is not None else None,
+        incident=problem.incident,
+        remedy="" if is_resolved else _truncate(problem.remedy.replace("`", ""), MAX_REMEDY_CHARS),
+        url=f"{public_url}/c/{cluster}/health?{query}".removesuffix("?") if public_url else "",
+        problem=problem.id,
+        text="" if is_resolved else _truncate(text, MAX_TEXT_LENGTH),
+    )
+
+
+def build_test_notification(
+    alert: str, severity: Severity, text: str, cluster: str, user: str, now_ms: Ms
+) -> Notification:
+    return Notification(
+        id=f"test-{uuid.uuid4().hex[:12]}",
+        alert=alert,
+        state="firing",
+        severity=severity,
+        cluster=cluster,
+        since=now_ms,
+        at=now_ms,
+        message=f"Test notification, sent by {user}.",
+        text=text,
+    )
+
+
+def format_for_webhook(notification: Notification) -> dict[str, Any]:
+    payload = msgspec.structs.asdict(notification)
+    del payload["problem"]
+    payload["message"] = " ".join(
+        filter(None, (notification.message, _format_omitted(notification), payload.pop("text")))
+    )
+    return payload
+
+
+def format_for_people(notification: Notification) -> dict[str, str]:
+    """Return the title, body and type of an Apprise notification.
+
+    The message can contain znode names and data, such as '@all' or a URL. Apprise escapes those for only some services.
+    """
+    message = _truncate(_MENTION_OR_LINK.sub("\u200b", notification.message), MAX_MESSAGE_CHARS)
+    lines = (message, _format_omitted(notification), notification.remedy, notification.text, notification.url)
+    return {
+        "title": f"[{notification.state.upper()}] {notification.alert} on {notification.cluster} (Zooscope)",
+        "body": "\n".join(filter(None, lines)),
+        "type": "success" if notification.state == "resolved" else _APPRISE_TYPES[notification.severity],
+    }
+
+
+def _format_omitted(notification: Notification) -> str:
+    return f"And {format_count(notification.omitted, 'more problem')} of this kind." if notification.omitted else ""
+
+
+def _truncate(text: str, max_chars: int) -> str:
+    return text if len(text) <= max_chars else f"{text[: max_chars - 1]}…"
