@@ -14,10 +14,11 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import pytest
 from kazoo.security import make_digest_acl
@@ -80,6 +81,8 @@ MARKER_TITLES = {area.marker(kind): f"{kind} in {area.root}" for area in AREAS f
 # responses are still searched for markers.
 FAILING_ENDPOINTS = {"/api/phones", "/api/sessions/{id}", "/audit", "/", "/api/tokens", "/api/applications/table"}
 
+OUTPUTS_WITH_PROBLEMS = ("health", "incidents", "/api/health", "/api/overview", "/api/incidents", "/api/events")
+
 
 class Deployment:
     """A Zooscope instance that records history, plus ZooKeeper clients that connect through its tracing proxy."""
@@ -97,6 +100,7 @@ class Deployment:
             client.add_auth("digest", BOB_CREDENTIALS)
         self.timestamps_ms: list[int] = []
         self.job_ids: list[str] = []
+        self.incident_ids: list[str] = []
         self.audit_rows: list[int] = []
 
     def start_bridge(self, hidden: list[Area], redacted: list[Area]) -> None:
@@ -149,6 +153,35 @@ class Deployment:
         client.get(area.child, watch=lambda event: None)
         client.create(f"/public/{area.title}-", ephemeral=True, sequence=True)
 
+    def raise_problems(self, areas: Sequence[Area]) -> None:
+        """Cause a problem about a marked path in each area, and wait for the incidents."""
+        for area in areas:
+            self.clients[area].create(f"{area.child}/huge", bytes(900_000))
+        visible = [area.marker("name") for area in areas if area not in (HIDDEN, PROTECTED)]
+
+        def list_incidents() -> list[Any]:
+            return list(self.user.send("GET", "/api/incidents")[1].get("incidents", []))
+
+        def have_incidents() -> bool:
+            text = str([each for each in list_incidents() if each["problem"]["check"] == "znode-data-size"])
+            return all(marker in text for marker in visible)
+
+        wait_for("the incidents have begun", have_incidents, 60)
+        self.incident_ids = [incident["id"] for incident in list_incidents()]
+
+    def end_sessions(self) -> None:
+        """In each area, let a member with the marked label join the election, and end its session."""
+        with ExitStack() as cleanup:
+            sessions = []
+            for area in AREAS:
+                client = cleanup.enter_context(connected(self.proxy_address))
+                client.add_auth("digest", BOB_CREDENTIALS)
+                client.create(f"{area.election}/lock-", area.marker("label").encode(), ephemeral=True, sequence=True)
+                client.create(f"/public/{area.title}-", ephemeral=True, sequence=True)
+                sessions.append(hex(client.client_id[0]))
+            self.wait_until_recorded()
+        wait_for("the sessions have ended", lambda: all(map(self.get("/api/sessions/ended").count, sessions)))
+
     def wait_until_unreadable(self, *paths: str) -> None:
         """Wait until Zooscope knows that these znodes are unreadable. ACL changes do not trigger watches."""
         for path in paths:
@@ -169,7 +202,7 @@ class Deployment:
         )
         arguments: canary.Arguments = {
             "path": ["/", *roots],
-            "id": [*sessions, *self.job_ids],
+            "id": [*sessions, *self.job_ids, *self.incident_ids],
             "audit_id": self.audit_rows,
             "q": ["e"],
             "from": self.timestamps_ms[:1],
@@ -184,7 +217,11 @@ class Deployment:
         urls[canary.STREAM] = [f"{canary.STREAM}?path=/&recursive=true&after=0x1"]
         urls["/api/export"] += [f"/api/export?path={root}&before=0x7fffffffffffffff" for root in ("/", *roots)]
         urls["/api/history"] += ["/api/history?path=/&recursive=true&limit=1000"]
-        for endpoint in ("/api/history/sessions", "/api/watches", "/api/audit", "/api/audit.csv", "/api/audit.json"):
+        urls["/api/events"] += ["/api/events?limit=1000"]
+        for endpoint in (
+            *("/api/history/sessions", "/api/watches", "/api/audit", "/api/audit.csv", "/api/audit.json"),
+            *("/api/incidents", "/api/sessions/ended"),
+        ):
             urls[endpoint].append(endpoint)
         outputs, failed = await asyncio.to_thread(canary.read_endpoints, self.stack.origin, self.token, urls)
         assert not failed - FAILING_ENDPOINTS, "endpoints must succeed so that their output can be searched"
@@ -242,6 +279,9 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     deployment.plant(PROTECTED_AT_RUNTIME, protected=True)
     for area in AREAS:
         deployment.exercise(area)
+    with_problems = [OPEN, HIDDEN_LATER, PROTECTED_LATER, PROTECTED_THEN_DELETED]
+    deployment.raise_problems([HIDDEN, PROTECTED, *with_problems])
+    deployment.end_sessions()
     clients[OPEN].create("/last-change")
     edit = {"data": {"encoding": "text", "value": HIDDEN_LATER.marker("value")}, "version": 1}
     status, response = deployment.user.send("PUT", f"/api/znodes?path={HIDDEN_LATER.child}", edit)
@@ -265,6 +305,10 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
         assert_readable(area, outputs)
     assert_present(HIDDEN_LATER.marker("name"), outputs, "alerts", "/api/alerts", "/api/audit")
     assert_present(OPEN.marker("value"), outputs, "/api/recording/file")
+    export = f"/api/incidents/{deployment.incident_ids[0]}/export"
+    for area in with_problems:
+        assert_present(area.marker("name"), outputs, *OUTPUTS_WITH_PROBLEMS, export)
+        assert_present(area.marker("label"), outputs, "/api/sessions/ended", export)
 
     # Change ACLs while Zooscope is running.
     leaves = LEAVES_PROTECTED_LATER
@@ -293,6 +337,7 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     outputs = await deployment.read_everything()
     assert_absent(restricted | purged, outputs)
     assert_present(OPEN.marker("label"), outputs, "groups", "/api/history/sessions")
+    assert_present(OPEN.marker("name"), outputs, *OUTPUTS_WITH_PROBLEMS)
     assert_present(REDACTED_LATER.marker("name"), outputs, "children", "/api/history")
     files = canary.read_files(deployment.history)
     assert_absent(purged | HIDDEN.markers(*EVERYTHING) | REDACTED.markers(*DATA), files)
