@@ -16,7 +16,9 @@ from zkbridge.health.report import INTERNAL_ERROR_REASON
 from zkbridge.health.scan_commands import SCAN_TITLES, create_scanners
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.limits import ServerLimits
+from zkbridge.notifications.feature import NotificationConfig
 from zkbridge.protocol.base import CommandError, ErrorInfo
+from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.problems import CheckName, Health, ScanName, SkippedChecks
 from zkbridge.runtime.connection import Connection, ConnectionConfig
 from zkbridge.runtime.context import Context
@@ -38,8 +40,7 @@ STALL_TIMEOUT_MS = 60_000
 SETTLE_TIMEOUT_SECONDS = 15
 
 NEEDS_MONITORING_REASON = (
-    "Lost data, members that have left an application, alert rules and silences need continuous monitoring. "
-    "Run `zooscope serve`."
+    "Lost data, members that have left an application, and silences need continuous monitoring. Run `zooscope serve`."
 )
 
 # Called with a description of the current step, the number of znodes read, and the expected total (0 if unknown).
@@ -49,12 +50,12 @@ ProgressCallback = Callable[[str, int, int], None]
 class Doctor:
     """One read-only examination of a cluster. Construct it inside the event loop."""
 
-    def __init__(
-        self, config: ConnectionConfig, hidden: PathFilter, limits: ServerLimits, on_progress: ProgressCallback
-    ) -> None:
+    def __init__(self, cluster: Cluster, config: ConnectionConfig, on_progress: ProgressCallback) -> None:
+        hidden = PathFilter(cluster.hidden, cluster.redacted)
+        limits = ServerLimits.from_cluster(cluster)
         self.context = Context("", read_system_clock(), hidden=hidden, chroot=config.hosts.chroot, limits=limits)
         self._on_progress = on_progress
-        self._features = Features(self.context, is_one_shot=True)
+        self._features = Features(self.context, NotificationConfig(rules=cluster.alerts), is_one_shot=True)
         self._health = self._features.health
         self._connection = Connection(self.context, config, read_system_clock)
         self._services = Services(self._connection, Dispatcher(allow_changes=False))

@@ -40,8 +40,6 @@ from zkbridge.launcher.readiness import read_topic
 from zkbridge.launcher.run_dir import find_web_dirs
 from zkbridge.launcher.site import CONFIG_FILE
 from zkbridge.model.connect_string import ConnectStringError, parse_connect_string
-from zkbridge.model.hidden import PathFilter
-from zkbridge.model.limits import ServerLimits
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.clusters import Cluster, ConfigError
 from zkbridge.protocol.problems import Health, ScanName
@@ -166,10 +164,9 @@ async def _run_checks(cluster: Cluster, scans: list[ScanName]) -> Health:
         admin_port=cluster.admin_port,
         preview_bytes=cluster.preview_bytes,
     )
-    hidden = PathFilter(cluster.hidden, cluster.redacted)
     progress = Progress()
     try:
-        return await Doctor(config, hidden, ServerLimits.from_cluster(cluster), progress.show).run(scans)
+        return await Doctor(cluster, config, progress.show).run(scans)
     finally:
         progress.clear()
 
