@@ -15,7 +15,6 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("sessions", views.shell_view, name="sessions"),
     path("health", views.shell_view, name="health"),
     path("health/reference", health_reference.health_reference_view, name="health-reference"),
-    path("alerts", views.shell_view, name="alerts"),
     path("usage", views.shell_view, name="usage"),
     path("clusters", views.shell_view, name="clusters"),
     path("lab", views.shell_view, name="lab"),

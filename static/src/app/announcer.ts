@@ -1,5 +1,6 @@
 import { html, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
+import { isBurst } from "../features/events";
 import { toPlainText } from "../features/overview";
 import type { ViewState } from "../live/view";
 import { AppComponent } from "../ui/app_component";
@@ -32,9 +33,7 @@ export class Announcer extends AppComponent {
   protected override willUpdate(): void {
     const { view } = this;
     this.assertiveText = describeConnection(view, this.assertiveText);
-    // The summary has one sentence (entry) for each recent chain of events.
-    const latestEntry = view.summary?.entries[view.summary.order.at(-1) ?? ""];
-    const text = latestEntry && view.connection.state === "LIVE" ? toPlainText(latestEntry.parts) : this.politeText;
+    const text = (view.connection.state === "LIVE" && describeLatestEvent(view)) || this.politeText;
     if (text === this.politeText) {
       this.pending = null;
       return;
@@ -53,6 +52,14 @@ export class Announcer extends AppComponent {
     return html`<p aria-live="polite">${this.politeText}</p>
       <p aria-live="assertive">${this.assertiveText}</p>`;
   }
+}
+
+/** Returns the lab's latest sentence or, in production, the latest event that is not a routine change to znodes. */
+function describeLatestEvent({ summary, store }: ViewState): string {
+  const entry = summary?.entries[summary.order.at(-1) ?? ""];
+  if (entry) return toPlainText(entry.parts);
+  const event = store.value("events")?.events?.find((candidate) => !isBurst(candidate));
+  return event?.message?.replaceAll("`", "") ?? "";
 }
 
 /**

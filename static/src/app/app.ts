@@ -1,3 +1,4 @@
+import { INCIDENT_PARAM } from "../features/health";
 import { ExpireDialog } from "../features/sessions";
 import { ConnectionMonitor } from "../live/connection_monitor";
 import type { SocketState } from "../live/connection_status";
@@ -176,6 +177,8 @@ export class App {
     const { navigation, timeTravel } = this;
     switch (command.type) {
       case "navigate":
+        // Going to the Health page while it shows an incident returns to the list.
+        if (command.page === "health") this.options.router.setParam(INCIDENT_PARAM, null, { addsHistoryEntry: true });
         return navigation.goToPage(command.page);
       case "select":
         return navigation.reveal(command.selection);

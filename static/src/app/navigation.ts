@@ -131,7 +131,7 @@ export class Navigation {
 
   private getSelectionForPage(page: PageName): Selection {
     if (page === "znodes") return this.tabs.znode;
-    // The Health page needs the inspector's space for the details of a finding.
+    // The Health page needs the inspector's space for its second column.
     if (page === "health") return null;
     // On a phone, the inspector is a sheet that would cover the new page.
     if (matchMedia(BREAKPOINTS["up-to-phone"]).matches) return null;

@@ -49,7 +49,7 @@ function getLinkedPages(view: ViewState): Page[] {
 }
 
 function renderLink(view: ViewState, { name, title, icon: iconId }: Page): TemplateResult {
-  // The health badge is hidden during a classroom question, because a finding could reveal the answer.
+  // The health badge is hidden during a classroom question, because a problem could reveal the answer.
   const badge = name === "health" && !overviewHooks.hidesExplanations(view) ? getHealthBadge(view) : null;
   const label = badge ? `${title}: ${badge.description}` : title;
   return html`<a

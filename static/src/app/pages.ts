@@ -1,5 +1,4 @@
 import { html } from "lit";
-import { loadAlertsPage } from "../features/alerts";
 import { loadServersPage } from "../features/ensemble";
 import { loadHealthPage } from "../features/health";
 import { lab } from "./lab_loader";
@@ -60,20 +59,9 @@ export const PAGES: readonly Page[] = [
     title: "Health",
     icon: "i-health",
     key: "h",
-    description: "Health checks",
+    description: "Health: problems, incidents and notifications",
     load: loadHealthPage,
     render: () => html`<zs-health-page></zs-health-page>`,
-  },
-  {
-    name: "alerts",
-    path: "/alerts",
-    title: "Alerts",
-    icon: "i-bell",
-    key: "!",
-    description: "Alerts",
-    load: loadAlertsPage,
-    render: () => html`<zs-alerts-page></zs-alerts-page>`,
-    needsServers: true,
   },
   {
     name: "usage",

@@ -25,7 +25,8 @@ export function renderOnTopicChanges({ store, toasts }: Services, navigation: Na
     if (status?.state === "live") toasts.dismissTransient();
     render();
   });
-  for (const topic of ["ensemble", "groups", "alerts", "health", "workload"] as const) store.subscribe(topic, render);
-  // The summary changes constantly on a busy cluster. Only the overview shows it.
+  for (const topic of ["ensemble", "groups", "health", "workload"] as const) store.subscribe(topic, render);
+  store.subscribe("events", renderLater);
+  // The lab's summary changes constantly under load. Only the overview shows it.
   store.subscribe("summary", () => (navigation.page === "overview" ? render() : renderLater()));
 }

@@ -58,12 +58,13 @@ export class Router extends Observable implements QueryParams {
     return this.url.searchParams.get(name);
   }
 
-  setParam(name: string, value: string | null): void {
+  setParam(name: string, value: string | null, { addsHistoryEntry = false } = {}): void {
     if (value === this.getParam(name)) return;
     const params = this.componentParams;
     if (value === null) params.delete(name);
     else params.set(name, value);
-    this.window.history.replaceState(null, "", appendParams(formatRoute(this.route), params));
+    const url = appendParams(formatRoute(this.route), params);
+    this.window.history[addsHistoryEntry ? "pushState" : "replaceState"](null, "", url);
     this.notify();
   }
 

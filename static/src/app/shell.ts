@@ -5,7 +5,7 @@ import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { loadApplicationPage } from "../features/applications";
 import "../features/data_directory";
-import "../features/health";
+import "../features/events";
 import { showsApplicationPage } from "../features/overview";
 import { AppComponent } from "../ui/app_component";
 import "../features/jobs";
@@ -15,13 +15,13 @@ import { RENDER_FAILURE } from "../ui/render_failure";
 import "../features/tree";
 import "./topbar";
 import { renderTabBar } from "./page_links";
-import "./connection_banner";
+import "./banner";
 import "../ui/dialog_host";
 import "../ui/tooltip";
 import "./inspector";
 import { NO_TABS } from "./inspector_tabs";
 import "./shell.css";
-import { getLayout, isInspecting, showsCriticalBanner, showsInspector, showsTimeBar, showsTree } from "./shell_layout";
+import { getLayout, isInspecting, showsInspector, showsTimeBar, showsTree } from "./shell_layout";
 import {
   renderDiagram,
   renderFaults,
@@ -71,7 +71,6 @@ export class Shell extends AppComponent {
       <header class="slot-topbar top-bar"><zs-top-bar></zs-top-bar></header>
       <div class="slot-follow">${renderPanel(renderFollowBar, view)}</div>
       <zs-data-directory-banner></zs-data-directory-banner>
-      ${showsCriticalBanner(view) ? html`<zs-critical-banner></zs-critical-banner>` : nothing}
       <div class="page">
         <div class="slot-tree" id="tree" tabindex="-1" role=${isZnodesPage ? "main" : nothing}>
           ${showsTree(view) ? renderPanel(renderTreeColumn, view) : nothing}
@@ -83,9 +82,7 @@ export class Shell extends AppComponent {
             <section class="slot-diagram" aria-label="Application and ensemble diagram">
               ${renderPanel(renderDiagram, view)}
             </section>
-            <div class="slot-connection-banner">
-              ${isZnodesPage ? nothing : html`<zs-connection-banner></zs-connection-banner>`}
-            </div>
+            <div class="slot-banner">${isZnodesPage ? nothing : html`<zs-banner></zs-banner>`}</div>
             <div class="slot-node-bar"><zs-node-bar></zs-node-bar></div>
           </div>
           <section class="slot-timeline" aria-label="Timeline">${renderPanel(renderTimeline, view)}</section>

@@ -43,14 +43,6 @@ export function showsTree(view: ViewState): boolean {
   return !view.presentationMode && !isApplicationListLayout(view);
 }
 
-/** The banner for critical problems is omitted where the page already names them. */
-export function showsCriticalBanner(view: ViewState): boolean {
-  // The list of applications has its own status banner, unless it shows ZooKeeper's files instead of a live cluster.
-  const hasStatusBanner = isApplicationListLayout(view) && !view.status?.data_directory;
-  const pageNamesProblems = view.page === "health" || hasStatusBanner;
-  return !pageNamesProblems;
-}
-
 /**
  * The time bar holds the controls for time travel, so it needs a recorded history. It is always shown during playback.
  * In the live view, it is hidden on the screens that are meant for a projector.

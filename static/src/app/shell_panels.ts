@@ -22,7 +22,7 @@ export function renderTreeColumn(view: ViewState): TemplateResult {
   const header =
     view.page === "znodes"
       ? html`${renderHiddenHeading(view)}
-          <div class="tree-connection-banner"><zs-connection-banner></zs-connection-banner></div>
+          <div class="tree-banner"><zs-banner></zs-banner></div>
           ${lab?.renderQuestionPanel(view, { isCompact: true })}${lab?.renderScenarioBar(view)}`
       : nothing;
   // The tree highlights the znodes that the overview's summary mentions, unless a question has replaced the summary.
@@ -30,9 +30,10 @@ export function renderTreeColumn(view: ViewState): TemplateResult {
   return html`${header}<zs-tree-panel .isSummaryVisible=${isSummaryVisible}></zs-tree-panel>`;
 }
 
-/** Renders the sentence about the latest events. An open question to the class takes its place. */
+/** Renders the lab's sentence about the latest events. An open question to the class takes its place. */
 export function renderSummary(view: ViewState): unknown {
   if (!isDiagramLayout(view)) return nothing;
+  if (!view.status?.lab) return renderHiddenHeading(view);
   const summary = lab?.isQuestionOpen(view) ? nothing : html`<zs-summary></zs-summary>`;
   const question = lab?.renderQuestionPanel(view, { isCompact: true });
   return html`${renderHiddenHeading(view)}${summary}${question}${lab?.renderScenarioBar(view)}`;
@@ -48,8 +49,11 @@ export function renderDiagram(view: ViewState): unknown {
   return lab?.renderFeaturedTables(view) ?? html`<zs-diagram></zs-diagram>`;
 }
 
+/** Renders the lab's timeline or, in production, the events of the application in the diagram. */
 export function renderTimeline(view: ViewState): unknown {
   if (!isDiagramLayout(view)) return nothing;
+  if (!view.status) return nothing;
+  if (!view.status.lab) return html`<zs-event-feed .path=${view.group}></zs-event-feed>`;
   const isMissingFromRecording = view.playback !== null && !view.timeline;
   return isMissingFromRecording ? nothing : html`<zs-timeline></zs-timeline>`;
 }

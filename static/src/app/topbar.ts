@@ -6,7 +6,6 @@ import "./topbar_controls.css";
 import "./topbar_responsive.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { renderAlertBadge } from "../features/alerts";
 import { clusterUrl } from "../api/urls";
 import { formatZxid, pluralize } from "../format/numbers";
 import { AppComponent } from "../ui/app_component";
@@ -78,7 +77,7 @@ export class TopBar extends AppComponent {
         ${renderZxid(view)} ${isTimeTraveling ? nothing : renderChangeRate(view)}
       </div>
       <div class="top-status">
-        ${renderAlertBadge(view)} ${renderConnectionIndicator(view)} <zs-job-tray-button></zs-job-tray-button>
+        ${renderConnectionIndicator(view)} <zs-job-tray-button></zs-job-tray-button>
         <button
           class="icon-btn"
           aria-label="Keyboard shortcuts"

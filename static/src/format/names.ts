@@ -88,3 +88,11 @@ export function renderZnodePath(path: string): TemplateResult {
   });
   return html`<bdi class="path" data-tooltip=${escapeInvisible(path)}>${segments}</bdi>`;
 }
+
+/** Renders the text of a problem or an event, in which backticks mark code. */
+export function renderMessage(text: string): unknown[] {
+  // Because the pattern has a capturing group, the code ends up at the odd indexes.
+  return escapeInvisible(text)
+    .split(/`([^`]+)`/)
+    .map((chunk, index) => (index % 2 !== 0 ? html`<code class="mono">${chunk}</code>` : chunk));
+}

@@ -1,6 +1,6 @@
 // Turns the `status` topic, in which the backend reports on its connection to ZooKeeper, into labels and explanations.
 import { formatCount } from "../format/numbers";
-import type { ErrorInfo, Status } from "./protocol";
+import type { Status } from "./protocol";
 import type { ConnectionStatus } from "./view";
 
 /** Returns the status to display, assuming that the topic itself is up to date. */
@@ -49,18 +49,9 @@ export function describeChangeSource({ transactions, data_directory: directory }
       };
 }
 
-/**
- * The backend's message is "The ensemble has no quorum: it needs 2 of 3, has 1.", because the terminal and the REST API
- * show it on its own. Here it follows the name of the state, so it is shortened to "The ensemble needs 2 of 3, has 1."
- */
-function describeProblem(state: Status["state"], { message, hint }: ErrorInfo): string {
-  const text = state === "no-quorum" ? message.replace("has no quorum: it ", "") : message;
-  return [text, hint].filter(Boolean).join(" ");
-}
-
 /** Explains the state. While the tree is loading, `status.read` is the number of znodes read so far. */
 function describeStatus(status: Status): string {
-  if (status.problem) return describeProblem(status.state, status.problem);
+  if (status.problem) return [status.problem.message, status.problem.hint].filter(Boolean).join(" ");
   switch (status.state) {
     case "data-directory":
       return "The data comes from snapshots and transaction logs, not from a server.";

@@ -5,4 +5,4 @@ export type Selection =
   { kind: "node"; id: string } | { kind: "server"; id: string } | { kind: "znode"; path: string } | null;
 
 export type PageName =
-  "overview" | "znodes" | "servers" | "sessions" | "health" | "alerts" | "usage" | "clusters" | "lab" | "classroom";
+  "overview" | "znodes" | "servers" | "sessions" | "health" | "usage" | "clusters" | "lab" | "classroom";

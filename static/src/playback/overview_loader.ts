@@ -30,9 +30,9 @@ export class OverviewLoader {
   /** Whether the pointer is over the time bar. */
   isHovered = false;
   private isLoading = false;
-  /** The IDs of the recent chains of events, joined into one string. When it changes, a new event has occurred. */
-  private eventChainIds = "";
-  /** When `eventChainIds` last changed. */
+  /** Identifies the latest event, and the lab's latest chain of events. */
+  private latestEventKey = "";
+  /** When `latestEventKey` last changed. */
   private lastEventAt = 0;
   /** Whether Zooscope is still reading the history from a ZooKeeper data directory. */
   private isHistoryLoading = false;
@@ -44,10 +44,9 @@ export class OverviewLoader {
 
   /** Notes the changes that make the overview outdated: a new event, or the end of reading the history. */
   trackChanges(view: ViewState): void {
-    // The `summary` topic groups related events into chains, and lists their IDs in `order`.
-    const eventChainIds = view.summary?.order.join() ?? "";
-    if (eventChainIds !== this.eventChainIds) {
-      this.eventChainIds = eventChainIds;
+    const latestEventKey = `${view.store.value("events")?.events?.[0]?.id} ${view.summary?.order.at(-1)}`;
+    if (latestEventKey !== this.latestEventKey) {
+      this.latestEventKey = latestEventKey;
       this.lastEventAt = view.serverNow;
     }
     this.isHistoryLoading = Boolean(view.status?.data_directory?.loading);

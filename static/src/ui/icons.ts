@@ -119,9 +119,6 @@ export const sprite = html`<svg class="sprite" aria-hidden="true">
       <path d="M8 2L14.5 13.5H1.5Z" />
       <path d="M8 6.5V9.5M8 11.4V11.6" stroke-width="1.9" />
     </symbol>
-    <symbol id="i-bell" viewBox="0 0 16 16">
-      <path d="M2.5 11.5H13.5L12 9.3V6.2A4 4 0 0 0 4 6.2V9.3ZM6.6 14H9.4" />
-    </symbol>
     <symbol id="i-keys" viewBox="0 0 16 16">
       <rect x="1.5" y="4" width="13" height="8.5" rx="1.5" />
       <path d="M4.5 7H4.6M8 7H8.1M11.4 7H11.5M5 9.8H11" />

@@ -12,8 +12,8 @@ import type { ToastQueue } from "./toasts";
 /** The query parameters that pages and panels keep in the URL. */
 export interface QueryParams extends Pick<Observable, "subscribe"> {
   getParam(name: string): string | null;
-  /** Sets a parameter, or removes it if `value` is null, without adding to the browser's history. */
-  setParam(name: string, value: string | null): void;
+  /** Sets a parameter, or removes it if `value` is null. By default, this adds no entry to the history. */
+  setParam(name: string, value: string | null, options?: { addsHistoryEntry: boolean }): void;
 }
 
 /**

@@ -13,6 +13,8 @@ import type { Selection } from "../../live/location";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { icon } from "../../ui/icons";
+import "../events";
+import "../health";
 import { formatLayout, getApplicationName, getMemberName } from "./application";
 import { renderStateIcon, renderStatusMessage } from "./application_status";
 import { renderDeclarationHelp } from "./declaration_help";
@@ -48,8 +50,11 @@ export class ApplicationPane extends AppComponent {
         ${renderStateIcon(view, group)}${escapeInvisible(getApplicationName(group))} <span>${formatLayout(group)}</span>
       </h2>
       <p class="explanation">${renderStatusMessage(group)}</p>`;
+    const events = html`<h3 class="pane-heading">Events</h3>
+      <zs-event-feed .path=${path}></zs-event-feed>`;
     return html`<div class="application-pane">
       ${this.withoutHeading ? html`<h2 class="visually-hidden">Details</h2>` : heading}
+      <zs-subject-problems kind="application" .subject=${path}></zs-subject-problems>
       <dl class="facts">
         ${renderCurrentTerm(group, history.at(-1), view.now)} ${renderSuccessor(group)}
         <dt>Znode</dt>
@@ -57,6 +62,7 @@ export class ApplicationPane extends AppComponent {
       </dl>
       ${this.renderMembers(group)} ${renderFailovers(history, view.now)}
       ${isLayoutRecognized ? this.renderDiagramButton(group) : renderDeclarationHelp(group)}
+      ${view.status?.data_directory ? nothing : events}
     </div>`;
   }
 

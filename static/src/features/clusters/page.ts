@@ -3,23 +3,24 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import { withQuery } from "../../api/client";
-import type { ClusterProblem, ClusterStatus } from "../../api/endpoints";
+import type { ClusterStatus } from "../../api/endpoints";
 import { otherClusterUrl } from "../../api/urls";
+import { renderMessage } from "../../format/names";
 import { formatCount, formatDecimal, pluralize } from "../../format/numbers";
 import type { ErrorInfo } from "../../live/protocol";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { problemNote } from "../../ui/form";
 import { IntervalController } from "../../ui/interval_controller";
-import { FINDING_PARAM, renderFindingText } from "../health";
-import { type ClusterHealth, describeQuorum, renderHealthLabel } from "../production_overview";
+import { PROBLEM_PARAM, renderStatusLabel } from "../health";
+import { describeQuorum } from "../production_overview";
 import "../../ui/styles/status_page.css";
 import "./page.css";
 
 const REFRESH_INTERVAL_MS = 5_000;
 
 /** The order in which clusters are listed. */
-const HEALTH_ORDER: readonly ClusterHealth[] = ["critical", "unknown", "warning", "healthy"];
+const HEALTH_ORDER: readonly ClusterStatus["health"][] = ["critical", "unknown", "warning", "healthy"];
 
 interface ClusterColumn {
   label: string;
@@ -98,7 +99,7 @@ export class ClustersPage extends AppComponent {
           <tr>
             <th scope="col">Status</th>
             <th scope="col">Cluster</th>
-            <th scope="col">Most severe problem</th>
+            <th scope="col">Summary</th>
             ${COLUMNS.map(({ label }) => html`<th scope="col" data-label=${label}>${label}</th>`)}
           </tr>
         </thead>
@@ -125,38 +126,19 @@ function renderRow(cluster: ClusterStatus): TemplateResult {
     return html`<td data-label=${column.label}>${content}</td>`;
   });
   return html`<tr>
-    <td class="cluster-health">${renderHealthLabel(health)}</td>
+    <td class="cluster-health">${renderStatusLabel(health)}</td>
     <th scope="row"><a href=${otherClusterUrl(name, "/")}>${title}</a> <small>${label}</small></th>
-    <td class="cluster-problem">${renderProblems(cluster)}</td>
+    <td class="cluster-problem">${renderSummary(cluster)}</td>
     ${cells}
   </tr>`;
 }
 
-function renderProblems(cluster: ClusterStatus): unknown {
-  const { name, health, unknown_application_count: unknownCount } = cluster;
-  const [worst, ...others] = cluster.problems;
-  if (!worst && unknownCount) {
-    const message = `The status of ${pluralize(unknownCount, "application")} is unknown.`;
-    return html`<a href=${otherClusterUrl(name, "/")}>${message}</a>`;
-  }
-  if (!worst) return health === "healthy" ? "No problems found." : "The health checks have no current results.";
-  const more = html`<a class="cluster-more" href=${otherClusterUrl(name, "/")}>+${formatCount(others.length)} more</a>`;
-  return html`<a href=${otherClusterUrl(name, getProblemPath(worst))}>${renderFindingText(worst.message)}</a>
-    ${others.length ? more : nothing}`;
-}
-
-/** Returns the page of a cluster that shows a problem. `subject` identifies the server, application or finding. */
-function getProblemPath({ kind, subject }: ClusterProblem): string {
-  switch (kind) {
-    case "connection":
-      return "/";
-    case "server":
-      return withQuery("/", { server: subject });
-    case "application":
-      return withQuery("/", { group: subject });
-    case "finding":
-      return withQuery("/health", { [FINDING_PARAM]: subject });
-    case "alert":
-      return "/alerts";
-  }
+function renderSummary({ name, health, summary, problems, omitted_count: omittedCount = 0 }: ClusterStatus): unknown {
+  const [first, ...others] = health === "warning" || health === "critical" ? problems : [];
+  const otherCount = others.length + omittedCount;
+  const url = otherClusterUrl(name, withQuery("/health", { [PROBLEM_PARAM]: first?.id }));
+  const more = html`<a class="cluster-more" href=${otherClusterUrl(name, "/health")}
+    >+${formatCount(otherCount)} more</a
+  >`;
+  return html`<a href=${url}>${renderMessage(summary)}</a> ${otherCount ? more : nothing}`;
 }

@@ -1,3 +1,4 @@
+import type { IncidentReport } from "../../api/endpoints";
 import type { Charts } from "../../live/protocol";
 import { compareServerIds } from "./server_id";
 
@@ -73,6 +74,23 @@ export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, 
     parseRowInto(allSeries, index, row);
   }
   return { times, stepMs: step, metrics: groupByMetric(allSeries, lines), hasData };
+}
+
+/** The stored metrics of a past period. */
+export type MetricPeriod = Pick<IncidentReport, "since" | "until" | "charts">;
+
+/** Converts the metrics of a period, in which each series is a list of points, to the same form as the live charts. */
+export function parsePeriod({ since, until, charts: { step, series } }: MetricPeriod): ChartData {
+  const firstBucket = Math.floor(since / step);
+  const length = Math.ceil(until / step) - firstBucket;
+  const times = Array.from({ length }, (_, index) => ((firstBucket + index) * step) / 1000);
+  const allSeries = series.map(({ server, points }): TimeSeries => {
+    const pointsByBucket = new Map(points.map((point) => [point[0] / step, point]));
+    const getValues = (field: 1 | 2 | 3) => times.map((_, i) => pointsByBucket.get(firstBucket + i)?.[field] ?? null);
+    return { serverId: server, min: getValues(1), mean: getValues(2), max: getValues(3) };
+  });
+  const hasData = times.map((_, index) => allSeries.some(({ mean }) => mean[index] !== null));
+  return { times, stepMs: step, metrics: groupByMetric(allSeries, series), hasData };
 }
 
 /** Returns the number of the chart's last bucket: the last complete one, unless a newer one has been received. */

@@ -13,7 +13,7 @@ import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
 import { renderColorProbes } from "./chart_colors";
 import { ChartColorsController } from "./chart_colors_controller";
-import { type ChartData, type ChartMetric, parseChartData } from "./chart_data";
+import { type ChartData, type ChartMetric, type MetricPeriod, parseChartData, parsePeriod } from "./chart_data";
 import { fitTimeRange } from "./fit_time_range";
 import "./metric_chart";
 import type { MetricChart } from "./metric_chart";
@@ -45,7 +45,7 @@ const MAX_SHORT_BUCKET_MS = 10_000;
 /** The parsed chart data, and the inputs for which it is valid. */
 interface ParsedCharts {
   data: ChartData;
-  topicValue: Charts;
+  source: Charts | MetricPeriod;
   /** The number of the bucket that contained the current time. The time axis moves when it changes. */
   currentBucket: number;
 }
@@ -55,6 +55,8 @@ interface ParsedCharts {
 export class MetricCharts extends AppComponent {
   /** The details of each server, by ID. They say which metrics a server does not report. */
   @property({ attribute: false }) details: Servers["details"] = {};
+  /** A past period to show instead of the live charts. */
+  @property({ attribute: false }) period: MetricPeriod | null = null;
   /** The index of the bucket under the cursor, or null if the cursor is hidden. */
   @state() private cursorIndex: number | null = null;
   /** Whether the cursor was moved by keyboard. Only in that case do screen readers announce its time. */
@@ -62,7 +64,9 @@ export class MetricCharts extends AppComponent {
   @queryAll("zs-metric-chart") private charts!: NodeListOf<MetricChart>;
 
   private readonly range = new QueryParam(this, "range", "10m", RANGES);
-  private readonly topic = new TopicController(this, () => `charts?span=${this.range.value}` as const);
+  private readonly topic = new TopicController(this, () =>
+    this.period ? null : (`charts?span=${this.range.value}` as const),
+  );
   /** Loads the charting code as soon as there is data to draw. */
   private readonly chartModule = new Task(this, {
     args: () => [this.parsed !== null],
@@ -78,6 +82,11 @@ export class MetricCharts extends AppComponent {
   }
 
   protected override willUpdate(): void {
+    const { period } = this;
+    if (period) {
+      if (this.parsed?.source !== period) this.parsed = { data: parsePeriod(period), source: period, currentBucket: 0 };
+      return;
+    }
     const topicValue = this.topic.value;
     if (!topicValue) {
       this.parsed = null;
@@ -85,22 +94,23 @@ export class MetricCharts extends AppComponent {
     }
     const { now } = this.view;
     const currentBucket = Math.floor(now / topicValue.step);
-    const isUpToDate = this.parsed?.topicValue === topicValue && this.parsed.currentBucket === currentBucket;
+    const isUpToDate = this.parsed?.source === topicValue && this.parsed.currentBucket === currentBucket;
     if (!isUpToDate)
-      this.parsed = { data: parseChartData(fitTimeRange(topicValue, now), now), topicValue, currentBucket };
+      this.parsed = { data: parseChartData(fitTimeRange(topicValue, now), now), source: topicValue, currentBucket };
   }
 
   protected override render(): TemplateResult {
     const { parsed } = this;
     const hasAnyBucketData = parsed?.data.hasData.some(Boolean);
     const content = parsed && hasAnyBucketData ? this.renderCharts(parsed) : this.renderPlaceholder();
+    const rangeSelector = html`<div class="charts-ranges" role="radiogroup" aria-label="Time range">
+      ${RANGES.map((range) => this.renderRangeOption(range))}
+    </div>`;
     // The color probes are hidden elements from which `colors` reads the theme's colors for the charts.
     return html`<section class="charts" aria-label="Charts">
       <header class="status-header charts-header">
         <h2>Charts</h2>
-        <div class="charts-ranges" role="radiogroup" aria-label="Time range">
-          ${RANGES.map((range) => this.renderRangeOption(range))}
-        </div>
+        ${this.period ? nothing : rangeSelector}
         <p class="charts-cursor-time" aria-live=${this.isKeyboardCursor ? "polite" : "off"}>${this.formatCursor()}</p>
         ${renderColorProbes()}
       </header>
@@ -128,14 +138,15 @@ export class MetricCharts extends AppComponent {
   }
 
   private renderPlaceholder(): TemplateResult {
+    if (this.period) return renderMessage("No metrics are stored for this period. They are kept for 24 hours.");
     const { value, problem } = this.topic;
     if (!value && problem) return renderMessage(problem.message);
     const delay = value && value.step > MAX_SHORT_BUCKET_MS ? "a minute or two" : "a few seconds";
     return renderMessage(`Collecting data. The first values appear within ${delay}.`);
   }
 
-  private renderCharts({ data, topicValue }: ParsedCharts): TemplateResult {
-    const range = RANGE_LABELS[this.range.value].description;
+  private renderCharts({ data }: ParsedCharts): TemplateResult {
+    const range = this.period ? "this period" : RANGE_LABELS[this.range.value].description;
     const metrics = data.metrics.filter((metric) => !isEmptyRequestQueue(metric));
     const label =
       `Charts for ${range}. Use the left and right arrow keys to move the cursor. ` +
@@ -158,7 +169,8 @@ export class MetricCharts extends AppComponent {
       </div>
       ${hasFailed ? renderMessage("The charts failed to load. The table shows the same data.") : nothing}
       ${renderMissingChartNotes(data, this.details, range)} ${renderEmptyQueueNote(data, range)}
-      ${renderStorageNote(topicValue)} ${guard([data], () => renderMetricTable(data, range))}`;
+      ${this.topic.value ? renderStorageNote(this.topic.value) : nothing}
+      ${guard([data], () => renderMetricTable(data, range))}`;
   }
 
   private renderChart(data: ChartData, metric: ChartMetric): TemplateResult {

@@ -2,7 +2,6 @@ import { html, nothing, type TemplateResult } from "lit";
 import type { Ensemble, ErrorInfo, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
-import { formatFindingCount, getActiveFindings } from "../health";
 import { isQuorumLost, overviewHooks } from "../overview";
 import { renderLeaderFacts } from "./leader_facts";
 import { renderQuorumMeter } from "./quorum_meter";
@@ -48,9 +47,7 @@ function renderContent(view: ViewState, ensemble: Ensemble, servers: Servers): T
   const showsExplanations = !overviewHooks.hidesExplanations(view);
   // The headline reads "STATUS: VERDICT", where the verdict is the effect on the quorum, such as "can lose none".
   const { status, verdict } = hasResponded ? quorum : { status: NO_RESPONSE_MESSAGE, verdict: "" };
-  const description = html`<p class="quorum-description">
-    ${quorum.sentences.join(" ")} ${isCritical ? nothing : renderCriticalFindings(view)}
-  </p>`;
+  const description = html`<p class="quorum-description">${quorum.sentences.join(" ")}</p>`;
   return html`<div>
       <h1 class="status-headline ${isCritical ? "is-critical" : ""}" id="quorum-title">
         ${isCritical ? icon("i-warn") : nothing}
@@ -62,16 +59,4 @@ function renderContent(view: ViewState, ensemble: Ensemble, servers: Servers): T
       ${renderQuorumMeter(quorum.groups, ensemble.servers, showsExplanations)}
       ${hasResponded ? html`<dl class="quorum-facts">${renderLeaderFacts(ensemble, servers, now)}</dl>` : nothing}
     </div>`;
-}
-
-/**
- * Adds a warning about critical health findings. The stated fault tolerance ignores these problems, although they can
- * make all servers fail at once.
- */
-function renderCriticalFindings(view: ViewState): unknown {
-  const count = getActiveFindings(view, "critical").length;
-  if (count === 0) return nothing;
-  return html`<b class="quorum-findings"
-    >However, the health checks report ${formatFindingCount(count, "critical")}.</b
-  >`;
 }

@@ -57,7 +57,7 @@ export function renderServerPane(view: ViewState, serverId: string, detail: Serv
       hidesExplanations
         ? nothing
         : html`<p class="explanation">${describeRole(server, ensemble)}</p>
-            <zs-subject-findings kind="server" .subject=${serverId}></zs-subject-findings>`
+            <zs-subject-problems kind="server" .subject=${serverId}></zs-subject-problems>`
     }
     ${reasonNote ? html`<p class="pane-note">${escapeInvisible(reasonNote)}</p>` : nothing}
     ${renderServerFacts(server, detail, ensemble, view.now)}

@@ -1,9 +1,7 @@
-// Formats the numbers of a finding, which is a problem that a health check has found: the measured value, the limit at
-// which ZooKeeper fails, and the time left until that limit is reached.
+// Formats the numbers of a problem: the measured value, the limit at which ZooKeeper fails, and the time left.
 import { formatBytes, formatCount, formatDecimal } from "../../format/numbers";
 import { formatAge, formatDuration } from "../../format/times";
-import type { Finding, Measurement } from "../../live/protocol";
-import { getShareOfLimit } from "./findings";
+import type { Problem, Measurement } from "../../live/protocol";
 
 const MIN_ESTIMATE_MS = 60_000;
 
@@ -31,24 +29,20 @@ export function formatLimit({ limit, limit_source: source, unit }: Measurement):
   return `limit ${formatMeasuredValue(limit, unit)}${source ? ` (${LIMIT_SOURCES[source]})` : ""}`;
 }
 
+/** Returns the measured value as a fraction of its limit, or null if there is no limit. */
+export function getShareOfLimit({ measurement }: Problem): number | null {
+  return measurement?.limit ? measurement.value / measurement.limit : null;
+}
+
 /** Formats a fraction as a percentage. It rounds down, so that 100% means that the limit has been reached. */
 export function formatShare(share: number): string {
   return `${formatCount(Math.floor(share * 100))}%`;
 }
 
-/**
- * Returns whether the time left is an estimate, extrapolated from a value that grows toward a limit. A finding without
- * a numeric limit has an exact deadline instead, such as the expiry date of a certificate.
- */
-export function isTimeLeftEstimated(finding: Finding): boolean {
-  return getShareOfLimit(finding) !== null;
-}
-
-/** Formats the time until the limit is reached, such as "about 9 days" or "exceeded". Returns "" if it is unknown. */
-export function formatTimeLeft(finding: Finding, nowMs: number): string {
-  if ((getShareOfLimit(finding) ?? 0) > 1) return "exceeded";
-  if (finding.limit_reached_at === undefined) return "";
-  const remainingMs = finding.limit_reached_at - nowMs;
-  if (!isTimeLeftEstimated(finding)) return remainingMs > 0 ? formatAge(remainingMs) : "expired";
+/** Formats the estimated time until the limit is reached, such as "about 9 days", or "" if there is no estimate. */
+export function formatTimeLeft(problem: Problem, nowMs: number): string {
+  const share = getShareOfLimit(problem);
+  if (share === null || share > 1 || problem.limit_reached_at === undefined) return "";
+  const remainingMs = problem.limit_reached_at - nowMs;
   return remainingMs < MIN_ESTIMATE_MS ? "under a minute" : `about ${formatAge(remainingMs)}`;
 }

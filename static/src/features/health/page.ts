@@ -1,117 +1,138 @@
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement } from "lit/decorators.js";
-import type { Finding, Health, SkippedCheck } from "../../live/protocol";
+import { customElement, state } from "lit/decorators.js";
+import { keyed } from "lit/directives/keyed.js";
+import { renderMessage } from "../../format/names";
+import { formatCount, pluralize } from "../../format/numbers";
+import type { Health } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
 import { QueryParam } from "../../ui/query_param";
-import { sized } from "../../ui/sized";
+import { TopicController } from "../../ui/topic_controller";
 import { overviewHooks } from "../overview";
-import { renderIncidents, renderPassedChecks, renderScans, renderSkippedChecks } from "./check_lists";
-import "./finding_details";
-import { FINDING_PARAM } from "./finding_link";
-import { getFindings, getReports } from "./findings";
-import { renderFindingsTable } from "./findings_table";
-import { renderHeader, renderResultsHeader } from "./page_header";
-import type { ScanName } from "./scan_control";
+import { renderPassedChecks, renderScans, renderSkippedChecks } from "./check_coverage";
+import { renderSection } from "./fragments";
+import { renderIncidentItems } from "./incidents";
+import "./notifications";
+import { renderProblemItems } from "./problem_list";
+import { countProblems, getReports, INCIDENT_PARAM, PROBLEM_PARAM, renderStatusLabel } from "./problems";
 import "../../ui/styles/status_page.css";
 import "./page.css";
 
-/** On a narrower page, the details appear below the selected row instead of next to the table. */
-const TWO_COLUMN_WIDTH_PX = 1_150;
+/** The number of past incidents that are listed until the user asks for more. */
+const INITIAL_INCIDENT_COUNT = 5;
 
-/**
- * The Health page: findings with their details, incidents, and the checks that were skipped or have passed.
- *
- * A finding is a problem that a check has found. An incident is a past loss of quorum or a burst of session expiries.
- * A scan collects input for some checks, and runs only on request because it puts load on the ensemble.
- */
+/** The Health page: problems, advice and incidents, next to the coverage of the checks, the receivers and the rules. */
 @customElement("zs-health-page")
 export class HealthPage extends AppComponent {
-  private readonly selectedId = new QueryParam<string>(this, FINDING_PARAM, "");
-  private hasShownTable = false;
+  private readonly problemId = new QueryParam<string>(this, PROBLEM_PARAM, "");
+  private readonly incidentId = new QueryParam<string>(this, INCIDENT_PARAM, "");
+  private readonly incidents = new TopicController(this, () => (this.isMonitoring ? ("incidents" as const) : null));
+  @state() private showsAllIncidents = false;
+  private hasShownProblems = false;
 
   constructor() {
     super();
-    // Advances `view.now`, so that the time left until a finding reaches its limit counts down.
     new ClockController(this);
   }
 
-  /**
-   * If this is false, the page shows the last known results. In the state "DATA DIRECTORY", the data comes from
-   * ZooKeeper's files, so there is no connection that could fall behind.
-   */
-  private get isViewUpToDate(): boolean {
-    return ["LIVE", "DATA DIRECTORY"].includes(this.view.connection.state);
+  /** Incidents and notifications exist only for a running cluster, and time travel does not record them. */
+  private get isMonitoring(): boolean {
+    return !this.view.playback && !this.view.status?.data_directory;
   }
 
-  protected override render(): TemplateResult {
-    const { width, height } = this.view;
-    // `sized` renders for the measured size of the container. Until that is known, it uses the size of the window.
-    // It can also keep state between renders, which this page does not need.
-    const createUnusedState = () => ({});
-    const content = sized({ width, height }, createUnusedState, (size) =>
-      this.renderContent(size.width >= TWO_COLUMN_WIDTH_PX),
-    );
-    return html`<div class="status-page health-page">${content}</div>`;
-  }
-
-  /** When the table first appears, scrolls to the finding that the URL selects. */
-  protected override updated(): void {
-    if (this.hasShownTable || !this.querySelector(".findings-table")) return;
-    this.hasShownTable = true;
-    if (this.selectedId.value) this.querySelector("[data-selected=true]")?.scrollIntoView({ block: "center" });
-  }
-
-  private renderContent(isWide: boolean): TemplateResult {
+  protected override render(): unknown {
     const { view } = this;
-    if (overviewHooks.hidesExplanations(view)) {
-      return renderHeader("Health", "Findings are hidden while a classroom question is open.");
-    }
-    if (!view.store.value("health")) {
-      return renderHeader("Health unknown", view.store.problem("health")?.message ?? "No data yet.");
-    }
-    // There is one report for the general checks and, if the user may see them, one for the security checks.
-    const reports = getReports(view);
-    const findings = getFindings(view);
-    const passed = reports.flatMap((report) => report.passed ?? []);
-    const skipped = reports.flatMap((report) => report.skipped ?? []);
-    const incidents = reports.flatMap((report) => report.incidents ?? []);
-    const listedScans = getListedScans(reports, skipped);
+    if (overviewHooks.hidesExplanations(view))
+      return renderPage("Health", "Problems are hidden while a classroom question is open.");
+    const incidentId = this.incidentId.value;
+    if (incidentId) return keyed(incidentId, html`<zs-incident-page .incidentId=${incidentId}></zs-incident-page>`);
+    const health = view.store.value("health");
+    if (!health)
+      return renderPage(renderStatusLabel("unknown"), view.store.problem("health")?.message ?? "No data yet.");
 
-    const selectedId = this.getSelectedId(findings, isWide);
-    const selected = findings.find(({ id }) => id === selectedId);
-    const details = selected ? html`<zs-finding-details .finding=${selected}></zs-finding-details>` : null;
-    const table = renderFindingsTable({
-      findings,
-      nowMs: view.now,
-      selectedId,
-      inlineDetails: isWide ? null : details,
-      // On a narrow page, a second click on the selected row collapses its details.
-      onSelect: (id) => (this.selectedId.value = !isWide && id === selectedId ? "" : id),
-    });
-    const { isViewUpToDate } = this;
-    const header = renderResultsHeader(view, { findings, passedCount: passed.length, skipped, isViewUpToDate });
-    const expandsPassedChecks = findings.length === 0;
-    const missingNote = html`<p class="health-missing">The selected finding is not currently reported.</p>`;
-    return html`<div class="health-layout" data-wide=${isWide}>
-      <div>${header} ${selectedId && !selected ? missingNote : nothing} ${findings.length ? table : nothing}</div>
-      ${isWide && details ? html`<div class="health-side">${details}</div>` : nothing}
-      <div class="health-sections">
-        ${renderIncidents(view, incidents)} ${renderSkippedChecks(skipped, findings)} ${renderScans(listedScans)}
-        ${renderPassedChecks(passed, isViewUpToDate, expandsPassedChecks)}
+    const reports = getReports(view);
+    const count = countProblems(health);
+    const columns = html`<div class="health-columns">
+      <div>${this.renderProblems(health, reports)} ${this.renderIncidents()}</div>
+      <div>
+        ${renderSkippedChecks(reports)} ${renderScans(reports)}
+        ${this.isMonitoring ? html`<zs-notifications></zs-notifications>` : nothing} ${renderPassedChecks(reports)}
       </div>
     </div>`;
+    if (view.connection.stale)
+      return renderPage(renderStatusLabel("unknown"), "These are the last known results.", columns);
+    // With problems, the summary would only repeat the first row.
+    const description = count > 0 ? `${pluralize(count, "problem needs", "problems need")} attention.` : health.summary;
+    return renderPage(renderStatusLabel(health.status), description, columns);
   }
 
-  /** Returns the ID of the selected finding, or "" if there is none. A wide page selects the first one by default. */
-  private getSelectedId(findings: readonly Finding[], isWide: boolean): string {
-    const defaultId = isWide ? (findings[0]?.id ?? "") : "";
-    return this.selectedId.value || defaultId;
+  /** When the problems first appear, scrolls to the one that the URL selects. */
+  protected override updated(): void {
+    if (this.hasShownProblems || !this.querySelector("[data-expanded]")) return;
+    this.hasShownProblems = true;
+    this.querySelector("[data-expanded=true]")?.scrollIntoView({ block: "nearest" });
+  }
+
+  private renderProblems({ problems = [] }: Health, reports: readonly Health[]): unknown[] {
+    const advice = reports.flatMap((report) => report.advice ?? []);
+    const omittedCount = reports.reduce((total, report) => total + (report.omitted_count ?? 0), 0);
+    const linkedId = this.problemId.value;
+    const isLinkOutdated = linkedId && ![...problems, ...advice].some(({ id }) => id === linkedId);
+    const notes = [
+      isLinkOutdated && "The selected problem is not active.",
+      !problems.length && "No active problems.",
+      omittedCount && `${formatCount(omittedCount)} more, of the lowest priority, are not listed.`,
+    ];
+    const adviceNote = this.explainMissingSecurityAdvice() || (advice.length ? "" : "No advice.");
+    return [
+      renderSection("Problems", renderProblemItems(this.view, problems, this.problemId), {
+        footer: renderNotes(notes),
+      }),
+      renderSection("Advice", renderProblemItems(this.view, advice, this.problemId), {
+        count: advice.length,
+        footer: renderNotes([adviceNote]),
+      }),
+    ];
+  }
+
+  /** Returns "" if the results of the security checks are available. */
+  private explainMissingSecurityAdvice(): string {
+    const { store, playback, permissions } = this.view;
+    if (store.value("security")) return "";
+    if (playback) return "Security checks are not shown during time travel.";
+    return permissions.has("health.security")
+      ? "The security checks have not been loaded."
+      : "Security checks are not shown to your role.";
+  }
+
+  private renderIncidents(): unknown {
+    if (!this.incidents.value) return nothing;
+    const { incidents = [], has_more: hasOlder } = this.incidents.value;
+    // An ongoing incident is linked from its problem.
+    const past = incidents.filter(({ until }) => until !== undefined);
+    const listed = this.showsAllIncidents ? past : past.slice(0, INITIAL_INCIDENT_COUNT);
+    const showAll = () => (this.showsAllIncidents = true);
+    const footer =
+      listed.length < past.length
+        ? html`<button class="text-link" @click=${showAll}>Show ${past.length - listed.length} more</button>`
+        : renderNotes([!past.length && "None.", hasOlder && "`GET /api/incidents` lists older incidents."]);
+    return renderSection("Past incidents", renderIncidentItems(this, listed), { footer });
   }
 }
 
-/** Returns the scans for the Scans section. A scan that a skipped check needs appears in that check's row instead. */
-function getListedScans(reports: readonly Health[], skipped: readonly SkippedCheck[]): ScanName[] {
-  const names = new Set(reports.flatMap(({ scans = {} }) => Object.keys(scans) as ScanName[]));
-  return [...names].filter((name) => !skipped.some(({ scan }) => scan === name));
+function renderPage(headline: unknown, description: string, content: unknown = nothing): TemplateResult {
+  return html`<div class="status-page health-page">
+    <header>
+      <h1 class="status-headline">${headline}</h1>
+      <p class="health-note">${renderMessage(description)}</p>
+    </header>
+    ${content}
+  </div>`;
+}
+
+/** Renders the strings among `notes`. Any other value stands for a note that does not apply. */
+function renderNotes(notes: readonly unknown[]): unknown {
+  return notes.map((text) =>
+    text && typeof text === "string" ? html`<p class="health-note">${renderMessage(text)}</p>` : nothing,
+  );
 }

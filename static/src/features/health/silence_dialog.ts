@@ -1,11 +1,10 @@
 import { html, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import { escapeInvisible } from "../../format/names";
-import type { Finding } from "../../live/protocol";
+import { escapeInvisible, renderMessage } from "../../format/names";
+import type { Problem } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { selectField, textField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
-import { renderSubject } from "./subject";
 
 const HOUR_SECONDS = 3_600;
 const DAY_SECONDS = 24 * HOUR_SECONDS;
@@ -18,7 +17,7 @@ const DURATIONS = [
   { label: "30 days", value: String(30 * DAY_SECONDS) },
 ];
 
-/** Temporarily suppresses the alert and the banner for a finding (a problem that a health check has detected). */
+/** Temporarily suppresses the notifications of a problem and its effect on the status. */
 @customElement("zs-silence-dialog")
 export class SilenceDialog extends Dialog {
   readonly kind = "silence";
@@ -27,16 +26,16 @@ export class SilenceDialog extends Dialog {
   @state() private durationSeconds = DAY_SECONDS;
 
   private readonly form = new FormController(this, {
-    describe: () => `Silence ${this.finding.title}`,
+    describe: () => `Silence ${this.problem.title}`,
     isValid: () => this.reason.trim() !== "",
     send: () =>
       this.services.api.request("POST", "/api/health/silence", {
-        body: { finding: this.finding.id, reason: this.reason.trim(), duration_seconds: this.durationSeconds },
+        body: { problem: this.problem.id, reason: this.reason.trim(), duration_seconds: this.durationSeconds },
       }),
     onSuccess: () => this.close(),
   });
 
-  constructor(private readonly finding: Finding) {
+  constructor(private readonly problem: Problem) {
     super();
   }
 
@@ -48,7 +47,7 @@ export class SilenceDialog extends Dialog {
     const reasonField = textField({
       label: "Reason",
       value: this.reason,
-      hint: "Shown with the finding, and stored in the audit log.",
+      hint: "Shown with the problem, and stored in the audit log.",
       autofocus: true,
       mono: false,
       onInput: (value) => (this.reason = value),
@@ -57,9 +56,9 @@ export class SilenceDialog extends Dialog {
       this.durationSeconds = Number(value);
     });
     return this.form.render(
-      html`<h2 id="dialog-title">Silence “${escapeInvisible(this.finding.title)}”?</h2>
-        <p class="dialog-subject">${renderSubject(this.finding)}</p>
-        <p>The finding stays on the Health page, but it raises no alert and no banner for any user.</p>
+      html`<h2 id="dialog-title">Silence “${escapeInvisible(this.problem.title)}”?</h2>
+        <p>${renderMessage(this.problem.message)}</p>
+        <p>The problem stays on the Health page, but it does not affect the status and sends no notifications.</p>
         ${reasonField}${durationField}`,
       { label: "Silence" },
     );

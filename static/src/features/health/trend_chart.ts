@@ -3,7 +3,7 @@ import { html, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { ref } from "lit/directives/ref.js";
 import { formatDuration } from "../../format/times";
-import type { FindingTrend, Measurement } from "../../live/protocol";
+import type { ProblemTrend, Measurement } from "../../live/protocol";
 import { encode } from "../../live/topics";
 import { AppComponent } from "../../ui/app_component";
 import { TopicController } from "../../ui/topic_controller";
@@ -19,15 +19,15 @@ const AXIS_UNITS: Record<Measurement["unit"], Record<string, number>> = {
   "per-minute": { "(per minute)": 1 },
 };
 
-/** Draws the recent measurements behind a finding (a problem that a health check found), and their limit. */
+/** Draws the recent measurements behind a problem and their limit. */
 @customElement("zs-trend-chart")
 export class TrendChart extends AppComponent {
-  @property({ attribute: false }) findingId = "";
+  @property({ attribute: false }) problemId = "";
   @property({ attribute: false }) measurement!: Measurement;
   @state() private width = 0;
 
-  /** Subscribes to the finding's measurements. */
-  private readonly trend = new TopicController(this, () => `finding?id=${encode(this.findingId)}` as const);
+  /** Subscribes to the problem's measurements. */
+  private readonly trend = new TopicController(this, () => `trend?id=${encode(this.problemId)}` as const);
   /** Reads the theme's colors from the hidden elements of `renderColorProbes`, because a canvas cannot use CSS. */
   private readonly colors = new ChartColorsController(this);
   private readonly chartModule = new Task(this, { args: () => [], task: loadTimeSeriesChart });
@@ -38,7 +38,7 @@ export class TrendChart extends AppComponent {
   private chart: TimeSeriesChart | null = null;
 
   /** The recorded times and values, or null until there are enough for a line. */
-  private get samples(): Required<FindingTrend> | null {
+  private get samples(): Required<ProblemTrend> | null {
     const { times = [], values = [] } = this.trend.value ?? {};
     return times.length > 1 ? { times, values } : null;
   }
@@ -62,7 +62,7 @@ export class TrendChart extends AppComponent {
   }
 
   /** Converts the samples and the limit to the unit of the axis, in the form that `TimeSeriesChart` expects. */
-  private toChartData(samples: Required<FindingTrend>) {
+  private toChartData(samples: Required<ProblemTrend>) {
     const { divisor } = this.getAxisUnit(samples.values);
     const { limit } = this.measurement;
     const { times } = samples;
@@ -86,7 +86,7 @@ export class TrendChart extends AppComponent {
     };
   }
 
-  private renderChart({ times, values }: Required<FindingTrend>): TemplateResult {
+  private renderChart({ times, values }: Required<ProblemTrend>): TemplateResult {
     const duration = formatDuration(times.at(-1)! - times[0]!);
     const [first, last] = [values[0]!, values.at(-1)!].map((value) =>
       formatMeasuredValue(value, this.measurement.unit),

@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import type { ViewState } from "../../live/view";
 import { icon, severityMeter } from "../../ui/icons";
-import { type Action, type ActionImpact, isAvailable } from "./actions";
+import { ACCEPT_ENSEMBLE, type Action, type ActionImpact, isAvailable } from "./actions";
 import { overviewHooks } from "./extensions";
 
 /** `severity` is the level of the small meter in front of a group's title. */
@@ -40,6 +40,20 @@ export function renderActionList(
     </div>`;
   });
   return html`${groups}`;
+}
+
+/** Renders the button that accepts the ensemble's state after it has lost data, while that problem is active. */
+export function renderAcceptButton(view: ViewState): unknown {
+  const { method, label } = ACCEPT_ENSEMBLE;
+  const hasLostData = view.store.value("health")?.problems?.some(({ check }) => check === "data-loss");
+  if (!hasLostData || !view.permissions.has(method) || view.connection.stale) return nothing;
+  return html`<button
+    class="btn-small"
+    aria-busy=${view.runningActions.has(`${method} `)}
+    @click=${() => view.dispatch({ type: "run-action", method, id: "" })}
+  >
+    ${icon(ACCEPT_ENSEMBLE.icon)}${label}
+  </button>`;
 }
 
 function renderAction(

@@ -1,6 +1,5 @@
-export { renderActionList } from "./action_list";
+export { renderAcceptButton, renderActionList } from "./action_list";
 export {
-  ACCEPT_ENSEMBLE,
   type Action,
   ADD_NODE,
   ADD_SERVER,
@@ -37,6 +36,6 @@ export { getSummaryAt, HIGHLIGHT_LEAD_MS } from "./playback_summary";
 export { getNextEntryId, getSummaryPosition } from "./summary_entries";
 export { SummaryPanel } from "./summary_panel";
 export { isStepNumber } from "./sentence_phrases";
-export { renderSentence, toPlainText } from "./summary_sentence";
+export { toPlainText } from "./summary_sentence";
 export { TimelinePanel } from "./timeline_panel";
 export { formatTaskRate } from "./workload_status";

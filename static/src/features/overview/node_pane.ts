@@ -53,7 +53,7 @@ export function renderNodePane(view: ViewState, nodeId: string): TemplateResult 
       ${truncateName(node.name)} <span>${formatNodeRole(node)}</span>
     </h2>
     <p class="explanation">${describeNode(node, diagram, view.now).map((part) => renderSentencePart(view, part))}</p>
-    <zs-subject-findings kind="session" .subject=${node.session ?? ""}></zs-subject-findings>
+    <zs-subject-problems kind="session" .subject=${node.session ?? ""}></zs-subject-problems>
     ${renderFacts(view, node, diagram)} ${view.permissions.size ? renderActions(view, node, diagram) : nothing}
   `;
 }

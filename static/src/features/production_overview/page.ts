@@ -6,10 +6,9 @@ import { ClockController } from "../../ui/clock_controller";
 import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
 import { renderDataDirectorySummary } from "../data_directory";
+import "../events";
 import "./key_metrics";
-import "./recent_events";
 import { renderServerList } from "./server_list";
-import { renderStatusBanner } from "./status_banner";
 import "../../ui/styles/status_page.css";
 import "./page.css";
 
@@ -21,7 +20,7 @@ const LATEST_CHANGES = html`<section class="latest-changes" aria-label="Latest c
 </section>`;
 
 /**
- * The Overview page of a production cluster. It shows the most severe problem, key metrics, applications, servers and
+ * The Overview page of a production cluster. It shows key metrics, applications, servers and
  * recent events. The demo lab has a different overview.
  */
 @customElement("zs-production-overview")
@@ -64,12 +63,11 @@ export class ProductionOverview extends AppComponent {
     </div>`;
     const events = showsChangeLog
       ? html`<div class="overview-log"><zs-change-table></zs-change-table></div>`
-      : html`<zs-recent-events></zs-recent-events>`;
+      : html`<zs-event-feed></zs-event-feed>`;
     // CSS shows this only on narrow screens, where the list of events is far down the page.
-    const latestEvent = showsChangeLog || isOutage ? nothing : html`<zs-recent-events latestOnly></zs-recent-events>`;
+    const latestEvent = showsChangeLog || isOutage ? nothing : html`<zs-event-feed latestOnly></zs-event-feed>`;
     return html`<div class="production-overview ${isOutage ? "is-outage" : ""}">
       <h1 class="visually-hidden">Overview</h1>
-      ${renderStatusBanner(this)}
       <zs-key-metrics .details=${serverDetails}></zs-key-metrics>
       ${latestEvent}
       <div class="overview-columns">
@@ -77,7 +75,7 @@ export class ProductionOverview extends AppComponent {
         <section class="overview-events" aria-label=${title}>
           <header class="status-header">
             <h2>${title}</h2>
-            <button class="overview-action" @click=${toggleChangeLog}>
+            <button class="text-link" @click=${toggleChangeLog}>
               ${showsChangeLog ? "Close change log" : "Change log"}
             </button>
           </header>

@@ -6,7 +6,7 @@ import type { Server, ServerDetail, Servers } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
 import { getServerState, isServing, SERVER_COLUMNS } from "../ensemble";
 import { formatRole, formatRoleDuration, formatServerAddress, sortServers } from "../overview";
-import { openTarget, renderLink } from "./links";
+import { openTarget, renderLink } from "../../ui/links";
 import { NO_VALUE } from "./tile";
 import "./server_list.css";
 
@@ -24,7 +24,7 @@ export function renderServerList(host: AppComponent, details: Servers["details"]
     <header class="status-header">
       <h2>Servers</h2>
       <p>${connection.stale ? `As of ${formatTimeOfDay(now)}` : versionNote}</p>
-      ${renderLink(host, { page: "servers" }, "All metrics", "overview-action")}
+      ${renderLink(host, { page: "servers" }, "All metrics", "text-link")}
     </header>
     <table>
       <thead>

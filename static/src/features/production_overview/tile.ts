@@ -1,6 +1,6 @@
 import { html, type TemplateResult } from "lit";
 import type { AppComponent } from "../../ui/app_component";
-import { type LinkTarget, renderLink } from "./links";
+import { type LinkTarget, renderLink } from "../../ui/links";
 import "./tile.css";
 
 export const NO_VALUE = "–";

@@ -10,7 +10,7 @@ import { formatDuration } from "../../format/times";
 import type { GroupRole } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { glyph, icon } from "../../ui/icons";
-import { renderFindingMarker } from "../health";
+import { renderProblemMarker } from "../health";
 import { renderExpiryCountdown } from "./expiry_countdown";
 import { renderInspectLink, renderOmittedCount, renderRowToggle } from "./fragments";
 import { formatEndCause, formatServer } from "./labels";
@@ -44,7 +44,7 @@ export function nameCell({ view, session, ended, isNew, isExpanded, onToggle }: 
       <span class="mono">${session.name ? session.id : nothing}</span>
       ${session.own ? html`<em>Zooscope’s own</em>` : nothing} ${isNew ? html`<em>new</em>` : nothing}
     </small>
-    ${renderFindingMarker(view, "session", session.id)}`;
+    ${renderProblemMarker(view, "session", session.id)}`;
 }
 
 export function expiryCell({ session, ended, view, hasLeader }: CellContext): TemplateResult {

@@ -41,7 +41,7 @@ export class SessionDetails extends AppComponent {
     if (!preview.exists) return renderMutedNote("This session has ended.");
     // A group is a detected election, lock or registry. `impacts` may list only some of the affected groups.
     const { impacts = [], group_count: groupCount = 0 } = preview;
-    return html`<zs-subject-findings kind="session" .subject=${this.session.id}></zs-subject-findings>
+    return html`<zs-subject-problems kind="session" .subject=${this.session.id}></zs-subject-problems>
       <div class="sessions-detail-grid">
         <section>
           <h3>Identity</h3>

@@ -101,7 +101,7 @@ export class ZnodePane extends AppComponent {
     return html`<section class="znode-pane ${this.isDeleted ? "past" : ""}" aria-label="Znode ${escapeInvisible(path)}">
       ${this.renderBreadcrumbs()} ${this.renderHeading()} ${keyed(path, copyButton)}
       ${target ? html`<zs-znode-action-bar .target=${target}></zs-znode-action-bar>` : nothing}
-      <zs-subject-findings kind="znode" .subject=${path}></zs-subject-findings>
+      <zs-subject-problems kind="znode" .subject=${path}></zs-subject-problems>
       ${this.znode ? this.renderBody(this.znode) : this.renderPlaceholder()}
     </section>`;
   }

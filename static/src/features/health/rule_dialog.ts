@@ -2,18 +2,66 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { AlertRules, RuleTestResult } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
+import { pluralize } from "../../format/numbers";
 import type { AlertRule } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
+import { note } from "../../ui/form";
 import { checkbox, type Choice, radioGroup, textField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
-import { getRuleConfigs, RULE_KINDS, type RuleConfig, type RuleField, type RuleKind } from "./rule_kinds";
-import { renderTestResult } from "./rule_test_result";
 import "./rules.css";
 
-/** The timeout is long, because a test waits until the notification has been delivered to each receiver. */
-const TEST_TIMEOUT_MS = 70_000;
+type RuleKind = AlertRule["kind"];
+/**
+ * `below` and `above` are thresholds, and `path` is the group that a "members" rule counts. A problem is reported once
+ * its rule has been breached for `for` seconds, and resolves once the condition has been clear for `clear_for` seconds.
+ */
+type RuleSetting = "path" | "below" | "above" | "for" | "clear_for";
 
-const NEW_RULE: RuleConfig = { kind: "no-fault-tolerance" };
+/** A rule as written in the configuration. The API validates it, but its schema declares only a plain object. */
+type RuleConfig = {
+  kind: RuleKind;
+  severity?: AlertRule["severity"];
+  to?: string[];
+  text?: string;
+} & Partial<Record<RuleSetting, string | number>>;
+
+interface RuleField {
+  setting: RuleSetting;
+  label: string;
+  hint?: string;
+  placeholder?: string;
+}
+
+const RULE_KINDS: Record<RuleKind, { label: string; description: string; requiredFields: RuleField[] }> = {
+  lag: {
+    label: "Replication lag",
+    description: "A server is too many transactions behind the leader.",
+    requiredFields: [{ setting: "above", label: "Threshold (transactions)" }],
+  },
+  latency: {
+    label: "High latency",
+    description: "A server’s average request latency is too high.",
+    requiredFields: [{ setting: "above", label: "Threshold (ms)" }],
+  },
+  members: {
+    label: "Too few members",
+    description: "A group has fewer members than required.",
+    requiredFields: [
+      { setting: "path", label: "Group path", hint: "For example, /registry/web." },
+      { setting: "below", label: "Minimum members" },
+    ],
+  },
+  sessions: {
+    label: "Session churn",
+    description: "Too many sessions close or expire per minute.",
+    requiredFields: [{ setting: "above", label: "Threshold (sessions per minute)" }],
+  },
+};
+
+/** The timeout is long, because a test waits until the notification has been delivered to each receiver. */
+export const TEST_TIMEOUT_MS = 70_000;
+
+const NEW_RULE: RuleConfig = { kind: "lag" };
 
 const KIND_CHOICES = Object.entries(RULE_KINDS).map(([kind, { label, description }]) => ({
   value: kind as RuleKind,
@@ -24,25 +72,25 @@ const KIND_CHOICES = Object.entries(RULE_KINDS).map(([kind, { label, description
 const SEVERITY_CHOICES: Choice<AlertRule["severity"]>[] = [
   { value: "critical", label: "Critical", description: "Needs immediate action." },
   { value: "warning", label: "Warning", description: "Needs attention soon." },
-  { value: "info", label: "Info", description: "Needs no action." },
+  { value: "advice", label: "Advice", description: "Does not affect the status." },
 ];
 
 const PERIOD_FIELDS: RuleField[] = [
   {
     setting: "for",
     label: "Pending period (seconds)",
-    hint: "How long the condition must hold before the alert fires.",
+    hint: "How long the condition must hold before it is a problem.",
     placeholder: "10",
   },
   {
     setting: "clear_for",
     label: "Recovery period (seconds)",
-    hint: "How long it must be clear before the alert resolves.",
+    hint: "How long it must be clear before the problem resolves.",
     placeholder: "10",
   },
 ];
 
-/** Adds, edits, tests or deletes one alert rule. The API replaces all rules at once, so each save sends every rule. */
+/** Adds, edits, tests or deletes one rule. The API replaces all rules at once, so each save sends every rule. */
 @customElement("zs-rule-dialog")
 export class RuleDialog extends Dialog {
   readonly kind = "rules";
@@ -58,18 +106,17 @@ export class RuleDialog extends Dialog {
     describe: () => this.heading,
     isValid: () => this.isValid,
     send: () => this.saveRules(this.buildAllRules()),
-    onSuccess: () => this.onSaved(),
+    onSuccess: () => this.close(),
   });
 
   /** `originalName` is the name of the rule to edit, or null to add a rule. */
   constructor(
     private readonly ruleSet: AlertRules,
     private readonly originalName: string | null,
-    private readonly onSaved: () => void,
   ) {
     super();
     this.name = originalName ?? "";
-    this.draft = originalName === null ? NEW_RULE : getRuleConfigs(ruleSet)[originalName]!;
+    this.draft = originalName === null ? NEW_RULE : (ruleSet.rules[originalName] as RuleConfig);
   }
 
   override get isDirty(): boolean {
@@ -82,7 +129,7 @@ export class RuleDialog extends Dialog {
 
   /** The fields that are specific to this kind of rule, such as a threshold. */
   private get requiredFields(): RuleField[] {
-    return RULE_KINDS[this.draft.kind].requiredFields ?? [];
+    return RULE_KINDS[this.draft.kind].requiredFields;
   }
 
   private get isNameTaken(): boolean {
@@ -145,7 +192,7 @@ export class RuleDialog extends Dialog {
   private async deleteRule(): Promise<void> {
     const otherRules = Object.entries(this.ruleSet.rules).filter(([name]) => name !== this.originalName);
     const { ok, problem } = await this.saveRules(Object.fromEntries(otherRules));
-    if (ok) this.onSaved();
+    if (ok) this.close();
     else this.form.setProblem(problem);
   }
 
@@ -221,7 +268,7 @@ export class RuleDialog extends Dialog {
     return html`<fieldset class="choices">
       <legend>Receivers</legend>
       ${checkboxes}
-      <p class="field-message">${selected.length ? nothing : "With none selected, all receivers are notified."}</p>
+      <p class="field-message">${selected.length ? nothing : "With none selected, the routes decide."}</p>
     </fieldset>`;
   }
 
@@ -249,4 +296,26 @@ export class RuleDialog extends Dialog {
 
 function isNumeric({ setting }: RuleField): boolean {
   return setting !== "path";
+}
+
+/** Shows whether the condition of a tested rule is met, and whether the test notifications were delivered. */
+function renderTestResult(result: RuleTestResult): TemplateResult {
+  // Each receiver maps to an error message, or to "" on success.
+  const deliveries = Object.entries(result.deliveries ?? {});
+  const failures = deliveries.filter(([, error]) => error);
+  const successCount = deliveries.length - failures.length;
+  const successMessage = `Test notification delivered to ${pluralize(successCount, "receiver")}.`;
+  return html`<div role="status">
+    ${note("plain", html`Reports a problem if ${escapeInvisible(result.description)}. ${renderEvaluation(result)}`)}
+    ${successCount > 0 ? note("plain", successMessage) : nothing}
+    ${failures.map(([receiver, error]) =>
+      note("problem", html`Delivery to <b>${escapeInvisible(receiver)}</b> failed: ${escapeInvisible(error)}.`),
+    )}
+  </div>`;
+}
+
+function renderEvaluation({ has_data: hasData, messages = [] }: RuleTestResult): unknown {
+  if (!hasData) return "There is no data to evaluate it.";
+  if (!messages.length) return "The condition is not met.";
+  return html`The condition is met: <b>${escapeInvisible(messages.join(" "))}</b>`;
 }

@@ -1,9 +1,9 @@
 import { html, type TemplateResult } from "lit";
-import { withQuery } from "../../api/client";
-import { clusterUrl } from "../../api/urls";
-import type { PageName } from "../../live/location";
-import type { AppComponent } from "../../ui/app_component";
-import { onPlainClick } from "../../ui/on_plain_click";
+import { withQuery } from "../api/client";
+import { clusterUrl } from "../api/urls";
+import type { PageName } from "../live/location";
+import type { AppComponent } from "./app_component";
+import { onPlainClick } from "./on_plain_click";
 
 /** Where a link leads: another page, or the details of an application (`group` is its path) or of a server. */
 export type LinkTarget =
@@ -16,8 +16,14 @@ export function renderLink(host: AppComponent, target: LinkTarget, content: unkn
 }
 
 export function openTarget({ view, services }: AppComponent, target: LinkTarget): void {
-  if ("group" in target) return view.dispatch({ type: "open-group", path: target.group });
   if ("server" in target) return view.dispatch({ type: "select", selection: { kind: "server", id: target.server } });
+  if ("group" in target) {
+    if (view.page !== "overview") view.dispatch({ type: "navigate", page: "overview" });
+    return view.dispatch({ type: "open-group", path: target.group });
+  }
+  // Going to another page adds a history entry by itself.
+  const addsHistoryEntry = view.page === target.page;
   view.dispatch({ type: "navigate", page: target.page });
-  for (const [name, value] of Object.entries(target.params ?? {})) services.query.setParam(name, value);
+  for (const [name, value] of Object.entries(target.params ?? {}))
+    services.query.setParam(name, value, { addsHistoryEntry });
 }

@@ -1,15 +1,66 @@
+// What the checks cover: those that were skipped, the scans that collect input for some of them, and those that passed.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { reportOutcome } from "../../api/outcomes";
+import { escapeInvisible, renderMessage } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { formatPointInTime } from "../../format/times";
-import type { Scan, SkippedCheck } from "../../live/protocol";
+import type { Health, Scan, SkippedChecks } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
-import { getReports } from "./findings";
+import { icon } from "../../ui/icons";
+import { renderHeading, renderSection, renderSnippet } from "./fragments";
+import { getReports } from "./problems";
 
-export type ScanName = NonNullable<SkippedCheck["scan"]>;
+type ScanName = NonNullable<SkippedChecks["scan"]>;
 
-export const SCAN_TITLES: Record<ScanName, string> = { acls: "ACL scan", replicas: "Replica comparison" };
+const SCAN_TITLES: Record<ScanName, string> = { acls: "ACL scan", replicas: "Replica comparison" };
+
+/** Lists one item for each reason why checks could not run, with the setting that would enable them. */
+export function renderSkippedChecks(reports: readonly Health[]): unknown {
+  const skipped = reports.flatMap((report) => report.skipped ?? []).filter(({ scan }) => !scan);
+  if (!skipped.length) return nothing;
+  // Both reports can have the same reason.
+  const items = [...new Set(skipped.map(({ reason }) => reason))].map((reason) => {
+    const groups = skipped.filter((group) => group.reason === reason);
+    const { snippet } = groups[0]!;
+    return html`<li>
+      <p>${renderMessage(reason)}</p>
+      ${snippet ? renderSnippet(snippet) : nothing}
+      <p class="health-note">${snippet ? "This enables" : "Affects"}: ${listChecks(groups)}</p>
+    </li>`;
+  });
+  return renderSection("Skipped checks", items, { count: skipped.flatMap(({ checks }) => checks).length });
+}
+
+/** Lists the scans that have run, and those that a check is waiting for. */
+export function renderScans(reports: readonly Health[]): unknown {
+  const skipped = reports.flatMap((report) => report.skipped ?? []);
+  const items = (Object.keys(SCAN_TITLES) as ScanName[]).map((name) => {
+    const waiting = skipped.filter(({ scan }) => scan === name);
+    if (!waiting.length && !reports.some(({ scans }) => scans?.[name])) return nothing;
+    const reasons = [...new Set(waiting.map(({ reason }) => reason))].join(" ");
+    return html`<li>
+      <p><b>${SCAN_TITLES[name]}</b> <zs-scan-control .name=${name}></zs-scan-control></p>
+      ${reasons ? html`<p class="health-note">${renderMessage(reasons)} Affects: ${listChecks(waiting)}</p>` : nothing}
+    </li>`;
+  });
+  return items.some((item) => item !== nothing) ? renderSection("Scans", items) : nothing;
+}
+
+function listChecks(groups: readonly SkippedChecks[]): string {
+  return `${escapeInvisible(groups.flatMap(({ checks }) => checks.map(({ title }) => title)).join(", "))}.`;
+}
+
+export function renderPassedChecks(reports: readonly Health[]): unknown {
+  const passed = reports.flatMap((report) => report.passed ?? []);
+  if (!passed.length) return nothing;
+  return html`<details class="health-passed">
+    <summary>${icon("i-right")} ${renderHeading("Passed checks", passed.length)}</summary>
+    <ul>
+      ${passed.map(({ title }) => html`<li>${icon("i-check")}${escapeInvisible(title)}</li>`)}
+    </ul>
+  </details>`;
+}
 
 /**
  * Shows the latest run of a scan, with a button that starts or cancels the scan. A scan is a health check that puts

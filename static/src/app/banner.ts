@@ -1,0 +1,109 @@
+import { type TemplateResult, nothing, html } from "lit";
+import { customElement } from "lit/decorators.js";
+import { withQuery } from "../api/client";
+import { clusterUrl } from "../api/urls";
+import { renderHealthBanner } from "../features/health";
+import { overviewHooks, renderAcceptButton } from "../features/overview";
+import { formatAge, formatPointInTime, formatTimeOfDay } from "../format/times";
+import { formatStaleLabel, getStaleSince } from "../live/staleness";
+import type { ConnectionStatus, ViewState } from "../live/view";
+import { AppComponent } from "../ui/app_component";
+import { ClockController } from "../ui/clock_controller";
+import { icon } from "../ui/icons";
+import { getConnectionClockIntervalMs, secondsUntilRetry } from "./connection_indicator";
+import { getLayout } from "./shell_layout";
+
+const TITLES: Record<Exclude<ConnectionStatus["state"], "LIVE" | "DATA DIRECTORY">, string> = {
+  OFFLINE: "Offline",
+  // The bridge is the backend process that talks to ZooKeeper.
+  "BRIDGE DOWN": "Bridge down",
+  CONNECTING: "Connecting",
+  "NO QUORUM": "No quorum",
+  STALE: "Stale data",
+  "CATCHING UP": "Catching up",
+  "READ-ONLY": "Read-only",
+};
+
+/**
+ * The one banner of a page. It shows the cluster's health: always on the overview, and elsewhere while it is critical.
+ * Otherwise it explains why the data is not live, if that is the case.
+ */
+@customElement("zs-banner")
+export class Banner extends AppComponent {
+  constructor() {
+    super();
+    new ClockController(this, () => getConnectionClockIntervalMs(this.view));
+  }
+
+  protected override render(): unknown {
+    const { view } = this;
+    // Without updates from the bridge, the last known health says nothing about the present.
+    const health = view.connection.stale ? null : view.store.value("health");
+    if (!health) return renderConnectionBanner(view);
+    const layout = getLayout(view);
+    const isCritical = health.status === "critical";
+    // The Health page lists the problems itself, and the lab's diagram and classroom demonstrate them.
+    if (layout === "health" && isCritical) return nothing;
+    const isDemonstration = layout === "overview" || layout === "classroom" || overviewHooks.hidesExplanations(view);
+    const isOverview = layout === "production" && !view.status?.data_directory;
+    if (!isOverview && (!isCritical || isDemonstration)) return renderConnectionBanner(view);
+    const { state, reason } = view.connection;
+    const note = state === "CATCHING UP" ? html`<span class="outage-note">${reason}</span>` : renderOutageNote(view);
+    return renderHealthBanner(this, health, note, renderAcceptButton(view));
+  }
+}
+
+/** Says since when and why the data is not live, and when the next attempt to connect is due. */
+export function renderConnectionBanner(view: ViewState): TemplateResult | typeof nothing {
+  const { connection } = view;
+  // Data that comes from the files of a ZooKeeper data directory has its own banner.
+  if (connection.state === "DATA DIRECTORY" || (connection.state === "LIVE" && !connection.hasWarning)) return nothing;
+  // During playback, `connection` is the status at the displayed time (`view.now`) instead of the present.
+  const now = view.playback ? view.now : view.serverNow;
+  const hasData = view.diagram !== null || view.ensemble !== null;
+  const isFirstConnection = connection.state === "CONNECTING" && !hasData;
+  const durationSuffix = isFirstConnection ? nothing : formatDurationSuffix(connection, now);
+  // `connection.stale` means that the browser receives no updates from the backend.
+  const isDataFrozen = hasData && connection.stale;
+  const retryAt = connection.state === "OFFLINE" ? connection.retryAt : null;
+  return html`<div class="connection-banner" data-connection=${connection.state}>
+    ${icon(connection.state === "CONNECTING" ? "i-info" : "i-warn")}
+    <p>
+      ${connection.state === "LIVE" ? nothing : html`<b>${TITLES[connection.state]}${durationSuffix}.</b>`}
+      ${connection.reason} ${retryAt === null ? nothing : `Retrying in ${secondsUntilRetry(retryAt, now)}\u00a0s.`}
+      ${isDataFrozen ? html`Showing the last known state.` : nothing} ${renderOutageNote(view)}
+    </p>
+    ${renderAcceptButton(view)}
+  </div>`;
+}
+
+/** Returns the text that follows the title and says how long the state has lasted. */
+function formatDurationSuffix({ state, since }: ConnectionStatus, now: number): string {
+  const age = formatAge(now - since);
+  return state === "CATCHING UP" ? `: the data is ${age} old` : ` since ${formatTimeOfDay(since)}, for ${age}`;
+}
+
+/** Explains what is still available while the ensemble is down and Zooscope's backend serves its last known state. */
+function renderOutageNote(view: ViewState): TemplateResult | typeof nothing {
+  const { status, connection, permissions, recording, dispatch } = view;
+  const staleSince = getStaleSince(view);
+  const isEnsembleDown = staleSince !== null;
+  const isBrowserDisconnected = connection.stale;
+  // In the teaching lab, these pages demonstrate the outage itself, and need the space for their diagram or QR code.
+  const isDemonstration = status?.lab && (view.page === "overview" || view.page === "classroom");
+  if (!isEnsembleDown || isBrowserDisconnected || isDemonstration) return nothing;
+  // The backend has no znodes if it was started during the outage.
+  const hasLoadedTree = Boolean(status?.znodes);
+  if (hasLoadedTree) {
+    return html`<span class="outage-note"
+      ><b>${formatStaleLabel(view)}</b> You can still browse, search and export.</span
+    >`;
+  }
+  const seek = (): void => dispatch({ type: "seek", at: staleSince });
+  const exportUrl = clusterUrl(withQuery("/api/export", { path: "/" }));
+  return html`<span class="outage-note">
+    Zooscope was started during the outage. Its history ends at ${formatPointInTime(staleSince, view.serverNow)}.
+    ${recording ? html`<button class="btn-small" @click=${seek}>Show last recorded state</button>` : nothing}
+    ${permissions.has("subtree.export") ? html`<a class="btn-small" href=${exportUrl} download>Export it</a>` : nothing}
+  </span>`;
+}

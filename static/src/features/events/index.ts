@@ -1,0 +1,1 @@
+export { EventFeed, isBurst, renderEvents } from "./event_feed";

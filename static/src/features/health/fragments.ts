@@ -1,0 +1,40 @@
+// Markup that the sections of the Health page share.
+import { html, nothing, type TemplateResult } from "lit";
+import { keyed } from "lit/directives/keyed.js";
+import { formatCount } from "../../format/numbers";
+import "../../ui/copy_button";
+
+interface SectionOptions {
+  count?: number;
+  /** A control next to the heading. */
+  action?: unknown;
+  /** Content below the list. */
+  footer?: unknown;
+}
+
+/** Renders a heading and a list. `items` are the list's `<li>` elements. */
+export function renderSection(title: string, items: unknown, options: SectionOptions = {}): TemplateResult {
+  return html`<section aria-label=${title}>
+    <header class="health-section-header">${renderHeading(title, options.count)} ${options.action}</header>
+    <ul class="health-list">
+      ${items}
+    </ul>
+    ${options.footer}
+  </section>`;
+}
+
+export function renderHeading(title: string, count = 0): TemplateResult {
+  return html`<h2 class="health-heading">${title} ${count ? html`<small>${formatCount(count)}</small>` : nothing}</h2>`;
+}
+
+/** Renders a setting or a command with a button that copies it. */
+export function renderSnippet(snippet: string): unknown {
+  // `keyed` keeps the button from saying "Copied" next to a different snippet.
+  return keyed(
+    snippet,
+    html`<div class="health-snippet">
+      <code class="mono">${snippet}</code>
+      <zs-copy-button name="snippet" label="Copy" .getText=${() => snippet}></zs-copy-button>
+    </div>`,
+  );
+}

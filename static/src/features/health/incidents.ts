@@ -1,0 +1,113 @@
+// An incident is the period during which a problem was active. The events and charts of that period describe it.
+import { Task, TaskStatus } from "@lit/task";
+import { html, nothing, type TemplateResult } from "lit";
+import { customElement, property } from "lit/decorators.js";
+import { repeat } from "lit/directives/repeat.js";
+import type { IncidentReport } from "../../api/endpoints";
+import { clusterUrl } from "../../api/urls";
+import { escapeInvisible, renderMessage } from "../../format/names";
+import { formatAge, formatDuration, formatPointInTime, formatTimestamp } from "../../format/times";
+import type { Incident, Problem } from "../../live/protocol";
+import { AppComponent } from "../../ui/app_component";
+import { problemNote } from "../../ui/form";
+import { icon } from "../../ui/icons";
+import { IntervalController } from "../../ui/interval_controller";
+import { renderLink } from "../../ui/links";
+import { loadMetricCharts } from "../ensemble";
+import { renderEvents } from "../events";
+import { renderHeading, renderSection } from "./fragments";
+import { renderExplanation } from "./problem_details";
+import { getProblemTarget, INCIDENT_PARAM, renderStatusLabel } from "./problems";
+
+const REFRESH_INTERVAL_MS = 5_000;
+
+/** Renders a list item that links to each incident. */
+export function renderIncidentItems(host: AppComponent, incidents: readonly Incident[]): unknown {
+  const renderItem = ({ id, problem, since, until }: Incident): TemplateResult => {
+    const period = `${formatPointInTime(since, host.view.now)}, for ${formatDuration((until ?? since) - since)}`;
+    const content = html`${icon("i-right")} ${renderProblemSummary(problem, period)}`;
+    const link = renderLink(host, { page: "health", params: { [INCIDENT_PARAM]: id } }, content, "problem-row");
+    return html`<li class="problem">${link}</li>`;
+  };
+  return repeat(incidents, ({ id }) => id, renderItem);
+}
+
+function renderProblemSummary({ severity, title, message }: Problem, period: string): TemplateResult {
+  return html`${renderStatusLabel(severity)} <b class="problem-title">${escapeInvisible(title)}</b>
+    <span class="problem-age">${period}</span> <span class="problem-message">${renderMessage(message)}</span>`;
+}
+
+/** The page of one incident: its problems, events and charts. */
+@customElement("zs-incident-page")
+export class IncidentPage extends AppComponent {
+  @property() incidentId = "";
+
+  private readonly task = new Task(this, {
+    args: () => [this.incidentId] as const,
+    task: async ([id], { signal }) => {
+      await loadMetricCharts();
+      return this.services.api.request("GET", "/api/incidents/{id}", { params: { id }, signal });
+    },
+  });
+
+  constructor() {
+    super();
+    new IntervalController(this, REFRESH_INTERVAL_MS, () => {
+      if (this.task.status !== TaskStatus.PENDING) void this.task.run();
+    });
+  }
+
+  protected override render(): TemplateResult {
+    const outcome = this.task.value;
+    const placeholder = html`<h1 class="status-headline">Incident</h1>
+      ${outcome ? problemNote(outcome.problem) : html`<p class="health-note">Loading…</p>`}`;
+    return html`<div class="status-page health-page incident-page">
+      <header>
+        ${renderLink(this, { page: "health" }, html`${icon("i-left")}Health`, "incident-back")}
+        ${outcome?.ok ? this.renderHeader(outcome.value.incident) : placeholder}
+      </header>
+      ${outcome?.ok ? this.renderReport(outcome.value) : nothing}
+    </div>`;
+  }
+
+  private renderHeader({ id, problem, since, until }: Incident): TemplateResult {
+    const { view } = this;
+    const period =
+      until === undefined
+        ? html`<b>Ongoing</b> since ${formatTimestamp(since)}, for ${formatAge(view.serverNow - since)}.`
+        : html`<b>Resolved.</b> Started ${formatTimestamp(since)} and lasted ${formatDuration(until - since)}.`;
+    const seek = () => {
+      view.dispatch({ type: "navigate", page: "overview" });
+      view.dispatch({ type: "seek", at: since, after: true });
+    };
+    const exportUrl = clusterUrl(`/api/incidents/${encodeURIComponent(id)}/export`);
+    return html`<h1 class="status-headline">Incident: ${escapeInvisible(problem.title)}</h1>
+      <p>${renderStatusLabel(problem.severity)} ${renderMessage(problem.message)}</p>
+      <p class="health-note">${period}</p>
+      <div class="problem-actions">
+        ${until === undefined ? renderLink(this, getProblemTarget(problem), "View problem", "btn-small") : nothing}
+        ${view.recording ? html`<button class="btn-small" @click=${seek}>Time travel to the start</button>` : nothing}
+        <a class="btn-small" href=${exportUrl} download>Export as Markdown</a>
+      </div>`;
+  }
+
+  private renderReport(report: IncidentReport): TemplateResult {
+    const { incident, events, has_more_events: hasMoreEvents } = report;
+    const { problem, related = [] } = incident;
+    const relatedItems = related.map(
+      (other) => html`<li><p>${renderStatusLabel(other.severity)} ${renderMessage(other.message)}</p></li>`,
+    );
+    return html`<div class="health-columns">
+        <section aria-label="Events">
+          <header class="health-section-header">${renderHeading("Events", events.length)}</header>
+          ${events.length ? renderEvents(this, events) : html`<p class="events-note">No events.</p>`}
+          ${hasMoreEvents ? html`<p class="health-note">Some events are omitted.</p>` : nothing}
+        </section>
+        <div>
+          ${renderExplanation(problem)}
+          ${related.length ? renderSection("Related problems", relatedItems, { count: related.length }) : nothing}
+        </div>
+      </div>
+      <zs-metric-charts .period=${report}></zs-metric-charts>`;
+  }
+}

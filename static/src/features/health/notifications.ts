@@ -1,0 +1,132 @@
+import { html, nothing, type TemplateResult } from "lit";
+import { customElement } from "lit/decorators.js";
+import { reportOutcome } from "../../api/outcomes";
+import { escapeInvisible, renderMessage } from "../../format/names";
+import { pluralize } from "../../format/numbers";
+import { capitalize } from "../../format/text";
+import { formatPointInTime } from "../../format/times";
+import type { AlertRule, Alerts, Delivery, Route } from "../../live/protocol";
+import { AppComponent } from "../../ui/app_component";
+import { note } from "../../ui/form";
+import { TopicController } from "../../ui/topic_controller";
+import { renderSection } from "./fragments";
+import { renderStatusLabel } from "./problems";
+import { RuleDialog, TEST_TIMEOUT_MS } from "./rule_dialog";
+
+const DELIVERY_LABELS = {
+  ok: renderStatusLabel("healthy", "Delivering"),
+  failing: renderStatusLabel("critical", "Failing"),
+  unknown: renderStatusLabel("unknown", "Nothing sent yet"),
+};
+
+const ROUTED_PROBLEMS: Record<NonNullable<Route["severity"]>, string> = {
+  advice: "Advice, warnings and critical problems",
+  warning: "Warnings and critical problems",
+  critical: "Critical problems",
+};
+
+/** The sections of the Health page about the receivers of notifications, and about the user's own rules. */
+@customElement("zs-notifications")
+export class Notifications extends AppComponent {
+  private readonly alerts = new TopicController(this, () => "alerts" as const);
+
+  protected override render(): unknown {
+    const alerts = this.alerts.value;
+    return alerts ? [this.renderReceivers(alerts), this.renderRules(alerts)] : nothing;
+  }
+
+  private renderReceivers({ receivers = {}, routes = [], sender }: Alerts): TemplateResult {
+    const items = Object.entries(receivers).map(([name, delivery]) => this.renderReceiver(name, delivery));
+    const notes = items.length
+      ? routes.map(describeRoute)
+      : ["No receivers are configured, so no notifications are sent. See `docs/operations/alerts.md`."];
+    if (sender === "another") notes.push("Another Zooscope instance sends the notifications.");
+    if (sender === "unknown") notes.push("No sender is elected, so notifications may arrive more than once.");
+    const bridges = this.view.unreachableBridges.join(", ");
+    const bridgeWarning = html`<b>Bridge down: ${bridges}.</b> If the last bridge also fails, this cluster is not
+      monitored and no notifications are sent.`;
+    const footer = html`${notes.map((text) => html`<p class="health-note">${renderMessage(text)}</p>`)}
+    ${bridges ? note("problem", bridgeWarning) : nothing}`;
+    return renderSection("Receivers", items, { footer });
+  }
+
+  private renderReceiver(name: string, { state, queued, dropped, since, error }: Delivery): TemplateResult {
+    const facts = [
+      since && `Failing since ${formatPointInTime(since, this.view.now)}.`,
+      queued && `${pluralize(queued, "notification")} queued.`,
+      dropped && `${pluralize(dropped, "notification")} dropped.`,
+      (state === "failing" || dropped) && error && `Last error: ${escapeInvisible(error)}`,
+    ].filter(Boolean);
+    return html`<li>
+      <p class="health-item-header">
+        <b>${escapeInvisible(name)}</b> ${DELIVERY_LABELS[state]}
+        ${this.renderButton("Send test", name, () => this.sendTest(name))}
+      </p>
+      ${facts.length ? html`<p>${facts.join(" ")}</p>` : nothing}
+    </li>`;
+  }
+
+  private renderRules({ rules = {}, changed_at: changedAt }: Alerts): TemplateResult {
+    const items = Object.entries(rules).map(([name, rule]) => this.renderRule(name, rule));
+    const emptyNote = html`<p class="health-note">None. A rule reports a problem at a threshold that you choose.</p>`;
+    const editedNote = (at: number) =>
+      html`<p class="health-note">
+        Edited here (${formatPointInTime(at, this.view.now)}), which overrides the configuration.
+        ${this.renderButton("Reset to configured rules", "", () => this.resetRules())}
+      </p>`;
+    return renderSection("Rules", items, {
+      count: items.length,
+      action: this.renderButton("Add rule…", "", () => this.editRule(null)),
+      footer: html`${items.length ? nothing : emptyNote} ${changedAt === undefined ? nothing : editedNote(changedAt)}`,
+    });
+  }
+
+  private renderRule(name: string, { severity, description, receivers = [] }: AlertRule): TemplateResult {
+    return html`<li>
+      <p class="health-item-header">
+        <b>${escapeInvisible(name)}</b> ${this.renderButton("Edit…", name, () => this.editRule(name))}
+      </p>
+      <p class="health-note">
+        ${capitalize(severity)} if ${renderMessage(description)}.
+        ${receivers.length ? `Notifies ${escapeInvisible(receivers.join(", "))}.` : nothing}
+      </p>
+    </li>`;
+  }
+
+  /** Renders an action, if the user may change the alerts. `subject` completes its name for screen readers. */
+  private renderButton(label: string, subject: string, run: () => Promise<void>): unknown {
+    const { permissions, connection } = this.view;
+    if (!permissions.has("alerts.change")) return nothing;
+    const name = subject ? `${label} ${subject}` : nothing;
+    return html`<button class="health-link" aria-label=${name} ?disabled=${connection.stale} @click=${run}>
+      ${label}
+    </button>`;
+  }
+
+  /** Edits the named rule, or a new one. The topic has only a summary of each rule, so this loads their settings. */
+  private async editRule(name: string | null): Promise<void> {
+    const { api, dialogs, toasts } = this.services;
+    const outcome = await api.request("GET", "/api/alerts");
+    if (outcome.ok) dialogs.open(new RuleDialog(outcome.value, name));
+    else await reportOutcome(api, toasts, "Edit rules", outcome);
+  }
+
+  private async resetRules(): Promise<void> {
+    const { api, toasts } = this.services;
+    await reportOutcome(api, toasts, "Reset rules", await api.request("DELETE", "/api/alerts"));
+  }
+
+  private async sendTest(receiver: string): Promise<void> {
+    const { api, toasts } = this.services;
+    const title = `Test notification to ${receiver}`;
+    const toastId = toasts.add("note", title, "Sending…");
+    const outcome = await api.request("POST", "/api/alerts/notify", { body: { receiver }, timeoutMs: TEST_TIMEOUT_MS });
+    const error = outcome.ok ? outcome.value.error : outcome.problem?.message;
+    toasts.replace(toastId, error ? "problem" : "done", title, error ? `Failed: ${error}` : "Delivered.");
+  }
+}
+
+function describeRoute({ to = [], severity = "warning", checks = [] }: Route): string {
+  const source = checks.length ? ` from ${checks.join(", ")}` : "";
+  return `${ROUTED_PROBLEMS[severity]}${source} go to ${to.length ? to.join(", ") : "all receivers"}.`;
+}

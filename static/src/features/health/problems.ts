@@ -1,0 +1,90 @@
+// Shows the bridge's problems on any page. The bridge ranks and words them, so their order and text are never changed.
+import { html, nothing, type TemplateResult } from "lit";
+import { customElement, property } from "lit/decorators.js";
+import { escapeInvisible, renderMessage } from "../../format/names";
+import { pluralize } from "../../format/numbers";
+import { capitalize } from "../../format/text";
+import type { Health, Problem } from "../../live/protocol";
+import type { ViewState } from "../../live/view";
+import { AppComponent } from "../../ui/app_component";
+import { type LinkTarget, renderLink } from "../../ui/links";
+import "./problems.css";
+
+/** The query parameters of the Health page, which hold the ID of the expanded problem or of the open incident. */
+export const PROBLEM_PARAM = "problem";
+export const INCIDENT_PARAM = "incident";
+
+export function getProblemTarget({ id }: Problem): LinkTarget {
+  return { page: "health", params: { [PROBLEM_PARAM]: id } };
+}
+
+/** Returns the `health` topic and, if the user may see it, the `security` topic. `App` subscribes to both. */
+export function getReports({ store }: ViewState): Health[] {
+  return [store.value("health"), store.value("security")].filter((report) => report !== null);
+}
+
+/** Counts the warnings and critical problems that are not silenced, including those that the list omits. */
+export function countProblems({ counts = [] }: Health): number {
+  return counts.reduce((total, { severity, count = 0 }) => total + (severity === "advice" ? 0 : count), 0);
+}
+
+/** Renders a cluster's status or a problem's severity as a shape, a color and a word. */
+export function renderStatusLabel(
+  status: Health["status"] | Problem["severity"],
+  label = capitalize(status),
+): TemplateResult {
+  return html`<span class="health-label" data-health=${status}>${label}</span>`;
+}
+
+/** Returns the badge for the link to the Health page, or null if the cluster has no problems. */
+export function getHealthBadge({ store }: ViewState): { description: string; content: TemplateResult } | null {
+  const health = store.value("health");
+  const count = health ? countProblems(health) : 0;
+  if (!health || count === 0) return null;
+  return {
+    description: `${health.status}, ${pluralize(count, "problem")}`,
+    content: html`<b class="health-badge" data-health=${health.status}>${count}</b>`,
+  };
+}
+
+/** Lists the problems and the advice about one server, znode, session or application. */
+@customElement("zs-subject-problems")
+export class SubjectProblems extends AppComponent {
+  @property() kind: Problem["subject_kind"] = "znode";
+  @property() subject = "";
+
+  protected override render(): unknown {
+    const items = getSubjectProblems(this.view, this.kind, this.subject).map((problem) => {
+      const { severity, title, message } = problem;
+      return html`<li data-health=${severity}>
+        <p>${renderStatusLabel(severity)} <b>${escapeInvisible(title)}</b> ${renderStateTags(problem)}</p>
+        <p>${renderMessage(message)} ${renderLink(this, getProblemTarget(problem), "What to do", "health-link")}</p>
+      </li>`;
+    });
+    if (!items.length) return nothing;
+    return html`<ul class="subject-problems" aria-label="Problems">
+      ${items}
+    </ul>`;
+  }
+}
+
+export function renderStateTags({ silence, unconfirmed_since: unconfirmedSince }: Problem): unknown {
+  const tags = [silence && "silenced", unconfirmedSince && "unconfirmed"].filter(Boolean);
+  return tags.map((tag) => html` <small class="problem-tag">${tag}</small>`);
+}
+
+/** Names a subject's first problem, for a table row. */
+export function renderProblemMarker(view: ViewState, kind: Problem["subject_kind"], subject: string): unknown {
+  const [problem] = getSubjectProblems(view, kind, subject);
+  if (!problem) return nothing;
+  return html`<small class="problem-marker">
+    <span class="visually-hidden">${problem.severity}:</span>
+    ${renderStatusLabel(problem.severity, escapeInvisible(problem.title))}
+  </small>`;
+}
+
+function getSubjectProblems(view: ViewState, kind: Problem["subject_kind"], subject: string): Problem[] {
+  return getReports(view)
+    .flatMap(({ problems = [], advice = [] }) => [...problems, ...advice])
+    .filter((problem) => problem.subject_kind === kind && problem.subject === subject);
+}
