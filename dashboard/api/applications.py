@@ -14,7 +14,8 @@ from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import application_tables as tables
-from zkbridge.protocol.groups import Group, GroupHealth, Groups, Leadership
+from zkbridge.protocol.groups import Group, Groups, Leadership
+from zkbridge.protocol.problems import HealthStatus
 from zkbridge.protocol.status import SERVED_STATES, Status
 
 router = Router(tags=["applications"])
@@ -32,7 +33,7 @@ class Application(Schema):
     # The leader's member name, or '' if there is no leader.
     leader: str
     members: list[str]
-    state: Annotated[GroupHealth, Field(description="broken: a required leader is missing, or data is unavailable")]
+    state: Annotated[HealthStatus, Field(description="critical: a required leader is missing, or data is unavailable")]
     # The status, in one or two sentences.
     message: str
     # One sentence for each problem.

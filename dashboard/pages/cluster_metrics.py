@@ -9,7 +9,7 @@ import msgspec
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 
 from zkbridge.protocol.ensemble import SERVING_ROLES, Role
-from zkbridge.protocol.groups import GroupHealth, Groups
+from zkbridge.protocol.groups import Groups
 from zkbridge.protocol.problems import BRIDGE_NOT_RESPONDING, Health, HealthStatus
 from zkbridge.protocol.status import CURRENT_STATES, MirrorStatus
 
@@ -160,7 +160,7 @@ def _add_applications(metrics: _MetricBuilder, cluster: str, groups: Groups) -> 
     metrics.gauge("applications_omitted", help_text, omitted_count, cluster=cluster)
     for group in applications[:MAX_LABELED_APPLICATIONS]:
         labels = {"cluster": cluster, "application": group.layout, "name": group.name, "path": group.path}
-        for state in get_args(GroupHealth):
+        for state in get_args(HealthStatus):
             help_text = "1 for the application's current state."
             metrics.gauge("application_state", help_text, float(group.state == state), **labels, state=state)
         if group.kind in ("election", "lock") or group.leader_name:

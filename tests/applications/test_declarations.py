@@ -200,7 +200,7 @@ def test_consumers_without_a_provider_need_attention() -> None:
     group = run_detector(tree).get("/dubbo")
     assert group is not None
     assert (group.state, group.problems) == (
-        "attention",
+        "warning",
         ["2 interfaces have consumers, but no provider."],
     )
     put_znode(tree, "/dubbo/mapping/org.Cart", Znode(data=b"shop", data_length=4))
@@ -243,7 +243,7 @@ def test_patroni_leader_can_appear_after_the_members() -> None:
     )
     detector = run_detector(tree)
     group = detector.get("/svc/db")
-    assert group is not None and (group.leader, group.message, group.state) == ("", "There is no primary.", "broken")
+    assert group is not None and (group.leader, group.message, group.state) == ("", "There is no primary.", "critical")
     detector.on_changes([create_znode(tree, "/svc/db/leader", A)])
     detector.refresh(0.0)
     group = detector.get("/svc/db")
@@ -260,7 +260,7 @@ def test_application_without_sessions_is_recognized_by_its_anchors() -> None:
         group = run_detector(tree).get(case.path)
         assert (group is not None) == bool(declaration.anchors), case.title
         if group is not None:
-            assert group.state == "broken", case.title
+            assert group.state == "critical", case.title
 
 
 JSON = st.recursive(
@@ -315,7 +315,7 @@ def test_documented_plugin_example_works(monkeypatch: pytest.MonkeyPatch) -> Non
     exec(code, module.__dict__)  # noqa: S102
     entry_points = [
         EntryPoint("acme-scheduler", "acme_zooscope:SCHEDULER", registry.ENTRY_POINT_GROUP),
-        EntryPoint("broken", "acme_zooscope:NOTHING", registry.ENTRY_POINT_GROUP),
+        EntryPoint("critical", "acme_zooscope:NOTHING", registry.ENTRY_POINT_GROUP),
         EntryPoint("not-a-declaration", "acme_zooscope:read", registry.ENTRY_POINT_GROUP),
     ]
     monkeypatch.setattr(registry, "entry_points", lambda group: entry_points)
@@ -343,7 +343,7 @@ def test_failing_declaration_is_logged_once_and_does_not_affect_other_applicatio
     detector = ApplicationDetector(tree, declarations=declarations)
     detector.rescan()
     detector.refresh(0.0)
-    assert {item.path: item.state for item in detector.groups()} == {"/a": "unknown", "/b": "unknown", "/e": "ok"}
+    assert {item.path: item.state for item in detector.groups()} == {"/a": "unknown", "/b": "unknown", "/e": "healthy"}
     assert [record.message for record in caplog.records] == [
         "The declaration of Acme raised an error. Its status is reported as 'unknown'."
     ]
@@ -360,7 +360,7 @@ def test_malformed_solr_collection_does_not_hide_the_overseer() -> None:
     detector.on_changes([Change(1, 0.0, "deleted", "/solr/collections/c/state.json")])
     detector.refresh(0.0)
     group = detector.get("/solr")
-    assert group is not None and group.state == "ok"
+    assert group is not None and group.state == "healthy"
 
 
 def test_persistent_znode_is_neither_a_member_nor_a_session() -> None:
@@ -406,7 +406,7 @@ def test_one_application_cannot_monopolize_the_data_cache(monkeypatch: pytest.Mo
     assert states == {"/mine": "unknown", "/db": "unknown"}
     deliver_full_data(1.0)
     states = {group.path: group.state for group in detector.groups()}
-    assert states == {"/mine": "unknown", "/db": "ok"}
+    assert states == {"/mine": "unknown", "/db": "healthy"}
 
 
 @pytest.mark.parametrize(
@@ -427,7 +427,7 @@ def test_status_with_a_wrongly_typed_field_does_not_affect_other_applications(in
     )
     detector.rescan()
     detector.refresh(0.0)
-    assert {item.path: item.state for item in detector.groups()} == {"/a": "unknown", "/e": "ok"}
+    assert {item.path: item.state for item in detector.groups()} == {"/a": "unknown", "/e": "healthy"}
 
 
 @pytest.mark.parametrize("pattern", ["job-(a|b)-.+", "(?i)job-.+", "(?P<x>j)ob-.+"])
@@ -471,7 +471,7 @@ def test_status_is_unknown_until_the_full_data_is_fetched() -> None:
     detector.on_full_data(path, 7, b"")
     assert get_status() == pending, "incomplete data must be ignored"
     detector.on_full_data(path, 7, data)
-    assert get_status() == ("broken", down)
+    assert get_status() == ("critical", down)
     write(8)
     detector.on_changes([Change(1, 0.0, "data", path)])
     assert get_status() == pending
@@ -479,7 +479,7 @@ def test_status_is_unknown_until_the_full_data_is_fetched() -> None:
     assert detector.next_fetches(1_000.0, 8) == [path]
     detector.rescan()
     detector.on_full_data(path, 8, data)
-    assert get_status() == ("broken", down)
+    assert get_status() == ("critical", down)
 
 
 @pytest.mark.parametrize(

@@ -323,7 +323,7 @@ def test_missing_members_are_inferred_from_the_tree_after_a_bridge_restart(case:
     group = get_group(start_cluster(case._replace(before=parents | remaining)), case)
     assert [(member.name, member.since) for member in group.missing] == [(name, None)]
     assert f"{capitalize_name(name)} is missing." in group.problems
-    assert group.state == ("broken" if case.title == "Kafka" else "attention"), (
+    assert group.state == ("critical" if case.title == "Kafka" else "warning"), (
         "only Kafka must be broken, because its missing broker still leads two partitions"
     )
 

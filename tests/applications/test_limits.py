@@ -93,7 +93,7 @@ def test_status_recovers_when_the_hostile_znode_is_repaired(parsed_sizes: list[i
     put_znode(tree, path, Znode(data=HEALTHY_PARTITION))
     detector.on_changes([Change(1, 0.0, "data", path)])
     detector.refresh(0.0)
-    assert get_group(detector, "/k").state == "ok"
+    assert get_group(detector, "/k").state == "healthy"
 
 
 def test_members_share_one_decoding_budget(parsed_sizes: list[int]) -> None:
@@ -124,7 +124,7 @@ def test_topic_is_parsed_once_for_all_its_partitions(parsed_sizes: list[int]) ->
     for topic in range(8):
         znodes[f"{TOPIC}{topic}"] = gzip.compress(to_json(partitions={}, padding=" " * (100_000 + topic)))
         znodes |= {f"{TOPIC}{topic}/partitions/{number}/state": HEALTHY_PARTITION for number in range(20)}
-    assert get_group(run_detector(build_kafka(znodes)), "/k").state == "ok"
+    assert get_group(run_detector(build_kafka(znodes)), "/k").state == "healthy"
     assert sum(size > 100 for size in parsed_sizes) == 8
 
 
@@ -248,7 +248,7 @@ def test_expensive_work_is_spread_over_refreshes_and_completes(applications: int
     slow = SlowApplications(applications, znodes)
     assert slow.refresh() <= budget.RESCAN_SLICE_MS + slow.STEP_MS
     assert max(slow.refresh() for _ in range(100)) <= budget.MAX_SLICE_MS + slow.STEP_MS
-    assert slow.list_states() == {"ok"}
+    assert slow.list_states() == {"healthy"}
 
 
 def test_frequent_refreshes_share_one_budget_and_serve_cheap_applications_first() -> None:
@@ -274,12 +274,12 @@ def test_deferred_application_is_not_reported_as_healthy() -> None:
         slow.refresh()
     slow.touch_all()
     slow.refresh()
-    assert slow.list_states() == {"ok"}
+    assert slow.list_states() == {"healthy"}
     slow.refresh(after_ms=MAX_DEFERRAL_MS)
-    assert slow.list_states() == {"ok", "unknown"}
+    assert slow.list_states() == {"healthy", "unknown"}
     for _ in range(30):
         slow.refresh()
-    assert slow.list_states() == {"ok"}
+    assert slow.list_states() == {"healthy"}
 
 
 SOLR_STATE = to_json(c={"shards": {"s": {"replicas": {"r": {"node_name": "n", "state": "active", "leader": "true"}}}}})
@@ -301,7 +301,7 @@ def test_unreadable_znode_makes_the_status_unknown_rather_than_healthy_or_broken
         ("/s/collections/c/state.json", 0, SOLR_STATE),
     )
     detector = run_detector(tree)
-    assert get_group(detector, path[:2]).state == "ok"
+    assert get_group(detector, path[:2]).state == "healthy"
     removed = tree.apply({f"{path}/{name}": None for name in tree.names(path)} | {path: Znode(is_unreadable=True)})
     detector.on_changes(Change(1, 0.0, "acl" if change.new else "deleted", change.path) for change in removed)
     detector.refresh(0.0)

@@ -42,11 +42,11 @@ def evaluate(state: bytes, *replica_states: str) -> Group:
 
 @pytest.mark.parametrize(
     ("leader", "shard_state", "expected"),
-    [("a", "active", "attention"), ("b", "active", "broken"), ("", "active", "broken"), ("", "inactive", "attention")],
+    [("a", "active", "warning"), ("b", "active", "critical"), ("", "active", "critical"), ("", "inactive", "warning")],
 )
 def test_active_shard_without_a_live_leader_is_critical(leader: str, shard_state: str, expected: str) -> None:
     group = evaluate(make_state(leader, shard_state))
-    assert (group.state, group.critical) == (expected, [NO_LEADER] if expected == "broken" else [])
+    assert (group.state, NO_LEADER in group.problems) == (expected, expected == "critical")
 
 
 @pytest.mark.parametrize(

@@ -109,7 +109,7 @@ async def test_partition_whose_leader_is_offline_has_no_leader() -> None:
     assert await cluster.list_partitions(filter="status:no-leader") == ["t9-1"]
     cluster.delete("/k/brokers/ids/12")
     assert await cluster.list_partitions(filter="status:no-leader") == ["t9-1", "t10-2"]
-    assert cluster.group.critical == ["2 partitions have no leader."]
+    assert cluster.group.problems[0] == "2 partitions have no leader."
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,7 @@ def test_truncation_keeps_groups_that_need_attention(monkeypatch: pytest.MonkeyP
     assert isinstance(complete, Groups) and (len(complete.groups), complete.omitted_count) == (31, 0)
     monkeypatch.setattr(groups_topic, "MAX_TOPIC_BYTES", len(msgspec.json.encode(complete)) // 3)
     truncated = cluster.value("groups")
-    assert "/zz" in truncated.groups and truncated.groups["/zz"].state == "attention"
+    assert "/zz" in truncated.groups and truncated.groups["/zz"].state == "warning"
     assert truncated.omitted_count == 31 - len(truncated.groups) > 15
     assert truncated.leader_history.keys() <= truncated.groups.keys()
     assert len(msgspec.json.encode(truncated)) <= groups_topic.MAX_TOPIC_BYTES + 100

@@ -155,7 +155,7 @@ def test_member_is_missing_until_a_member_with_the_same_name_joins() -> None:
     assert get_missing(cluster) == [("pg1", 1_000)]
     group = cluster.value("groups").groups[DB]
     assert (group.state, group.message, group.problems) == (
-        "attention",
+        "warning",
         "pg2 is the primary. pg1 is missing.",
         ["pg1 is missing."],
     )

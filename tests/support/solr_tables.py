@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-STATES = {"GREEN": "ok", "YELLOW": "attention", "ORANGE": "attention", "RED": "broken"}
+STATES = {"GREEN": "healthy", "YELLOW": "warning", "ORANGE": "warning", "RED": "critical"}
 
 # The columns of each table that the tests compare.
 COLUMNS = {
@@ -37,7 +37,9 @@ def list_expected_rows(cluster: Mapping[str, Any], *, has_crashed: bool) -> dict
                 leader = node if is_leader else leader
                 active_count += is_active
                 details = (node, replica["state"], "leader" if is_leader else None, replica["type"], replica["core"])
-                tables["replicas"].add(("ok" if is_active else "attention", name, shard_name, replica_name, *details))
+                tables["replicas"].add(
+                    ("healthy" if is_active else "warning", name, shard_name, replica_name, *details)
+                )
             health = derive_health(shard) if has_crashed else shard["health"]
             shard_healths.append(health)
             counts = (len(shard["replicas"]), active_count)

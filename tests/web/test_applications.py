@@ -24,13 +24,13 @@ ORDERS = Group(
     leader_session="0x1",
     role="primary",
     name="orders-db",
-    state="attention",
+    state="warning",
     message="pg1 is the primary. pg2 lags by 3 GB.",
     problems=["pg2 lags by 3 GB."],
     missing=[MissingMember("pg3")],
 )
 LEADERLESS = Group(
-    "/election", "election", "Curator LeaderLatch", [], name="election", state="broken", message="There is no leader."
+    "/election", "election", "Curator LeaderLatch", [], name="election", state="critical", message="There is no leader."
 )
 HIVE = Group(
     "/hive",
@@ -38,7 +38,7 @@ HIVE = Group(
     "HiveServer2",
     [Member("/hive/h1", "0x3", label="h1")],
     name="hive",
-    state="ok",
+    state="healthy",
     message="1 member.",
 )
 UNRECOGNIZED = Group(
@@ -65,7 +65,7 @@ async def test_applications_are_listed_with_leader_names(viewer: SignedInUser, h
         "path": PATRONI_PATH,
         "leader": "pg1",
         "members": ["pg1", "pg2"],
-        "state": "attention",
+        "state": "warning",
         "message": "pg1 is the primary. pg2 lags by 3 GB.",
         "problems": ["pg2 lags by 3 GB."],
         "missing": ["pg3"],
@@ -73,7 +73,7 @@ async def test_applications_are_listed_with_leader_names(viewer: SignedInUser, h
         "has_tables": False,
     }
     assert leaderless["since"] is hive["since"] is None
-    assert (leaderless["leader"], leaderless["members"], leaderless["state"]) == ("", [], "broken")
+    assert (leaderless["leader"], leaderless["members"], leaderless["state"]) == ("", [], "critical")
     assert (hive["leader"], hive["members"]) == ("", ["h1"])
 
 
@@ -95,8 +95,8 @@ def test_metrics_report_state_and_leader() -> None:
         (item.labels["path"], item.labels["state"]): item.value
         for item in families["zooscope_application_state"].samples
     }
-    assert states[PATRONI_PATH, "attention"] == states["/election", "broken"] == states["/hive", "ok"] == 1
-    assert states[PATRONI_PATH, "ok"] == 0 and len(states) == 3 * 4
+    assert states[PATRONI_PATH, "warning"] == states["/election", "critical"] == states["/hive", "healthy"] == 1
+    assert states[PATRONI_PATH, "healthy"] == 0 and len(states) == 3 * 4
     leaders = {
         item.labels["path"]: (item.labels["leader"], item.value)
         for item in families["zooscope_application_leader"].samples

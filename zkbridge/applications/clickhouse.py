@@ -94,20 +94,22 @@ def _list_rows(root: ZnodeView, replicas: ZnodeView) -> Iterator[Row]:
         if replica.is_unreadable:
             row = REPLICAS.make_unknown_row(replica.path, table, name)
         elif replica["is_active"]:
-            row = REPLICAS.make_row(replica.path, "ok", "Active", *values)
+            row = REPLICAS.make_row(replica.path, "healthy", "Active", *values)
         else:
-            row = REPLICAS.make_row(replica.path, "attention", "Not active", *values)
+            row = REPLICAS.make_row(replica.path, "warning", "Not active", *values)
         states[row.state] += 1
         if queue_size is not None:
             queue_sizes.append(queue_size)
         yield row
-    totals = (table, states.total(), states["ok"], max(queue_sizes, default=None))
-    if states["attention"]:
-        yield SHARDS.make_row(replicas.path, "attention", "Degraded" if states["ok"] else "No active replica", *totals)
+    totals = (table, states.total(), states["healthy"], max(queue_sizes, default=None))
+    if states["warning"]:
+        yield SHARDS.make_row(
+            replicas.path, "warning", "Degraded" if states["healthy"] else "No active replica", *totals
+        )
     elif states["unknown"]:
         yield SHARDS.make_unknown_row(replicas.path, table, states.total())
     elif states:
-        yield SHARDS.make_row(replicas.path, "ok", "Healthy", *totals)
+        yield SHARDS.make_row(replicas.path, "healthy", "Healthy", *totals)
 
 
 def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:

@@ -274,8 +274,7 @@ class ApplicationStatus(NamedTuple):
     expected_members: Iterable[str] = ()
     # A sentence that explains why no member could take over from the leader, or ''.
     no_failover: str = ""
-    # A sentence for each problem that makes data unavailable. Any entry marks the application as broken and fires an
-    # alert.
+    # A sentence for each problem that makes data unavailable. These are critical, and the others are warnings.
     critical: Sequence[str] = ()
 
 

@@ -49,7 +49,8 @@ from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.text import capitalize_name, format_count, format_list, sanitize_name
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.groups import Group, GroupHealth, Groups, Member, MissingMember
+from zkbridge.protocol.groups import Group, Groups, Member, MissingMember
+from zkbridge.protocol.problems import HealthStatus
 from zkbridge.protocol.znodes import Change, get_sequence_number
 
 MAX_MEMBERS = 1_000
@@ -439,7 +440,7 @@ class ApplicationDetector:
             return
         previous.setdefault(path, group)
         self._dirty.add(path)
-        state = "unknown" if group.state == "ok" else group.state
+        state = "unknown" if group.state == "healthy" else group.state
         message = sanitize_name(" ".join([_DEFERRED_MESSAGE, *group.problems]), _MAX_SENTENCE_CHARS * 2)
         self._groups[path] = msgspec.structs.replace(
             group, state=state, message=message, subject="", description=_DEFERRED_MESSAGE, incomplete=True
@@ -673,7 +674,6 @@ class ApplicationDetector:
         has_all_members = not context.is_truncated and not self._is_denied(path, declaration, may_hold_members=True)
         if is_counting or not has_all_members:
             status = status._replace(message="", problems=(), critical=(), expected_members=())
-        status = status._replace(problems=[*status.critical, *status.problems])
         absent = {*status.expected_members} - {member.label for member in members}
         if declaration.is_nested:  # A session can own several znodes in the application.
             by_session: dict[str, Member] = {}
@@ -704,23 +704,22 @@ class ApplicationDetector:
             line=declaration.is_ordered,
             role=declaration.role or ("holder" if declaration.kind == "lock" else ""),
             name=sanitize_name(status.name or _default_name(path) or declaration.title),
-            problems=[sanitize_name(problem, _MAX_SENTENCE_CHARS) for problem in status.problems[:_MAX_PROBLEMS]],
             next=successors[0].path if len(successors) == 1 else "",
             no_failover=sanitize_name(status.no_failover, _MAX_SENTENCE_CHARS),
             stable_names=declaration.stable_names,
             missing=[MissingMember(sanitize_name(name)) for name in sorted(absent)[:MAX_MEMBERS]],
-            critical=[sanitize_name(problem, _MAX_SENTENCE_CHARS) for problem in status.critical[:_MAX_PROBLEMS]],
             has_tables=bool(declaration.tables),
         )
         incomplete_reason = self._explain_incomplete(path, declaration, context)
-        health, description = assess_health(
+        health, description, problems = assess_health(
             declaration, status, leader, members, successors, incomplete_reason, has_all_members=has_all_members
         )
         subject = capitalize_name(leader.display_name) if leader is not None else ""
-        message = " ".join(filter(None, [subject, description, *status.problems]))
+        message = " ".join(filter(None, [subject, description, *problems]))
         return msgspec.structs.replace(
             group,
             state=health,
+            problems=[sanitize_name(problem, _MAX_SENTENCE_CHARS) for problem in problems[:_MAX_PROBLEMS]],
             message=sanitize_name(message, _MAX_SENTENCE_CHARS * 2),
             subject=subject,
             description=sanitize_name(description, _MAX_SENTENCE_CHARS * 2),
@@ -930,29 +929,32 @@ def assess_health(
     incomplete_reason: str,
     *,
     has_all_members: bool,
-) -> tuple[GroupHealth, str]:
-    """Return an application's health and `Group.description`. ``incomplete_reason`` is '' for a complete status."""
+) -> tuple[HealthStatus, str, list[str]]:
+    """Return an application's state, description and problems. ``incomplete_reason`` is '' for a complete status."""
     if leader is None and not has_all_members:
-        return "unknown", incomplete_reason
-    needs_leader = declaration.kind == "election" and bool(members or declaration.anchors)
+        return "unknown", incomplete_reason, []
+    is_empty = not members and declaration.kind != "lock"
+    critical = list(status.critical)
+    message = ""
     if leader is not None:
         message = _describe_leader(declaration, successors)
-    elif needs_leader:
-        message = f"There is no {declaration.role or 'leader'}."
+    elif declaration.kind == "election" and (members or declaration.anchors):
+        critical.insert(0, f"There is no {declaration.role or 'leader'}.")
+    elif is_empty and (declaration.anchors or declaration.kind == "registry"):
+        critical.insert(0, "There are no members.")
     elif not members:
         message = "There are no members."
-    else:
-        message = "" if status.message else format_count(len(members), "member") + "."
-    is_empty = not members and declaration.kind != "lock"
-    needs_members = bool(declaration.anchors) or declaration.kind == "registry"
-    health: GroupHealth = "ok"
-    if status.critical or (needs_leader and leader is None) or (needs_members and is_empty):
-        health = "broken"
+    elif not status.message:
+        message = format_count(len(members), "member") + "."
+    health: HealthStatus = "healthy"
+    if critical:
+        health = "critical"
     elif status.problems:
-        health = "attention"
+        health = "warning"
     elif incomplete_reason or is_empty:
         health = "unknown"
-    return health, " ".join(filter(None, [message, incomplete_reason or status.message]))
+    description = " ".join(filter(None, [message, incomplete_reason or status.message]))
+    return health, description, [*critical, *status.problems]
 
 
 def _describe_leader(declaration: Declaration, successors: list[Member]) -> str:

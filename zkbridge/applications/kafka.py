@@ -11,7 +11,7 @@ from zkbridge.applications.declarations import ApplicationStatus, Declaration, Z
 from zkbridge.applications.tables import Row, Table
 from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.application_tables import TableColumn
-from zkbridge.protocol.groups import GroupHealth
+from zkbridge.protocol.problems import HealthStatus
 
 _KAFKA_CHILDREN = """admin brokers cluster config consumers controller controller_epoch delegation_token feature
 isr_change_notification kafka-acl kafka-acl-changes kafka-acl-extended kafka-acl-extended-changes
@@ -117,10 +117,10 @@ def _find_blocked_deletions(root: ZnodeView, brokers: set[str]) -> list[str]:
     return problems
 
 
-def _describe(*, is_leaderless: bool, is_under_replicated: bool) -> tuple[GroupHealth, str]:
+def _describe(*, is_leaderless: bool, is_under_replicated: bool) -> tuple[HealthStatus, str]:
     if is_leaderless:
-        return "broken", "No leader, under-replicated" if is_under_replicated else "No leader"
-    return ("attention", "Under-replicated") if is_under_replicated else ("ok", "In sync")
+        return "critical", "No leader, under-replicated" if is_under_replicated else "No leader"
+    return ("warning", "Under-replicated") if is_under_replicated else ("healthy", "In sync")
 
 
 def _list_rows(root: ZnodeView, topic: ZnodeView) -> Iterator[Row]:
@@ -173,9 +173,9 @@ def _list_rows(root: ZnodeView, topic: ZnodeView) -> Iterator[Row]:
         is_leaderless=counts["leaderless"] > 0, is_under_replicated=counts["under_replicated"] > 0
     )
     if root["admin/delete_topics"][topic_name] and _find_offline_brokers(document, is_online):
-        status = "Deletion blocked" if health == "ok" else f"{status}, deletion blocked"
-        health = "broken" if health == "broken" else "attention"
-    elif health == "ok" and (counts["unknown"] or not counts["all"]):
+        status = "Deletion blocked" if health == "healthy" else f"{status}, deletion blocked"
+        health = "critical" if health == "critical" else "warning"
+    elif health == "healthy" and (counts["unknown"] or not counts["all"]):
         health, status = "unknown", "Unknown"
     totals = (counts["all"], replication_factor, counts["leaderless"], counts["under_replicated"])
     yield TOPICS.make_row(topic.path, health, status, topic_name, *totals)

@@ -110,7 +110,7 @@ def _list_rows(root: ZnodeView, members: ZnodeView) -> Iterator[Row]:
         host = str(document.get("conn_url", "")).rpartition("@")[2].rpartition("//")[2].partition("/")[0]
         yield MEMBERS.make_row(
             member.znode.path,
-            "attention" if member.problems else "ok",
+            "warning" if member.problems else "healthy",
             ", ".join(member.problems).capitalize() or "Healthy",
             *(name, role, document.get("replication_state") or document.get("state"), host or None),
             *(member.timeline, member.lag_bytes),

@@ -153,7 +153,7 @@ class RowCache:
     def select(self, query: RowQuery, missing_members: Iterable[str] = ()) -> Steps[Selection]:
         """Filter and sort one table."""
         member_rows = tuple(
-            table.make_row(self._root_path, "attention", "Missing", name)
+            table.make_row(self._root_path, "warning", "Missing", name)
             for name in missing_members
             for table in self.declaration.tables
             if table.lists_members

@@ -18,7 +18,7 @@ from zkbridge.applications.declarations import ApplicationStatus, Declaration, Z
 from zkbridge.applications.tables import STATES_BY_SEVERITY, Row, Table, make_sort_key
 from zkbridge.model.text import format_count
 from zkbridge.protocol.application_tables import TableColumn
-from zkbridge.protocol.groups import GroupHealth
+from zkbridge.protocol.problems import HealthStatus
 
 _SOLR_CHILDREN = """aliases.json autoscaling autoscaling.json clusterprops.json clusterstate.json collections configs
 live_nodes node_roles overseer overseer_elect packages.json security.json solr.xml"""
@@ -28,7 +28,7 @@ _PER_REPLICA_STATE = re.compile(r"([^:]+):(\d{1,10}):([A-Z])(:L)?")
 _STATES_BY_CODE = {"A": "active", "D": "down", "R": "recovering", "F": "recovery_failed"}
 
 _HEALTH_BY_SEVERITY = ("RED", "ORANGE", "YELLOW", "GREEN")
-_STATUS_LABELS: dict[GroupHealth, str] = {"broken": "No leader", "attention": "Degraded", "ok": "Healthy"}
+_STATUS_LABELS: dict[HealthStatus, str] = {"critical": "No leader", "warning": "Degraded", "healthy": "Healthy"}
 
 COLLECTIONS = Table(
     "collections",
@@ -172,7 +172,7 @@ def _list_rows(root: ZnodeView, collection: ZnodeView) -> Iterator[Row]:
         return
     is_live = cache(lambda node: root["live_nodes"][node].is_live)
     ratings = set()
-    shard_states: Counter[GroupHealth] = Counter()
+    shard_states: Counter[HealthStatus] = Counter()
     total_active = 0
     for shard in sorted(shards, key=lambda shard: make_sort_key(shard.name)):
         leader = None
@@ -187,16 +187,16 @@ def _list_rows(root: ZnodeView, collection: ZnodeView) -> Iterator[Row]:
                 inactive_hosts.append(host)
             yield REPLICAS.make_row(
                 path,
-                "ok" if state == "active" else "attention",
+                "healthy" if state == "active" else "warning",
                 state.replace("_", " ").capitalize() if is_live(replica.node) else "Node not live",
                 *(collection.name, shard.name, replica.name, host, state),
                 *("leader" if is_leader else None, replica.type, replica.core),
             )
         active_count = len(shard.replicas) - len(inactive_hosts)
         rating = _rate_shard(active_count, len(shard.replicas), has_leader=leader is not None)
-        health: GroupHealth = "attention" if inactive_hosts else "ok"
+        health: HealthStatus = "warning" if inactive_hosts else "healthy"
         if leader is None and shard.needs_leader:
-            health = "broken"
+            health = "critical"
         ratings.add(rating)
         shard_states[health] += 1
         total_active += active_count
@@ -207,14 +207,14 @@ def _list_rows(root: ZnodeView, collection: ZnodeView) -> Iterator[Row]:
             *(collection.name, shard.name, rating, shard.state, leader, len(shard.replicas), active_count),
             ", ".join(dict.fromkeys(inactive_hosts)) or None,
         )
-    health = min(shard_states, key=STATES_BY_SEVERITY.index, default="ok")
+    health = min(shard_states, key=STATES_BY_SEVERITY.index, default="healthy")
     yield COLLECTIONS.make_row(
         path,
         health,
         _STATUS_LABELS[health],
         collection.name,
         min(ratings, key=_HEALTH_BY_SEVERITY.index, default=None),
-        *(len(shards), shard_states["broken"], sum(len(shard.replicas) for shard in shards), total_active),
+        *(len(shards), shard_states["critical"], sum(len(shard.replicas) for shard in shards), total_active),
     )
 
 

@@ -12,7 +12,7 @@ import msgspec
 from zkbridge.model.text import sanitize_name
 from zkbridge.protocol.application_tables import STATUS_COLUMN, TableColumn
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.groups import GroupHealth
+from zkbridge.protocol.problems import HealthStatus
 
 T = TypeVar("T")
 
@@ -21,7 +21,7 @@ Steps = Generator[None, None, T]
 
 Cell = str | int | None
 
-STATES_BY_SEVERITY: tuple[GroupHealth, ...] = ("broken", "attention", "unknown", "ok")
+STATES_BY_SEVERITY: tuple[HealthStatus, ...] = ("critical", "warning", "unknown", "healthy")
 
 MAX_CELL_CHARS = 200
 _MAX_SAFE_INTEGER = 2**53 - 1  # JavaScript rounds larger numbers.
@@ -43,7 +43,7 @@ class Table(msgspec.Struct, frozen=True, eq=False):
     # Whether the first column lists the application's members. If so, a row is added for each member that is missing.
     lists_members: bool = False
 
-    def make_row(self, path: Path, state: GroupHealth, status: str, *values: object) -> Row:
+    def make_row(self, path: Path, state: HealthStatus, status: str, *values: object) -> Row:
         """Build a row from ``values``, given in column order. Omitted values and invalid numbers become None."""
         if state not in STATES_BY_SEVERITY or len(values) > len(self.columns):
             raise ValueError(f"A row of the table {self.id!r} has an invalid state or too many values.")
@@ -67,7 +67,7 @@ class Table(msgspec.Struct, frozen=True, eq=False):
 class Row(msgspec.Struct, frozen=True, gc=False):
     table: Table
     path: Path
-    state: GroupHealth
+    state: HealthStatus
     status: str
     cells: tuple[Cell, ...]
 
@@ -95,8 +95,8 @@ def select_rows(rows: Sequence[Row], query: RowQuery) -> Steps[list[Row]]:
     """Filter and sort the rows of one table. Ties are broken by severity, and then by the original order."""
     predicates = [_compile_term(term, query.table) for term in set(query.filter.lower().split())]
     if query.problems:
-        predicates.append(lambda row: row.state != "ok")
-    rows_by_state: dict[GroupHealth, list[Row]] = {state: [] for state in STATES_BY_SEVERITY}
+        predicates.append(lambda row: row.state != "healthy")
+    rows_by_state: dict[HealthStatus, list[Row]] = {state: [] for state in STATES_BY_SEVERITY}
     for chunk in split_into_steps(rows):
         matches = chunk
         for predicate in predicates:

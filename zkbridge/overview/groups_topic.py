@@ -8,14 +8,15 @@ from itertools import islice
 import msgspec
 
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.groups import Group, GroupHealth, Groups, Leadership
+from zkbridge.protocol.groups import Group, Groups, Leadership
+from zkbridge.protocol.problems import HealthStatus
 
 # A browser takes about a second to parse this much JSON.
 MAX_TOPIC_BYTES = 8_000_000
 
 _MAX_GROUPS = 10_000
 
-_STATE_PRIORITY: tuple[GroupHealth, ...] = ("broken", "attention", "unknown", "ok")
+_STATE_PRIORITY: tuple[HealthStatus, ...] = ("critical", "warning", "unknown", "healthy")
 
 
 def truncate_groups(groups: Mapping[Path, Group], leader_history: Mapping[Path, list[Leadership]]) -> Groups:

@@ -192,7 +192,7 @@ class AbsenceTracker:
             group,
             missing=absent_members,
             sources=sources,
-            state="attention" if group.state in ("ok", "unknown") else group.state,
+            state="warning" if group.state in ("healthy", "unknown") else group.state,
             message=f"{group.message} {message}".strip(),
             problems=[*group.problems, message],
         )

@@ -285,7 +285,7 @@ class SummaryBuilder:
         applications = [
             application for group in groups if (application := self._correlator.get_application(group)) is not None
         ]
-        if age_ms <= LEADERLESS_HEADLINE_MS and any(application.state == "broken" for application in applications):
+        if age_ms <= LEADERLESS_HEADLINE_MS and any(application.state == "critical" for application in applications):
             return 3
         if self._correlator.is_detailed or age_ms > SETTLE_MS:
             return 0
@@ -955,7 +955,9 @@ class SummaryBuilder:
 
     def _is_leaderless(self, group: Group) -> bool:
         """Return whether the group is an application that requires a leader and has none."""
-        return group.state == "broken" and not group.leader and self._correlator.get_application(group.path) is not None
+        return (
+            group.state == "critical" and not group.leader and self._correlator.get_application(group.path) is not None
+        )
 
     def _add_vacancy(self, sentence: Sentence, group: Group) -> None:
         """State that a group has no leader, using the application's own term for the role."""

@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 from msgspec import Meta
 
 from zkbridge.protocol.base import Message, Ms, Path, Request
-from zkbridge.protocol.groups import GroupHealth
+from zkbridge.protocol.problems import HealthStatus
 
 DEFAULT_PAGE_ROWS = 50
 MAX_PAGE_ROWS = 1_000
@@ -50,7 +50,7 @@ class TableColumn(Message, frozen=True):
 class TableRow(Message, frozen=True):
     path: Path
     """The znode that the row is derived from."""
-    state: GroupHealth
+    state: HealthStatus
     status: str
     """The state in the application's terms, such as "Under-replicated"."""
     cells: dict[str, str | int]

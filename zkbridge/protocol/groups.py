@@ -12,17 +12,10 @@ from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Sources
 from zkbridge.protocol.ensemble import LinkFault
+from zkbridge.protocol.problems import HealthStatus
 
 GroupKind = Literal["", "election", "lock", "membership", "registry"]
 """The type of a group. Empty if the group has ephemeral znodes but its layout is not recognized."""
-
-GroupHealth = Literal["ok", "attention", "broken", "unknown"]
-"""The health of a group.
-
-``broken`` means that a required leader is missing or that data is unavailable. ``unknown`` means that there is too
-little information to call the group healthy.
-"""
-
 
 # Longer znode names, such as Curator's "_c_<UUID>-latch-0000000001", are not shown as member names.
 _MAX_READABLE_NAME_LENGTH = 24
@@ -97,7 +90,8 @@ class Group(Message, frozen=True):
     """The application's term for its leader, such as "primary", "controller" or "holder". Can be empty."""
     name: str = ""
     """The group's name in the application's own configuration, such as the name of a database cluster."""
-    state: GroupHealth = "unknown"
+    state: HealthStatus = "unknown"
+    """The severity of ``problems``. Without any, ``unknown`` means that there is too little data to rule them out."""
     message: str = ""
     """A plain-text summary of the state. It joins ``subject``, ``description`` and ``problems``, up to a size limit."""
     subject: str = ""
@@ -105,9 +99,7 @@ class Group(Message, frozen=True):
     description: str = ""
     """The part of ``message`` between ``subject`` and ``problems``."""
     problems: list[str] = []
-    """One sentence per problem."""
-    critical: list[str] = []
-    """The entries of ``problems`` that make data unavailable, such as shards without a leader."""
+    """What is wrong, in sentences, the most severe first. The ``application`` check reports them as one problem."""
     next: Path = ""
     """The path of the member that would become the next leader, if that is known."""
     no_failover: str = ""

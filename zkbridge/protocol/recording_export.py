@@ -110,7 +110,7 @@ FIELDS: dict[type[Message], str] = {
     groups.Groups: "groups leader_history omitted_count",
     groups.Group: (
         "path kind layout members leader leader_session since certain reason line role name state message subject "
-        "description problems critical next no_failover stable_names missing failed incomplete"
+        "description problems next no_failover stable_names missing failed incomplete"
     ),
     groups.Member: "path session number label shares note",
     groups.MissingMember: "name since",
@@ -311,7 +311,7 @@ class TopicExporter:
     def _export_group(self, group: Json) -> bool:
         # The group's details could name or count any znode below it, so also remove them if such a znode is excluded.
         if not self._has_allowed_sources(group) or self._scope.excludes_descendant_of(group["path"]):
-            _remove(group, "message", "subject", "description", "problems", "critical")
+            _remove(group, "message", "subject", "description", "problems")
             _remove(group, "state", "no_failover", "missing", "next")
             group["name"] = group["path"].rpartition("/")[2] or "/"
             group["members"] = [_remove(dict(member), "label", "note") for member in group["members"]]

@@ -21,7 +21,7 @@ export function application(path: string, { memberNames, leaderName, ...override
     kind: leader ? "election" : "registry",
     members,
     name: path.slice(path.lastIndexOf("/") + 1),
-    state: "ok",
+    state: "healthy",
     description: "",
     ...(leader ? { leader: leader.path, leader_session: leader.session! } : {}),
     ...overrides,

@@ -46,7 +46,7 @@ export function hundredApplications(): Groups {
     leader: "",
     leader_session: "",
     subject: "",
-    state: "broken",
+    state: "critical",
     description: "There is no leader.",
   };
   leaderless.history = leaderHistory({ leader: "node-3", hoursAgo: 20 }, { leader: NO_LEADER, hoursAgo: 0.02 });

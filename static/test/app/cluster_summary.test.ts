@@ -46,9 +46,9 @@ it("summarizes the applications of a production cluster, and opens one on a clic
     members: [],
   });
   const applications = [
-    application("/service/orders-db", "broken"),
-    application("/service/billing-db", "attention"),
-    ...Array.from({ length: 6 }, (_, index) => application(`/service/healthy-${index}`, "ok")),
+    application("/service/orders-db", "critical"),
+    application("/service/billing-db", "warning"),
+    ...Array.from({ length: 6 }, (_, index) => application(`/service/healthy-${index}`, "healthy")),
   ];
   const productionView = sample("systems-9");
   const commands: Command[] = [];

@@ -241,6 +241,6 @@ async def test_status_follows_the_acl_of_kafka_topics(stack: Stack, clients: lis
 
         await page.until("the status is incomplete", lambda: has_state("unknown"))
         client.set_acls("/acl/brokers/topics", OPEN_ACL_UNSAFE)
-        await page.until("the status is healthy", lambda: has_state("ok"))
+        await page.until("the status is healthy", lambda: has_state("healthy"))
         client.set_acls("/acl/brokers/topics", BOB_ONLY_ACL)
         await page.until("the status is incomplete again", lambda: has_state("unknown"))

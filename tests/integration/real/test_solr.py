@@ -172,27 +172,27 @@ async def test_status_matches_clusterstatus(ensemble: RunningEnsemble, stack: St
     with Stack(ensemble.hosts + CHROOT) as chrooted_stack:
         async with LiveClient(stack, "groups", "alerts") as page, LiveClient(chrooted_stack, "groups") as chrooted_page:
             pages = {CHROOT: page, "/live_nodes": chrooted_page}
-            first_overseer = (await _wait_for_agreement(solr, pages, "ok")).overseer
+            first_overseer = (await _wait_for_agreement(solr, pages, "healthy")).overseer
             assert list(chrooted_page.values["groups"]["groups"]) == ["/live_nodes"]
             await assert_no_critical_findings(stack)
 
             await asyncio.to_thread(solr.stop, first_overseer)
-            assert (await _wait_for_agreement(solr, pages, "attention")).inactive_replicas == 4
+            assert (await _wait_for_agreement(solr, pages, "warning")).inactive_replicas == 4
             assert [member["name"] for member in page.values["groups"]["groups"][CHROOT]["missing"]] == [first_overseer]
 
             await asyncio.to_thread(solr.start, first_overseer)
-            overseer = (await _wait_for_agreement(solr, pages, "ok")).overseer
+            overseer = (await _wait_for_agreement(solr, pages, "healthy")).overseer
 
             for name, per_replica_state in (("single", "false"), ("single-prs", "true")):
                 placement = {"createNodeSet": f"{overseer}_solr", "perReplicaState": per_replica_state}
                 await asyncio.to_thread(solr.create_collection, name, replicationFactor=1, **placement)
-            await _wait_for_agreement(solr, pages, "ok")
+            await _wait_for_agreement(solr, pages, "healthy")
             await asyncio.to_thread(solr.stop, overseer)
-            await _wait_for_agreement(solr, pages, "broken", leaderless_shards=4)
+            await _wait_for_agreement(solr, pages, "critical", leaderless_shards=4)
 
             await asyncio.to_thread(solr.start, overseer)
-            await _wait_for_agreement(solr, pages, "ok")
+            await _wait_for_agreement(solr, pages, "healthy")
             await page.until("the alert is resolved", lambda: not _list_alerts(page, "application"))
             await asyncio.to_thread(solr.kill, overseer)
-            await _wait_for_agreement(solr, pages, "broken", leaderless_shards=4)
+            await _wait_for_agreement(solr, pages, "critical", leaderless_shards=4)
             await page.until("the alert fires", lambda: _list_alerts(page, "application") == ["critical"], 30)

@@ -20,7 +20,7 @@ export function getApplicationState(group: Pick<Group, "state">): ApplicationSta
 }
 
 export function needsAttention(group: Group): boolean {
-  return group.state === "attention" || group.state === "broken";
+  return group.state === "warning" || group.state === "critical";
 }
 
 /** Returns whether the applications' states are current. Without a connection or a quorum, they may be outdated. */
@@ -59,7 +59,7 @@ export function formatApplicationSummary(view: ViewState, groups: readonly Group
   if (!areStatesCurrent(view)) return `${count}, as of ${formatTimeOfDay(view.connection.since)}.`;
   const unhealthyCount = recognized.filter(needsAttention).length;
   if (unhealthyCount > 0) return `${count}, ${unhealthyCount} ${unhealthyCount === 1 ? "needs" : "need"} attention.`;
-  const areAllHealthy = !isTruncated && recognized.length > 0 && recognized.every(({ state }) => state === "ok");
+  const areAllHealthy = !isTruncated && recognized.length > 0 && recognized.every(({ state }) => state === "healthy");
   if (!areAllHealthy) return `${count}.`;
   return `${count}, ${recognized.length === 1 ? "" : "all "}healthy.`;
 }

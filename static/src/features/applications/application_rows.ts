@@ -14,7 +14,7 @@ import {
 /** If a layout has more than this many applications without problems, they collapse into a single row. */
 const MAX_ROWS_PER_LAYOUT = 12;
 
-const STATE_ORDER: readonly ApplicationState[] = ["broken", "attention", "unknown", "ok"];
+const STATE_ORDER: readonly ApplicationState[] = ["critical", "warning", "unknown", "healthy"];
 
 /** A row for one application, for the collapsed applications of a layout, or in place of a row that was removed. */
 export type ApplicationRow = { key: string; name: string } & (

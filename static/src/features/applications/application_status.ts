@@ -7,9 +7,9 @@ import { type ApplicationState, areStatesCurrent, getApplicationState } from "./
 import "./application_status.css";
 
 const STATE_ICONS: Record<ApplicationState, { symbolId: string; label: string }> = {
-  ok: { symbolId: "s-ok", label: "Healthy" },
-  attention: { symbolId: "s-warn", label: "Degraded" },
-  broken: { symbolId: "s-bad", label: "Critical" },
+  healthy: { symbolId: "s-ok", label: "Healthy" },
+  warning: { symbolId: "s-warn", label: "Degraded" },
+  critical: { symbolId: "s-bad", label: "Critical" },
   unknown: { symbolId: "s-unknown", label: "Unknown" },
 };
 
@@ -32,7 +32,7 @@ export function renderState(view: ViewState, group: Group): TemplateResult {
 
 /** Renders only the problems if the application is degraded, and the whole status message otherwise. */
 export function renderProblemsOrStatus(group: Group): TemplateResult {
-  if (group.state !== "attention" || !group.problems?.length) return renderStatusMessage(group);
+  if (group.state !== "warning" || !group.problems?.length) return renderStatusMessage(group);
   return html`<b>${renderTruncatedSentence(group.problems.join(" "))}</b>`;
 }
 
@@ -45,6 +45,6 @@ export function renderStatusMessage(group: Group): TemplateResult {
     ? html`<b>${renderTruncatedSentence(group.subject)}</b> ${description}`
     : description;
   const problemsHtml = problems ? renderTruncatedSentence(problems) : nothing;
-  if (group.state === "broken") return html`<b class="is-critical">${summaryHtml} ${problemsHtml}</b>`;
+  if (group.state === "critical") return html`<b class="is-critical">${summaryHtml} ${problemsHtml}</b>`;
   return html`${summaryHtml} ${problems ? html`<b>${problemsHtml}</b>` : nothing}`;
 }

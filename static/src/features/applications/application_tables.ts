@@ -111,7 +111,7 @@ export class ApplicationTables extends AppComponent {
   private renderTab({ id, title, counts }: TableSummary, isOpen: boolean): TemplateResult {
     // `counts` has the number of rows in each state.
     const total = Object.values(counts).reduce((sum, count) => sum + count, 0);
-    const worstState = (["broken", "attention", "unknown"] as const).find((state) => counts[state]);
+    const worstState = (["critical", "warning", "unknown"] as const).find((state) => counts[state]);
     return html`<button data-table=${id} aria-pressed=${isOpen} @click=${() => this.params.openTable(id)}>
       ${worstState ? renderStateIcon(this.view, { state: worstState }) : nothing}${title}
       ${total ? html`<small>${formatCount(total)}</small>` : nothing}

@@ -76,7 +76,7 @@ export class RowRenderer {
     const toggle = () => this.options.onToggleLayout(name);
     const memberCount = groups.reduce((sum, { members }) => sum + members.length, 0);
     // While the connection is down, the states are outdated, so the row does not claim that they are healthy.
-    const areAllHealthy = areStatesCurrent(this.view) && groups.every((group) => group.state === "ok");
+    const areAllHealthy = areStatesCurrent(this.view) && groups.every((group) => group.state === "healthy");
     return html`<button class="application-row" tabindex=${tabIndex} aria-expanded=${isExpanded} @click=${toggle}>
       ${icon(isExpanded ? "i-down" : "i-right")}
       <span class="application-name">

@@ -51,7 +51,7 @@ describe("the application list", () => {
     const initialOrder = panel.texts(".application-name b");
     panel.find(".application-row").dispatchEvent(new Event("pointermove", { bubbles: true }));
     // A broken application would normally move up the list.
-    const groups = { ...GROUPS.groups, "/hbase": { ...GROUPS.groups["/hbase"]!, state: "broken" as const } };
+    const groups = { ...GROUPS.groups, "/hbase": { ...GROUPS.groups["/hbase"]!, state: "critical" as const } };
     await panel.setView({ groups: { ...GROUPS, groups } });
     expect(panel.texts(".application-name b")).toEqual(initialOrder);
     expect(panel.find(`${row("/hbase")} .state-icon`).getAttribute("aria-label")).toBe("Critical");

@@ -5,7 +5,7 @@ import type { Group } from "../../../src/live/protocol";
 
 /**
  * Returns an application whose `layout` (the recognized software) is HDFS, and whose only member is nn1. It is named
- * after the last segment of its path, and its state is "ok" by default.
+ * after the last segment of its path, and its state is "healthy" by default.
  */
 function hdfs(path: string, fields: Partial<Group> = {}): Group {
   return application(path, { layout: "HDFS", memberNames: ["nn1"], leaderName: "nn1", ...fields });
@@ -26,7 +26,7 @@ function getRowNames(groups: readonly Group[], { filter = "", expandedLayouts = 
 
 it("puts problems first and unrecognized layouts last", () => {
   const unrecognized: Group = { path: "/a/sync", kind: "", layout: "", members: [] };
-  const groups = [unrecognized, hdfs("/b"), hdfs("/c", { state: "attention" }), hdfs("/d", { state: "broken" })];
+  const groups = [unrecognized, hdfs("/b"), hdfs("/c", { state: "warning" }), hdfs("/d", { state: "critical" })];
   // An unrecognized application is named by its whole path.
   expect(getRowNames(groups)).toEqual(["d", "c", "b", "/a/sync"]);
 });
@@ -39,7 +39,7 @@ it("collapses many applications of one layout, except those that need attention"
   const lagging = application("/tables/lagging", {
     layout: "ClickHouse",
     memberNames: ["replica"],
-    state: "attention",
+    state: "warning",
   });
   const groups = [hdfs("/warehouse"), ...clickHouseTables(59), lagging];
   // The collapsed row takes the place of its first application, "t0", which sorts before "warehouse".
@@ -50,7 +50,7 @@ it("lists the applications of an expanded layout after its row", () => {
   const lagging = application("/tables/lagging", {
     layout: "ClickHouse",
     memberNames: ["replica"],
-    state: "attention",
+    state: "warning",
   });
   const groups = [hdfs("/warehouse"), ...clickHouseTables(59), lagging];
   const tableNames = Array.from({ length: 59 }, (_, index) => `t${index}`);
@@ -75,11 +75,11 @@ it("keeps the previous order, with a placeholder for a removed row", () => {
   const buildUnfilteredRows = (...groups: Group[]) => buildRows(groups, "", []);
   const before = buildUnfilteredRows(hdfs("/a"), hdfs("/b"), hdfs("/c"));
   // /b is removed and /d is added. /c is now broken, which would normally put it first.
-  const after = buildUnfilteredRows(hdfs("/a"), hdfs("/c", { state: "broken" }), hdfs("/d"));
+  const after = buildUnfilteredRows(hdfs("/a"), hdfs("/c", { state: "critical" }), hdfs("/d"));
   expect(keepRowOrder(after, before)).toMatchObject([
-    { name: "a", group: { state: "ok" } },
+    { name: "a", group: { state: "healthy" } },
     { name: "b", type: "removed" },
-    { name: "c", group: { state: "broken" } },
-    { name: "d", group: { state: "ok" } },
+    { name: "c", group: { state: "critical" } },
+    { name: "d", group: { state: "healthy" } },
   ]);
 });

@@ -17,13 +17,13 @@ const GROUP: Group = { path: "/db", kind: "election", layout: "Patroni", members
 /** The API's response with one page of a table. `matching` is the number of rows on all pages. */
 const ONE_ROW_RESPONSE: ApplicationTable = {
   table: "members",
-  tables: [{ id: "members", title: "Members", counts: { ok: 1 } }],
+  tables: [{ id: "members", title: "Members", counts: { healthy: 1 } }],
   columns: [
     { id: "member", title: "Member", key: true },
     { id: "timeline", title: "Timeline", type: "number" },
     { id: "lag", title: "Lag", type: "bytes" },
   ],
-  rows: [{ path: "/db/members/pg2", state: "ok", status: "Healthy", cells: { member: "pg2", lag: 2048 } }],
+  rows: [{ path: "/db/members/pg2", state: "healthy", status: "Healthy", cells: { member: "pg2", lag: 2048 } }],
   matching: 1,
 };
 

@@ -50,8 +50,8 @@ describe("the status banner", () => {
 // The banner shows the highest severity, the most urgent problem, and a count of the other problems.
 describe("the status banner with a finding and two applications that have problems", () => {
   const view = viewWith(
-    createApplication("events", { state: "broken", description: "There is no controller." }), // Counts as critical.
-    createApplication("orders", { state: "attention" }),
+    createApplication("events", { state: "critical", description: "There is no controller." }), // Counts as critical.
+    createApplication("orders", { state: "warning" }),
   );
 
   it("puts a critical finding before the broken application", async () => {
