@@ -99,7 +99,7 @@ class Features:
         """Register the commands and the background tasks of all features."""
         database = Database(config.history, config.hidden)
         records = RecordStore(database, services.clock)
-        records.problem_changed.connect(partial(self.ensemble.set_storage_problem, "records"))
+        records.problem_changed.connect(partial(self.context.inputs.storage_error.send, "records"))
         services.on_startup.append(records.synchronize)
         self.event_log.attach(services, records)
         services.tasks.append(records.run)

@@ -224,7 +224,11 @@ class ApplicationDetector:
 
     def sources(self, group: Group) -> set[str]:
         """Return the group's member znodes, and the znodes whose data its status is derived from."""
-        return {member.path for member in group.members} | self._data_sources.get(group.path, set())
+        return {member.path for member in group.members} | self.get_data_sources(group.path)
+
+    def get_data_sources(self, path: str) -> set[str]:
+        """Return the znodes whose data appears in the names and messages of the group at ``path``."""
+        return self._data_sources.get(path, set())
 
     @property
     def data_sources(self) -> set[str]:

@@ -16,7 +16,7 @@ from zkbridge.ensemble.status_topic import ChangeRates, OverheadMeter, add_forei
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.observations import MirrorOverhead, Probe, ServerMetricsReport, SessionStatus, format_address
 from zkbridge.narrative.process import Process
-from zkbridge.protocol.base import ErrorInfo, Ms
+from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import Ensemble, LastSeen, LeaderTerm, LinkFault, Role, Servers
 from zkbridge.protocol.problems import HealthStatus
 from zkbridge.protocol.status import Status
@@ -62,7 +62,6 @@ class EnsembleFeature:
         self._status_changed: Signal[[]] = Signal()
         self._server_details = ServerDetails(self.state, context.started_at)
         self._overhead_meter = OverheadMeter()
-        self._storage_problems: dict[str, ErrorInfo | None] = {}
         self._history_end: tuple[int, Ms] | None = None
         self._health: HealthStatus = "unknown"
         self._sampled_second = 0
@@ -123,11 +122,6 @@ class EnsembleFeature:
             )
         )
 
-    def set_storage_problem(self, store: str, problem: ErrorInfo | None) -> None:
-        """Report in the ``status`` topic why ``store`` cannot be written. Pass None once it can be written again."""
-        self._storage_problems[store] = problem
-        self._status_changed.send()
-
     def set_history_end(self, zxid: int, at: Ms) -> None:
         """Record where the history from earlier runs ends. The status reports this if the tree cannot be loaded."""
         self._history_end = (zxid, at)
@@ -158,11 +152,10 @@ class EnsembleFeature:
             now_ms,
         )
         problem = add_foreign_addresses(status.problem, self.state.foreign_addresses)
-        storage_problem = next(filter(None, self._storage_problems.values()), None)
         return msgspec.structs.replace(
             mark_stale(status, context.session, self._history_end),
             chroot=context.chroot,
-            problem=problem or storage_problem,
+            problem=problem,
             health=self._health,
         )
 

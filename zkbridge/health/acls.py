@@ -10,11 +10,19 @@ from dataclasses import dataclass
 
 from msgspec.structs import replace
 
-from zkbridge.health.check import MAX_PROBLEMS_PER_CHECK, Check, CheckResult
+from zkbridge.health.check import (
+    ENSEMBLE,
+    MAX_PATH_CHARS,
+    MAX_PROBLEMS_PER_CHECK,
+    Check,
+    CheckResult,
+    format_path,
+    shorten_path,
+)
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.text import format_count, format_list
 from zkbridge.model.znode import parent_of
-from zkbridge.protocol.base import Path
+from zkbridge.protocol.base import Path, Sources
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.problems import Problem
@@ -22,7 +30,7 @@ from zkbridge.protocol.problems import Problem
 WORLD_WRITABLE = Check(
     "world-writable",
     "World-writable znodes",
-    "znode",
+    "ensemble",
     impact="Any client that can connect to ZooKeeper can change or delete this data, without credentials.",
     remedy="Configure the application to authenticate and to create its znodes with an ACL. Then restrict the existing "
     "znodes in `zkCli.sh`, with an `addauth` for each user that needs access, including Zooscope's.",
@@ -38,8 +46,10 @@ WORLD_READABLE_CREDENTIALS = Check(
     is_security=True,
 )
 
+MAX_LISTED_SUBTREES = 10
+
 _ANYONE = frozenset({("world", "anyone"), ("ip", "0.0.0.0/0")})
-_WRITE_PERMISSIONS = {"w": "write", "c": "create", "d": "delete", "a": "admin"}
+_WRITE_PERMISSIONS = frozenset("wcda")  # Write, create, delete and admin.
 
 # Matches a password assignment in JSON, a properties file or a connection string, but not 'password_encryption=...'.
 _PASSWORD = re.compile(rb'(?i)(password|passwd|secret)\\?"?\s*[:=]')
@@ -125,7 +135,6 @@ class _WritableSubtree:
     """The world-writable znodes under one top-level znode. ``root`` is their lowest common ancestor."""
 
     root: Path
-    permissions: set[str]
     count: int = 0
 
 
@@ -142,16 +151,14 @@ class AclSummary:
         self._credential_counts: Counter[tuple[Path, CredentialStore]] = Counter()
 
     def add_permissions(self, path: Path, public_permissions: str) -> None:
-        permissions = _WRITE_PERMISSIONS.keys() & set(public_permissions)
-        if not permissions:
+        if _WRITE_PERMISSIONS.isdisjoint(public_permissions):
             return
         # Group the znodes by their top-level ancestor, and put "/" in a group of its own. The root is usually writable,
-        # so a single group would merge everything into one problem for "/".
+        # so a single group would merge everything into one entry for "/".
         top_level_name = path.split("/", 2)[1]
-        subtree = self._writable.setdefault(top_level_name, _WritableSubtree(path, set()))
+        subtree = self._writable.setdefault(top_level_name, _WritableSubtree(shorten_path(path)))
         while not covers(subtree.root, path):
             subtree.root = parent_of(subtree.root)
-        subtree.permissions |= permissions
         subtree.count += 1
 
     def add_readable_credentials(self, path: Path, store: CredentialStore, data: bytes | None) -> None:
@@ -168,7 +175,7 @@ class AclSummary:
         ``scope_reasons`` contains messages that describe which parts of the tree the configuration excludes.
         """
         subtrees = sorted(self._writable.values(), key=lambda subtree: (-subtree.count, subtree.root))
-        writable = [_build_writable_problem(subtree) for subtree in subtrees[:MAX_PROBLEMS_PER_CHECK]]
+        writable = [_build_writable_problem(subtrees)] if subtrees else []
         credentials = [
             _build_credentials_problem(path, store, count)
             for (path, store), count in self._credential_counts.most_common(MAX_PROBLEMS_PER_CHECK)
@@ -178,46 +185,46 @@ class AclSummary:
             subtree_count = format_count(self.unreadable_count, "unreadable subtree")
             reasons.append(f"{subtree_count} could not be scanned. Give Zooscope credentials with read access.")
         return [
-            CheckResult(check, _note_omitted(problems, total), " ".join(reasons), "acls", is_partial=True)
-            for check, problems, total in (
-                (WORLD_WRITABLE, writable, len(subtrees)),
-                (WORLD_READABLE_CREDENTIALS, credentials, len(self._credential_counts)),
-            )
+            CheckResult(check, problems, " ".join(reasons), "acls", is_partial=True)
+            for check, problems in ((WORLD_WRITABLE, writable), (WORLD_READABLE_CREDENTIALS, credentials))
         ]
 
 
-def _build_writable_problem(subtree: _WritableSubtree) -> Problem:
-    names = format_list([name for letter, name in _WRITE_PERMISSIONS.items() if letter in subtree.permissions])
-    znodes = "this znode" if subtree.count == 1 else f"{subtree.count:,} znodes in this subtree"
-    problem = WORLD_WRITABLE.build_problem("warning", subtree.root, f"Anyone has {names} permission on {znodes}.")
-    return replace(problem, snippet=_format_set_acl(subtree.root))
+def _build_writable_problem(subtrees: Sequence[_WritableSubtree]) -> Problem:
+    """Build one problem for all subtrees. They have one cause: clients create znodes with an open ACL."""
+    listed = subtrees[:MAX_LISTED_SUBTREES]
+    entries = [f"{subtree.count:,} at {format_path(subtree.root)}" for subtree in listed]
+    if omitted := subtrees[MAX_LISTED_SUBTREES:]:
+        entries.append(f"{sum(subtree.count for subtree in omitted):,} elsewhere")
+    roots = [subtree.root for subtree in listed]
+    problem = WORLD_WRITABLE.build_problem(
+        "advice",
+        ENSEMBLE,
+        f"Anyone can modify {format_count(sum(subtree.count for subtree in subtrees), 'znode')}.",
+        evidence=f"The ACL scan found {format_list(entries)}.",
+        sources=Sources.of(roots),
+    )
+    return replace(problem, snippet=_format_set_acl(roots))
 
 
 def _build_credentials_problem(path: Path, store: CredentialStore, count: int) -> Problem:
-    znodes = f"{format_count(count, 'child', 'children')} of this znode" if store.is_directory else "this znode"
-    problem = WORLD_READABLE_CREDENTIALS.build_problem(
-        "warning", path, f"Anyone can read {store.contents} in {znodes}."
-    )
-    return replace(problem, remedy=f"{store.advice} {problem.remedy}", snippet=_format_set_acl(path))
+    children = f"{format_count(count, 'child', 'children')} of " if store.is_directory else ""
+    message = f"Anyone can read {store.contents} in {children}{format_path(path)}."
+    problem = WORLD_READABLE_CREDENTIALS.build_problem("advice", path, message, evidence="The ACL scan.")
+    snippet = _format_set_acl([path]) if len(path) <= MAX_PATH_CHARS else ""
+    return replace(problem, remedy=f"{store.advice} {problem.remedy}", snippet=snippet)
 
 
-def _format_set_acl(path: Path) -> str:
-    if path == "/":
-        # Clients that know nothing about ACLs must still be able to list the root.
-        commands = ["setAcl / auth::cdrwa,world:anyone:r"]
-    elif path == "/zookeeper":
-        # A recursive change fails with NoAuth at /zookeeper/config, which is read-only by default.
-        commands = [
-            "setAcl /zookeeper auth::cdrwa,world:anyone:r",
-            "setAcl -R /zookeeper/quota auth::cdrwa,world:anyone:r",
-        ]
-    else:
-        commands = [f"setAcl -R {shlex.quote(path)} auth::cdrwa"]
-    return "\n".join(["addauth digest APP_USER:PASSWORD", "addauth digest ZOOSCOPE_USER:PASSWORD", *commands])
-
-
-def _note_omitted(problems: list[Problem], total: int) -> list[Problem]:
-    if total == len(problems):
-        return problems
-    note = f"Only the largest {len(problems)} of {total:,} affected subtrees are listed."
-    return [replace(problem, message=f"{problem.message} {note}") for problem in problems]
+def _format_set_acl(paths: Iterable[Path]) -> str:
+    commands = ["addauth digest APP_USER:PASSWORD", "addauth digest ZOOSCOPE_USER:PASSWORD"]
+    for path in paths:
+        if path == "/":
+            # Clients that know nothing about ACLs must still be able to list the root.
+            commands.append("setAcl / auth::cdrwa,world:anyone:r")
+        elif path == "/zookeeper":
+            # A recursive change fails with NoAuth at /zookeeper/config, which is read-only by default.
+            commands.append("setAcl /zookeeper auth::cdrwa,world:anyone:r")
+            commands.append("setAcl -R /zookeeper/quota auth::cdrwa,world:anyone:r")
+        else:
+            commands.append(f"setAcl -R {shlex.quote(path)} auth::cdrwa")
+    return "\n".join(commands)

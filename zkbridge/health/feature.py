@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
+from zkbridge.health.applications import ApplicationMonitor
 from zkbridge.health.check import CheckResult, Monitor
 from zkbridge.health.incidents import IncidentLog
 from zkbridge.health.oversized_sessions import OversizedSessionMonitor
@@ -28,6 +29,7 @@ from zkbridge.health.silences import Silences
 from zkbridge.health.tracker import ProblemTracker
 from zkbridge.health.tree_monitor import TreeMonitor
 from zkbridge.health.visibility import ProblemVisibility
+from zkbridge.health.zooscope import ZooscopeMonitor
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms, Path
@@ -98,7 +100,14 @@ class HealthFeature:
         self.scan_monitor = ScanMonitor(context)
         self._oversized = OversizedSessionMonitor(context, self.tree_monitor, sessions.registry, servers.reports)
         self.rule_monitor = RuleMonitor(context, applications, ensemble.state, sessions, self.tracker)
-        monitors: list[Monitor] = [self._oversized, *servers.monitors, self.scan_monitor, self.rule_monitor]
+        monitors: list[Monitor] = [
+            ZooscopeMonitor(context),
+            *servers.monitors,
+            ApplicationMonitor(context, applications),
+            self._oversized,
+            self.scan_monitor,
+            self.rule_monitor,
+        ]
         self.monitors = [GuardedMonitor(monitor) for monitor in monitors]
 
         # Call `evaluate` through `send_robust`, so that an exception does not affect the other receivers.
@@ -231,7 +240,7 @@ class HealthFeature:
 
     def _explain_unknown_status(self) -> str:
         """Return why Zooscope cannot read the tree or confirm the quorum, or '' if it can do both."""
-        if reason := self.tree_monitor.explain_unusable_tree():
+        if reason := self.tree_monitor.explain_skip():
             return reason
         for result in self.results:
             if result.check.id == _QUORUM_CHECK and not self._context.profile.is_data_directory:

@@ -24,7 +24,7 @@ from zkbridge.storage.records import Collection, Record, RecordStore
 # Zooscope's copy of the tree and the servers' connection lists may take this long to reflect the end of a session.
 SETTLE_MS = 10_000
 
-# The variant of `SESSION_CLOSE_SIZE` for sessions that have ended. It has the same ID, so that the alert keeps firing.
+# The variant of `SESSION_CLOSE_SIZE` for sessions that have ended. It has the same ID, so that the problem continues.
 _ENDED_SESSION = replace(
     SESSION_CLOSE_SIZE,
     impact="A server that has logged the record fails to start, with “Unreasonable length”.",

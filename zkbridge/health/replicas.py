@@ -17,7 +17,9 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from zkbridge.health.check import Check, CheckResult
+from msgspec.structs import replace
+
+from zkbridge.health.check import ENSEMBLE, Check, CheckResult, format_path
 from zkbridge.health.server_reports import format_servers
 from zkbridge.model.observations import format_hex
 from zkbridge.model.text import format_count
@@ -140,13 +142,6 @@ class Comparison:
         if len(self.differences) > MAX_PROBLEMS:
             del self.differences[max(self.differences, key=lambda path: (path.count("/"), path))]
 
-    def keep_unverified(self, previous: Comparison) -> None:
-        """Carry over the differences from ``previous`` if any server that was compared then is unavailable now."""
-        if absent := [server for server in previous.servers if server in self.unavailable]:
-            self.servers = [*self.servers, *absent]
-            for path in previous.differences.keys() - self.differences.keys():
-                self.add_difference(path, previous.differences[path])
-
     def build_result(self, scope_reasons: Sequence[str]) -> CheckResult:
         """Build the result. ``scope_reasons`` name the parts of the tree that the configuration excludes."""
         reasons = [f"Server {server} was not compared: {reason}." for server, reason in self.unavailable.items()]
@@ -157,12 +152,16 @@ class Comparison:
                 f"{format_count(self.unreadable_count, 'unreadable subtree')} could not be compared. Give Zooscope "
                 "credentials with read access, and list every server in the connect string."
             )
-        total = ""
-        if self.difference_count > len(self.differences):
-            total = f" In total, {self.difference_count:,} znodes differ; {len(self.differences)} are listed."
-        problems = [
-            REPLICA_DIVERGENCE.build_problem("critical", path, description + total)
-            for path, description in sorted(self.differences.items())
-        ]
+        problems = []
+        if self.differences:
+            # One diverged server usually differs in many znodes. They are grouped, so that they make one incident.
+            message = f"{format_count(self.difference_count, 'znode differs', 'znodes differ')} between the servers."
+            evidence = f"A comparison of {format_servers(self.servers)}."
+            summary = REPLICA_DIVERGENCE.build_problem("critical", ENSEMBLE, message, evidence=evidence)
+            problems = [replace(summary, subject_kind="ensemble")]
+            for path, description in sorted(self.differences.items()):
+                message = f"{format_path(path)}: {description}"
+                problems.append(REPLICA_DIVERGENCE.build_problem("critical", path, message, caused_by=summary.id))
+        # A server that was not compared may be the one that an earlier comparison found to be diverged.
         reason = " ".join([*reasons, *scope_reasons])
-        return CheckResult(REPLICA_DIVERGENCE, problems, reason, "replicas", is_partial=True)
+        return CheckResult(REPLICA_DIVERGENCE, problems, reason, "replicas", is_partial=not self.unavailable)

@@ -117,7 +117,7 @@ def rank_problems(problems: Sequence[Problem]) -> list[Problem]:
         problems,
         key=lambda problem: (
             problem.silence is not None,
-            get_rank(causes.get(problem.caused_by, problem)),
+            get_rank(causes.get(problem.caused_by) or problem),
             problem.caused_by in causes,
             get_rank(problem),
         ),

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from zkbridge.health.acls import WORLD_READABLE_CREDENTIALS, WORLD_WRITABLE, AclSummary
 from zkbridge.health.check import CheckResult
 from zkbridge.health.replicas import REPLICA_DIVERGENCE, Comparison
@@ -28,22 +26,12 @@ class ScanMonitor:
             for check in (WORLD_WRITABLE, WORLD_READABLE_CREDENTIALS)
         ]
         self._replica_result = CheckResult(REPLICA_DIVERGENCE, skip_reason=NO_COMPARISON_REASON, scan="replicas")
-        self._comparison: Comparison | None = None
-        self._has_found_differences = False
 
     def set_acls(self, summary: AclSummary) -> None:
         self._acl_results = summary.build_results(self._scope_reasons)
 
     def set_comparison(self, comparison: Comparison) -> None:
-        if self._comparison is not None:
-            comparison.keep_unverified(self._comparison)
-        self._comparison = comparison
         self._replica_result = comparison.build_result(self._scope_reasons)
-        self._has_found_differences |= bool(comparison.differences)
-        if comparison.unavailable and not self._has_found_differences:
-            # Clear `is_partial` so that this result cannot resolve alerts. An alert that fired before the bridge
-            # restarted may concern a server that was unavailable for this comparison.
-            self._replica_result = replace(self._replica_result, is_partial=False)
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:
         return [*self._acl_results, self._replica_result]

@@ -6,10 +6,9 @@ from collections.abc import Iterator, Mapping
 
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.health import releases
-from zkbridge.health.check import ENSEMBLE, Check, CheckResult
+from zkbridge.health.check import ENSEMBLE, NEEDS_WHITELIST, Check, CheckResult
 from zkbridge.health.releases import Version, format_version
 from zkbridge.health.server_reports import (
-    NEEDS_CONF,
     ServerReports,
     describe_gaps,
     explain_unknown_members,
@@ -103,7 +102,7 @@ class ServerConfigurationMonitor:
         problems = []
         if difference := _describe_difference(self._versions):
             message = f"The servers run different versions: {difference}."
-            problems.append(VERSION_MISMATCH.build_problem("warning", ENSEMBLE, message))
+            problems.append(VERSION_MISMATCH.build_problem("advice", ENSEMBLE, message))
         return CheckResult(VERSION_MISMATCH, problems, skip_reason)
 
     def _check_settings_agree(self, now_ms: Ms) -> CheckResult:
@@ -116,7 +115,7 @@ class ServerConfigurationMonitor:
             }
             if difference := _describe_difference(values):
                 sentences.append(f"`{name}` is {difference}.")
-        problems = [SETTINGS_MISMATCH.build_problem("warning", ENSEMBLE, " ".join(sentences))] if sentences else []
+        problems = [SETTINGS_MISMATCH.build_problem("advice", ENSEMBLE, " ".join(sentences))] if sentences else []
         return self._reports.build_result(SETTINGS_MISMATCH, problems, _explain_missing_settings, now_ms)
 
 
@@ -125,7 +124,7 @@ def _get_settings(report: ServerMetricsReport | None) -> Mapping[str, int]:
 
 
 def _explain_missing_settings(report: ServerMetricsReport) -> str:
-    return "" if _get_settings(report) else NEEDS_CONF
+    return "" if _get_settings(report) else NEEDS_WHITELIST
 
 
 def _describe_difference(values_by_server: Mapping[str, str]) -> str:
@@ -169,7 +168,7 @@ def _check_end_of_life(versions: list[Version], skip_reason: str) -> CheckResult
         f"{subject_name} {'are' if len(names) > 1 else 'is'} no longer supported. "
         f"As of {releases.TABLE_DATE:%B %Y}, the current releases are {current}."
     )
-    problem = END_OF_LIFE.build_problem("warning", ENSEMBLE, message, subject_name=subject_name)
+    problem = END_OF_LIFE.build_problem("advice", ENSEMBLE, message, subject_name=subject_name)
     return CheckResult(END_OF_LIFE, [problem], skip_reason)
 
 
@@ -187,7 +186,7 @@ def _check_vulnerabilities(versions: list[Version], skip_reason: str) -> CheckRe
         for version, cves in affected.items()
     ]
     problem = KNOWN_VULNERABILITIES.build_problem(
-        "warning",
+        "advice",
         ENSEMBLE,
         f"{' '.join(sentences)} This is as of {releases.TABLE_DATE:%B %Y}, and ignores backported fixes.",
         subject_name=f"ZooKeeper {format_list([format_version(version) for version in affected])}",

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
 from collections.abc import Iterator
 from functools import partial
-from typing import NamedTuple
 
 from zkbridge.health.check import Check, CheckResult
 from zkbridge.health.server_reports import ServerReports, explain_missing_mntr, skip_servers
@@ -15,7 +13,7 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Measurement, Problem, Severity
 
 # A problem remains active for this long after the fault last occurred.
-WINDOW_MS = 15 * 60_000
+RECOVERY_MS = 15 * 60_000
 
 # The defaults of fsync.warningthresholdms and jvm.pause.info-threshold.ms, above which ZooKeeper logs a message.
 SLOW_FSYNC_MS = 1_000
@@ -35,6 +33,7 @@ SLOW_FSYNC = Check(
     "server",
     impact="Writes wait for the disk. A long wait drops the server from the quorum or expires sessions.",
     remedy="Put `dataLogDir` on a dedicated disk, and look for other I/O or throttling on the current one.",
+    recovery_ms=RECOVERY_MS,
 )
 JVM_PAUSES = Check(
     "jvm-pauses",
@@ -43,6 +42,7 @@ JVM_PAUSES = Check(
     impact="A paused server answers no heartbeats. Its clients disconnect, and their sessions can expire.",
     remedy="Check the garbage collection log and the heap size. Make sure that the host neither swaps nor throttles "
     "the CPU.",
+    recovery_ms=RECOVERY_MS,
 )
 DIGEST_MISMATCHES = Check(
     "digest-mismatches",
@@ -51,6 +51,8 @@ DIGEST_MISMATCHES = Check(
     impact="The server's tree may differ from the leader's, so its clients may read wrong data.",
     remedy="Run the replica comparison. If only this server differs, stop it, move its `version-2` directories aside, "
     "and start it, so that it copies the leader's tree.",
+    # A restart resets the counter. If the server is still diverged, the following writes raise it again.
+    recovery_ms=60_000,
 )
 UNRECOVERABLE_ERRORS = Check(
     "unrecoverable-errors",
@@ -58,6 +60,7 @@ UNRECOVERABLE_ERRORS = Check(
     "server",
     impact="A critical thread failed, so the server stopped serving and had to rejoin. This can happen again.",
     remedy="Search the server's log for `Severe unrecoverable error`. Common causes are a full disk and a full heap.",
+    recovery_ms=RECOVERY_MS,
 )
 REJECTED_CONNECTIONS = Check(
     "rejected-connections",
@@ -66,12 +69,21 @@ REJECTED_CONNECTIONS = Check(
     impact="Clients cannot connect or reconnect, and their sessions can expire.",
     remedy="Search the server's log for `Too many connections from`. Fix that client if it leaks connections. If many "
     "clients share its address, raise `maxClientCnxns` (60 by default).",
+    recovery_ms=RECOVERY_MS,
 )
 
 CHECKS = (SLOW_FSYNC, JVM_PAUSES, DIGEST_MISMATCHES, UNRECOVERABLE_ERRORS, REJECTED_CONNECTIONS)
 
 # The checks that measure the longest duration. The others count occurrences.
 _DURATION_CHECKS = (SLOW_FSYNC, JVM_PAUSES)
+
+_METRICS = {
+    SLOW_FSYNC: "fsynctime",
+    JVM_PAUSES: "jvm_pause_time_ms",
+    DIGEST_MISMATCHES: "digest_mismatches_count",
+    UNRECOVERABLE_ERRORS: "unrecoverable_error_count",
+    REJECTED_CONNECTIONS: "connection_rejected",
+}
 
 _NOT_REPORTED = "The metric is not reported."
 _HINTS = {
@@ -82,24 +94,18 @@ _NO_MAXIMUM = "The metrics provider reports no maximum, so this needs a minute o
 _MIN_OBSERVATION_MS = 60_000
 
 
-class _Occurrence(NamedTuple):
-    """A fault that was observed between two polls.
-
-    ``amount`` is a duration in milliseconds for slow fsyncs and JVM pauses, and a count for the other checks.
-    """
-
-    at_ms: Ms
-    amount: float
-
-
 class _ServerFaults:
-    """The recent faults of one server, grouped by check."""
+    """The faults of one server.
+
+    Attributes:
+        amounts: What happened between the last two polls: a duration in ms for `_DURATION_CHECKS`, or else a count.
+    """
 
     def __init__(self, first: ServerMetricsReport) -> None:
         self.first = first
         self.last = first
-        self.restarted_at_ms: Ms = 0
-        self.occurrences: dict[Check, deque[_Occurrence]] = defaultdict(deque)
+        self.has_reset = False
+        self.amounts: dict[Check, float] = {}
         self._uncounted_probes = 0
 
     def add(self, report: ServerMetricsReport) -> None:
@@ -107,11 +113,10 @@ class _ServerFaults:
         after = report.faults
         if _has_reset(self.last, report):
             before = FaultCounters()
-            self.restarted_at_ms = report.at
-        amounts = {
+            self.has_reset = True
+        self.amounts = {
             SLOW_FSYNC: _measure_slow_fsync(before, after),
             JVM_PAUSES: _measure_long_pause(before, after),
-            DIGEST_MISMATCHES: (after.digest_mismatches or 0) - (before.digest_mismatches or 0),
             UNRECOVERABLE_ERRORS: (after.unrecoverable_errors or 0) - (before.unrecoverable_errors or 0),
             REJECTED_CONNECTIONS: self._exclude_probes(
                 (after.rejected_connections or 0) - (before.rejected_connections or 0),
@@ -119,12 +124,6 @@ class _ServerFaults:
             ),
         }
         self.last = report
-        for check, amount in amounts.items():
-            occurrences = self.occurrences[check]
-            if amount > 0:
-                occurrences.append(_Occurrence(report.at, amount))
-            while occurrences and report.at - occurrences[0].at_ms > WINDOW_MS:
-                occurrences.popleft()
 
     def _exclude_probes(self, rejected: int, probes: int) -> int:
         """Return the number of rejected connections that were not Zooscope's own probes.
@@ -179,28 +178,25 @@ def _build_problem(check: Check, faults: _ServerFaults) -> Problem | None:
     server_id = faults.last.server
     is_duration = check in _DURATION_CHECKS
     severity: Severity
-    amounts = [amount for at_ms, amount in faults.occurrences[check] if at_ms >= faults.restarted_at_ms]
-    if amounts:
-        amount = max(amounts) if is_duration else sum(amounts)
-        severity = "critical" if check is DIGEST_MISMATCHES else "warning"
-        period = f"in the last {WINDOW_MS // 60_000} minutes"
+    if check is DIGEST_MISMATCHES:
+        # The damage is permanent, so it does not matter when it happened or whether Zooscope saw it happen.
+        amount: float = faults.last.faults.digest_mismatches or 0
+        severity, period = "critical", " since it started"
+    elif amount := max(0, faults.amounts.get(check, 0)):
+        severity, period = "warning", ""
     else:
-        # No fault was observed recently, so fall back to the totals since the server started. Those faults may be
-        # months old, so report them only until Zooscope has observed the server for `WINDOW_MS`. Digest mismatches are
-        # always reported, because the damage is permanent.
-        is_window_observed = bool(faults.restarted_at_ms) or faults.last.at - faults.first.at >= WINDOW_MS
-        if check is DIGEST_MISMATCHES:
-            amount = faults.last.faults.digest_mismatches or 0
-        else:
-            amount = 0 if is_window_observed else _get_total(check, faults.first) or 0
-        if amount < {SLOW_FSYNC: SLOW_FSYNC_MS, JVM_PAUSES: LONG_PAUSE_MS}.get(check, 1):
-            return None
-        severity = "warning" if check in (DIGEST_MISMATCHES, UNRECOVERABLE_ERRORS) else "advice"
-        period = "since it started"
+        # Faults from before Zooscope started may be months old. Mention them only until it has its own observations.
+        is_observed = faults.has_reset or faults.last.at - faults.first.at >= RECOVERY_MS
+        total = 0 if is_observed else _get_total(check, faults.first) or 0
+        amount = total if total >= {SLOW_FSYNC: SLOW_FSYNC_MS, JVM_PAUSES: LONG_PAUSE_MS}.get(check, 1) else 0
+        severity, period = "advice", " at some time since it started"
+    if not amount:
+        return None
     return check.build_problem(
         severity,
         server_id,
-        f"{_describe(check, server_id, amount)} {period}.",
+        f"{_describe(check, server_id, amount)}{period}.",
+        evidence=f"The server's `{_METRICS[check]}` metric.",
         measurement=Measurement(round(amount), "ms" if is_duration else "count"),
     )
 

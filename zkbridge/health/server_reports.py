@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.health.check import Check, CheckResult
+from zkbridge.health.check import NEEDS_WHITELIST, Check, CheckResult
 from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.model.text import format_list
 from zkbridge.protocol.base import Ms
@@ -20,8 +20,6 @@ UNKNOWN_MEMBERS = (
     "The ensemble may have servers that are not in the connect string. Zooscope needs a session and read access to "
     "`/zookeeper/config`."
 )
-NEEDS_MNTR = "Add `mntr` to `4lw.commands.whitelist`, or set `admin_port`."
-NEEDS_CONF = "Add `conf` to `4lw.commands.whitelist`, or set `admin_port`."
 
 
 def format_servers(server_ids: Sequence[str]) -> str:
@@ -34,6 +32,8 @@ def describe_gaps(gaps: Mapping[str, str]) -> str:
 
     ``gaps`` maps each server ID to the reason why that server's data is missing, or to '' if the data is available.
     """
+    if NEEDS_WHITELIST in gaps.values():
+        return NEEDS_WHITELIST
     servers_by_reason: dict[str, list[str]] = {}
     for server_id, reason in gaps.items():
         if reason:
@@ -54,7 +54,7 @@ def explain_missing_mntr(report: ServerMetricsReport) -> str:
     if report.source:
         return ""
     failures = [missing for missing in report.missing_metrics if missing.source == "mntr"]
-    return f"Cannot query {failures[0].reason}." if failures and not failures[0].setting else NEEDS_MNTR
+    return f"Cannot query {failures[0].reason}." if failures and not failures[0].setting else NEEDS_WHITELIST
 
 
 def skip_servers(result: CheckResult, server_ids: Collection[str], reason: str) -> CheckResult:
@@ -71,8 +71,6 @@ def skip_servers(result: CheckResult, server_ids: Collection[str], reason: str) 
 
 class ServerReports:
     """Keep the latest metrics report of each server in the ensemble.
-
-    A report is kept while its server is down, so that the problems about that server do not disappear.
 
     Attributes:
         latest: Maps each server ID to its latest report.
@@ -122,12 +120,16 @@ class ServerReports:
         """
         probes = self._ensemble.probes
         gaps = {probe.member.id: self._explain_gap(probe, explain, now_ms) for probe in probes}
+        unchecked = {server_id for server_id, reason in gaps.items() if reason}
+        unknown_members = explain_unknown_members(probes)
         return CheckResult(
             check,
-            problems,
-            skip_reason=describe_gaps(gaps) or explain_unknown_members(probes),
-            is_partial=bool(probes) and check.subject_kind == "server",
-            unchecked_subjects={server_id for server_id, reason in gaps.items() if reason},
+            [problem for problem in problems if problem.subject not in unchecked],
+            skip_reason=describe_gaps(gaps) or unknown_members,
+            is_partial=check.subject_kind == "server",
+            unchecked_subjects=unchecked,
+            # Until Zooscope has read the configuration, a server that it does not list may still be a member.
+            is_unknown_subject=lambda server_id: bool(unknown_members) and server_id not in gaps,
         )
 
     def _explain_gap(self, probe: Probe, explain: Callable[[ServerMetricsReport], str], now_ms: Ms) -> str:

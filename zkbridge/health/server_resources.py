@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.health.check import ENSEMBLE, Check, CheckResult
-from zkbridge.health.server_reports import NEEDS_CONF, ServerReports, explain_missing_mntr, skip_servers
+from zkbridge.health.check import ENSEMBLE, NEEDS_WHITELIST, ZOOSCOPE, Check, CheckResult
+from zkbridge.health.server_reports import ServerReports, explain_missing_mntr, skip_servers
 from zkbridge.health.thresholds import Thresholds
 from zkbridge.health.trend import Trend
 from zkbridge.model.observations import CertificateValidity, ServerMetricsReport
@@ -74,7 +74,7 @@ CERTIFICATE_EXPIRY = Check(
 CLIENT_CERTIFICATE_EXPIRY = Check(
     "client-certificate-expiry",
     "Zooscope's certificate expiry",
-    "ensemble",
+    "zooscope",
     impact="Once the certificate has expired, Zooscope cannot connect to the servers or monitor them.",
     remedy="Replace the files in `tls.certificate` and `tls.key`. Zooscope reloads them without a restart.",
 )
@@ -88,12 +88,11 @@ class ZxidMonitor:
         self._ensemble = ensemble
         self._epoch = 0
         self._trend = Trend()
-        self._problems: list[Problem] = []
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         probes = [probe for probe in self._ensemble.probes if probe.zxid is not None]
         if not probes:
-            yield CheckResult(ZXID_ROLLOVER, self._problems, "No server reports its zxid in response to `srvr`.")
+            yield CheckResult(ZXID_ROLLOVER, skip_reason="No server reports its zxid in response to `srvr`.")
             return
         epoch, counter = divmod(max(probe.zxid or 0 for probe in probes), MAX_ZXID_COUNTER + 1)
         if epoch != self._epoch:
@@ -101,19 +100,20 @@ class ZxidMonitor:
             self._trend.clear()
         self._trend.add(now_ms, counter)
         fraction = counter / MAX_ZXID_COUNTER
-        self._problems = []
+        problems = []
         # Only a leader checks for rollover (Leader.propose). On a standalone server, overflow is harmless.
         if fraction >= ZXID_WARNING_FRACTION and any(probe.mode != "standalone" for probe in probes):
             problem = ZXID_ROLLOVER.build_problem(
                 "critical" if fraction >= ZXID_CRITICAL_FRACTION else "warning",
                 ENSEMBLE,
                 f"Epoch {epoch} has used {int(fraction * 100)}% of its transaction IDs.",
+                evidence="The zxid that the servers report in response to `srvr`.",
                 subject_name=f"epoch {epoch}",
                 measurement=Measurement(counter - counter % ZXID_PRECISION, "count", MAX_ZXID_COUNTER, "fixed"),
                 limit_reached_at=self._trend.estimate_limit_reached_at(MAX_ZXID_COUNTER),
             )
-            self._problems = [problem]
-        yield CheckResult(ZXID_ROLLOVER, self._problems)
+            problems = [problem]
+        yield CheckResult(ZXID_ROLLOVER, problems)
 
 
 @dataclass
@@ -178,7 +178,7 @@ class ServerResourcesMonitor:
         yield self._reports.build_result(CERTIFICATE_EXPIRY, problems, _explain_missing_certificate, now_ms)
         # Without a client certificate, the check does not apply.
         if self._client_certificate is not None:
-            problems = _check_certificate(CLIENT_CERTIFICATE_EXPIRY, ENSEMBLE, self._client_certificate, now_ms)
+            problems = _check_certificate(CLIENT_CERTIFICATE_EXPIRY, ZOOSCOPE, self._client_certificate, now_ms)
             yield CheckResult(CLIENT_CERTIFICATE_EXPIRY, problems)
 
     def _check_directories(self, now_ms: Ms) -> CheckResult:
@@ -203,6 +203,7 @@ def _check_files(
         rating.severity,
         server_id,
         f"Server {server_id} uses {open_files:,} of its {max_files:,} file descriptors.",
+        evidence="The server reports these numbers in its metrics.",
         measurement=Measurement(open_files, "count", max_files, "server"),
         limit_reached_at=rating.limit_reached_at,
     )
@@ -217,7 +218,7 @@ def _explain_missing_certificate(report: ServerMetricsReport) -> str:
 
 
 def _explain_missing_size(report: ServerMetricsReport) -> str:
-    return NEEDS_CONF if report.settings is None or report.settings.directory_bytes is None else ""
+    return NEEDS_WHITELIST if report.settings is None or report.settings.directory_bytes is None else ""
 
 
 def _update_directory(directory: _Directory | None, size_bytes: int, at_ms: Ms) -> _Directory:
@@ -260,7 +261,6 @@ def _check_certificate(
         "critical" if is_critical else "warning",
         subject,
         f"{name} {'expires' if remaining_ms > 0 else 'expired'} on {date:%Y-%m-%d at %H:%M} UTC.",
-        subject_name="Zooscope" if is_own else "",
         limit_reached_at=certificate.expires_at,
     )
     return [problem]

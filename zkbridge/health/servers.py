@@ -22,13 +22,14 @@ class ServerChecks:
         quorum = QuorumMonitor(ensemble, expects_startup=context.profile.is_managed)
         faults = ServerFaultsMonitor(reports)
         resources = ServerResourcesMonitor(reports)
+        churn = SessionChurnMonitor(sessions.churn, sessions.registry, reports)
         self.reports = reports
         self.monitors: list[Monitor] = [
             quorum,
             ZxidMonitor(ensemble),
             resources,
             faults,
-            SessionChurnMonitor(sessions.churn, sessions.registry),
+            churn,
             ServerConfigurationMonitor(ensemble, reports),
         ]
 
@@ -36,7 +37,9 @@ class ServerChecks:
             reports.add(report)
             faults.add_report(report)
             resources.add_report(report)
+            churn.add_report(report)
 
         inputs = context.inputs
         inputs.server_metrics.connect(on_report)
         inputs.client_certificate.connect(resources.set_client_certificate)
+        inputs.transactions.connect(lambda transactions, chroot, now_ms: churn.add_transactions(transactions, now_ms))

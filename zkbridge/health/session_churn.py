@@ -1,24 +1,31 @@
-"""Detect session churn, which is typically caused by clients that open a new session for each operation."""
+"""Detect session churn and bursts of session expiries."""
 
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
-from zkbridge.health.check import ENSEMBLE, Check, CheckResult
-from zkbridge.health.server_reports import NEEDS_MNTR
+from zkbridge.health.check import ENSEMBLE, NEEDS_WHITELIST, Check, CheckResult
+from zkbridge.health.server_reports import ServerReports, explain_missing_mntr
+from zkbridge.model.observations import ServerMetricsReport
 from zkbridge.model.text import sanitize_name
+from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Measurement, Problem
 from zkbridge.sessions.churn import WINDOW_MS, ChurnTracker
 from zkbridge.sessions.registry import SessionRegistry
 
 WARNING_SESSIONS_PER_MINUTE = 120
-RESOLVED_SESSIONS_PER_MINUTE = 60
 
 # Polling the servers' session lists reveals only a sample of the short-lived sessions. A problem names a client host
 # only if that host opened more than half of the sampled sessions. The host must also have opened at least this many.
 MIN_SAMPLED_SESSIONS = 3
+
+# Session expiries count as a burst if at least `MIN_BURST_SESSIONS` happen within a minute, and that number is at least
+# `BURST_FACTOR` times the per-minute average over the preceding `BASELINE_MINUTES`.
+MIN_BURST_SESSIONS = 5
+BURST_FACTOR = 3
+BASELINE_MINUTES = 10
 
 SESSION_CHURN = Check(
     "session-churn",
@@ -26,31 +33,92 @@ SESSION_CHURN = Check(
     "ensemble",
     impact="Opening and closing a session are both writes. They load the leader, fill the log and use up zxids.",
     remedy="Make the client reuse one session. If it only reads, `localSessionsEnabled=true` avoids the writes.",
+    recovery_ms=WINDOW_MS,
+)
+SESSION_EXPIRIES = Check(
+    "session-expiries",
+    "Session expiries",
+    "ensemble",
+    impact="The clients have lost their ephemeral znodes and watches, including any locks and leaderships.",
+    remedy="Look at the ended sessions. If they share a host or an application, check that host for pauses and network "
+    "faults. Otherwise check the servers' events at that time.",
 )
 
 
+class _ExpiryCounter:
+    """Count the recent session expiries that one source has reported."""
+
+    def __init__(self) -> None:
+        self._counts: Counter[int] = Counter()
+
+    def add(self, count: int, now_ms: Ms) -> None:
+        if count > 0:
+            self._counts[int(now_ms // 1000)] += count
+
+    def count_burst(self, now_ms: Ms) -> int:
+        """Return the number of expiries in the last minute if they are a burst, or else 0."""
+        for second in [
+            second for second in self._counts if now_ms - second * 1000 > (BASELINE_MINUTES + 1) * WINDOW_MS
+        ]:
+            del self._counts[second]
+        recent = sum(count for second, count in self._counts.items() if now_ms - second * 1000 <= WINDOW_MS)
+        baseline = (self._counts.total() - recent) / BASELINE_MINUTES
+        return recent if recent >= max(MIN_BURST_SESSIONS, BURST_FACTOR * baseline) else 0
+
+
 class SessionChurnMonitor:
-    def __init__(self, churn: ChurnTracker, registry: SessionRegistry) -> None:
+    def __init__(self, churn: ChurnTracker, registry: SessionRegistry, reports: ServerReports) -> None:
         self._churn = churn
         self._registry = registry
+        self._reports = reports
         self._ended_hosts: deque[tuple[Ms, str]] = deque()
         self._sampled_until_ms: Ms = 0
-        self._problems: list[Problem] = []
+        self._expired_by_server: dict[str, int] = {}
+        self._expiries_in_metrics = _ExpiryCounter()
+        self._expiries_in_transactions = _ExpiryCounter()
+
+    def add_report(self, report: ServerMetricsReport) -> None:
+        total = report.faults.expired_sessions
+        if total is not None:
+            previous = self._expired_by_server.get(report.server, total)
+            self._expired_by_server[report.server] = total
+            self._expiries_in_metrics.add(total - previous if total >= previous else total, report.at)
+
+    def add_transactions(self, transactions: Iterable[Transaction | TransactionGap], now_ms: Ms) -> None:
+        # Ignore old transactions, which the leader replays after the bridge restarts.
+        count = sum(
+            isinstance(item, Transaction) and item.is_expiry and now_ms - item.at <= WINDOW_MS for item in transactions
+        )
+        self._expiries_in_transactions.add(count, now_ms)
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         self._sample_hosts(now_ms)
         churn = self._churn.value
+        skip_reason = ""
         if churn is None:
-            reason = f"Needs session counters from the leader. {NEEDS_MNTR}"
-            yield CheckResult(SESSION_CHURN, self._problems, reason)
-        elif churn.ended >= (RESOLVED_SESSIONS_PER_MINUTE if self._problems else WARNING_SESSIONS_PER_MINUTE):
-            self._problems = [self._build_problem(churn.ended, churn.estimated)]
-            yield CheckResult(SESSION_CHURN, self._problems)
-        elif churn.complete:
-            self._problems = []
-            yield CheckResult(SESSION_CHURN)
+            reasons = map(explain_missing_mntr, self._reports.latest.values())
+            skip_reason = NEEDS_WHITELIST if NEEDS_WHITELIST in reasons else "The leader has not reported its sessions."
+        elif not churn.complete:
+            skip_reason = "Needs a full minute of observation."
+
+        if churn is not None and churn.ended >= WARNING_SESSIONS_PER_MINUTE:
+            yield CheckResult(SESSION_CHURN, [self._build_problem(churn.ended, churn.estimated)])
         else:
-            yield CheckResult(SESSION_CHURN, self._problems, "Needs a full minute of observation.")
+            yield CheckResult(SESSION_CHURN, skip_reason=skip_reason)
+
+        if count := max(
+            self._expiries_in_metrics.count_burst(now_ms), self._expiries_in_transactions.count_burst(now_ms)
+        ):
+            problem = SESSION_EXPIRIES.build_problem(
+                "warning",
+                ENSEMBLE,
+                f"{count:,} sessions expired within a minute.",
+                evidence=f"At least {BURST_FACTOR} times the average of the previous {BASELINE_MINUTES} minutes.",
+                measurement=Measurement(count, "per-minute"),
+            )
+            yield CheckResult(SESSION_EXPIRIES, [problem])
+        else:
+            yield CheckResult(SESSION_EXPIRIES, skip_reason=skip_reason)
 
     def _sample_hosts(self, now_ms: Ms) -> None:
         newly_ended = [record for record in self._registry.ended.values() if record.at > self._sampled_until_ms]

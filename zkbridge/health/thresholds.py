@@ -18,7 +18,7 @@ from zkbridge.protocol.problems import Severity
 Subject = TypeVar("Subject", bound=Hashable)
 
 # A problem is "overtaken" when it is no longer among the `MAX_PROBLEMS_PER_CHECK` worst problems. It is still reported,
-# so that its alert does not resolve by mistake. This is the maximum number of overtaken problems to report.
+# so that it is not resolved by mistake. This is the maximum number of overtaken problems to report.
 MAX_OVERTAKEN_PROBLEMS = 30
 
 # To limit the work per check, only this many of the largest subjects are rated, plus any that are already tracked.

@@ -57,7 +57,7 @@ CHECKS = (ZNODE_DATA_SIZE, CHILD_LIST_SIZE, SESSION_CLOSE_SIZE, SEQUENCE_COUNTER
 ENSEMBLE_WIDE_CHECKS = (SESSION_CLOSE_SIZE, TREE_DEPTH, QUOTA)
 
 LOADING_REASON = "Zooscope is still reading the tree."
-STALE_REASON = "Zooscope is disconnected, so its copy of the tree may be out of date."
+DISCONNECTED_REASON = "Zooscope is not connected, so it cannot read the tree."
 READ_ONLY_REASON = "The server is in read-only mode, so its tree may be out of date."
 NO_ROOT_REASON = "The chroot does not exist."
 UNREADABLE_ROOT_REASON = "An ACL keeps Zooscope from reading `/`. Give it credentials (`digest_file` or `sasl`)."
@@ -69,6 +69,18 @@ CHROOT_REASON = "Znodes outside the chroot are not checked. Add a cluster entry 
 TOO_EARLY_REASON = f"Needs {format_duration(MIN_DURATION_MS)} of observation."
 
 logger = logging.getLogger(__name__)
+
+
+def explain_unusable_tree(context: Context) -> str:
+    """Return why Zooscope's copy of the tree says nothing about the present, or '' if it does."""
+    session = context.session
+    if not session.is_serving:
+        return LOADING_REASON if session.state == "connecting" and session.problem is None else DISCONNECTED_REASON
+    if session.state == "read-only":
+        return READ_ONLY_REASON
+    if "/" not in context.tree:
+        return NO_ROOT_REASON
+    return UNREADABLE_ROOT_REASON if "/" in context.tree.unreadable else ""
 
 
 class TreeMonitor:
@@ -121,7 +133,7 @@ class TreeMonitor:
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:
         self.run_step()
-        if skip_reason := self.explain_unusable_tree():
+        if skip_reason := self.explain_skip():
             return [CheckResult(check, skip_reason=skip_reason) for check in CHECKS]
         return [self._run_check(check, now_ms) for check in CHECKS]
 
@@ -146,18 +158,9 @@ class TreeMonitor:
             self._index = self._create_index()
         self._growth.add_differences(differences or ())
 
-    def explain_unusable_tree(self) -> str:
-        """Return why the tree cannot be checked, or '' if it is readable, up to date and completely indexed."""
-        session = self._context.session
-        if not session.is_serving:
-            return LOADING_REASON if session.state == "connecting" else STALE_REASON
-        if session.state == "read-only":
-            return READ_ONLY_REASON
-        if "/" not in self._tree:
-            return NO_ROOT_REASON
-        if "/" in self._tree.unreadable:
-            return UNREADABLE_ROOT_REASON
-        return "" if self._index.is_complete else LOADING_REASON
+    def explain_skip(self) -> str:
+        """Return why the tree cannot be checked, or '' if it is usable and completely indexed."""
+        return explain_unusable_tree(self._context) or ("" if self._index.is_complete else LOADING_REASON)
 
     def _mark_if_partial(self, result: CheckResult) -> CheckResult:
         if result.skip_reason:

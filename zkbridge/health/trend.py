@@ -25,7 +25,7 @@ class Trend:
 
     By default, an hour of samples is kept, and about ten minutes of samples are needed to detect growth.
 
-    The estimates change only when a sample is stored. This keeps the health problems that quote them from changing
+    The estimates change only when a sample is stored. This keeps the problems that quote them from changing
     every second.
 
     Attributes:

@@ -91,7 +91,7 @@ class HistoryFeature:
             self._context.hidden,
             services.clock,
             session_name=self._applications.get_session_name,
-            report_problem=partial(self._ensemble.set_storage_problem, "changes"),
+            report_problem=partial(self._context.inputs.storage_error.send, "changes"),
             describe_client=self._describe_client,
             resume_state=lambda: (
                 connection.learner.checkpoint if connection.learner and connection.resumes_stream else b""
@@ -118,7 +118,7 @@ class HistoryFeature:
             database,
             values,
             services.clock,
-            partial(self._ensemble.set_storage_problem, "frames"),
+            partial(self._context.inputs.storage_error.send, "frames"),
             self.markers.collect,
             is_detailed=self._context.profile.is_detailed,
             list_sources=self.list_sources,

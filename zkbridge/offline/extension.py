@@ -154,7 +154,7 @@ class _OfflineMonitor:
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         for result in self._monitor.evaluate(now_ms):
-            can_run = result.check in OFFLINE_CHECKS or result.check.subject_kind == "application"
+            can_run = result.check in OFFLINE_CHECKS or result.check.subject_kind in ("application", "zooscope")
             yield result if can_run else CheckResult(result.check, skip_reason=NO_SERVERS_REASON)
 
 

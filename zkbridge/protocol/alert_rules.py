@@ -30,8 +30,8 @@ BUILT_IN_CHECKS = frozenset(
     digest-mismatches disconnected end-of-life ensemble-unavailable even-voters fault-tolerance file-descriptors
     internal-error jvm-pauses known-vulnerabilities quorum-lost quota rejected-connections replica-divergence
     replica-lag separate-installations sequence-counter server-unavailable session-churn session-close-size
-    settings-mismatch slow-fsync storage subtree-growth tree-depth unrecoverable-errors version-mismatch
-    world-readable-credentials world-writable znode-data-size zxid-rollover
+    session-expiries settings-mismatch slow-fsync storage subtree-growth tree-depth unrecoverable-errors
+    version-mismatch world-readable-credentials world-writable znode-data-size zxid-rollover
     """.split()  # noqa: SIM905 - One line per ID would be harder to read.
 )
 

@@ -101,6 +101,8 @@ class Inputs:
         self.transactions: Signal[[Sequence[Transaction | TransactionGap], Path, Ms]] = Signal()
         # Why the transaction stream is unavailable, or None once it is available.
         self.stream_problem: Signal[[ErrorInfo | None]] = Signal()
+        # The name of one of Zooscope's stores, and why it cannot be written. The error is None once it can.
+        self.storage_error: Signal[[str, ErrorInfo | None]] = Signal()
         self.watches: Signal[[ListedWatches]] = Signal()
         # The cumulative load that Zooscope has put on the ensemble by mirroring the tree.
         self.overhead: Signal[[MirrorOverhead, Ms]] = Signal()

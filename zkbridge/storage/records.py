@@ -120,7 +120,7 @@ class RecordStore:
                 else:
                     await self._restore()
             except StorageError as error:
-                message = f"Cannot save events, charts and alert state: {error}. Keeping them in memory."
+                message = f"Cannot save events, charts and incidents: {error}. Keeping them in memory."
                 self._report(ErrorInfo(PROBLEM_CODE, message, "Check the history directory and its free disk space."))
             else:
                 self._report(self._get_reset_notice())
@@ -162,7 +162,7 @@ class RecordStore:
         if problem is not None:
             logger.warning("%s The directory is %s.", problem.message, self._database.config.directory)
         else:
-            logger.info("Events, charts and alert state are being saved.")
+            logger.info("Events, charts and incidents are being saved.")
         self.problem_changed.send(problem)
 
     # These methods run on the database's thread.

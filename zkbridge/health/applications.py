@@ -1,0 +1,108 @@
+"""Report what the application recognizers have found, as one problem per application."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from zkbridge.applications.feature import ApplicationsFeature
+from zkbridge.applications.zooscope import ZOOSCOPE
+from zkbridge.health.check import MAX_PATH_CHARS, Check, CheckResult, format_path, shorten_path
+from zkbridge.health.tree_monitor import explain_unusable_tree
+from zkbridge.model.text import format_count
+from zkbridge.model.visibility import Visibility
+from zkbridge.model.znode import parent_of
+from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.groups import Group
+from zkbridge.protocol.problems import Problem, Severity
+from zkbridge.runtime.context import Context
+
+# A problem lists the znodes that its message is derived from. If there are more, the message omits the details.
+MAX_SOURCES = 200
+
+APPLICATION = Check(
+    "application",
+    "Applications",
+    "application",
+    impact="The application has less redundancy or capacity than usual. Another failure may make it unavailable.",
+    remedy="Open the application to see which members are affected. Check their logs, and restart those that have "
+    "stopped. If you removed a member on purpose, silence this problem.",
+    # Long enough for an election or a quick restart.
+    pending_ms=15_000,
+    recovery_ms=10_000,
+)
+_CRITICAL_IMPACT = "The application, or some of its data, is probably unavailable to its clients."
+_CRITICAL_REMEDY = (
+    "Check that the application's processes are running and can reach ZooKeeper, and read their logs. If the "
+    "application has been retired, delete its znodes."
+)
+
+
+class ApplicationMonitor:
+    def __init__(self, context: Context, applications: ApplicationsFeature) -> None:
+        self._context = context
+        self._applications = applications
+        self._visibility = Visibility(context.hidden, context.tree)
+
+    def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
+        tree = self._context.tree
+        if reason := explain_unusable_tree(self._context):
+            yield CheckResult(APPLICATION, skip_reason=reason)
+            return
+        groups = {
+            path: self._applications.add_missing_members(group, now_ms)
+            for path, group in self._applications.detector.value().groups.items()
+            if group.kind and group.layout != ZOOSCOPE.title
+        }
+        incomplete = [path for path, group in groups.items() if group.incomplete]
+        reason = ""
+        if incomplete:
+            reason = (
+                f"The data of {format_count(len(incomplete), 'application')} is unreadable, malformed or too large."
+            )
+
+        recognized = set(map(shorten_path, groups))
+
+        def is_unrecognized(path: Path) -> bool:
+            # After a restart, an application without members may leave nothing to recognize it by.
+            return path in tree and path not in recognized
+
+        yield CheckResult(
+            APPLICATION,
+            [self._build_problem(group) for group in groups.values() if group.problems],
+            reason,
+            is_partial=True,
+            unchecked_subjects=incomplete,
+            is_unknown_subject=is_unrecognized,
+        )
+
+    def _build_problem(self, group: Group) -> Problem:
+        severity: Severity = "critical" if group.state == "critical" else "warning"
+        sources = self._list_sources(group)
+        if sources is None:
+            name = group.layout
+            details = "It is unavailable." if severity == "critical" else "It is degraded."
+        else:
+            name = group.name
+            details = " ".join(group.problems)
+        problem = APPLICATION.build_problem(
+            severity,
+            group.path,
+            f"{group.layout} at {format_path(group.path)}: {details}",
+            evidence=f"The application's znodes list {format_count(len(group.members), 'live member')}.",
+            subject_name=name,
+            sources=sources,
+        )
+        return replace(problem, impact=_CRITICAL_IMPACT, remedy=_CRITICAL_REMEDY) if severity == "critical" else problem
+
+    def _list_sources(self, group: Group) -> Sources | None:
+        """Return the znodes that the group's name and problems may reveal, or None if that list would be too large."""
+        read_paths = self._applications.detector.sources(group)
+        # The names of siblings are revealed together, so one of them stands for all.
+        names = {parent_of(path): path for path in sorted(read_paths) if self._visibility.access(path).shows_name}
+        data = self._applications.detector.get_data_sources(group.path)
+        data = {path for path in data if self._visibility.access(path).shows_data}
+        sources = Sources.of([group.path, *names.values()], data) | (group.sources or Sources())
+        paths = [*sources.paths, *sources.data]
+        return sources if len(paths) <= MAX_SOURCES and max(map(len, paths)) <= MAX_PATH_CHARS else None
