@@ -174,7 +174,7 @@ def add_cluster_arguments(parser: CommandParser) -> None:
     add_preview_argument(parser)
     add_limit_argument(parser)
     add_option(
-        parser, "--history-dir", "DIR", "directory for the history and the alert state", "in Zooscope's data directory"
+        parser, "--history-dir", "DIR", "directory for the history and edited rules", "in Zooscope's data directory"
     )
     add_option(parser, "--history-size-mb", "MB", "disk limit of the history; 0 disables it", DEFAULT_HISTORY_SIZE_MB)
     add_option(parser, "--history-retention-days", "DAYS", "retention of the history", DEFAULT_RETENTION_DAYS)

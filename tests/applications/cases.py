@@ -240,7 +240,6 @@ CASES = [
         {
             "/zooscope/zooscope-0000000001": (A, b"host-1"),
             "/zooscope/zooscope-0000000002": (B, b"host-2"),
-            "/zooscope/alerts": (0, b"{}"),
         },
         ("*host-1", "host-2"),
         "host-1 is the alert sender, host-2 is next in line.",

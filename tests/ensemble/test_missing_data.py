@@ -4,21 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from tests.alerts.monitored_cluster import MonitoredCluster
 from tests.ensemble.external_cluster import ExternalCluster
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import Member, Probe
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.alert_rules import Rule
 from zkbridge.znodes.stat_descriptions import OVERFLOWED, describe_stat
-
-
-@pytest.mark.parametrize("path", ["/app", "/app/workers"])
-def test_members_rule_has_no_data_for_an_unreadable_group(path: str) -> None:
-    cluster = MonitoredCluster({"workers": Rule("members", for_seconds=0, path=path, below=3)})
-    cluster.tree.apply({"/app": Znode(is_unreadable=True)})
-    cluster.advance(2_000)
-    assert cluster.alerts.rules["workers"].state == "unknown"
 
 
 def test_session_on_an_unreachable_server_is_not_reported_as_disconnected() -> None:

@@ -16,6 +16,7 @@ from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.launcher.site import plan_bridges, write_config
 from zkbridge.launcher.supervisor import ExitStatus, Program, Supervisor
 from zkbridge.protocol.alert_rules import Rule
+from zkbridge.protocol.alerts import Route
 from zkbridge.protocol.clusters import Cluster, Sasl, Tls, Webhook
 
 CLUSTER_A = Cluster(
@@ -28,7 +29,8 @@ CLUSTER_B = Cluster(
     sasl=Sasl("DIGEST-MD5", "u", password_env="PASSWORD"),  # noqa: S106
     webhook=Webhook(url_env="HOOK"),
     history_dir="/kept",
-    alerts={"slow": Rule("latency", "info", for_seconds=3, above=5), "none": Rule("no-quorum")},
+    alerts={"slow": Rule("latency", "advice", for_seconds=3, above=5)},
+    routes=(Route(("webhook",), "critical", ("slow",), "Call Ann."), Route()),
 )
 
 

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from zkbridge.protocol.alert_rules import Rule
+from zkbridge.protocol.alerts import Route
 from zkbridge.protocol.clusters import (
     MAX_CLUSTERS,
     Cluster,
@@ -258,6 +259,11 @@ kind = "members"
 path = "/workers"
 below = 3
 
+[[clusters.a.routes]]
+to = ["webhook"]
+severity = "critical"
+checks = ["slow", "quota"]
+
 [clusters.a.webhook]
 url_env = "HOOK"
 
@@ -279,28 +285,27 @@ def test_alert_rules_and_receivers_are_parsed() -> None:
         cluster.alerts["few workers"].clear_threshold,
         Rule("lag", above=100).clear_threshold,
     ) == (20.5, 3, 80)
-    (without_alerts,) = parse_clusters({"clusters": {"a": {"zookeeper": "zk", "alerts": {}}}}, "z.toml", "/")
-    assert without_alerts.alerts == {}
+    assert cluster.routes == (Route(("webhook",), "critical", ("slow", "quota")),)
     (default_cluster,) = parse_clusters({"clusters": {"a": {"zookeeper": "zk"}}}, "z.toml", "/")
-    assert default_cluster.alerts is None and default_cluster.webhook is None
+    assert default_cluster.alerts == {} and default_cluster.webhook is None
 
 
 @pytest.mark.parametrize(
     ("lines", "expected_message"),
     [
-        ("", "[clusters.a.alerts.x], kind: is required and must be one of no-quorum, no-fault-tolerance,"),
-        (
-            "kind = 'lags'",
-            "[clusters.a.alerts.x], kind: must be one of no-quorum, no-fault-tolerance, server-down, lag,",
-        ),
+        ("", "[clusters.a.alerts.x], kind: must be one of lag, latency, members, sessions."),
+        ("kind = 'no-quorum'", "are built-in checks, which need no rule."),
         ("kind = 'lag'", "[clusters.a.alerts.x], above: is required for the kind lag."),
         ("kind = 'lag'\nabove = 'many'", "[clusters.a.alerts.x], above: must be a non-negative number."),
         ("kind = 'lag'\nabove = nan", "[clusters.a.alerts.x], above: must be a non-negative number."),
         ("kind = 'lag'\nabove = true", "[clusters.a.alerts.x], above: must be a non-negative number."),
         ("kind = 'lag'\nabove = 5\nclear = 6", "[clusters.a.alerts.x], clear: must not exceed the value of above."),
         ("kind = 'lag'\nabove = 5\nbelow = 6", "[clusters.a.alerts.x], below: unknown key for the kind lag. Valid"),
-        ("kind = 'stale'\nseverity = 'loud'", "severity: must be one of info, warning, critical."),
-        ("kind = 'stale'\nfor = -1", "[clusters.a.alerts.x], for: must be a number of seconds from 0 to 86,400."),
+        ("kind = 'lag'\nabove = 5\nseverity = 'info'", "severity: must be one of advice, warning, critical."),
+        (
+            "kind = 'lag'\nabove = 5\nfor = -1",
+            "[clusters.a.alerts.x], for: must be a number of seconds from 0 to 86,400.",
+        ),
         ("kind = 'members'\nbelow = 2", "[clusters.a.alerts.x], path: is required for the kind members."),
         ("kind = 'members'\nbelow = 2\npath = 'a'", "[clusters.a.alerts.x], path: must be the path of a group. The"),
         ("kind = 'members'\nbelow = 0\npath = '/a'", "below: must be an integer from 1 to 100,000."),
@@ -320,6 +325,11 @@ BRIDGES = "bridges = {ca = 'a', certificate = 'c', key = 'k', listen = 'here:1'"
         ("alerts = 1", "[clusters.a.alerts] must be tables"),
         ("alerts = {x = 1}", "[clusters.a.alerts.x] must be a table."),
         ("alerts = {'/x' = {kind = 'stale'}}", "[clusters.a.alerts./x] the name must be 1 to 60"),
+        ("alerts = {quota = {kind = 'lag', above = 1}}", "[clusters.a.alerts.quota] the name belongs to a built-in"),
+        ("routes = {to = ['a']}", "[clusters.a.routes] must be at most 50 tables"),
+        ("routes = [{receivers = ['a']}]", "[clusters.a.routes], receivers: unknown key."),
+        ("routes = [{severity = 'info'}]", "[clusters.a.routes], severity: must be one of advice,"),
+        ("routes = [{checks = ['no-quorum']}]", "[clusters.a.routes], checks: 'no-quorum' is neither"),
         ("webhook = {}", "[clusters.a.webhook], url: set either url or url_env"),
         ("webhook = {url = 'https://h/s3cret', url_env = 'H'}", "[clusters.a.webhook], url: set either url or url_env"),
         ("webhook = {url = 'ftp://h/s3cret'}", "[clusters.a.webhook], url: must be an http:// or https:// URL"),

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.alerts.monitored_cluster import MonitoredCluster
+from tests.health.monitored_cluster import MonitoredCluster
 from zkbridge.model.observations import ServerMetricsReport, SessionCounters, SessionStatus
 from zkbridge.model.transactions import Transaction
 from zkbridge.protocol.alert_rules import Rule
@@ -18,7 +18,7 @@ LEADER = "2"
 
 @pytest.fixture
 def cluster() -> MonitoredCluster:
-    cluster = MonitoredCluster({"churn": Rule("sessions", for_seconds=0, clear_for=0, above=100)})
+    cluster = MonitoredCluster(Rule("sessions", for_seconds=0, clear_for=0, above=100))
     cluster.probe()
     return cluster
 
@@ -53,20 +53,22 @@ def test_rule_has_no_data_without_the_leaders_counters(cluster: MonitoredCluster
     for _ in range(14):
         poll(cluster, "13", closed=0)
     assert cluster.value("sessions").churn is None
-    assert cluster.alerts.rules["churn"].state == "unknown"
+    assert cluster.is_rule_skipped
 
 
 def test_counters_fire_and_resolve_the_rule(cluster: MonitoredCluster) -> None:
     poll(cluster, closed=9_000)
-    assert cluster.alerts.rules["churn"].state == "unknown"
+    assert cluster.is_rule_skipped
     poll(cluster, closed=9_250)
-    assert cluster.messages == ["At least 250 sessions ended within a minute, more than 100."]
+    assert [problem.message for problem in cluster.rule_problems] == [
+        "At least 250 sessions ended within a minute, more than 100."
+    ]
     for _ in range(11):
         poll(cluster, closed=9_250)
     assert cluster.value("sessions").churn == SessionChurn(250, complete=True)
     assert "sessions" in {line.kind for line in cluster.value("charts").lines}
     poll(cluster, closed=9_250)
-    assert cluster.alerts.rules["churn"].state == "inactive"
+    assert not cluster.rule_problems and not cluster.is_rule_skipped
 
 
 def test_count_restarts_when_the_server_restarts(cluster: MonitoredCluster) -> None:
@@ -75,19 +77,19 @@ def test_count_restarts_when_the_server_restarts(cluster: MonitoredCluster) -> N
     assert cluster.value("sessions").churn == SessionChurn(0, complete=False)
 
 
-def test_alert_keeps_firing_when_the_counters_become_unavailable(cluster: MonitoredCluster) -> None:
+def test_problem_persists_when_the_counters_become_unavailable(cluster: MonitoredCluster) -> None:
     poll(cluster, closed=0)
     poll(cluster, closed=250)
     cluster.advance(90_000)
-    assert [alert.unknown for alert in cluster.alerts.firing.values()] == [True]
+    assert [problem.unconfirmed_since is not None for problem in cluster.rule_problems] == [True]
 
 
 def test_transactions_fire_and_resolve_the_rule(cluster: MonitoredCluster) -> None:
     start_streaming(cluster)
     close_sessions(cluster, 101)
-    assert cluster.alerts.rules["churn"].state == "firing"
+    assert cluster.measured == {"ensemble": 101}
     cluster.advance(61_000)
-    assert cluster.alerts.rules["churn"].state == "inactive"
+    assert not cluster.rule_problems and not cluster.is_rule_skipped
 
 
 def test_replayed_transactions_are_not_counted(cluster: MonitoredCluster) -> None:
@@ -123,4 +125,6 @@ def test_own_probe_sessions_are_not_counted(cluster: MonitoredCluster, source: s
 def test_local_sessions_are_estimated_from_all_servers(cluster: MonitoredCluster) -> None:
     poll(cluster, "123", closed=0, opened=0, local=1)
     poll(cluster, "123", closed=0, opened=60, local=11)
-    assert cluster.messages == ["About 150 sessions ended within a minute, more than 100."]
+    assert [problem.message for problem in cluster.rule_problems] == [
+        "About 150 sessions ended within a minute, more than 100."
+    ]

@@ -9,11 +9,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-import msgspec
-from zkbridge.alerts.deduplication import AlertSnapshot
-from zkbridge.alerts.store import STATE_NAME
-
-from zkbridge.storage.database import DATABASE_FILE, read_state
+from zkbridge.storage.database import DATABASE_FILE
 
 
 @contextlib.contextmanager
@@ -24,11 +20,6 @@ def copy_database(directory: Path) -> Iterator[sqlite3.Connection]:
             shutil.copy(file, copy)
         with contextlib.closing(sqlite3.connect(Path(copy) / DATABASE_FILE)) as connection:
             yield connection
-
-
-def read_alert_state(directory: Path) -> AlertSnapshot:
-    with copy_database(directory) as connection:
-        return msgspec.json.decode(read_state(connection, STATE_NAME) or b"{}", type=AlertSnapshot)
 
 
 def read_files(directory: Path) -> bytes:

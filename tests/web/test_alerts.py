@@ -8,7 +8,7 @@ from django.contrib.auth.models import Group, User
 from dashboard.audit.models import AuditEntry
 from tests.web.support import FakeHub, SignedInUser, problem
 
-RULE = {"kind": "no-fault-tolerance", "to": ["oncall"]}
+RULE = {"kind": "lag", "above": 5, "to": ["oncall"]}
 
 
 async def test_only_admins_can_change_and_test_rules(operator: SignedInUser, hub: FakeHub) -> None:
@@ -17,13 +17,19 @@ async def test_only_admins_can_change_and_test_rules(operator: SignedInUser, hub
     assert problem(await operator.post("/api/alerts/test", body)) == "not-permitted"
     assert problem(await operator.post("/api/alerts/test", body | {"send": True})) == "not-permitted"
     assert problem(await operator.send("put", "/api/alerts", {"rules": {}})) == "not-permitted"
+    assert problem(await operator.post("/api/alerts/notify", {"receiver": "oncall"})) == "not-permitted"
     assert hub.calls == []
     await sync_to_async(lambda: User.objects.get(username="operator").groups.add(Group.objects.get(name="admins")))()
     assert (await operator.send("put", "/api/alerts", {"rules": {"spare": RULE}})).status_code == 200
     assert (await operator.post("/api/alerts/test", body)).status_code == 200
     assert (await operator.post("/api/alerts/test", body | {"send": True})).status_code == 200
+    assert (await operator.post("/api/alerts/notify", {"receiver": "oncall"})).status_code == 200
     assert hub.get_calls("alerts.change") == [{"rules": {"spare": RULE}}]
     assert hub.get_calls("alerts.test") == [body | {"send": False}, body | {"send": True}]
     entries = [entry async for entry in AuditEntry.objects.order_by("id")]
-    assert [(entry.action, entry.target) for entry in entries] == [("alerts.change", "spare"), ("alerts.test", "spare")]
+    assert [(entry.action, entry.target) for entry in entries] == [
+        ("alerts.change", "spare"),
+        ("alerts.test", "spare"),
+        ("alerts.notify", "oncall"),
+    ]
     assert entries[0].parameters == {"rules": {"spare": RULE}}

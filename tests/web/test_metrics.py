@@ -72,16 +72,7 @@ ENSEMBLE = {
     "leader": "1",
 }
 SESSIONS = {"sessions": {}, "order": [], "offset": 0, "matching": 4, "total": 4, "ephemerals": 9, "connections": False}
-ALERTS = {
-    "rules": {
-        "down": {"kind": "server-down", "severity": "warning", "description": "a server that is down"},
-        "quorum": {"kind": "no-quorum", "severity": "critical", "description": "no quorum"},
-    },
-    "firing": {
-        "down:3": {"rule": "down", "severity": "warning", "since": 1.0, "fired_at": 2.0, "message": "It is down."}
-    },
-    "webhook": {"state": "failing", "queued": 2},
-}
+ALERTS = {"receivers": {"webhook": {"state": "failing", "queued": 2, "dropped": 3}}}
 
 
 @pytest.fixture
@@ -137,7 +128,10 @@ async def test_cluster_metrics_reflect_topics(operator: SignedInUser) -> None:
     assert get_sample(samples, "zooscope_selfcheck_mismatches_total") == 0
     assert get_sample(samples, "zooscope_alerts_firing", alert="down", severity="warning") == 1
     assert get_sample(samples, "zooscope_alerts_firing", alert="quorum", severity="critical") == 0
-    assert (get_sample(samples, "zooscope_webhook_up"), get_sample(samples, "zooscope_webhook_queued")) == (0, 2)
+    delivery = [
+        get_sample(samples, f"zooscope_receiver_{name}", receiver="webhook") for name in ("up", "queued", "dropped")
+    ]
+    assert delivery == [0, 2, 3]
     assert ("process_resident_memory_bytes", ()) in samples
 
 
@@ -150,11 +144,14 @@ async def test_alerts_sender_metric_reflects_election(
 
 
 @pytest.mark.parametrize(("state", "up"), [("ok", 1), ("failing", 0), ("unknown", None)])
-async def test_webhook_up_is_omitted_until_first_delivery(
+async def test_receiver_up_is_omitted_until_first_delivery(
     operator: SignedInUser, hub: FakeHub, state: str, up: int | None
 ) -> None:
-    hub.topics["alerts"] = {"webhook": {"state": state}}
-    assert get_sample(parse_samples(await operator.browser.get("/metrics")), "zooscope_webhook_up") == up
+    hub.topics["alerts"] = {"receivers": {"webhook": {"state": state}}}
+    assert (
+        get_sample(parse_samples(await operator.browser.get("/metrics")), "zooscope_receiver_up", receiver="webhook")
+        == up
+    )
 
 
 async def test_web_process_metrics_are_reported(operator: SignedInUser, hub: FakeHub) -> None:
@@ -199,7 +196,7 @@ async def test_dashboard_and_rules_use_only_existing_metrics_and_labels(
     name: str, operator: SignedInUser, hub: FakeHub
 ) -> None:
     applications = groups.Groups({"/a": groups.Group("/a", "election", "patroni", [])})
-    hub.topics |= {"groups": msgspec.to_builtins(applications), "alerts": {**ALERTS, "notifications": {"state": "ok"}}}
+    hub.topics |= {"groups": msgspec.to_builtins(applications), "alerts": ALERTS}
     hub.topics["health"] = {"status": "warning", "summary": "", "counts": [{"check": "size", "severity": "warning"}]}
     hub.bridges = {"a:7400": "up"}
     known_labels: dict[str, set[str]] = {}

@@ -108,11 +108,14 @@ class RuleMonitor:
         unchecked = [subject for subject, reading in readings.items() if reading is None]
         problems = []
         for subject, reading in readings.items():
-            is_active = self._tracker.get_active(check.get_problem_id(subject)) is not None
-            threshold = rule.clear_threshold if is_active else rule.threshold
             if reading is None:
                 continue
-            if reading.value < threshold if rule.kind == "members" else reading.value > threshold:
+            threshold = rule.threshold
+            if not _is_beyond(rule, reading.value, threshold) and self._tracker.get_active(
+                check.get_problem_id(subject)
+            ):
+                threshold = rule.clear_threshold
+            if _is_beyond(rule, reading.value, threshold):
                 comparison = "fewer" if rule.kind == "members" else "more"
                 problem = check.build_problem(
                     rule.severity,
@@ -190,6 +193,10 @@ def describe_rule(rule: Rule) -> str:
         "sessions": f"more than {threshold} sessions end within a minute",
     }[rule.kind]
     return f"{condition} for at least {rule.for_seconds:g} s" if rule.for_seconds else condition
+
+
+def _is_beyond(rule: Rule, value: float, threshold: float) -> bool:
+    return value < threshold if rule.kind == "members" else value > threshold
 
 
 def _format_number(value: float) -> str:

@@ -18,7 +18,7 @@ class HistoryConfig(msgspec.Struct, frozen=True):
 
     Attributes:
         directory: The cluster's own directory, or '' to store nothing.
-        max_bytes: The disk budget for all of the cluster's files. If it is 0, only the alert state is stored.
+        max_bytes: The disk budget for all of the cluster's files. If it is 0, only edited rules are stored.
     """
 
     directory: str = ""

@@ -1,4 +1,4 @@
-"""The SQLite database that stores a cluster's playback recording, chart data, events and alert state.
+"""The SQLite database that stores a cluster's playback recording, chart data, events and edited rules.
 
 One thread owns the connection, so the event loop never waits for the disk.
 """
@@ -25,7 +25,7 @@ from zkbridge.storage.directory import StorageDirectory, StorageError, format_os
 DATABASE_FILE = "state.sqlite"
 CORRUPT_DATABASE_FILE = f"{DATABASE_FILE}.corrupt"
 
-# The version of the schema and of the recording format. Changing it deletes all stored data except the alert state.
+# The version of the schema and of the recording format. Changing it deletes all stored data except edited rules.
 FORMAT_VERSION = 6
 
 # If a call takes longer than this, the disk is considered stalled.
@@ -42,7 +42,7 @@ PRAGMA secure_delete = ON;
 """
 
 _SCHEMA = """
--- Single values: the fingerprint, and the alert state (zkbridge.alerts.store).
+-- Single values: the fingerprint, and edited rules (zkbridge.notifications.edited_rules).
 CREATE TABLE IF NOT EXISTS state (name TEXT PRIMARY KEY, value BLOB);
 
 -- Chart rows, events and leader terms (zkbridge.storage.records).
@@ -157,7 +157,7 @@ class Database:
         return connection
 
     def _delete_history(self, connection: sqlite3.Connection) -> None:
-        """Erase the history, because it may contain paths that are hidden now. The alert state is kept."""
+        """Erase the history, because it may contain paths that are hidden now. Edited rules are kept."""
         (self._directory.path / CORRUPT_DATABASE_FILE).unlink(missing_ok=True)
         # Disable secure_delete, which would need enough free disk space for a second copy of the file. VACUUM erases
         # the dropped pages anyway.

@@ -47,7 +47,7 @@ class Command(ZooscopeCommand):
             "--data-dir",
             default="",
             metavar="DIR",
-            help="directory for the history and the alert state, unless the cluster has a history_dir",
+            help="directory for the history and edited rules, unless the cluster has a history_dir",
         )
         start.add_cluster_arguments(parser)
         # Internal options that only the launcher passes. --lab is the demo's run directory, and --trace is the address

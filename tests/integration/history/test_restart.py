@@ -1,4 +1,4 @@
-"""Test that chart data and firing alerts survive a restart of ``zooscope serve``."""
+"""Test that chart data survives a restart of ``zooscope serve``."""
 
 from __future__ import annotations
 
@@ -12,8 +12,6 @@ import pytest
 from tests.support.cli import Command
 from tests.support.cluster_viewer import Viewer
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.proxy import Proxy
-from tests.support.receiver import Receiver
 from tests.support.stored_state import copy_database
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.storage.database import DATABASE_FILE
@@ -49,38 +47,19 @@ CLUSTERS = """
 [clusters.here]
 zookeeper = "{hosts}"
 history_dir = "history"
-
-[clusters.away]
-zookeeper = "127.0.0.1:{port}"
-history_size_mb = 0
-webhook = {{url = "{url}"}}
-
-[clusters.away.alerts.gone]
-kind = "stale"
-for = 0
-clear_for = 0
 """
 
 
 @pytest.mark.thorough
-async def test_charts_and_alerts_survive_a_restart(
-    shared_ensemble: RunningEnsemble, start: Start, receiver: Receiver, tmp_path: Path
-) -> None:
-    """The cluster "here" is reachable and provides the chart data. The cluster "away" triggers the alert.
-
-    "away" is unreachable until the end of the test. Its alert state must persist although its history is disabled.
-    The alert must fire once before the restart and resolve once afterward, with no duplicate notifications.
-    """
-    (port,) = free_ports(1)
+async def test_charts_survive_a_restart(shared_ensemble: RunningEnsemble, start: Start, tmp_path: Path) -> None:
     config = tmp_path / "zooscope.toml"
-    config.write_text(CLUSTERS.format(hosts=shared_ensemble.hosts, port=port, url=receiver.url))
+    config.write_text(CLUSTERS.format(hosts=shared_ensemble.hosts))
     directory = tmp_path / "history" / "here"
 
     serve = start("--config", str(config))
     await asyncio.to_thread(serve.wait_until_ready)
     await asyncio.to_thread(wait_for, "chart buckets are stored", lambda: len(read_bucket_numbers(directory)) >= 3)
     assert (directory / DATABASE_FILE).stat().st_mode & 0o077 == 0, "only the owner may read the database"
-    await asyncio.to_thread(wait_for, "the alert fires", lambda: receiver.find("gone", "firing"), 60)
     assert await asyncio.to_thread(serve.finish, signal.SIGTERM) == 0
     before = read_bucket_numbers(directory)
     assert len(before) >= 3
@@ -93,19 +72,9 @@ async def test_charts_and_alerts_survive_a_restart(
     )
     assert snapshot["data"]["persistent"] and "problem" not in snapshot["data"]
     assert {str(number) for number in before} <= snapshot["data"]["rows"].keys()
-    snapshot = await viewer.wait_for_frame("away", lambda frame: frame.get("data", {}).get("firing"), topic="alerts")
-    (alert,) = snapshot["data"]["firing"].values()
-    assert alert["since"] == receiver.find("gone", "firing")[0]["since"]
 
     await asyncio.to_thread(
         wait_for, "new chart buckets are stored", lambda: len(read_bucket_numbers(directory)) > len(before)
     )
-    proxy_server = await asyncio.start_server(Proxy(shared_ensemble.plan.ports[0].client).accept, "127.0.0.1", port)
-    async with proxy_server:
-        await asyncio.to_thread(wait_for, "the alert resolves", lambda: receiver.find("gone", "resolved"), 60)
-        await asyncio.to_thread(restarted.finish, signal.SIGTERM)
-    assert [(body["alert"], body["state"]) for _, body in receiver.received] == [
-        ("gone", "firing"),
-        ("gone", "resolved"),
-    ]
+    await asyncio.to_thread(restarted.finish, signal.SIGTERM)
     assert read_bucket_numbers(directory)[: len(before)] == before and len(read_bucket_numbers(directory)) > len(before)

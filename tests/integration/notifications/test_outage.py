@@ -1,10 +1,9 @@
-"""Charts, webhook alerts and metrics on a real ensemble, while servers and the bridge are killed."""
+"""Charts, webhook notifications and metrics on a real ensemble, while servers and the bridge are killed."""
 
 from __future__ import annotations
 
 import asyncio
 import time
-from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from urllib.request import Request, urlopen
@@ -17,14 +16,14 @@ from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
+from tests.support.stored_state import copy_database
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 CHARTS = "charts?span=10m"
 
-# Zooscope detects an unresponsive server within 2 s, and the loss of the leader within the session timeout.
-# The alert rule then waits another 3 s before it fires.
-MAX_ALERT_DELAY_SECONDS = 12.0
+OUTAGE = "ensemble-unavailable"
+MAX_NOTIFICATION_DELAY_SECONDS = 15.0
 
 
 @pytest.fixture
@@ -47,15 +46,20 @@ def scrape(stack: Stack, token: str) -> dict[str, float]:
         return {sample.name: sample.value for family in families for sample in family.samples}
 
 
+def is_saved(directory: Path) -> bool:
+    with copy_database(directory) as connection:
+        return bool(connection.execute("SELECT key FROM records WHERE collection = 'notified-webhook'").fetchall())
+
+
 @pytest.mark.thorough
-async def test_alerts_and_charts_survive_quorum_loss_and_a_bridge_restart(
-    own_ensemble: RunningEnsemble, monitored_stack: Stack, receiver: Receiver
+async def test_outage_is_notified_and_charted_across_a_bridge_restart(
+    own_ensemble: RunningEnsemble, monitored_stack: Stack, receiver: Receiver, tmp_path: Path
 ) -> None:
     SignedInUser(monitored_stack.links["operator"])
     token = monitored_stack.manage(
         "users", "token", "operator", "--name", "prometheus", "--scope", "metrics.read"
     ).strip()
-    async with LiveClient(monitored_stack, CHARTS, "alerts", "status") as page:
+    async with LiveClient(monitored_stack, CHARTS, "alerts", "status", "incidents") as page:
 
         def lines() -> set[tuple[str, str]]:
             chart_lines = page.values.get(CHARTS, {}).get("lines", [])
@@ -63,8 +67,6 @@ async def test_alerts_and_charts_survive_quorum_loss_and_a_bridge_restart(
 
         expected_lines = {("rate", ""), ("connections", "1"), ("lag", "3")}
         await page.until("every server is measured", lambda: lines() >= expected_lines)
-        await page.until("no alert fires", lambda: "firing" not in page.values.get("alerts", {"firing": 1}))
-        await page.until("the lag is known", lambda: "state" not in page.values["alerts"]["rules"]["lag"])
         await page.until("the overhead is measured", lambda: page.values.get("status", {}).get("overhead"))
         metrics = await asyncio.to_thread(scrape, monitored_stack, token)
         assert metrics["zooscope_bridge_up"] == 1
@@ -76,20 +78,19 @@ async def test_alerts_and_charts_survive_quorum_loss_and_a_bridge_restart(
         killed_servers = [server for server in own_ensemble.processes if server != leader][:1] + [leader]
         for server in killed_servers:
             await asyncio.to_thread(own_ensemble.kill, server)
-        killed_at = time.monotonic()
-        await page.until(
-            "the alert is delivered", lambda: receiver.find("no-quorum", "firing"), MAX_ALERT_DELAY_SECONDS
-        )
-        posted_at = next(at for at, body in receiver.received if body["alert"] == "no-quorum")
-        assert posted_at - killed_at < MAX_ALERT_DELAY_SECONDS * TIMEOUT_SCALE
-        (body,) = receiver.find("no-quorum", "firing")
+        await page.until("the outage is sent", lambda: receiver.find(OUTAGE, "firing"), MAX_NOTIFICATION_DELAY_SECONDS)
+        (body,) = receiver.find(OUTAGE, "firing")
         assert body["severity"] == "critical" and body["cluster"] == "tested" and body["value"] is None
-        assert body["message"].startswith("The ensemble has no") and abs(body["since"] - time.time() * 1000) < 60_000
-        await page.until("the topic shows the alert", lambda: "no-quorum:" in page.values["alerts"].get("firing", {}))
-        assert (await asyncio.to_thread(scrape, monitored_stack, token))["zooscope_has_quorum"] == 0
-        await page.until("both servers have an alert", lambda: len(receiver.find("server-down", "firing")) == 2)
+        assert abs(body["since"] - time.time() * 1000) < 60_000
+        await page.until(
+            "the delivery is shown", lambda: page.values["alerts"]["receivers"]["webhook"] == {"state": "ok"}
+        )
+        assert body["incident"] in [incident["id"] for incident in page.values["incidents"]["incidents"]]
+        metrics = await asyncio.to_thread(scrape, monitored_stack, token)
+        assert (metrics["zooscope_has_quorum"], metrics["zooscope_receiver_up"]) == (0, 1)
+        await page.until("the problem is saved", lambda: is_saved(tmp_path / "history" / "tested"))
 
-        # Kill the bridge. Its successor must restore the firing alerts, and later resolve them.
+        # Kill the bridge. Its successor must restore the problem, and later resolve it.
         buckets_before_kill = set(page.values[CHARTS]["rows"])
         bridge = monitored_stack.process("bridge")
         bridge.kill()
@@ -103,15 +104,9 @@ async def test_alerts_and_charts_survive_quorum_loss_and_a_bridge_restart(
             own_ensemble.launch(server)
         await page.until("the gap spans several buckets", lambda: time.time() > bridge_killed_at + 4)
         monitored_stack.launch_bridge()
-        await page.until("the quorum alert resolves", lambda: receiver.find("no-quorum", "resolved"), 60)
-        await page.until("the server alerts resolve", lambda: len(receiver.find("server-down", "resolved")) >= 2, 60)
-        await page.until(
-            "the topic lists the resolved alerts", lambda: len(page.values["alerts"].get("resolved", {})) >= 3
-        )
-        # A message sent just before the bridge was killed may be delivered twice, so deduplicate the messages by ID.
-        counts = Counter({body["id"]: (body["alert"], body["state"]) for _, body in receiver.received}.values())
-        assert (counts["no-quorum", "firing"], counts["no-quorum", "resolved"]) == (1, 1)
-        assert (counts["server-down", "firing"], counts["server-down", "resolved"]) == (2, 2)
+        await page.until("the resolution is sent", lambda: receiver.find(OUTAGE, "resolved"), 60)
+        unique = {body["id"]: (body["alert"], body["state"]) for _, body in receiver.received}
+        assert list(unique.values()) == [(OUTAGE, "firing"), (OUTAGE, "resolved")]
 
         def bucket_numbers() -> list[int]:
             return sorted(map(int, page.values[CHARTS]["rows"]))

@@ -153,7 +153,7 @@ async def test_private_second_entry_shows_hidden_paths_without_duplicate_alerts(
         await viewer.wait_for_frame("whole", lambda frame: frame.get("data", {}).get("state") == "live")
         assert await asyncio.to_thread(viewer.get, private_url) == 200 and "hush" in viewer.received_text
         for name in ("prod", "whole"):
-            await viewer.wait_for_frame(name, lambda frame: frame.get("data", {}).get("firing"), topic="alerts")
+            await viewer.wait_for_frame(name, lambda frame: frame.get("data", {}).get("problems"), topic="health")
         wait_for("the notification is sent", lambda: receiver.received, 20)
         assert [body["cluster"] for _, body in receiver.received] == ["prod"]
     finally:

@@ -53,6 +53,7 @@ UNLIKELY_TO_SUCCEED = {
     "POST /api/ensemble/reconfig",
     "POST /api/users/{action}",
     "POST /api/alerts/test",
+    "POST /api/alerts/notify",
     "POST /api/health/silence",
     "POST /api/health/unsilence",
     "POST /api/health/scan/cancel",

@@ -1,0 +1,245 @@
+"""Test which notifications reach which receivers, over HTTP, for a sequence of evaluations."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Iterable
+from pathlib import Path
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from tests.live.support import until
+from tests.notifications.fake_receiver import SECRET, Receiver
+from zkbridge.health.check import Check
+from zkbridge.model.hidden import NO_FILTER
+from zkbridge.notifications.notifier import NotificationConfig, Notifier
+from zkbridge.notifications.outbox import MAX_QUEUED_NOTIFICATIONS, STANDBY_RETENTION_MS
+from zkbridge.notifications.receivers import Webhook
+from zkbridge.protocol.alert_rules import Rule
+from zkbridge.protocol.alerts import Delivery, Route
+from zkbridge.protocol.problems import Problem, Severity, Silence
+from zkbridge.storage.config import HistoryConfig
+from zkbridge.storage.database import Database
+from zkbridge.storage.records import RecordStore
+
+SILENCE = Silence("known", "ann", 1e15)
+
+
+def make_problem(check: str, severity: Severity = "warning", subject: str = "1") -> Problem:
+    problem = Check(check, check, "server", "", "Fix it.").build_problem(severity, subject, "It is broken.")
+    return replace(problem, state="active", since=1_000.0)
+
+
+def resolve(problem: Problem) -> Problem:
+    return replace(problem, state="resolved", resolved_at=9_000.0)
+
+
+class Run:
+    """One run of a bridge's notifier, with the receivers "chat" and "pager" at different paths of one server."""
+
+    def __init__(self, receiver: Receiver, routes: Iterable[Route]) -> None:
+        receivers = tuple(Webhook(f"{receiver.url}/{name}", name) for name in ("chat", "pager"))
+        self.notifier = Notifier(NotificationConfig("prod", routes=tuple(routes), receivers=receivers))
+        self.rules: dict[str, Rule] = {}
+        self.is_standby = False
+        self.now = 10_000.0
+        self._receiver = receiver
+
+    def update(self, *problems: Problem) -> None:
+        self.notifier.update(problems, self.rules, self.is_standby, self.now)
+
+    async def drain(self) -> None:
+        outboxes = self.notifier.outboxes.values()
+        await until("the queues are empty", lambda: not any(outbox.delivery.queued for outbox in outboxes))
+
+    async def evaluate(self, *problems: Problem) -> list[tuple[str, str, str]]:
+        """Return the receiver, check and state of each notification that an evaluation causes."""
+        self._receiver.received.clear()
+        self._receiver.paths.clear()
+        self.update(*problems)
+        await self.drain()
+        names = [path.rpartition("/")[2] for path in self._receiver.paths]
+        deliveries = [
+            (name, body["alert"], body["state"]) for name, body in zip(names, self._receiver.received, strict=True)
+        ]
+        return sorted(deliveries, key=lambda delivery: delivery[0])
+
+    @property
+    def chat(self) -> Delivery:
+        return self.notifier.outboxes["chat"].delivery
+
+
+@contextlib.asynccontextmanager
+async def start(receiver: Receiver, *routes: Route, directory: Path | None = None) -> AsyncIterator[Run]:
+    run = Run(receiver, routes or [Route(("chat",))])
+    database = Database(HistoryConfig(str(directory or ""), 10**8), NO_FILTER)
+    records = RecordStore(database, lambda: run.now)
+    run.notifier.persist(records)
+    await records.synchronize()
+    tasks = [asyncio.create_task(outbox.run(lambda: run.now)) for outbox in run.notifier.outboxes.values()]
+    try:
+        yield run
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+        await records.synchronize()
+        await asyncio.wrap_future(database.close())
+
+
+@pytest.fixture
+def fast_retries(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("zkbridge.notifications.outbox.INITIAL_RETRY_DELAY_SECONDS", 0.01)
+
+
+@pytest.fixture
+def slow_retries(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("zkbridge.notifications.outbox.INITIAL_RETRY_DELAY_SECONDS", 600)
+
+
+async def test_problem_is_notified_when_it_starts_worsens_and_resolves(receiver: Receiver) -> None:
+    warning, critical = make_problem("disk"), make_problem("disk", "critical")
+    async with start(receiver, Route(("chat",)), Route(("pager",), "critical")) as run:
+        assert await run.evaluate(warning) == [("chat", "disk", "firing")]
+        assert await run.evaluate(warning) == []
+        assert await run.evaluate(critical) == [("chat", "disk", "firing"), ("pager", "disk", "firing")]
+        assert await run.evaluate(warning) == []
+        assert await run.evaluate(resolve(warning)) == [("chat", "disk", "resolved"), ("pager", "disk", "resolved")]
+
+
+async def test_advice_and_grouped_or_silenced_problems_are_not_notified(receiver: Receiver) -> None:
+    problems = [
+        make_problem("a", "advice"),
+        replace(make_problem("b"), caused_by="x:1"),
+        replace(make_problem("c"), silence=SILENCE),
+    ]
+    async with start(receiver, Route()) as run:
+        assert await run.evaluate(*problems) == []
+        assert await run.evaluate(*map(resolve, problems)) == []
+
+
+async def test_route_can_select_advice_by_check_and_add_text(receiver: Receiver) -> None:
+    async with start(receiver, Route(("chat",), "advice", ("a",), "See the wiki.")) as run:
+        assert await run.evaluate(make_problem("a", "advice"), make_problem("b")) == [("chat", "a", "firing")]
+    assert receiver.received[0]["message"] == "It is broken. See the wiki."
+
+
+async def test_persisting_problem_is_never_reported_as_resolved(receiver: Receiver) -> None:
+    problem = make_problem("disk")
+    async with start(receiver) as run:
+        await run.evaluate(problem)
+        assert await run.evaluate(replace(problem, caused_by="x:1")) == []
+        assert await run.evaluate(replace(problem, silence=SILENCE)) == []
+        assert await run.evaluate(problem) == [("chat", "disk", "firing")], "the end of a silence is a reminder"
+        run.rules = {"disk": Rule("lag", to=("pager",))}
+        assert await run.evaluate(problem) == [("pager", "disk", "firing")]
+        assert await run.evaluate() == [], "a problem that an ACL hides has not been resolved"
+
+
+async def test_restart_repeats_active_problems_and_keeps_their_receivers(receiver: Receiver, tmp_path: Path) -> None:
+    few, grouped = make_problem("few"), make_problem("disk")
+    rules = {"few": Rule("members", to=("chat",))}
+    async with start(receiver, Route(("pager",)), directory=tmp_path) as run:
+        run.rules = rules
+        assert await run.evaluate(few, grouped) == [("chat", "few", "firing"), ("pager", "disk", "firing")]
+        ids = {body["id"] for body in receiver.received}
+    grouped = replace(grouped, caused_by="x:1")
+    async with start(receiver, Route(("pager",)), directory=tmp_path) as run:
+        run.rules = rules
+        assert await run.evaluate(few, grouped) == [("chat", "few", "firing")]
+        assert receiver.received[0]["id"] in ids
+        resolutions = await run.evaluate(resolve(few), resolve(grouped))
+        assert resolutions == [("chat", "few", "resolved"), ("pager", "disk", "resolved")]
+
+
+@pytest.mark.usefixtures("slow_retries")
+async def test_undelivered_resolution_survives_a_restart(receiver: Receiver, tmp_path: Path) -> None:
+    problem = make_problem("disk")
+    async with start(receiver, directory=tmp_path) as run:
+        await run.evaluate(problem)
+        receiver.responses = [503]
+        run.update(resolve(problem))
+        await until("the delivery fails", lambda: run.chat.state == "failing")
+    async with start(receiver, directory=tmp_path) as run:
+        await run.drain()
+    assert [body["state"] for body in receiver.received] == ["firing", "resolved"]
+
+
+@pytest.mark.parametrize("severity", ["warning", "critical"])
+@pytest.mark.parametrize("count", [241, MAX_QUEUED_NOTIFICATIONS + 500])
+async def test_flood_does_not_displace_a_critical_problem(receiver: Receiver, severity: Severity, count: int) -> None:
+    flood = [make_problem("application", severity, f"/{number}") for number in range(count)]
+    async with start(receiver) as run:
+        await run.evaluate(*flood[:100], make_problem("outage", "critical"), *flood[100:])
+        sent = [(body["alert"], body["omitted"]) for body in receiver.received]
+        assert sorted(sent) == [("application", count - 1 - run.chat.dropped), ("outage", 0)]
+        assert sent[0][0] == "outage" or severity == "critical"
+        assert run.chat.dropped == max(0, count + 1 - MAX_QUEUED_NOTIFICATIONS)
+        assert await run.evaluate(*flood, make_problem("data-loss", "critical")) == [("chat", "data-loss", "firing")]
+
+
+async def test_problem_that_was_sent_separately_is_resolved_separately(receiver: Receiver) -> None:
+    problems = [make_problem("application", subject=f"/{number}") for number in range(50)]
+    async with start(receiver) as run:
+        await run.evaluate(problems[-1])
+        await run.evaluate(*problems)
+        await run.evaluate(*map(resolve, problems))
+    assert [(body["subject"], body["omitted"]) for body in receiver.received] == [("/0", 48), ("/49", 0)]
+
+
+@pytest.mark.usefixtures("slow_retries")
+async def test_critical_problem_does_not_wait_for_the_retry_of_a_warning(receiver: Receiver) -> None:
+    receiver.responses = [429]
+    async with start(receiver) as run:
+        run.update(make_problem("disk"))
+        await until("the delivery fails", lambda: run.chat.state == "failing")
+        run.update(make_problem("disk"), make_problem("outage", "critical"))
+        await run.drain()
+    assert [body["alert"] for body in receiver.received] == ["outage", "disk"]
+
+
+async def test_rejected_notification_is_dropped_and_blocks_nothing(receiver: Receiver) -> None:
+    receiver.responses = [400]
+    async with start(receiver) as run:
+        run.update(make_problem("a"), make_problem("b"))
+        await run.drain()
+        assert run.chat == Delivery("ok", dropped=1, error="HTTP 400")
+    assert [body["alert"] for body in receiver.received] == ["b"]
+
+
+@pytest.mark.usefixtures("fast_retries")
+async def test_notifications_about_one_problem_are_retried_in_order(
+    receiver: Receiver, caplog: pytest.LogCaptureFixture
+) -> None:
+    receiver.responses = [500, "break", 429]
+    critical = make_problem("disk", "critical")
+    async with start(receiver) as run:
+        for problem in (make_problem("disk"), critical, resolve(critical), replace(critical, since=9_500.0)):
+            run.update(problem)
+        await run.drain()
+    sent: list[Any] = [(body["state"], body["severity"]) for body in receiver.received]
+    assert sent == [("firing", "warning"), ("firing", "critical"), ("resolved", "critical"), ("firing", "critical")]
+    assert len({body["id"] for body in receiver.received}) == 4
+    assert caplog.records and SECRET not in caplog.text
+
+
+async def test_new_sender_repeats_active_problems_and_recent_resolutions(receiver: Receiver) -> None:
+    active, old, recent = map(make_problem, ("active", "old", "recent"))
+    async with start(receiver) as run:
+        run.is_standby = True
+        assert await run.evaluate(active, old, recent) + await run.evaluate(active, resolve(old), recent) == []
+        run.now += STANDBY_RETENTION_MS + 1
+        assert await run.evaluate(active, resolve(recent)) == []
+        run.is_standby = False
+        assert await run.evaluate(active) == [("chat", "active", "firing"), ("chat", "recent", "resolved")]
+
+
+async def test_standby_resolves_what_it_sent_while_in_doubt(receiver: Receiver) -> None:
+    outage = make_problem("outage", "critical")
+    async with start(receiver) as run:
+        await run.evaluate(outage)
+        run.is_standby = True
+        assert await run.evaluate(resolve(outage), make_problem("disk")) == [("chat", "outage", "resolved")]
