@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from zkbridge.protocol.health import FindingTrend, Measurement, Silence, SilenceFinding, UnsilenceFinding
 
 from tests.health.fake_monitor import OPEN_ACL, SIZE, FakeMonitor, make_finding, make_session_finding
 from tests.support.simulated_cluster import SimulatedCluster
@@ -15,7 +16,6 @@ from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError, Sources
-from zkbridge.protocol.health import FindingTrend, Measurement, Silence, SilenceFinding, UnsilenceFinding
 from zkbridge.protocol.topics import format_topic, parse_topic
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.database import Database

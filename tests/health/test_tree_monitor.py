@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 import pytest
+from zkbridge.protocol.health import Finding, Measurement
 
 from zkbridge.health import tree_index
 from zkbridge.health.check import CheckResult
@@ -18,7 +19,6 @@ from zkbridge.model.transactions import Transaction, Write
 from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import Znode, pack
 from zkbridge.protocol.base import Sources
-from zkbridge.protocol.health import Finding, Measurement
 from zkbridge.runtime.context import Context
 
 MINUTE_MS = 60_000

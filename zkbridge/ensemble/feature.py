@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import asyncio
+from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from zkbridge.ensemble.accept_command import AcceptCommand
+from zkbridge.ensemble.data_loss import DataLossTracker
+from zkbridge.ensemble.events import EnsembleEvents
+from zkbridge.ensemble.evidence import ServerProcess
 from zkbridge.ensemble.reconfig import ReconfigCommands
 from zkbridge.ensemble.restart_commands import RestartCommands
 from zkbridge.ensemble.rolling_restart import RestartPlan
@@ -14,10 +17,18 @@ from zkbridge.ensemble.servers_topic import ServerDetails
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.ensemble.status_topic import ChangeRates, OverheadMeter, add_foreign_addresses, build_status, mark_stale
 from zkbridge.model.members import MembershipChange
-from zkbridge.model.observations import MirrorOverhead, Probe, ServerMetricsReport, SessionStatus, format_address
-from zkbridge.narrative.process import Process
-from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import Ensemble, LastSeen, LeaderTerm, LinkFault, Role, Servers
+from zkbridge.model.observations import (
+    CommitTest,
+    MirrorOverhead,
+    Probe,
+    ServerMetricsReport,
+    SessionStatus,
+    format_address,
+)
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import CommandError, Message, Ms
+from zkbridge.protocol.ensemble import AcceptDataLoss, Ensemble, LastSeen, LeaderTerm, Role, Servers
+from zkbridge.protocol.events import Event
 from zkbridge.protocol.problems import HealthStatus
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic
@@ -26,15 +37,16 @@ from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
 from zkbridge.runtime.signals import Phase, Signal
 from zkbridge.storage.records import Collection, RecordStore
-from zkbridge.zookeeper.discovery import LeaderCheck
+from zkbridge.zookeeper.probe_session import try_commits
+
+COMMIT_TEST_INTERVAL_SECONDS = 0.2
+INCONCLUSIVE_TEST_INTERVAL_SECONDS = 1.0
 
 
 class EnsembleFeature:
     """Track the servers and the quorum.
 
     Attributes:
-        describe_links: Returns the state of a process's network links, or '' if they are normal or not known.
-        get_link_fault_start: Returns when the fault on a process's network links began, or None.
         changed: Sent when the state of a server may have changed.
         roles_changed: Sent with the ID, the old role and the new role of each server whose role has changed.
         reconfigured: Sent when the membership has changed.
@@ -47,12 +59,10 @@ class EnsembleFeature:
 
     def __init__(self, context: Context) -> None:
         self._context = context
-        self.processes: dict[str, Process] = {}
-        self.state = EnsembleState(context.profile.tick_ms, self.processes)
-        self.restart_plan = RestartPlan(is_automatic=context.profile.is_managed)
+        self.state = EnsembleState(context.profile.tick_ms)
+        self.restart_plan = RestartPlan(context.event_observed.send, is_automatic=context.profile.is_managed)
+        self.data_loss = DataLossTracker(context)
         self.change_rates = ChangeRates()
-        self.describe_links: Callable[[str], LinkFault] = lambda name: ""
-        self.get_link_fault_start: Callable[[str], Ms | None] = lambda name: None
         self.changed: Signal[[]] = Signal()
         self.roles_changed: Signal[[Sequence[tuple[str, Role, Role]], Ms]] = Signal()
         self.reconfigured: Signal[[MembershipChange, Ms]] = Signal()
@@ -61,6 +71,8 @@ class EnsembleFeature:
         self.sampled: Signal[[Ensemble | None, Ms]] = Signal()
         self._status_changed: Signal[[]] = Signal()
         self._server_details = ServerDetails(self.state, context.started_at)
+        self._history = self._server_details.leader_history
+        self._events = EnsembleEvents(self.state, self._history, context.event_observed.send)
         self._overhead_meter = OverheadMeter()
         self._history_end: tuple[int, Ms] | None = None
         self._health: HealthStatus = "unknown"
@@ -95,25 +107,49 @@ class EnsembleFeature:
         dispatcher = services.dispatcher
         self.reconfig_commands = ReconfigCommands(connection.client, connection.read_ensemble, connection.config.tls)
         self.reconfig_commands.register(dispatcher)
-        AcceptCommand(connection.mirror.accept_data_loss).register(dispatcher)
         restarts = RestartCommands(self.restart_plan, connection.read_ensemble, dispatcher.dispatch, services.clock)
         restarts.register(dispatcher)
         if self.restart_plan.is_automatic:
             services.tasks.append(restarts.run)
-        leader_check = LeaderCheck(
-            self.state.followers_of_unresponsive_leader,
-            lambda can_commit: self._context.inputs.commit_test.send_robust(can_commit, services.clock()),
-            connection.config.tls,
-            connection.report_probe_session,
-        )
-        self.changed.connect(leader_check.wake)
-        services.tasks.append(leader_check.run)
+
+        async def accept_data_loss(request: AcceptDataLoss) -> Message:
+            if self.data_loss.current is None:
+                raise CommandError("invalid-state", "There is nothing to accept: Zooscope has detected no lost data.")
+            self.data_loss.accept(request.actor, services.clock())
+            connection.mirror.accept_data_loss()
+            self._status_changed.send()
+            return Message()
+
+        dispatcher.register(calls.ENSEMBLE_ACCEPT, accept_data_loss)
+        services.tasks.append(lambda: self._test_commits(services))
+
+    async def _test_commits(self, services: Services) -> None:
+        """Test whether the ensemble commits transactions, whenever the evidence leaves that in doubt."""
+        connection = services.connection
+        has_changed = asyncio.Event()
+        self.changed.connect(has_changed.set)
+        while True:
+            await has_changed.wait()
+            has_changed.clear()
+            started_at = services.clock()
+            if servers := self.state.evidence.list_servers_to_test(started_at):
+                results = await try_commits(servers, connection.config.tls)
+                for _ in filter(None, results.values()):
+                    connection.report_probe_session()
+                self._context.inputs.commit_test.send_robust(CommitTest(started_at, results), services.clock())
+                await asyncio.sleep(COMMIT_TEST_INTERVAL_SECONDS if results else INCONCLUSIVE_TEST_INTERVAL_SECONDS)
 
     def persist(self, records: RecordStore) -> None:
-        """Keep the leader terms and the last seen zxids across restarts."""
-        history = self._server_details.leader_history
+        """Keep the leader terms, the failures without a recovery and the last seen zxids across restarts."""
+        profile = self._context.profile
+        if not profile.is_managed and not profile.is_data_directory:  # The lab's data does not outlive a run.
+            self.data_loss.persist(records)
+        history, events = self._history, self._events
         records.register(
             Collection("ensemble-terms", LeaderTerm, history.list_records, history.restore, lambda: self.changed.count)
+        )
+        records.register(
+            Collection("ensemble-failures", Event, events.list_records, events.restore, lambda: self.changed.count)
         )
         last_seen = self.state.last_seen
         records.register(
@@ -121,6 +157,11 @@ class EnsembleFeature:
                 "ensemble-zxids", LastSeen, last_seen.list_records, last_seen.restore, lambda: self.changed.count
             )
         )
+
+    def set_processes(self, processes: Mapping[str, ServerProcess]) -> None:
+        """Use the state of the servers' processes as evidence. Only an extension that runs the servers knows it."""
+        self.state.evidence.processes = processes
+        self.changed.send()
 
     def set_history_end(self, zxid: int, at: Ms) -> None:
         """Record where the history from earlier runs ends. The status reports this if the tree cannot be loaded."""
@@ -133,7 +174,7 @@ class EnsembleFeature:
             self._status_changed.send()
 
     def _build_ensemble(self, topic: Topic, now_ms: Ms) -> Ensemble:
-        return self.state.value(now_ms, self.describe_links, self.get_link_fault_start)
+        return self.state.value(now_ms)
 
     def _build_servers(self, topic: Topic, now_ms: Ms) -> Servers:
         return msgspec.structs.replace(self._server_details.value(now_ms), restart=self.restart_plan.value)
@@ -151,7 +192,7 @@ class EnsembleFeature:
             self._overhead_meter.value,
             now_ms,
         )
-        problem = add_foreign_addresses(status.problem, self.state.foreign_addresses)
+        problem = add_foreign_addresses(status.problem or self.data_loss.error, self.state.foreign_addresses)
         return msgspec.structs.replace(
             mark_stale(status, context.session, self._history_end),
             chroot=context.chroot,
@@ -160,29 +201,27 @@ class EnsembleFeature:
         )
 
     def _note_response(self, status: SessionStatus, now_ms: Ms) -> None:
-        """Start the ensemble's timeline once a server has identified itself as ZooKeeper."""
         if status.epoch or (status.problem is not None and status.problem.code == "no-quorum"):
-            self.state.note_response()
+            self.state.has_responded = True
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
         is_writable = status.state in ("live", "catching-up")
         if self.state.has_writable_session != is_writable:
             self.state.has_writable_session = is_writable
-            self._report_roles(self.state.update_roles(now_ms), now_ms)
-            self.changed.send()
+            self._report(self.state.update_roles(now_ms), now_ms)
 
     def _on_probes(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
+        previous_round_at = min((probe.sent_at for probe in self.state.probes), default=now_ms)
         role_changes = self.state.add_probes(probes, now_ms)
-        if self.state.membership_change is not None:
-            probed_at = max((probe.at for probe in probes), default=now_ms)
-            self.reconfigured.send(self.state.membership_change, probed_at)
-        self._report_roles(role_changes, now_ms)
-        self._server_details.on_round(now_ms)
-        self.changed.send()
+        if (change := self.state.membership_change) is not None:
+            self.reconfigured.send(change, max((probe.at for probe in probes), default=now_ms))
+            self._events.report_reconfiguration(change, previous_round_at, now_ms)
+        self._server_details.retain_members()
+        self._report(role_changes, now_ms)
 
     def _finish_probe_round(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
         ensemble = self.state.value(now_ms)
-        has_completed = self.restart_plan.update(ensemble, self.state.is_outage_confirmed, now_ms)
+        has_completed = self.restart_plan.update(ensemble, self.state.is_out_of_service, now_ms)
         restart = self.restart_plan.value
         if has_completed and restart is not None:
             restarted = [server_id for server_id, server in restart.servers.items() if server.state == "restarted"]
@@ -194,10 +233,9 @@ class EnsembleFeature:
         timed_changes = (change for change in changes if not change.inferred and change.kind not in ("gap", "children"))
         self.change_rates.add(sum(change.writes for change in timed_changes), now_ms)
 
-    def _on_commit_test(self, can_commit: bool, now_ms: Ms) -> None:
-        self.state.record_commit_test(can_commit)
-        self._report_roles(self.state.update_roles(now_ms), now_ms)
-        self.changed.send()
+    def _on_commit_test(self, test: CommitTest, now_ms: Ms) -> None:
+        self.state.evidence.add_commit_test(test)
+        self._report(self.state.update_roles(now_ms), now_ms)
 
     def _on_server_metrics(self, report: ServerMetricsReport, now_ms: Ms) -> None:
         self._server_details.add_details(report)
@@ -216,8 +254,7 @@ class EnsembleFeature:
 
     def _update_roles(self, now_ms: Ms) -> None:
         if not self.state.is_steady(now_ms) and (role_changes := self.state.update_roles(now_ms)):
-            self._report_roles(role_changes, now_ms)
-            self.changed.send()
+            self._report(role_changes, now_ms)
 
     def _sample(self, now_ms: Ms) -> None:
         second = int(now_ms // 1000)
@@ -228,6 +265,9 @@ class EnsembleFeature:
         if self.change_rates.recent_counts(now_ms) or self._context.session.znodes_read:
             self._status_changed.send()
 
-    def _report_roles(self, role_changes: list[tuple[str, Role, Role]], now_ms: Ms) -> None:
+    def _report(self, role_changes: list[tuple[str, Role, Role]], now_ms: Ms) -> None:
+        self._history.update(now_ms)
+        self._events.update(self._context.session, now_ms)
         if role_changes:
             self.roles_changed.send(role_changes, now_ms)
+        self.changed.send()

@@ -16,24 +16,27 @@ from zkbridge.model.quorum import QuorumRule
 from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.ensemble import SERVING_ROLES, VOTING_ROLES, Ensemble, RestartedServer, RollingRestart, Server
+from zkbridge.protocol.events import Event
 
 # A server counts as in sync if it is at most this many transactions behind the leader. The leader keeps the same number
 # of recent transactions in memory.
 MAX_RESTART_LAG_TXNS = 500
-ALERT_SUPPRESSION_MS = 120_000.0
+EXPECTED_DOWNTIME_MS = 120_000.0
 
 
 class RestartPlan:
     """The state of a rolling restart.
 
-    With ``is_automatic``, Zooscope restarts the servers instead of prompting the user.
+    Args:
+        is_automatic: Whether Zooscope restarts the servers instead of prompting the user.
 
     Attributes:
         value: The current or most recent rolling restart, or None if there has been none.
-        restarting: The servers whose alerts are suppressed because they went down less than `ALERT_SUPPRESSION_MS` ago.
+        restarting: The servers that are expected to be down. They stopped less than `EXPECTED_DOWNTIME_MS` ago.
     """
 
-    def __init__(self, *, is_automatic: bool) -> None:
+    def __init__(self, send_event: Callable[[Event], None], *, is_automatic: bool) -> None:
+        self._send_event = send_event
         self.is_automatic = is_automatic
         self.value: RollingRestart | None = None
         self.restarting = set[str]()
@@ -69,6 +72,7 @@ class RestartPlan:
         self._unconfirmed.clear()
         self._reports.clear()
         servers = {server_id: RestartedServer() for server_id in ensemble.servers}
+        self._send_event(Event("rolling-restart-started", now, "user", user=user))
         self.value = self._advance(RollingRestart(user, now, servers, message="", forced=force), ensemble, now)
 
     def skip(self, server_id: str, ensemble: Ensemble, now: Ms) -> None:
@@ -80,15 +84,13 @@ class RestartPlan:
 
     def end(self, now: Ms, message: str = "Canceled before all servers were restarted.") -> None:
         """End the rolling restart with ``message`` as the reason. Raise `CommandError` if none is in progress."""
-        self.value = msgspec.structs.replace(
-            self._require_in_progress(), ended_at=now, next="", safe=False, message=message
-        )
+        self.value = self._finish(self._require_in_progress(), message, now)
 
     def add_report(self, report: ServerMetricsReport) -> None:
         if self.in_progress:
             self._reports[report.server] = report
 
-    def update(self, ensemble: Ensemble, is_outage_confirmed: Callable[[str, Ms], bool], now: Ms) -> bool:
+    def update(self, ensemble: Ensemble, is_out_of_service: Callable[[str], bool], now: Ms) -> bool:
         """Apply the current server states, and return True if the rolling restart has just completed."""
         self.restarting.clear()
         progress = self.value
@@ -98,16 +100,17 @@ class RestartPlan:
             entry = progress.servers.get(server_id)
             if entry is None:
                 continue
-            if server.role == "down" and entry.state in ("pending", "skipped"):
+            is_gone = server.role == "down" or (server.role == "unknown" and server.contact == "lost")
+            if is_gone and entry.state in ("pending", "skipped"):
                 self._unconfirmed[server_id] = entry
                 progress = _with_server(progress, server_id, RestartedServer("restarting", server.since))
             elif server.role in SERVING_ROLES and entry.state == "restarting":
                 progress = _with_server(progress, server_id, self._resolve_restart(server, entry))
             elif (
-                entry.state == "restarting" and entry.down_at is not None and now - entry.down_at < ALERT_SUPPRESSION_MS
+                entry.state == "restarting" and entry.down_at is not None and now - entry.down_at < EXPECTED_DOWNTIME_MS
             ):
                 self.restarting.add(server_id)
-            if is_outage_confirmed(server_id, now):
+            if is_out_of_service(server_id):
                 self._unconfirmed.pop(server_id, None)
         self.value = self._advance(progress, ensemble, now)
         return self.value.ended_at is not None
@@ -159,7 +162,7 @@ class RestartPlan:
             message = (
                 f"{_format_servers(restarted, 'was', 'were')} restarted." if restarted else "No server was restarted."
             )
-            return msgspec.structs.replace(progress, next="", safe=False, message=message, ended_at=now)
+            return self._finish(progress, message, now)
         elif blocker := _find_blocker(next_id, ensemble, forced=progress.forced):
             message = blocker
         else:
@@ -167,6 +170,12 @@ class RestartPlan:
                 progress, next=next_id, safe=True, message=self._instruction(next_id, ensemble)
             )
         return msgspec.structs.replace(progress, next=next_id, safe=False, message=message)
+
+    def _finish(self, progress: RollingRestart, message: str, now: Ms) -> RollingRestart:
+        count = sum(entry.state == "restarted" for entry in progress.servers.values())
+        event = Event("rolling-restart-finished", now, "probe", duration_ms=now - progress.started_at, count=count)
+        self._send_event(msgspec.structs.replace(event, user=progress.user, detail=message[0].lower() + message[1:]))
+        return msgspec.structs.replace(progress, next="", safe=False, message=message, ended_at=now)
 
     def _instruction(self, server_id: str, ensemble: Ensemble) -> str:
         if self.is_automatic:

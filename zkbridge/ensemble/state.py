@@ -1,34 +1,25 @@
-"""Compute the ``ensemble`` topic, which tells browsers the role of each server and the state of the quorum.
+"""Decide whether the ensemble has a quorum, and compute the ``ensemble`` topic.
 
-The main input is a series of probes. A probe is the result of polling one server. In the demo lab, the state of each
-server's process is also taken into account.
+`zkbridge.ensemble.evidence` supplies the role of each server. The quorum is reported as lost only on the word of the
+servers. If Zooscope merely cannot reach them, it is unknown.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable
+from typing import Literal
 
 import msgspec
+from msgspec.structs import replace
 
+from zkbridge.ensemble.evidence import MAX_PROBE_AGE_MS, SERVING_MODES, Evidence, ServerProcess
 from zkbridge.ensemble.last_seen import LastSeenZxids
 from zkbridge.model.members import MembershipChange, diff_membership, voter_flags
-from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetricsReport, format_hex
-from zkbridge.model.process_log import server_id_of
-from zkbridge.model.quorum import QuorumEvidence, QuorumRule, evaluate_quorum
-from zkbridge.model.server_evidence import ServerEvidence
-from zkbridge.model.text import format_duration
-from zkbridge.narrative.process import Process
+from zkbridge.model.observations import MetricSummary, Probe, ServerMetricsReport, format_hex
+from zkbridge.model.quorum import QuorumRule, compute_quorum, format_requirement
+from zkbridge.model.text import format_count, format_duration
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import (
-    NOT_SERVING_ROLES,
-    VOTING_ROLES,
-    Ensemble,
-    LinkFault,
-    ProcessState,
-    Quorum,
-    Role,
-    Server,
-)
+from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, VOTING_ROLES, Ensemble, Quorum, Role, Server
 
 MAX_LATENCY_AGE_MS = 12_000.0  # Two polling intervals plus the timeout.
 MAX_REPORT_GAP_MS = 20_000.0  # Two metrics reports that are further apart than this are not compared.
@@ -93,100 +84,99 @@ class LatencyTracker:
         return latency if latency is not None and 0 <= now - latency.at <= MAX_LATENCY_AGE_MS else None
 
 
-# A server that claims to lead an earlier epoch than the last known one is believed only after this long.
-EARLIER_EPOCH_CONFIRMATION_MS = 10_000
-
 MAX_TRACKED_EPOCHS = 16
 
-# Probes older than this are ignored. A role must also last this long to count as stable, because a single slow reply
-# can briefly change the role that a server appears to have.
-MAX_PROBE_AGE_MS = 5_000
+# A server that is starting has no leader for a moment, which says nothing about the other servers.
+MIN_LEADERLESS_MS = 2_000
 
-_PROCESS_END_REASONS = {
-    "killed": "its process was killed",
-    "stopped": "its process was stopped",
-    "exited": "its process exited",
-}
+# A commit test starts at least this long after the fault that it reveals.
+COMMIT_TEST_DELAY_MS = 1_000
 
 _LEADER_LOSS_REASONS: dict[Role, str] = {
     "looking": "it lost its quorum",
     "following": "it became a follower",
     "observing": "it became an observer",
     "read-only": "it lost its quorum",
-    "unknown": "it was not polled",
 }
 
 _UNRESPONSIVE_ROLES = frozenset({"down", "unknown"})
-_STEADY_MODES = frozenset({"leader", "follower", "observer", "standalone"})
+
+Verdict = Literal["holds", "lost", "unknown"]
+
+
+class Outage(msgspec.Struct, frozen=True):
+    """A period in which Zooscope cannot confirm that the ensemble has a quorum.
+
+    Attributes:
+        since: The estimated start.
+        earliest: The earliest possible start, or None if the outage began before Zooscope started.
+        lost_at: When the quorum was first known to be lost, or None if it has only been unknown.
+        last_lost_at: The last time at which the quorum was certainly lost, or 0.
+    """
+
+    since: Ms
+    earliest: Ms | None
+    lost_at: Ms | None = None
+    last_lost_at: Ms = 0
 
 
 class EnsembleState:
-    """Track the latest probe and the role of each server, and derive the leader and the quorum.
+    """Track the role of each server and the state of the quorum.
 
     Args:
         tick: The servers' tickTime in ms, or 0 if it is unknown.
-        processes: The demo lab's processes, keyed by name (for example, 'server-1').
 
     Attributes:
-        rule: The quorum rule for the known members.
-        quorum_lost_at: When the quorum was lost. None unless the quorum is currently known to be lost.
+        outage: None while the quorum holds, and before the first probes.
         quorum_regained_at: When the most recent quorum loss ended.
-        has_writable_session: Whether the bridge has a read-write session, which proves that there is a quorum.
-        is_leaderless: True if enough servers are up to form a quorum, but they still follow a leader that has failed.
+        has_writable_session: Whether the bridge has a read-write session.
         has_responded: Whether any server has ever responded to a probe or to the bridge's session.
         membership_change: The membership change detected by the latest polling round.
         provisional_ids: Servers that have a temporary ID because the configuration has not been read yet.
         foreign_addresses: Addresses in the connect string that belong to other ZooKeeper installations.
     """
 
-    def __init__(self, tick: int, processes: Mapping[str, Process] = {}) -> None:
+    def __init__(self, tick: int) -> None:
         self.tick = tick
-        self.leader = ""
-        self.rule = QuorumRule(())
-        self.quorum_lost_at: Ms | None = None
+        self.evidence = Evidence()
+        self.verdict: Verdict = "unknown"
+        self.outage: Outage | None = None
         self.quorum_regained_at: Ms | None = None
         self.has_writable_session = False
-        self.is_leaderless = False
         self.has_responded = False
         self.membership_change: MembershipChange | None = None
         self.provisional_ids: set[str] = set()
         self.foreign_addresses: list[str] = []
         self.latencies = LatencyTracker()
         self.last_seen = LastSeenZxids()
-        self._processes = processes
-        self._probes: dict[str, Probe] = {}
         self._roles: dict[str, tuple[Role, Ms]] = {}  # The role of each server, and the time when that role began.
-        self._evidence = ServerEvidence()
-        self._last_leader = ""
-        # The latest epoch in which a leader was seen.
-        self._last_epoch = 0
-        # How long a server has continuously claimed to lead an earlier epoch, and when the roles were last updated.
-        self._earlier_epoch_claim_ms: float | None = None
-        self._roles_updated_at = 0.0
-        # The latest epoch that is known to be over.
-        self._ended_epoch = -1
-        # When the leader does not respond, a "commit test" checks whether its followers can still commit a transaction.
-        # This is the result of that test, or None if no test has run.
-        self._commit_test_passed: bool | None = None
-        # Voters that do not respond to Zooscope but may be serving clients.
-        self._possibly_serving: list[str] = []
-        # The voters that may be the leader. This is used when the leader is unreachable or runs with leaderServes=no.
-        self._possible_leaders: list[str] = []
-        # Maps each recent epoch to (highest zxid, servers that reported that zxid).
-        self._highest_zxid_by_epoch: dict[int, tuple[int, set[str]]] = {}
         # Servers whose change to their current role was not observed, so the role may have begun earlier than recorded.
         self._unobserved_role_changes: set[str] = set()
-        # When the quorum was lost. Unlike quorum_lost_at, this is kept while the state of the quorum is unknown.
-        self._loss_started_at: Ms | None = None
-        self._quorum = self._evaluate_quorum()
+        # Maps each recent epoch to (highest zxid, servers that reported that zxid).
+        self._highest_zxid_by_epoch: dict[int, tuple[int, set[str]]] = {}
+        self._quorum = self._describe_quorum()
 
     @property
     def has_probes(self) -> bool:
-        return bool(self._probes)
+        return bool(self.evidence.servers)
 
     @property
     def probes(self) -> tuple[Probe, ...]:
-        return tuple(self._probes.values())
+        """The latest probe of each server, disregarding a single timeout."""
+        return tuple(record.probe for record in self.evidence.servers.values())
+
+    @property
+    def leader(self) -> str:
+        return self.evidence.leader
+
+    @property
+    def rule(self) -> QuorumRule:
+        return self.evidence.rule
+
+    @property
+    def quorum_lost_at(self) -> Ms | None:
+        """When the quorum was lost. None unless it is known to be lost now."""
+        return self.outage.since if self.outage is not None and self.verdict == "lost" else None
 
     def add_probes(self, probes: tuple[Probe, ...], now: Ms) -> list[tuple[str, Role, Role]]:
         """Apply the results of one polling round. A server that has no probe is assumed to have left the ensemble.
@@ -195,15 +185,13 @@ class EnsembleState:
             A ``(server ID, old role, new role)`` tuple for each role change.
         """
         previous_voters = voter_flags(probe.member for probe in self.probes)
-        self._probes = {probe.member.id: probe for probe in probes}
-        self.rule = QuorumRule.from_members(probe.member for probe in self._probes.values())
-        self._evidence.add_round(self._probes, now)
-        self.latencies.retain(self._probes)
+        self.membership_change = diff_membership(previous_voters, voter_flags(probe.member for probe in probes))
+        self.evidence.add_round(probes, now)
+        self.latencies.retain(self.evidence.servers)
         self.last_seen.add_round(probes)
         self.provisional_ids.clear()
         self.provisional_ids.update(probe.member.id for probe in probes if not probe.member.has_final_id)
         self._track_highest_zxids(probes)
-        self.membership_change = diff_membership(previous_voters, voter_flags(probe.member for probe in probes))
         self.has_responded = self.has_responded or any(probe.mode for probe in probes)
         return self.update_roles(now)
 
@@ -211,14 +199,7 @@ class EnsembleState:
         """Use the leader's count of its followers as evidence about voters that do not answer."""
         if details.server == self.leader and details.followers is not None:
             roles = {server: self.role(server) for server in self.voters()}
-            self._evidence.add_leader_report(details.server, details.followers, roles, details.at)
-
-    def restore_quorum_loss(self, since: Ms) -> None:
-        """Restore the start time of a quorum loss that began before the bridge restarted.
-
-        The time is discarded as soon as a quorum is observed.
-        """
-        self._loss_started_at = since
+            self.evidence.add_leader_report(details.followers, roles, details.at)
 
     def _track_highest_zxids(self, probes: tuple[Probe, ...]) -> None:
         for probe in probes:
@@ -233,402 +214,205 @@ class EnsembleState:
         self._highest_zxid_by_epoch = dict(sorted(self._highest_zxid_by_epoch.items())[-MAX_TRACKED_EPOCHS:])
 
     def update_roles(self, now: Ms) -> list[tuple[str, Role, Role]]:
-        """Recompute the roles at ``now``, ignoring outdated probes. Return the role changes, like `add_probes`."""
-        roles = {server_id: self._current_role(probe, now) for server_id, probe in self._probes.items()}
-        self._infer_leader(roles, now)
-        self.leader = self._resolve_leader(roles, now)
+        """Recompute the roles and the quorum at ``now``. Return the role changes, like `add_probes`."""
+        roles = self.evidence.resolve_roles(now)
         transitions: list[tuple[str, Role, Role]] = []
         for server_id, role in roles.items():
             previous_role = self.role(server_id)
             if server_id in self._roles and previous_role == role:
                 continue
             transitions.append((server_id, previous_role, role))
-            self._roles[server_id] = (role, self._probes[server_id].at if role != "unknown" else now)
+            self._roles[server_id] = (role, self.evidence.servers[server_id].probe.at if role != "unknown" else now)
             if previous_role == "unknown":
                 self._unobserved_role_changes.add(server_id)
             else:
                 self._unobserved_role_changes.discard(server_id)
         self._roles = {server_id: entry for server_id, entry in self._roles.items() if server_id in roles}
         self._unobserved_role_changes &= roles.keys()
-        self._last_leader = self.leader or self._last_leader
-        if not self.followers_of_unresponsive_leader():
-            self._commit_test_passed = None
-        self.is_leaderless = self._commit_test_passed is False and (
-            not self._only_timed_out(self._last_leader) or self._is_role_stable(self._last_leader, now)
-        )
-        self._possibly_serving = self._find_possibly_serving(now)
-        self._quorum = self._evaluate_quorum()
-        self._track_loss(self._quorum, now)
+        if roles:
+            self._set_verdict(self._judge_quorum(now), now)
+        self._quorum = self._describe_quorum()
         return transitions
 
     def is_steady(self, now: Ms) -> bool:
-        """Return whether there is a leader and every server has recently reported that it is serving.
+        """Return whether every server has recently reported that it is serving, so that time alone changes nothing."""
+        return all(probe.mode in SERVING_MODES and now - probe.at <= MAX_PROBE_AGE_MS for probe in self.probes)
 
-        In that case, the roles do not need to be updated.
-        """
-        return bool(self.leader) and all(
-            probe.mode in _STEADY_MODES and now - probe.at <= MAX_PROBE_AGE_MS for probe in self._probes.values()
+    def _list_working(self) -> list[str]:
+        """Return the servers that say that they are part of a quorum, unless a commit test contradicts them."""
+        return [
+            server_id
+            for server_id, record in self.evidence.servers.items()
+            if record.is_serving and self.role(server_id) != "unknown" and not self.evidence.cannot_commit(server_id)
+        ]
+
+    def _judge_quorum(self, now: Ms) -> Verdict:
+        evidence = self.evidence
+        servers = evidence.servers
+        stuck = set(filter(evidence.cannot_commit, servers))
+        leaderless = {server_id for server_id in servers if self.role(server_id) in NOT_SERVING_ROLES}
+        serving = self._list_working()
+        was_lost = self.outage is not None and self.outage.lost_at is not None
+        # A session also survives for a few seconds on a server that has lost its leader.
+        if not stuck and ((serving and evidence.has_committed) or (self.has_writable_session and not was_lost)):
+            return "holds"
+        if not self.has_responded:
+            return "unknown"
+        down = {server_id for server_id in servers if self.role(server_id) == "down"}
+        stopped = {server_id for server_id in down if servers[server_id].probe.mode or server_id in evidence.processes}
+        remaining = set(self.voters()) - stuck - leaderless - stopped
+        # Without the configuration, the addresses may be observers, or only a part of the ensemble.
+        can_count = not self.provisional_ids or (len(servers) > 1 and not serving)
+        if self.leader in stuck or (can_count and not self.rule.has_quorum(remaining)):
+            return "lost"
+        if serving:
+            # After a loss, the claim of one server is not enough, because it may be outdated. A commit test follows.
+            return "holds" if not was_lost or evidence.has_reported_quorum else self.verdict
+        if self.has_writable_session and not stuck and not leaderless:
+            return "holds"
+        has_witness = bool(stuck) or any(
+            self.verdict == "lost" or now - self._roles[server_id][1] >= MIN_LEADERLESS_MS for server_id in leaderless
         )
+        remaining -= {server_id for server_id, record in servers.items() if record.is_refusing}
+        return "lost" if has_witness and can_count and not self.rule.has_quorum(remaining) else "unknown"
 
-    def note_response(self) -> None:
-        """Record that a server has responded to the bridge's session."""
-        self.has_responded = True
-        self._quorum = self._evaluate_quorum()
-
-    def _infer_leader(self, roles: dict[str, Role], now: Ms) -> None:
-        """If there are followers but no server claims to lead, infer the leader and update ``roles`` in place."""
-        voters = {server: roles[server] for server in self.voters()}
-        if "looking" in voters.values() and not VOTING_ROLES.intersection(voters.values()):
-            self._ended_epoch = self._last_epoch
-        superseded = [self._last_leader] if self._is_superseded() else []
-        candidates = self._evidence.leader_candidates(voters, superseded, now)
-        last_leader_may_still_lead = not superseded and self._ended_epoch != self._last_epoch
-        if self._last_leader in candidates and last_leader_may_still_lead:
-            # A leader with leaderServes=no responds as if it were looking, so assume that such a server still leads.
-            # If the last leader does not respond at all, it counts as leading only after a successful commit test.
-            candidates = [self._last_leader] if roles[self._last_leader] == "looking" else []
-        self._possible_leaders = candidates
-        if len(candidates) == 1:
-            roles[candidates[0]] = "leading"
-            if candidates[0] != self._last_leader:
-                self._ended_epoch = self._last_epoch
-        elif candidates:
-            roles.update({server: "unknown" for server in candidates if roles[server] == "looking"})
-        elif (
-            self._commit_test_passed
-            and not superseded
-            and roles.get(self._last_leader) in _UNRESPONSIVE_ROLES
-            and "following" in roles.values()
-        ):
-            # The followers can commit, so their leader is alive even though Zooscope cannot reach it.
-            roles[self._last_leader] = "leading"
-
-    def _follower_epoch(self) -> int:
-        return max(((probe.zxid or 0) >> 32 for probe in self.probes if probe.mode == "follower"), default=0)
-
-    def _is_superseded(self) -> bool:
-        """Return whether followers are in a later epoch than the last known leader."""
-        return self._follower_epoch() > self._last_epoch
-
-    def _track_loss(self, quorum: Quorum, now: Ms) -> None:
-        if self.is_leaderless or not (quorum.has_quorum or quorum.uncertain):
-            if self._loss_started_at is None:
-                self._loss_started_at = self._role_since(self._last_leader) if self.is_leaderless else now
-            self.quorum_lost_at = self._loss_started_at
-            return
-        if quorum.has_quorum:
-            if self.quorum_lost_at is not None:
+    def _set_verdict(self, verdict: Verdict, now: Ms) -> None:
+        outage = self.outage
+        if verdict == "holds":
+            if outage is not None and outage.lost_at is not None:
                 self.quorum_regained_at = now
-            self._loss_started_at = None
-        self.quorum_lost_at = None
+            outage = None
+        elif outage is None:
+            failed_tests = [at for record in self.evidence.servers.values() for at in record.failed_tests]
+            since = min(failed_tests) - COMMIT_TEST_DELAY_MS if failed_tests else now
+            outage = Outage(since, min(self.evidence.working_at, since) or None)
+        if verdict == "lost" and outage is not None:
+            outage = replace(outage, lost_at=outage.lost_at or now, last_lost_at=outage.last_lost_at or outage.since)
+            if not self._list_working():
+                replies = (probe.sent_at for probe in self.probes if probe.mode)
+                outage = replace(outage, last_lost_at=max(outage.last_lost_at, min(replies, default=now)))
+        self.verdict = verdict
+        self.outage = outage
 
-    def followers_of_unresponsive_leader(self) -> list[Member]:
-        """Return the voters whose leader does not respond. That leader may have failed or may only be unreachable."""
-        leader_probe = self._probes.get(self._last_leader)
-        if leader_probe is None or self.leader not in ("", self._last_leader):
-            return []
-        leader_responds = bool(leader_probe.mode) and self.role(self._last_leader) not in _UNRESPONSIVE_ROLES
-        if leader_responds or self._is_superseded():
-            return []
-        return [probe.member for probe in self.probes if probe.member.voter and probe.mode == "follower"]
-
-    def record_commit_test(self, passed: bool) -> None:
-        """Record whether the followers of an unresponsive leader were able to commit a transaction."""
-        self._commit_test_passed = passed
-
-    def is_outage_confirmed(self, server_id: str, now: Ms) -> bool:
-        """Return whether it is certain that a server is not serving clients.
-
-        A timeout alone is not proof, because the bridge itself may be overloaded.
-        """
-        role = self.role(server_id)
-        if role != "down":
-            return role in NOT_SERVING_ROLES
-        return not self._only_timed_out(server_id) or self._evidence.leader_counts(server_id, now) is False
-
-    def _only_timed_out(self, server_id: str) -> bool:
-        """Return whether a server's probe timed out, and there is no other evidence that the server stopped."""
-        process = self._processes.get(f"server-{server_id}")
-        is_stopped = process is not None and (process.exited_at is not None or process.state == "paused")
-        return self.role(server_id) == "down" and self._probes[server_id].timed_out and not is_stopped
-
-    def _is_role_stable(self, server_id: str, now: Ms) -> bool:
-        """Return whether a server's role has lasted long enough to rule out a slow reply as the cause."""
-        return now - self._role_since(server_id) > MAX_PROBE_AGE_MS
-
-    def _role_since(self, server_id: str) -> Ms:
-        _, since = self._roles[server_id]
-        return since
-
-    def _find_possibly_serving(self, now: Ms) -> list[str]:
-        """Return the voters that do not respond to Zooscope but may be serving clients.
-
-        A server whose probe only timed out is assumed to be serving, with two exceptions:
-
-        - The quorum is already known to be lost.
-        - The server has been down for longer than `MAX_PROBE_AGE_MS`, and another voter has been up but not serving
-          for at least that long.
-        """
+    def _describe_quorum(self) -> Quorum:
+        rule = self.rule
         voters = self.voters()
-        has_stuck_voter = any(
-            self.role(server_id) in NOT_SERVING_ROLES
-            and (server_id in self.provisional_ids or self._is_role_stable(server_id, now))
-            for server_id in voters
+        up = self.up()
+        roles = [self.role(server_id) for server_id in voters]
+        unknown = roles.count("unknown")
+        quorum = replace(compute_quorum(rule, up, self.verdict == "holds", self.serving()), unknown=unknown)
+        if not voters or self.verdict == "lost":
+            return quorum
+        needs = f"needs {format_requirement(rule)}"
+        bound = replace(
+            quorum, has_quorum=self.verdict == "holds", uncertain=self.verdict == "unknown", lower_bound=True
         )
-
-        def may_serve(server: str) -> bool:
-            probe = self._probes[server]
-            if self.role(server) == "unknown":
-                # Assume that a server in an unknown state may be serving. Rule that out only if its address is known,
-                # it refuses connections, and the other voters confirm that there is no quorum.
-                may_be_listening = probe.mode or probe.timed_out or probe.at_connection_limit
-                refuses_connections = probe.member.address_certainty == "known" and not may_be_listening
-                return not (refuses_connections and has_stuck_voter and not self.serving())
-            return (
-                self._only_timed_out(server)
-                and self.quorum_lost_at is None
-                and not (has_stuck_voter and self._is_role_stable(server, now))
-            )
-
-        return [server for server in voters if may_serve(server)]
+        # Until the configuration has been read, the addresses may be aliases of one server, separate installations, or
+        # a part of a larger ensemble. Counting them would be misleading.
+        uncounted = replace(bound, fault_tolerance=0, membership_known=False)
+        has_several_standalone = "standalone" in roles and len(roles) > 1
+        if not self.has_responded or (self.provisional_ids and (has_several_standalone or roles == ["looking"])):
+            reason = "the configuration has not been read yet" if self.has_responded else "no server has responded yet"
+            return replace(uncounted, up=0, has_quorum=False, uncertain=True, message=f"is not known, because {reason}")
+        if self.verdict == "unknown":
+            unreachable = format_count(len(voters) - len(up), "server")
+            return replace(bound, message=f"{needs}, has {quorum.up or 'none'} confirmed and {unreachable} unreachable")
+        if self.provisional_ids and roles == ["leading"]:
+            return replace(uncounted, message="has a leader, but the configuration has not been read")
+        if self.provisional_ids and not self.leader and not {"following", "observing"}.isdisjoint(roles):
+            return replace(uncounted, message="follows a leader that Zooscope does not know")
+        if not quorum.has_quorum:
+            return replace(bound, message=f"{needs}, and is serving requests")
+        return replace(bound, message=f"{needs}, has at least {quorum.up}") if unknown or not self.leader else quorum
 
     def role(self, server_id: str) -> Role:
         return self._roles[server_id][0] if server_id in self._roles else "unknown"
 
-    def process_ended_at(self, server_id: str) -> Ms | None:
-        """Return when a server's process ended, or None if the process is running or unknown."""
-        process = self._processes.get(f"server-{server_id}")
-        return process.exited_at if process is not None else None
-
-    def leader_loss_reason(self, server_id: str, now: Ms) -> str:
-        """Return why a former leader no longer leads, or '' if it still does."""
-        probe = self._probes.get(server_id)
-        role = self.role(server_id)
-        if server_id == self.leader:
-            return ""
-        if probe is None:
-            return "it was removed from the ensemble" if self.has_probes else ""
-        return self._describe_status(server_id, probe, now) or _LEADER_LOSS_REASONS.get(role, "")
+    def is_out_of_service(self, server_id: str) -> bool:
+        """Return whether there is more than a timeout to show that a server is not serving clients."""
+        return self.role(server_id) in (*NOT_SERVING_ROLES, "down") or self.evidence.servers[server_id].is_refusing
 
     def epoch(self) -> int | None:
         """Return the epoch of the current leader, if it is known."""
-        if not self.leader:
-            return None
-        epoch = self._epoch_of(self.leader)
-        # Until the first transaction of a new epoch, followers still report a zxid from the previous epoch.
-        is_outdated = self.leader in self._possible_leaders and epoch <= self._ended_epoch
-        return epoch if epoch and not is_outdated else None
+        return (self.evidence.epoch or None) if self.leader else None
 
     def voters(self) -> list[str]:
-        return [server_id for server_id, probe in self._probes.items() if probe.member.voter]
+        return list(self.rule.voters)
 
     def serving(self) -> list[str]:
         """Return the voters that are serving."""
-        return [server_id for server_id in self.voters() if self.role(server_id) in VOTING_ROLES]
+        return [server_id for server_id in self.rule.voters if self.role(server_id) in VOTING_ROLES]
 
     def up(self) -> list[str]:
-        """Return the voters that respond, even if they are not serving."""
-        return [server_id for server_id in self.voters() if self.role(server_id) not in _UNRESPONSIVE_ROLES]
+        """Return the voters that are running, even if they are not serving."""
+        return [server_id for server_id in self.rule.voters if self.role(server_id) not in _UNRESPONSIVE_ROLES]
 
     def quorum(self) -> Quorum:
         """Return the quorum as of the last call to `update_roles`."""
         return self._quorum
 
-    def _evaluate_quorum(self) -> Quorum:
-        voters = self.voters()
-        up = self.up()
-        rule = self.rule
-        # If any server is following or observing, there must be a leader, although it may be unreachable or missing
-        # from the connect string. The voters include observers until the configuration has been read.
-        has_follower = any(self.role(server_id) in ("following", "observing") for server_id in voters)
-        is_config_known = any(probe.member.has_final_id for probe in self._probes.values())
-        roles = [self.role(server_id) for server_id in voters]
-        unknown = roles.count("unknown")
-        reason = "" if self.has_responded else "no server has responded yet"
-        has_several_standalone = "standalone" in roles and len(roles) > 1
-        if not is_config_known and (has_several_standalone or roles == ["looking"]):
-            # The addresses may be aliases of one server, separate installations, or just a part of a larger ensemble.
-            reason = "the configuration has not been read yet"
-        if voters and reason:
-            message = f"is not known, because {reason}"
-            return Quorum(
-                rule.size,
-                rule.required,
-                up=0,
-                fault_tolerance=0,
-                has_quorum=False,
-                message=message,
-                unit=rule.unit,
-                uncertain=True,
-                unknown=unknown,
-                lower_bound=True,
-                membership_known=False,
-            )
-        has_leader = self.leader in voters or has_follower
-        is_leader_in_doubt = bool(self.followers_of_unresponsive_leader()) and not self._commit_test_passed
-        evidence = QuorumEvidence(
-            up,
-            self.serving(),
-            self._possibly_serving,
-            has_leader,
-            self.has_writable_session,
-            is_leader_in_doubt,
-            self.is_leaderless,
-            unknown,
-        )
-        quorum = evaluate_quorum(rule, evidence)
-        # In the two cases below, the connect string may list only part of the ensemble. Counting its servers would be
-        # misleading, but the existence of a leader proves that there is a quorum.
-        is_leader_unlisted = len(up) == len(voters) or not (is_config_known or self.followers_of_unresponsive_leader())
-        if has_follower and not self.leader and is_leader_unlisted:
-            message = "follows a leader that Zooscope does not know"
-        elif not is_config_known and roles == ["leading"]:
-            message = "has a leader, but the configuration has not been read"
-        else:
-            return quorum
-        return msgspec.structs.replace(
-            quorum,
-            has_quorum=True,
-            uncertain=False,
-            fault_tolerance=0,
-            message=message,
-            lower_bound=True,
-            membership_known=False,
-        )
-
-    def value(
-        self,
-        now: Ms,
-        link_of: Callable[[str], LinkFault] = lambda name: "",
-        link_since_of: Callable[[str], Ms | None] = lambda name: None,
-    ) -> Ensemble:
-        """Compute the topic's value.
-
-        Args:
-            link_of: Takes a server's process name and returns the fault, if any, on its network links to other servers.
-            link_since_of: Takes a server's process name and returns the time when that fault began.
-        """
-        leader_probe = self._probes.get(self.leader)
-        quorum = self.quorum()
-        critical_servers: frozenset[str] = frozenset()
+    def value(self, now: Ms) -> Ensemble:
+        quorum = self._quorum
+        critical: tuple[str, ...] = ()
         if quorum.has_quorum and not quorum.lower_bound and not quorum.fault_tolerance:
-            critical_servers = frozenset(self.rule.critical_servers(self.serving()))
+            critical = self.rule.critical_servers(self.serving())
         return Ensemble(
             {
-                server_id: self._build_server(
-                    server_id,
-                    probe,
-                    leader_probe,
-                    is_quorum_critical=server_id in critical_servers,
-                    link=link_of(f"server-{server_id}"),
-                    link_since=link_since_of(f"server-{server_id}"),
-                    now=now,
-                )
-                for server_id, probe in self._probes.items()
+                server_id: self._build_server(server_id, server_id in critical, now)
+                for server_id in self.evidence.servers
             },
             quorum,
             self.leader,
             self.epoch(),
             self.tick,
-            next((probe.missing_hint for probe in self._probes.values() if probe.missing_hint), ""),
-            self._non_member_processes(),
-            self.has_responded,
-            self.quorum_lost_at,
-            self._count_unidentified_outside(now),
-            self.foreign_addresses,
+            next((probe.missing_hint for probe in self.probes if probe.missing_hint), ""),
+            answered=self.has_responded,
+            lost_since=self.quorum_lost_at,
+            foreign=self.foreign_addresses,
         )
 
-    def _count_unidentified_outside(self, now: Ms) -> int:
-        """Return the number of voters that must be outside the quorum but cannot be identified individually."""
-        if (report := self._evidence.current_report(now)) is not None:
-            return report.unidentified_outside
-        # At most one of the looking servers can be a leader with leaderServes=no. The rest are outside the quorum.
-        return max(0, sum(self._probes[server].mode == "looking" for server in self._possible_leaders) - 1)
+    def leader_loss_reason(self, server_id: str, now: Ms) -> str:
+        """Return why a former leader no longer leads, or '' if it still does."""
+        if server_id == self.leader:
+            return ""
+        if server_id not in self.evidence.servers:
+            return "it was removed from the ensemble" if self.has_probes else ""
+        return self._explain_role(server_id, now) or _LEADER_LOSS_REASONS.get(self.role(server_id), "")
 
-    def _non_member_processes(self) -> dict[str, ProcessState]:
-        """Return the states of the lab's server processes that are not members of the ensemble."""
-        states: dict[str, ProcessState] = {}
-        for name, process in self._processes.items():
-            server_id = server_id_of(name)
-            if server_id and server_id not in self._probes and process.state and not process.is_dismissed:
-                states[server_id] = process.state
-        return states
-
-    def _describe_status(self, server_id: str, probe: Probe, now: Ms) -> str:
-        """Explain why a server is down, unreachable or in an unknown state."""
+    def _explain_role(self, server_id: str, now: Ms) -> str:
+        """Explain a role that is not simply what the server reports."""
+        record = self.evidence.servers[server_id]
+        probe = record.probe
         role = self.role(server_id)
-        process = self._processes.get(f"server-{server_id}")
-        if probe.mode == "looking" and server_id in self._possible_leaders:
-            if role == "leading":
-                return "it is the leader but serves no clients (leaderServes=no)"
-            return "it serves no clients: it is either outside the quorum, or the leader with leaderServes=no"
-        if role == "following" and not probe.mode:
-            return f"the leader reports it in sync, but Zooscope cannot reach it: {probe.reason}"
-        if role == "leading" and not probe.mode:
+        if now - record.latest.at > MAX_PROBE_AGE_MS:
+            return f"not polled for {format_duration(now // 1000 * 1000 - record.latest.at)}"
+        if probe.mode == "looking":
+            return {
+                "leading": "it is the leader but serves no clients (leaderServes=no)",
+                "unknown": "it serves no clients: it is either outside the quorum, or the leader with leaderServes=no",
+                "down": "it responds but is not serving yet",
+            }.get(role, probe.reason)
+        if probe.mode:
+            return "it still claims to lead an earlier epoch" if record.is_deposed else probe.reason
+        if fault := self.evidence.processes.get(server_id, ServerProcess()).fault:
+            return f"{fault}; {probe.reason}" if probe.failure == "foreign" else fault
+        if role == "leading":
             return f"the other servers follow it, but it does not respond to Zooscope: {probe.reason}"
-        if process is not None and process.state == "paused" and role in _UNRESPONSIVE_ROLES:
-            return "its process is paused"
-        if process is not None and process.exited_at is not None and role in _UNRESPONSIVE_ROLES:
-            other_service_note = f"; {probe.reason}" if probe.is_foreign_service else ""
-            return _PROCESS_END_REASONS[process.state] + other_service_note
-        if role == "down" and probe.mode:
-            return "it responds but is not serving yet"
-        if role == "unknown" and now - probe.at > MAX_PROBE_AGE_MS:
-            now_in_whole_seconds_ms = now // 1000 * 1000
-            return f"not polled for {format_duration(now_in_whole_seconds_ms - probe.at)}"
-        if role not in _UNRESPONSIVE_ROLES or self._evidence.contact(server_id) != "never":
-            return probe.reason
-        if role == "down" and self._evidence.leader_counts(server_id, now) is False:
-            return f"the leader reports it outside the quorum, and Zooscope cannot reach it: {probe.reason}"
-        if role == "unknown" and probe.member.address_certainty != "nowhere":
+        if (is_counted := self.evidence.leader_counts(server_id, now)) is not None:
+            view = "in sync, but" if is_counted else "outside the quorum, and"
+            return f"the leader reports it {view} Zooscope cannot reach it: {probe.reason}"
+        if role == "unknown" and record.contact == "never" and probe.member.address_certainty != "nowhere":
             return f"Zooscope has never reached it at this address: {probe.reason}"
         return probe.reason
 
-    def _current_role(self, probe: Probe, now: Ms) -> Role:
-        if now - probe.at > MAX_PROBE_AGE_MS:
-            return "unknown"
-        role = self._evidence.role(probe.member.id, now)
-        process = self._processes.get(f"server-{probe.member.id}")
-        if probe.mode or process is None or not process.state:
-            return role
-        # The lab knows the addresses of its processes, so a server that does not respond is not merely unreachable.
-        return role if role == "following" and process.state == "running" else "down"
-
-    def _resolve_leader(self, roles: dict[str, Role], now: Ms) -> str:
-        """Return the leader. If another server wrongly claims to lead, set its entry in ``roles`` to 'looking'.
-
-        If two servers claim to lead, the one with the higher epoch is the leader. The other has not yet noticed that it
-        was replaced. A claim to lead an earlier epoch is rejected even if the newer leader has stopped responding.
-        However, a claim that persists for `EARLIER_EPOCH_CONFIRMATION_MS` is accepted, on the assumption that the
-        ensemble was restored from a backup.
-        """
-        claimants = [server_id for server_id, role in roles.items() if role in ("leading", "standalone")]
-        leader = max(claimants, key=self._epoch_of, default="")
-        elapsed_ms = now - self._roles_updated_at
-        self._roles_updated_at = now
-        if not leader or roles[leader] != "leading" or self._epoch_of(leader) >= self._last_epoch:
-            self._earlier_epoch_claim_ms = None
-        elif self._earlier_epoch_claim_ms is None:
-            self._earlier_epoch_claim_ms = 0.0
-        elif 0 <= elapsed_ms <= MAX_PROBE_AGE_MS:  # A larger step means that the clock jumped or the bridge was paused.
-            self._earlier_epoch_claim_ms += elapsed_ms
-        if self._earlier_epoch_claim_ms is not None and self._earlier_epoch_claim_ms < EARLIER_EPOCH_CONFIRMATION_MS:
-            leader = ""
-        elif leader:
-            self._last_epoch = self._epoch_of(leader)
-        for server_id in claimants:
-            if server_id != leader and roles[server_id] == "leading":
-                roles[server_id] = "looking"
-        return leader
-
-    def _lag(self, probe: Probe, leader_probe: Probe | None) -> int | None:
+    def _lag(self, probe: Probe, leader_probe: Probe) -> int | None:
         """Return how many transactions a learner is behind the leader, or None if that is unknown.
 
         After an election, a follower reports a zxid from the previous epoch until the next write. If that zxid is the
         highest seen in its epoch and another server has also reported it, the follower is missing only the transactions
         of the new epoch.
         """
-        if leader_probe is None or leader_probe.zxid is None or probe.zxid is None:
+        if leader_probe.zxid is None or probe.zxid is None:
             return None
         epoch = leader_probe.zxid >> 32
         counter = leader_probe.zxid & 0xFFFFFFFF
@@ -641,65 +425,35 @@ class EnsembleState:
         is_confirmed = bool(reporters - {probe.member.id})
         return counter if probe.zxid == last_zxid and is_confirmed else None
 
-    def _epoch_of(self, server_id: str) -> int:
-        """Return the epoch of a leader. If the leader reports no zxid, assume the last known epoch."""
-        zxid = self._probes[server_id].zxid
-        if server_id in self._possible_leaders:
-            return max(self._last_epoch, self._follower_epoch())
-        return zxid >> 32 if zxid is not None else self._last_epoch
-
-    def _build_server(
-        self,
-        server_id: str,
-        probe: Probe,
-        leader_probe: Probe | None,
-        *,
-        is_quorum_critical: bool,
-        link: LinkFault,
-        link_since: Ms | None,
-        now: Ms,
-    ) -> Server:
+    def _build_server(self, server_id: str, is_quorum_critical: bool, now: Ms) -> Server:
+        record = self.evidence.servers[server_id]
+        probe = record.probe
+        member = probe.member
+        leader = self.evidence.servers.get(self.leader)
         role, since = self._roles[server_id]
-        process = self._processes.get(f"server-{server_id}")
         latency = self.latencies.recent(server_id, now) if role not in {*_UNRESPONSIVE_ROLES, "looking"} else None
         zxid = format_hex(probe.zxid) if probe.zxid is not None and role != "down" else ""
         return Server(
             id=server_id,
-            address=_address(probe.member),
-            guessed=probe.member.address_certainty == "guess",
+            address=member.address if member.address_certainty != "nowhere" else "",
+            guessed=member.address_certainty == "guess",
             role=role,
             since=since,
-            voter=probe.member.voter,
+            voter=member.voter,
             quorum_critical=is_quorum_critical,
-            group=probe.member.group,
-            weight=probe.member.weight,
+            group=member.group,
+            weight=member.weight,
             version=probe.version,
             zxid=zxid,
-            lag=self._lag(probe, leader_probe) if role in ("following", "observing") else None,
+            lag=self._lag(probe, leader.probe) if leader is not None and role in ("following", "observing") else None,
             latency=probe.latency,
             connections=probe.connections,
             outstanding=probe.outstanding,
             znodes=probe.znodes,
-            process=process.state if process else "",
-            pid=process.pid if process and process.is_running else None,
             recent_latency=latency.mean if latency is not None else None,
             requests=latency.requests if latency is not None else None,
-            reason=self._describe_status(server_id, probe, now),
-            link=link,
-            link_since=link_since if link else None,
-            actions=_available_actions(process),
+            reason=self._explain_role(server_id, now),
             since_or_earlier=server_id in self._unobserved_role_changes,
-            contact=self._evidence.contact(server_id),
-            last_seen=None if zxid else self.last_seen.get(probe.member),
+            contact=record.contact,
+            last_seen=None if zxid else self.last_seen.get(member),
         )
-
-
-def _address(member: Member) -> str:
-    return member.address if member.address_certainty != "nowhere" else ""
-
-
-def _available_actions(process: Process | None) -> list[str]:
-    if process is None or not process.state:
-        return []
-    actions = {"running": ["stop", "kill", "pause"], "paused": ["kill", "resume"]}.get(process.state, ["start"])
-    return [*actions, "remove", "wipe"]

@@ -89,7 +89,7 @@ def build_status(
         epoch=session_status.epoch,
         lab=is_managed,
         zxid=format_hex(session_status.zxid) if session_status.zxid else "",
-        server=session_status.server,
+        server=session_status.server if session_status.state != "stale" and not is_quorum_lost else "",
         session=format_hex(session_status.session) if session_status.session else "",
         timeout=session_status.timeout_ms,
         znodes=znodes,

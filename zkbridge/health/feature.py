@@ -13,6 +13,7 @@ from zkbridge.health.applications import ApplicationMonitor
 from zkbridge.health.check import CheckResult, Monitor
 from zkbridge.health.incidents import IncidentLog
 from zkbridge.health.oversized_sessions import OversizedSessionMonitor
+from zkbridge.health.quorum import QuorumMonitor
 from zkbridge.health.report import (
     INTERNAL_ERROR_REASON,
     GuardedMonitor,
@@ -102,6 +103,7 @@ class HealthFeature:
         self.rule_monitor = RuleMonitor(context, applications, ensemble.state, sessions, self.tracker)
         monitors: list[Monitor] = [
             ZooscopeMonitor(context),
+            QuorumMonitor(context, ensemble),
             *servers.monitors,
             ApplicationMonitor(context, applications),
             self._oversized,

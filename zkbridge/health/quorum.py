@@ -1,36 +1,74 @@
-"""Check that the ensemble has a quorum, and that it can survive the failure of a server."""
+"""Check that the ensemble and each of its servers are available, and that no committed data has been lost."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from msgspec.structs import replace
-
-from zkbridge.ensemble.state import EnsembleState
+from zkbridge.ensemble.feature import EnsembleFeature
+from zkbridge.ensemble.status_topic import describe_foreign_addresses
 from zkbridge.health.check import ENSEMBLE, Check, CheckResult
 from zkbridge.health.server_reports import NO_SERVERS, format_servers
 from zkbridge.model.text import capitalize_name, format_count
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, SERVING_ROLES, Quorum
-from zkbridge.protocol.problems import Problem, Severity
+from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, SERVING_ROLES
+from zkbridge.protocol.problems import Measurement, Problem
+from zkbridge.protocol.status import ACCEPT_HINT, SEPARATE_INSTALLATIONS_HINT
+from zkbridge.runtime.context import Context
 
-# How long a fault must last before it is reported, so that a leader election or one slow probe is not reported.
-GRACE_MS = 5_000
+MAX_LAG_TRANSACTIONS = 1_000
 
-QUORUM_LOST = Check(
-    "quorum-lost",
-    "Quorum",
+ENSEMBLE_UNAVAILABLE = Check(
+    "ensemble-unavailable",
+    "Ensemble availability",
     "ensemble",
-    impact="The ensemble accepts neither writes nor new sessions, and clients are disconnected.",
-    remedy="Start the servers that are down, and check the network between them. If one does not start, read its log "
-    "before you change its data directory.",
+    impact="Without a quorum, the ensemble accepts neither writes nor new sessions.",
+    remedy="Check the servers, starting with the last leader, and the network between them and to Zooscope. If a "
+    "server does not start, read its log before you change its data directory.",
+    # An election takes a second or two. A leader that hangs is replaced after syncLimit, which is usually 10 s.
+    pending_ms=6_000,
+    recovery_ms=10_000,
+)
+SERVER_UNAVAILABLE = Check(
+    "server-unavailable",
+    "Server availability",
+    "server",
+    impact="If the server is outside the quorum, the ensemble survives fewer failures than it was designed for.",
+    remedy="Check the server's process, its log and its network. Bring it back before you restart any other server.",
+    pending_ms=15_000,
+    recovery_ms=5_000,
+)
+DATA_LOSS = Check(
+    "data-loss",
+    "Committed data",
+    "ensemble",
+    impact="Applications have lost writes that ZooKeeper had acknowledged. Clients that have seen a later zxid cannot "
+    "reconnect.",
+    remedy=f"Find out what is missing in the change history, and restore it or repair the applications. {ACCEPT_HINT}",
+)
+SEPARATE_INSTALLATIONS = Check(
+    "separate-installations",
+    "Single installation",
+    "ensemble",
+    impact="Locks and elections do not exclude clients that are connected to another installation.",
+    remedy=SEPARATE_INSTALLATIONS_HINT,
+    pending_ms=3_000,
+    recovery_ms=5_000,
+)
+REPLICA_LAG = Check(
+    "replica-lag",
+    "Replication lag",
+    "server",
+    impact="The server's clients read old data, and the leader drops a follower that does not keep up.",
+    remedy="Check the server's disk, its garbage collection and its network connection to the leader.",
+    pending_ms=30_000,
+    recovery_ms=30_000,
 )
 FAULT_TOLERANCE = Check(
     "fault-tolerance",
     "Fault tolerance",
     "ensemble",
-    impact="If one more server fails or restarts, the ensemble can lose its quorum.",
-    remedy="Bring the missing servers back before you restart any other.",
+    impact="The failure or restart of one server is an outage.",
+    remedy="In production, run three or five voters on separate hosts.",
 )
 EVEN_VOTERS = Check(
     "even-voters",
@@ -40,138 +78,138 @@ EVEN_VOTERS = Check(
     remedy="Add a voter, or turn one into an observer.",
 )
 
-_TOO_FEW_VOTERS_REMEDY = "In production, run three or five voters on separate hosts."
-_UNKNOWN_VOTERS = "The voters are unknown. Zooscope needs a session and read access to `/zookeeper/config`."
-
-
-class _Outage:
-    """Decide whether a fault has lasted long enough to report. Brief recoveries do not restart the grace period."""
-
-    def __init__(self, expects_startup: bool) -> None:
-        self._expects_startup = expects_startup
-        self.started_at_ms: Ms | None = None
-        self.was_ever_healthy = False
-        self._last_faulty_at_ms: Ms = 0
-
-    def update(self, is_faulty: bool, now_ms: Ms) -> bool:
-        """Record an observation, and return whether to report the fault.
-
-        A fault that was already present at the first observation is reported immediately. If the servers start together
-        with the bridge, the grace period applies to such a fault too.
-        """
-        if not is_faulty:
-            self.was_ever_healthy = True
-            if now_ms - self._last_faulty_at_ms >= GRACE_MS:
-                self.started_at_ms = None
-            return False
-        self._last_faulty_at_ms = now_ms
-        if self.started_at_ms is None:
-            self.started_at_ms = now_ms
-        predates_observation = not self.was_ever_healthy and not self._expects_startup
-        return predates_observation or now_ms - self.started_at_ms >= GRACE_MS
+_UNKNOWN_MEMBERS = "The servers are unknown. Zooscope needs a session and read access to `/zookeeper/config`."
+_NO_TREE = "Zooscope cannot read the tree."
 
 
 class QuorumMonitor:
-    """Evaluate the health checks for quorum loss, fault tolerance and the number of voters.
-
-    Args:
-        expects_startup: Whether the servers start together with the bridge, as in the lab.
-
-    Attributes:
-        lost_at_ms: When the quorum was lost. None if no loss is being reported, or if the loss predates monitoring.
-    """
-
-    def __init__(self, ensemble: EnsembleState, *, expects_startup: bool) -> None:
-        self.lost_at_ms: Ms | None = None
+    def __init__(self, context: Context, ensemble: EnsembleFeature) -> None:
+        self._context = context
         self._ensemble = ensemble
-        self._quorum_outage = _Outage(expects_startup)
-        self._server_outage = _Outage(expects_startup)
-        self._quorum_problems: list[Problem] = []
-        self._tolerance_problems: list[Problem] = []
+        self._state = ensemble.state
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
-        quorum = self._ensemble.quorum()
-        yield self._check_quorum(quorum, now_ms)
-        yield self._check_fault_tolerance(quorum, now_ms)
-        yield self._check_voter_count(quorum)
+        yield self._check_ensemble(now_ms)
+        yield self._check_data_loss()
+        yield self._check_installations()
+        state = self._state
+        is_standalone = [probe.mode for probe in state.probes] == ["standalone"]
+        if not is_standalone and (state.provisional_ids or not state.has_probes):
+            # A problem about an address would resolve and begin again once the server's ID is known.
+            for check in (SERVER_UNAVAILABLE, REPLICA_LAG, FAULT_TOLERANCE, EVEN_VOTERS):
+                yield CheckResult(check, skip_reason=_UNKNOWN_MEMBERS)
+            return
+        yield self._check_servers(now_ms)
+        yield self._check_lag(now_ms)
+        yield from self._check_configuration()
 
-    def _check_quorum(self, quorum: Quorum, now_ms: Ms) -> CheckResult:
-        ensemble = self._ensemble
-        roles = {ensemble.role(probe.member.id) for probe in ensemble.probes}
-        if ensemble.quorum_lost_at is not None:
-            message = f"The ensemble has no quorum: it {quorum.message}."
-        elif quorum.has_quorum:
-            message = ""
-        elif roles & NOT_SERVING_ROLES and not roles & SERVING_ROLES:
-            message = "The ensemble appears to have no quorum: no server that Zooscope can reach has a leader."
+    def _check_ensemble(self, now_ms: Ms) -> CheckResult:
+        state = self._state
+        outage = state.outage
+        if state.verdict == "holds":
+            return CheckResult(ENSEMBLE_UNAVAILABLE)
+        is_lab_starting = self._context.profile.is_managed and not state.evidence.last_leader
+        if outage is None or is_lab_starting:
+            return CheckResult(ENSEMBLE_UNAVAILABLE, skip_reason=NO_SERVERS)
+        answering = [probe for probe in state.probes if probe.mode]
+        if state.verdict == "lost":
+            message = f"The ensemble has no quorum: it {state.quorum().message}."
+            if any(map(state.evidence.cannot_commit, state.evidence.servers)):
+                message = "The ensemble cannot commit writes."
+            elif len(state.probes) == 1:
+                message = "The only server is not serving requests."
+        elif any(probe.mode != "mute" for probe in answering):
+            message = "No server that Zooscope can reach is able to commit writes."
+        elif answering or any(probe.failure == "tls" for probe in state.probes):
+            # Something is running there. The `disconnected` check explains why Zooscope cannot use it.
+            return CheckResult(ENSEMBLE_UNAVAILABLE, skip_reason="The servers do not report their state to Zooscope.")
         else:
-            reason = "Too few servers respond to determine whether there is a quorum."
-            return CheckResult(QUORUM_LOST, self._quorum_problems, reason if ensemble.has_responded else NO_SERVERS)
-        outage = self._quorum_outage
-        if not outage.update(bool(message), now_ms):
-            self.lost_at_ms = None
-            self._quorum_problems = []
-            return CheckResult(QUORUM_LOST, skip_reason="A leader election may be in progress." if message else "")
-        self.lost_at_ms = outage.started_at_ms if outage.was_ever_healthy else None
-        message = f"{message} {self._describe_missing_voters()}".strip()
-        self._quorum_problems = [QUORUM_LOST.build_problem("critical", ENSEMBLE, message)]
-        return CheckResult(QUORUM_LOST, self._quorum_problems)
+            message = "Zooscope cannot reach any server. The ensemble may be down, or Zooscope may be cut off from it."
+        evidence = " ".join(filter(None, (self._describe_failure(probe.member.id, now_ms) for probe in state.probes)))
+        problem = ENSEMBLE_UNAVAILABLE.build_problem(
+            "critical", ENSEMBLE, message, evidence=evidence, since=outage.since
+        )
+        return CheckResult(ENSEMBLE_UNAVAILABLE, [problem])
 
-    def _check_fault_tolerance(self, quorum: Quorum, now_ms: Ms) -> CheckResult:
-        if not self._are_voters_known(quorum):
-            return CheckResult(FAULT_TOLERANCE, self._tolerance_problems, _UNKNOWN_VOTERS)
-        rule = self._ensemble.rule
-        if not rule.fault_tolerance(rule.voters):
-            self._tolerance_problems = [_build_too_few_voters_problem(len(rule.voters))]
-            return CheckResult(FAULT_TOLERANCE, self._tolerance_problems)
-        if not quorum.has_quorum:
-            return CheckResult(FAULT_TOLERANCE, self._tolerance_problems, "No quorum is confirmed.")
-        missing = self._describe_missing_voters()
-        if not self._server_outage.update(bool(missing), now_ms):
-            self._tolerance_problems = []
-            return CheckResult(FAULT_TOLERANCE, skip_reason=missing)
-        tolerance = rule.fault_tolerance(self._ensemble.serving())
-        if tolerance:
-            verdict = f"The ensemble can still lose {format_count(tolerance, 'server')}."
-        else:
-            verdict = f"The ensemble {'may have' if quorum.lower_bound else 'has'} no fault tolerance left."
-        problem = FAULT_TOLERANCE.build_problem("advice" if tolerance else "warning", ENSEMBLE, f"{missing} {verdict}")
-        if tolerance:
-            problem = replace(problem, impact="The ensemble survives fewer failures than it was designed for.")
-        self._tolerance_problems = [problem]
-        return CheckResult(FAULT_TOLERANCE, self._tolerance_problems)
+    def _check_servers(self, now_ms: Ms) -> CheckResult:
+        state = self._state
+        problems = []
+        unchecked = []
+        for server_id, record in state.evidence.servers.items():
+            probe = record.probe
+            role = state.role(server_id)
+            if probe.mode and role in SERVING_ROLES:
+                continue
+            has_failed = role in (*NOT_SERVING_ROLES, "down") or (record.contact == "lost" and probe.failure != "tls")
+            # An address that has never answered counts only if it is certain, and nothing shows that the server works.
+            is_missing = role == "unknown" and not probe.mode and probe.failure != "tls"
+            if server_id in self._ensemble.restart_plan.restarting:
+                unchecked.append(server_id)
+            elif has_failed or (is_missing and probe.member.address_certainty == "known"):
+                problems.append(self._build_server_problem(server_id, now_ms))
+            else:
+                unchecked.append(server_id)
+        reason = f"The state of {format_servers(unchecked)} is unknown." if unchecked else ""
+        return CheckResult(SERVER_UNAVAILABLE, problems, reason, is_partial=True, unchecked_subjects=unchecked)
 
-    def _check_voter_count(self, quorum: Quorum) -> CheckResult:
-        if not self._are_voters_known(quorum):
-            return CheckResult(EVEN_VOTERS, skip_reason=_UNKNOWN_VOTERS)
-        rule = self._ensemble.rule
+    def _build_server_problem(self, server_id: str, now_ms: Ms) -> Problem:
+        quorum = self._state.quorum()
+        message = self._describe_failure(server_id, now_ms)
+        if self._state.role(server_id) in SERVING_ROLES:
+            message += " The other servers show that it is still in the quorum."
+        elif quorum.has_quorum and not quorum.fault_tolerance and server_id in self._state.voters():
+            message += " Without it, the ensemble has no fault tolerance left."
+        caused_by = ENSEMBLE_UNAVAILABLE.get_problem_id(ENSEMBLE)
+        return SERVER_UNAVAILABLE.build_problem("warning", server_id, message, caused_by=caused_by)
+
+    def _describe_failure(self, server_id: str, now_ms: Ms) -> str:
+        """Return what is known about a server that does not work, or '' if there is no sign of a failure."""
+        evidence = self._state.evidence
+        record = evidence.servers[server_id]
+        name = capitalize_name(format_servers([server_id]))
+        if record.is_deposed and record.probe.mode:
+            return f"{name} still claims to lead an earlier epoch."
+        if record.probe.mode in ("looking", "read-only"):
+            return f"{name} reports that it is {'read-only' if record.probe.mode == 'read-only' else 'not serving'}."
+        if record.probe.mode:
+            return f"{name} responds, but a test write timed out." if evidence.cannot_commit(server_id) else ""
+        is_missing = evidence.leader_counts(server_id, now_ms) is False
+        missing = " The leader reports it missing." if is_missing else ""
+        return f"{name} is unreachable from Zooscope: {record.probe.reason.rstrip('.')}.{missing}"
+
+    def _check_lag(self, now_ms: Ms) -> CheckResult:
+        problems = []
+        unchecked = []
+        for server in self._state.value(now_ms).servers.values():
+            if server.lag is None and server.id != self._state.leader:
+                unchecked.append(server.id)
+            elif server.lag is not None and server.lag > MAX_LAG_TRANSACTIONS:
+                message = f"Server {server.id} is {format_count(server.lag, 'transaction')} behind the leader."
+                measurement = Measurement(server.lag, "count")
+                problems.append(REPLICA_LAG.build_problem("warning", server.id, message, measurement=measurement))
+        return CheckResult(REPLICA_LAG, problems, unchecked_subjects=unchecked)
+
+    def _check_data_loss(self) -> CheckResult:
+        loss = self._ensemble.data_loss.current
+        if loss is None:
+            return CheckResult(DATA_LOSS, skip_reason="" if self._context.session.is_serving else _NO_TREE)
+        message = "The ensemble has lost committed data, for example in a restore from a backup."
+        problem = DATA_LOSS.build_problem("critical", ENSEMBLE, message, evidence=loss.evidence, since=loss.detected_at)
+        return CheckResult(DATA_LOSS, [problem])
+
+    def _check_installations(self) -> CheckResult:
+        if addresses := self._state.foreign_addresses:
+            problem = SEPARATE_INSTALLATIONS.build_problem("critical", ENSEMBLE, describe_foreign_addresses(addresses))
+            return CheckResult(SEPARATE_INSTALLATIONS, [problem])
+        return CheckResult(SEPARATE_INSTALLATIONS, skip_reason="" if self._context.session.is_serving else _NO_TREE)
+
+    def _check_configuration(self) -> Iterator[CheckResult]:
+        rule = self._state.rule
         count = len(rule.voters)
-        if rule.groups or count % 2:  # A hierarchical quorum depends on weights, not on the number of voters.
-            return CheckResult(EVEN_VOTERS)
+        message = f"With {format_count(count, 'voter')}, this configuration has no fault tolerance."
+        problem = FAULT_TOLERANCE.build_problem("advice", ENSEMBLE, message)
+        yield CheckResult(FAULT_TOLERANCE, [] if rule.fault_tolerance(rule.voters) else [problem])
         message = f"The ensemble has {count} voters, which tolerate no more failures than {count - 1}."
-        return CheckResult(EVEN_VOTERS, [EVEN_VOTERS.build_problem("warning", ENSEMBLE, message)])
-
-    def _are_voters_known(self, quorum: Quorum) -> bool:
-        """Return whether the voters are known for certain, rather than guessed from the connect string."""
-        probes = self._ensemble.probes
-        is_standalone = [probe.mode for probe in probes] == ["standalone"]
-        return is_standalone or (quorum.membership_known and not self._ensemble.provisional_ids)
-
-    def _describe_missing_voters(self) -> str:
-        """Return sentences such as 'Server 3 is down.', or '' if all voters are serving."""
-        ensemble = self._ensemble
-        sentences = []
-        states = (({"down"}, "down"), (NOT_SERVING_ROLES, "not serving"), ({"unknown"}, "in an unknown state"))
-        for roles, state in states:
-            if server_ids := [server_id for server_id in ensemble.voters() if ensemble.role(server_id) in roles]:
-                subject = capitalize_name(format_servers(server_ids))
-                sentences.append(f"{subject} {'are' if len(server_ids) > 1 else 'is'} {state}.")
-        return " ".join(sentences)
-
-
-def _build_too_few_voters_problem(voter_count: int) -> Problem:
-    # A single server is usually a deliberate choice for development.
-    severity: Severity = "advice" if voter_count == 1 else "warning"
-    message = f"With {format_count(voter_count, 'voter')}, this configuration has no fault tolerance."
-    problem = FAULT_TOLERANCE.build_problem(severity, ENSEMBLE, message)
-    return replace(problem, impact="The failure or restart of one server is an outage.", remedy=_TOO_FEW_VOTERS_REMEDY)
+        problem = EVEN_VOTERS.build_problem("advice", ENSEMBLE, message)
+        # A hierarchical quorum depends on weights, not on the number of voters.
+        yield CheckResult(EVEN_VOTERS, [] if rule.groups or count % 2 else [problem])

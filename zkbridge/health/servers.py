@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.health.check import Monitor
-from zkbridge.health.quorum import QuorumMonitor
 from zkbridge.health.server_configuration import ServerConfigurationMonitor
 from zkbridge.health.server_faults import ServerFaultsMonitor
 from zkbridge.health.server_reports import ServerReports
@@ -19,13 +18,11 @@ from zkbridge.sessions.feature import SessionsFeature
 class ServerChecks:
     def __init__(self, context: Context, ensemble: EnsembleState, sessions: SessionsFeature) -> None:
         reports = ServerReports(ensemble)
-        quorum = QuorumMonitor(ensemble, expects_startup=context.profile.is_managed)
         faults = ServerFaultsMonitor(reports)
         resources = ServerResourcesMonitor(reports)
         churn = SessionChurnMonitor(sessions.churn, sessions.registry, reports)
         self.reports = reports
         self.monitors: list[Monitor] = [
-            quorum,
             ZxidMonitor(ensemble),
             resources,
             faults,

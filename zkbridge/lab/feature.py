@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from zkbridge.bridge import Features
 from zkbridge.lab.description import LabInfo
+from zkbridge.lab.ensemble_topic import add_lab_state, list_server_processes
 from zkbridge.lab.faults_topic import LabTopicState
 from zkbridge.lab.workload.topic import WorkloadView
 from zkbridge.model.observations import ResourceUsage
-from zkbridge.model.process_log import ProcessRecord
+from zkbridge.model.process_log import ProcessRecord, server_id_of
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.protocol.scenarios import Scenarios
@@ -41,8 +42,7 @@ class LabFeature:
         self._faults_changed: Signal[[]] = Signal()
         self._workload_changed: Signal[[]] = Signal()
 
-        ensemble.describe_links = self._faults.describe_links
-        ensemble.get_link_fault_start = self._faults.get_fault_start
+        narrative.describe_links = self._faults.describe_links
         narrative.change_filters.append(self.workload.owns)
         features.applications.tree_reloaded.connect(self.workload.rescan)
         inputs = context.inputs
@@ -56,6 +56,9 @@ class LabFeature:
         self.classroom_reported.connect(self._on_classroom)
 
         topics = context.topics
+        topics.extend(
+            "ensemble", lambda value, topic, now_ms: add_lab_state(value, narrative.correlator.processes, self._faults)
+        )
         topics.register(
             "lab",
             lambda topic, now_ms: self._faults.value(now_ms),
@@ -66,6 +69,8 @@ class LabFeature:
         topics.register("classroom", lambda topic, now_ms: self._classroom, depends_on=[self.classroom_reported])
 
     def _on_record(self, record: ProcessRecord, now_ms: Ms) -> None:
+        if server_id_of(record.process_id):
+            self._features.ensemble.set_processes(list_server_processes(self._features.narrative.correlator.processes))
         if self._faults.apply_record(record):
             self._faults_changed.send()
             self._features.ensemble.changed.send()

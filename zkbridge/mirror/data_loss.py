@@ -30,9 +30,7 @@ def detect_data_loss(differences: Sequence[Difference], get: Callable[[str], Zno
         differences: How the tree changed while Zooscope was not receiving changes, such as during a disconnection.
         get: Looks up a znode in the new tree.
     """
-    lost_changes = [
-        difference for difference in differences if not _is_system_path(difference.path) and _is_lost(difference, get)
-    ]
+    lost_changes = find_lost_changes(differences, get)
     if not lost_changes:
         return None
     first = min(lost_changes, key=lambda difference: (difference.path.count("/"), difference.path))
@@ -51,21 +49,31 @@ def detect_data_loss(differences: Sequence[Difference], get: Callable[[str], Zno
     return ErrorInfo("restored", text, DATA_LOSS_HINT)
 
 
-def _is_system_path(path: str) -> bool:
-    return path == SYSTEM_PATH or path.startswith(f"{SYSTEM_PATH}/")
+def find_lost_changes(differences: Sequence[Difference], get: Callable[[str], Znode | None]) -> list[Difference]:
+    """Return the differences that no client operation can have caused."""
+    return [
+        difference
+        for difference in differences
+        if not f"{difference.path}/".startswith(f"{SYSTEM_PATH}/") and _is_lost(difference, get)
+    ]
 
 
 def _is_lost(difference: Difference, get: Callable[[str], Znode | None]) -> bool:
-    """Return whether the difference indicates data loss, because no client operation could have caused it."""
     old, new = difference.old, difference.new
-    if old is None:
+    if old is None or old.is_unreadable:
         return False
     if new is None:
         # A real deletion would have raised the parent's pzxid above the czxid of the deleted znode.
         parent = get(parent_of(difference.path))
-        return parent is not None and parent.pzxid < old.czxid
+        return parent is not None and not parent.is_unreadable and parent.pzxid < old.czxid
+    if new.is_unreadable:  # The Stat is unknown.
+        return False
     if new.czxid != old.czxid:
         return new.czxid < old.czxid
+    if new.pzxid < old.pzxid:
+        return True
     if new.mzxid != old.mzxid:
-        return new.mzxid < old.mzxid
+        # A restored ensemble soon overtakes the old zxids, but the version of a znode takes longer to catch up. It is a
+        # signed 32-bit integer, which can overflow.
+        return new.mzxid < old.mzxid or 0 <= new.version <= old.version
     return (new.ctime, new.mtime, new.version) != (old.ctime, old.mtime, old.version)

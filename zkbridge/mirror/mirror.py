@@ -50,7 +50,6 @@ from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.status import DATA_LOSS_CODES
 from zkbridge.protocol.znodes import Change
-from zkbridge.zookeeper.diagnosis import moved_backwards_problem
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_AUTH, NO_NODE, UNIMPLEMENTED
 from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, GetConfigRequest, Sync
 from zkbridge.zookeeper.session import Session, build_session_status
@@ -538,11 +537,8 @@ class Mirror:
         if MAX_EVENTS_PER_BATCH < self._watches.queue_length < previous_backlog / 2:
             self._reread_dirty_paths()
         elif session.zxid < session.min_zxid:
-            session.drop_connection(
-                "its zxid is behind the state that Zooscope has already seen",
-                moved_backwards_problem(session.server, session.zxid, session.min_zxid),
-                retry_delay_seconds=1.0,
-            )
+            # The server may only be lagging. The next connection attempt finds out whether data was lost.
+            session.drop_connection("its zxid is behind the state that Zooscope has seen", retry_delay_seconds=1.0)
         else:
             self._walk = None
             self._publish(walk.fresh_tree)

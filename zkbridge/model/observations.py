@@ -124,6 +124,14 @@ class ClientConnection(msgspec.Struct, frozen=True):
     requests: int | None = None  # The number of requests on this connection, including pings.
 
 
+# - refused: The connection was refused, or closed without a response.
+# - foreign: A service other than ZooKeeper answered.
+# - reset: The connection was reset, as by a server that has reached ``maxClientCnxns``.
+# - timeout: There was no answer in time, or no route.
+# - tls: The TLS handshake failed.
+ProbeFailure = Literal["refused", "foreign", "reset", "timeout", "tls"]
+
+
 class Probe(msgspec.Struct, frozen=True):
     """The result of probing one server.
 
@@ -134,9 +142,8 @@ class Probe(msgspec.Struct, frozen=True):
         sessions: The server's client connections, or None if neither AdminServer nor ``cons`` is available.
         expiries: When each session expires unless its client sends a request. Only the leader reports this.
         missing_hint: Describes the unavailable information and the server setting that would enable it.
-        at_connection_limit: The server resets each connection immediately, as it does at ``maxClientCnxns``.
-        timed_out: The server was too slow or unreachable, so it may still be serving other clients.
-        is_foreign_service: A service other than ZooKeeper answered on the server's port.
+        failure: How the probe failed. It is meaningful only if ``mode`` is empty.
+        duration_ms: How long the probe took. It ended at ``at``.
     """
 
     member: Member
@@ -154,9 +161,19 @@ class Probe(msgspec.Struct, frozen=True):
     missing_hint: str = ""
     latency_min: float | None = None
     latency_max: float | None = None
-    at_connection_limit: bool = False
-    timed_out: bool = False
-    is_foreign_service: bool = False
+    failure: ProbeFailure = "refused"
+    duration_ms: float = 0
+
+    @property
+    def sent_at(self) -> Ms:
+        return self.at - self.duration_ms
+
+
+class CommitTest(msgspec.Struct, frozen=True):
+    """Whether opening a session, which is a transaction, succeeded or timed out on each of the tested servers."""
+
+    started_at: Ms
+    results: dict[str, bool]
 
 
 class ListedWatches(msgspec.Struct, frozen=True):

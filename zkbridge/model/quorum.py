@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Literal, Protocol
 
-import msgspec
-
 from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.ensemble import Quorum, QuorumGroup, QuorumSummary
 
@@ -241,58 +239,6 @@ def _is_server(end: str) -> bool:
     return end.startswith(_SERVER_PREFIX)
 
 
-class QuorumEvidence(msgspec.Struct, frozen=True):
-    """Everything that is known about whether the ensemble has a quorum.
-
-    Attributes:
-        up: The voters that answer probes.
-        serving: The subset of ``up`` that serves clients.
-        unresponsive: Voters that do not answer Zooscope but may still serve clients.
-        has_leader: Whether any server in ``up`` is the leader or is following a leader.
-        is_confirmed_by_session: Whether the ensemble serves Zooscope's own session and accepts writes.
-        is_leader_unresponsive: True if the followers report a leader that does not answer Zooscope's probes.
-        probe_session_failed: True if an attempt to open a test session failed, which means that there is no leader.
-        unknown: The number of voters for which there is no evidence.
-    """
-
-    up: Collection[str]
-    serving: Collection[str]
-    unresponsive: Collection[str]
-    has_leader: bool
-    is_confirmed_by_session: bool = False
-    is_leader_unresponsive: bool = False
-    probe_session_failed: bool = False
-    unknown: int = 0
-
-
-def evaluate_quorum(rule: QuorumRule, evidence: QuorumEvidence) -> Quorum:
-    """Determine the state of the quorum from all evidence.
-
-    If the bridge's own session is working, the ensemble must have a quorum. This holds even if too few servers answer
-    probes or no server reports a leader.
-    """
-    result = compute_quorum(
-        rule, evidence.up, evidence.has_leader and not evidence.probe_session_failed, evidence.serving
-    )
-    result = msgspec.structs.replace(result, unknown=evidence.unknown)
-    if not rule.voters or evidence.probe_session_failed:
-        return result
-    requirement = f"needs {_format_requirement(rule)}"
-    if evidence.is_confirmed_by_session and not result.has_quorum:
-        text = f"{requirement}, confirmed by Zooscope's session"
-        return msgspec.structs.replace(result, has_quorum=True, fault_tolerance=0, message=text, lower_bound=True)
-    if not result.has_quorum and rule.has_quorum([*evidence.serving, *evidence.unresponsive]):
-        unreachable = format_count(len(evidence.unresponsive), "server")
-        text = f"{requirement}, has {result.up or 'none'} confirmed and {unreachable} unreachable"
-        return msgspec.structs.replace(result, message=text, uncertain=True, lower_bound=True)
-    if result.has_quorum and evidence.is_leader_unresponsive and not evidence.is_confirmed_by_session:
-        text = f"{requirement}, has {result.up}, but the leader is not responding"
-        return msgspec.structs.replace(result, fault_tolerance=0, message=text, lower_bound=True)
-    if result.has_quorum and evidence.unknown:
-        return msgspec.structs.replace(result, message=f"{requirement}, has at least {result.up}", lower_bound=True)
-    return result
-
-
 def compute_quorum(
     rule: QuorumRule, up: Collection[str], has_leader: bool, serving: Collection[str] | None = None
 ) -> Quorum:
@@ -304,7 +250,7 @@ def compute_quorum(
     available = rule.count_units(up)
     has_quorum = has_leader and available >= required
     tolerance = rule.fault_tolerance(up if serving is None else serving)
-    message = f"needs {_format_requirement(rule)}, "
+    message = f"needs {format_requirement(rule)}, "
     if available < required:
         message += f"has {available or 'none'}"
     elif not has_leader:
@@ -314,7 +260,7 @@ def compute_quorum(
     return Quorum(size, required, available, tolerance if has_quorum else 0, has_quorum, message, rule.unit)
 
 
-def _format_requirement(rule: QuorumRule) -> str:
+def format_requirement(rule: QuorumRule) -> str:
     return f"{rule.required} of {rule.size}{'' if rule.unit == 'servers' else ' ' + rule.unit}"
 
 
@@ -336,7 +282,6 @@ def summarize_quorum(
     """Describe what the quorum requires, how many failures it tolerates, and which servers are critical.
 
     Args:
-        quorum: The result of `evaluate_quorum` for ``up`` and ``serving``.
         has_foreign: Whether the connect string also lists servers of other ZooKeeper installations.
     """
     groups = rule.groups or (VotingGroup("", dict.fromkeys(rule.voters, 1), rule.voters),)
@@ -411,7 +356,7 @@ def _describe_tolerance(
     if not quorum.membership_known:
         return []
     if quorum.lower_bound:
-        proof = ["There is a quorum, because Zooscope's own session is working."] if quorum.up < quorum.required else []
+        proof = ["There is a quorum, because the ensemble serves requests."] if quorum.up < quorum.required else []
         if quorum.fault_tolerance:
             return [f"The ensemble can lose at least {format_count(quorum.fault_tolerance, 'server')}."]
         return [*proof, "The fault tolerance is unknown, because Zooscope cannot confirm every voter."]

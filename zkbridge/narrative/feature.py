@@ -16,7 +16,7 @@ from zkbridge.narrative.correlator import EventCorrelator, session_end_cause
 from zkbridge.narrative.log import EventLog
 from zkbridge.narrative.types import Event, MemberAbsent
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
-from zkbridge.protocol.ensemble import Role
+from zkbridge.protocol.ensemble import LinkFault, Role
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
@@ -59,7 +59,7 @@ class NarrativeFeature:
             applications.names,
             None if profile.is_detailed else applications.detector.enclosing_application,
         )
-        self.correlator.processes = ensemble.processes
+        self.describe_links: Callable[[str], LinkFault] = lambda name: ""
         self.change_filters: list[Callable[[Change], bool]] = []
         self.list_main_members: Callable[[], set[str]] = set
         self.events_changed: Signal[[]] = Signal()

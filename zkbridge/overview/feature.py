@@ -76,7 +76,7 @@ class OverviewFeature:
             context.profile.election,
             sessions.registry,
             # Look the function up on each call, because an extension can replace it later.
-            lambda name: ensemble.describe_links(name),
+            lambda name: narrative.describe_links(name),
             tracing.topic,
         )
         self.diagram_changed: Signal[[]] = Signal()

@@ -28,7 +28,7 @@ BUILT_IN_CHECKS = frozenset(
     """
     application certificate-expiry child-list-size client-certificate-expiry data-directory-growth data-loss
     digest-mismatches disconnected end-of-life ensemble-unavailable even-voters fault-tolerance file-descriptors
-    internal-error jvm-pauses known-vulnerabilities quorum-lost quota rejected-connections replica-divergence
+    internal-error jvm-pauses known-vulnerabilities quota rejected-connections replica-divergence
     replica-lag separate-installations sequence-counter server-unavailable session-churn session-close-size
     session-expiries settings-mismatch slow-fsync storage subtree-growth tree-depth unrecoverable-errors
     version-mismatch world-readable-credentials world-writable znode-data-size zxid-rollover

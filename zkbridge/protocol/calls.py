@@ -142,7 +142,7 @@ ENSEMBLE_RECONFIG = _declare(
 )
 ENSEMBLE_OUTCOME = _declare("ensemble.outcome", ensemble.ResolveReconfigOutcome, editing.WriteOutcome)
 ENSEMBLE_RESTART = _declare("ensemble.restart", ensemble.RestartServers, ensemble.RollingRestart, "ensemble.restart")
-ENSEMBLE_ACCEPT = _declare("ensemble.accept", Request, Message, "ensemble.accept")
+ENSEMBLE_ACCEPT = _declare("ensemble.accept", ensemble.AcceptDataLoss, Message, "ensemble.accept")
 CHARTS_READ = _declare("charts.read", charts.ReadCharts, charts.Charts)
 
 # Health checks

@@ -94,9 +94,8 @@ class Server(Message, frozen=True):
 class Quorum(Message, frozen=True):
     """The state of the quorum.
 
-    While Zooscope's own session works, ``has_quorum`` is true unless a test shows that writes are not committed.
-    Without a working session, ``has_quorum`` is true only if enough servers respond and at least one of them is the
-    leader or a follower.
+    ``has_quorum`` is true while a server or Zooscope's own session is serving requests, unless a test shows that writes
+    are not committed. The quorum is lost only if servers say so. If they are merely unreachable, it is ``uncertain``.
 
     ``unit`` says what ``size``, ``required`` and ``up`` count: servers, the groups of a hierarchical quorum, or the
     weighted votes of a hierarchical quorum with a single group.
@@ -138,11 +137,6 @@ class Ensemble(Message, frozen=True):
     """Whether any server has ever responded. Until then, nothing is known about the quorum."""
     lost_since: Ms | None = None
     """When the quorum was lost. Set only while there is no quorum. All pages and alerts report this same time."""
-    unidentified_outside: int = 0
-    """How many of the voters with the role ``unknown`` are certainly outside the quorum.
-
-    Zooscope can deduce their number, but cannot tell which voters they are.
-    """
     foreign: list[str] = []
     """Addresses in the connect string that belong to a different ZooKeeper installation than the one shown."""
 
@@ -329,6 +323,12 @@ class RestartServers(Request, frozen=True):
     action: Literal["start", "skip", "cancel"] = "start"
     id: str = ""
     force: bool = False
+    actor: str = ""
+
+
+class AcceptDataLoss(Request, frozen=True):
+    """``ensemble.accept``: accept a loss of data, and show the ensemble as it is now. It is not modified."""
+
     actor: str = ""
 
 

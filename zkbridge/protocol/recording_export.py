@@ -62,9 +62,7 @@ FIELDS: dict[type[Message], str] = {
     ),
     status.DataDirectory: "zxid at",
     status.Overhead: "watches requests received_bytes checked mismatches last_mismatch_at",
-    ensemble.Ensemble: (
-        "servers quorum leader epoch tick missing processes answered lost_since unidentified_outside foreign"
-    ),
+    ensemble.Ensemble: ("servers quorum leader epoch tick missing processes answered lost_since foreign"),
     ensemble.Server: (
         "id address role since voter quorum_critical group weight version zxid lag latency connections outstanding"
         " znodes process pid reason guessed recent_latency requests link link_since actions since_or_earlier contact"

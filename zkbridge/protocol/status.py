@@ -86,7 +86,7 @@ class Status(Message, frozen=True):
     zxid: Hex = ""
     """The highest zxid that the bridge has seen on its current connection."""
     server: str = ""
-    """host:port of the server to which Zooscope is connected."""
+    """host:port of the server to which Zooscope is connected. Empty while it has no usable connection."""
     session: Hex = ""
     timeout: int = 0
     """The negotiated timeout of this session, in ms."""

@@ -11,6 +11,7 @@ from typing import Generic, ParamSpec
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import (
     CertificateValidity,
+    CommitTest,
     ListedWatches,
     MirrorOverhead,
     Probe,
@@ -92,7 +93,7 @@ class Inputs:
         # Sent with each round of probes if Zooscope has a TLS client certificate.
         self.client_certificate: Signal[[CertificateValidity]] = Signal()
         # Whether the ensemble could commit a test transaction.
-        self.commit_test: Signal[[bool, Ms]] = Signal()
+        self.commit_test: Signal[[CommitTest, Ms]] = Signal()
         # The bridge has opened a short-lived session to test a server.
         self.probe_session: Signal[[Ms]] = Signal()
         # The addresses in the connect string that belong to a different ZooKeeper ensemble.

@@ -84,6 +84,19 @@ class TopicRegistry:
             signal.connect(lambda *args: self.changed.send())
         self._dependencies.update(depends_on)
 
+    def extend(
+        self, name: str, extend: Callable[[Any, Topic, Ms], Message], *, depends_on: Sequence[Signal[Any]] = ()
+    ) -> None:
+        """Pass each value of a registered topic through ``extend``, so that an extension can add what it knows."""
+        base = self._declarations.pop(name)
+        self.register(
+            name,
+            lambda topic, now: extend(base.compute(topic, now), topic, now),
+            depends_on=[*base.depends_on, *depends_on],
+            version=base.version,
+            reveals=base.reveals,
+        )
+
     def value(self, topic: Topic, now: Ms) -> Message:
         declaration = self._declarations.get(topic.name)
         return declaration.compute(topic, now) if declaration else PLACEHOLDERS[topic.name]

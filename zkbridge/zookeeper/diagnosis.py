@@ -48,8 +48,8 @@ HINTS: dict[DiagnosisCode | tls.TlsErrorCode, str] = {
     "client-certificate": "Add a trusted client certificate and its key to the cluster's TLS settings.",
     "tls-version": "Allow TLS 1.2 or 1.3 on the server (ssl.enabledProtocols).",
     "tls-failed": (
-        "Check the server's log. The server may require a client certificate. If this is a proxy or a port mapping, "
-        "check that the server behind it is running. Zooscope keeps retrying."
+        "Check that the server is running, and read its log. It may require a client certificate. Zooscope keeps "
+        "retrying."
     ),
     "clickhouse-keeper": "Zooscope supports only Apache ZooKeeper 3.6 or newer. It relies on persistent watches and "
     "on resuming sessions. Use clickhouse-keeper-client to inspect Keeper.",
@@ -68,11 +68,7 @@ HINTS: dict[DiagnosisCode | tls.TlsErrorCode, str] = {
     "plain-port": "Use the TLS port (secureClientPort), or remove the TLS settings from the cluster.",
     "not-zookeeper": "Check the port. It must be the clientPort in zoo.cfg, usually 2181.",
     "session-refused": "Check the server's log for the reason. Zooscope keeps retrying.",
-    # A client cannot distinguish a proxy whose backend is down from a server that has reached maxClientCnxns.
-    "connection-closed": (
-        "If this is a proxy or a port mapping, check that the server behind it is running. Otherwise look for 'Too "
-        "many connections' in the server's log. Zooscope keeps retrying."
-    ),
+    "connection-closed": "Check that the server is running, and read its log. Zooscope keeps retrying.",
     "no-answer": "Check the network and the firewalls between Zooscope and the server. Zooscope keeps retrying.",
     "nothing-listening": "Check that the server is running and that the port is correct. Zooscope keeps retrying.",
     "does-not-resolve": "Check the spelling of the host name, and DNS. Zooscope keeps retrying.",
@@ -196,12 +192,6 @@ def diagnose_connect_error(host: str, port: int, error: BaseException) -> Attemp
         return Attempt(host, port, "no-answer", "connection timed out")
     message = getattr(error, "strerror", None) or str(error) or type(error).__name__
     return Attempt(host, port, "no-answer", f"unreachable ({message.lower()})")
-
-
-def moved_backwards_problem(server: str, zxid: int, min_zxid: int) -> ErrorInfo:
-    """Build the problem for a server whose ``zxid`` is below ``min_zxid``, the highest zxid shown to users."""
-    text = f"{server} is at zxid {format_hex(zxid)}, but Zooscope has already shown {format_hex(min_zxid)}."
-    return ErrorInfo("moved-backwards", text, HINTS["moved-backwards"])
 
 
 def diagnose_unresolved_host(host: str, port: int) -> Attempt:

@@ -15,7 +15,7 @@ import logging
 import socket
 import time
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from itertools import cycle
 
@@ -29,7 +29,7 @@ from zkbridge.model.observations import Member, format_address
 from zkbridge.zookeeper import installation
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.connection import WireConnection
-from zkbridge.zookeeper.probe_session import ProbeSessionError, ProbeSessionTimeoutError, connect, sample_session
+from zkbridge.zookeeper.probe_session import ProbeSessionError, connect, sample_session
 from zkbridge.zookeeper.session import Session
 from zkbridge.zookeeper.srvr import SrvrReply
 from zkbridge.zookeeper.timers import aligned_delay
@@ -50,9 +50,6 @@ CONFIRM_TIMEOUT_SECONDS = 1.0
 # that picks servers at random may return the same one several times in a row.
 SAMPLES_PER_IDENTIFICATION = 3
 MAX_SAMPLES = 12
-
-LEADER_CHECK_TIMEOUT_SECONDS = 1.5
-LEADER_CHECK_INTERVAL_SECONDS = 5.0
 
 _SESSION_GRANTING_MODES = frozenset({"leader", "follower", "observer", "standalone"})
 
@@ -338,70 +335,3 @@ class Discovery:
         if epoch != self._session.epoch:
             raise ProbeSessionError("Zooscope's session moved during the comparison")
         return sample.server_byte if is_same else FOREIGN_SERVER
-
-
-class LeaderCheck:
-    """Test whether the followers can still reach their leader when Zooscope cannot.
-
-    The test opens a session on each follower and syncs it, which succeeds only if the leader responds.
-
-    Args:
-        followers: Returns the servers to test, or an empty list as long as Zooscope can reach the leader.
-        on_result: Called with True if the followers can reach a leader, and with False if they cannot.
-        on_probe_session: Called after each session that was opened and closed.
-    """
-
-    def __init__(
-        self,
-        followers: Callable[[], Sequence[Member]],
-        on_result: Callable[[bool], None],
-        tls: TlsContext | None = None,
-        on_probe_session: Callable[[], None] = lambda: None,
-    ) -> None:
-        self._followers = followers
-        self._on_probe_session = on_probe_session
-        self._on_result = on_result
-        self._tls = tls
-        self._is_needed = asyncio.Event()
-
-    def wake(self) -> None:
-        """Start testing if there are followers to test. Call this whenever that may have changed."""
-        if self._followers():
-            self._is_needed.set()
-
-    async def run(self) -> None:
-        while True:
-            self._is_needed.clear()
-            followers = self._followers()
-            if not followers:
-                await self._is_needed.wait()
-                continue
-            has_leader = await self.step(followers)
-            if has_leader is not None and self._followers():
-                self._on_result(has_leader)
-            await asyncio.sleep(LEADER_CHECK_INTERVAL_SECONDS if has_leader else aligned_delay(POLL_INTERVAL_SECONDS))
-
-    async def step(self, followers: Sequence[Member]) -> bool | None:
-        """Try to open a session on each follower.
-
-        Returns:
-            True if any attempt succeeds. Otherwise, False if any attempt times out, or None if all fail for other
-            reasons.
-        """
-        results = await asyncio.gather(*(self._opens_session(member) for member in followers))
-        if True in results:
-            return True
-        if False in results:
-            return False
-        return None
-
-    async def _opens_session(self, member: Member) -> bool | None:
-        try:
-            async with connect(member.host, member.port, LEADER_CHECK_TIMEOUT_SECONDS, tls=self._tls) as connection:
-                await sample_session(connection, member.host, LEADER_CHECK_TIMEOUT_SECONDS)
-        except ProbeSessionTimeoutError:
-            return False
-        except ProbeSessionError:
-            return None
-        self._on_probe_session()
-        return True

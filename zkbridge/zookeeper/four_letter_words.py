@@ -38,6 +38,10 @@ class FourLetterWordError(Exception):
         self.timed_out = timed_out
 
 
+class TlsHandshakeError(FourLetterWordError):
+    """The TLS handshake failed, for example because of a certificate."""
+
+
 class ForeignServiceError(FourLetterWordError):
     """The response comes from a service other than ZooKeeper."""
 
@@ -85,7 +89,7 @@ async def send_word(
         if was_closed:
             rejected_probes[host, port] += 1
         timed_out = not was_closed and not isinstance(error, ConnectionRefusedError)
-        raise FourLetterWordError(
+        raise (TlsHandshakeError if tls_error else FourLetterWordError)(
             tls_error[1] if tls_error else _describe_os_error(error), bytes(response), was_closed, timed_out
         ) from None
     except ValueError:

@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from typing import Any
 
 import msgspec
 from kazoo.protocol.serialization import Connect
 
+from zkbridge.model.observations import Member
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials
 from zkbridge.zookeeper.connection import ConnectionLostError, WireConnection
 from zkbridge.zookeeper.errors import CONNECTION_LOSS
@@ -20,6 +21,7 @@ from zkbridge.zookeeper.tls import TlsContext
 # The timeout is short, so that the session expires soon if its close request is lost.
 SESSION_TIMEOUT_MS = 4_000
 CLOSE_TIMEOUT_SECONDS = 0.5
+COMMIT_TEST_TIMEOUT_SECONDS = 1.5
 
 # How long to wait before repeating a sync. A leader answers a sync immediately, possibly before it has applied a
 # commit that it already sent to its followers.
@@ -106,6 +108,28 @@ async def sample_session(
     first_zxid = connection.zxid
     await close_session(connection)
     return SessionSample(server_byte=(granted.session >> 56) & 0xFF, first_zxid=first_zxid, last_zxid=connection.zxid)
+
+
+async def try_commits(servers: Sequence[Member], tls: TlsContext | None) -> dict[str, bool]:
+    """Open a session on each server, and return by server ID whether that succeeded or timed out.
+
+    Servers on which it fails in any other way are omitted.
+    """
+    results = {}
+
+    async def try_commit(server: Member) -> None:
+        try:
+            async with connect(server.host, server.port, COMMIT_TEST_TIMEOUT_SECONDS, tls=tls) as connection:
+                await sample_session(connection, server.host, COMMIT_TEST_TIMEOUT_SECONDS)
+        except ProbeSessionTimeoutError:
+            results[server.id] = False
+        except ProbeSessionError:
+            pass
+        else:
+            results[server.id] = True
+
+    await asyncio.gather(*map(try_commit, servers))
+    return results
 
 
 async def request(connection: WireConnection, message: ZooKeeperRequest) -> Any:

@@ -11,11 +11,16 @@ from typing import Protocol
 
 import msgspec
 
-from zkbridge.model.observations import ClientConnection, Member, Probe
+from zkbridge.model.observations import ClientConnection, Member, Probe, ProbeFailure
 from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError, ConnectionInfo
 from zkbridge.zookeeper.cons import ConsCache
-from zkbridge.zookeeper.four_letter_words import ForeignServiceError, FourLetterWordError, rejected_probes
+from zkbridge.zookeeper.four_letter_words import (
+    ForeignServiceError,
+    FourLetterWordError,
+    TlsHandshakeError,
+    rejected_probes,
+)
 from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -44,10 +49,8 @@ _NO_EXPIRY_TIMES_HINT = (
 )
 
 _AT_CONNECTION_LIMIT = "it has reached its connection limit (maxClientCnxns in zoo.cfg)"
-_RESETS_CONNECTIONS = (
-    "it resets connections, as a server at its maxClientCnxns limit or a load balancer without backends does"
-)
-_CLOSES_CONNECTIONS = "it closes connections without a response, as a proxy does when the server behind it is down"
+_RESETS_CONNECTIONS = "connection reset"
+_CLOSES_CONNECTIONS = "connection closed without a response"
 _ADDRESS_UNKNOWN = "its client address is unknown: add its direct address to the connect string"
 _UNCONFIRMED = "the server at {} could not be identified as this one"
 
@@ -163,6 +166,11 @@ class ServerProbes:
         await self._admin.close()
 
     async def _probe(self, member: Member) -> Probe:
+        sent_at = self._clock()
+        probe = await self._query(member)
+        return msgspec.structs.replace(probe, duration_ms=max(0.0, probe.at - sent_at))
+
+    async def _query(self, member: Member) -> Probe:
         if member.address_certainty == "nowhere":
             return Probe(member, self._clock(), reason=_ADDRESS_UNKNOWN)
         epoch = self._session.epoch if self._session is not None else 0
@@ -194,10 +202,16 @@ class ServerProbes:
             last_reply = last_reply if epoch == session.epoch else SrvrReply("mute")
             return Probe(member, self._clock(), last_reply.mode, reason, last_reply.version, session.zxid)
         self._clock_offsets.pop(member.id, None)
-        if error.was_closed:
+        failure: ProbeFailure = "timeout" if error.timed_out else "refused"
+        if isinstance(error, TlsHandshakeError):
+            failure = "tls"
+        elif isinstance(error, ForeignServiceError):
+            failure = "foreign"
+        elif error.was_closed and self._tls is not None:
+            failure = "reset"  # A server that rejects Zooscope's certificate may close the connection too.
+        elif error.was_closed:
             return await self._probe_closing_peer(member)
-        is_foreign = isinstance(error, ForeignServiceError)
-        return Probe(member, self._clock(), reason=str(error), timed_out=error.timed_out, is_foreign_service=is_foreign)
+        return Probe(member, self._clock(), reason=str(error), failure=failure)
 
     async def _probe_closing_peer(self, member: Member) -> Probe:
         """Find out whether a peer that closes connections is a server at its limit or a proxy without a backend.
@@ -217,7 +231,7 @@ class ServerProbes:
             if writer.get_extra_info("socket").getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
                 raise ConnectionResetError
         except (ConnectionResetError, BrokenPipeError):  # Linux reports EPIPE if FIN and RST arrive during `connect`.
-            return Probe(member, self._clock(), reason=_RESETS_CONNECTIONS, at_connection_limit=True)
+            return Probe(member, self._clock(), reason=_RESETS_CONNECTIONS, failure="reset")
         except ConnectionRefusedError:
             # A process that is exiting closes one connection and refuses the next.
             return Probe(member, self._clock(), reason="connection refused")

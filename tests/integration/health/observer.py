@@ -6,10 +6,11 @@ import asyncio
 import contextlib
 import threading
 
+from zkbridge.protocol.health import Finding, Health, Severity
+
 from tests.support.ensemble import ManagedService, wait_for
 from zkbridge.bridge import Features, read_system_clock
 from zkbridge.model.connect_string import parse_connect_string
-from zkbridge.protocol.health import Finding, Health, Severity
 from zkbridge.runtime.connection import Connection, ConnectionConfig
 from zkbridge.runtime.context import Context
 from zkbridge.zookeeper.tls import TlsContext

@@ -16,6 +16,7 @@ from unittest import mock
 
 import pytest
 from kazoo.security import make_acl
+from zkbridge.protocol.health import ScanName
 
 from tests.integration.conftest import Factory
 from tests.integration.health.divergence import diverge
@@ -28,7 +29,6 @@ from zkbridge.lab import java
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.health import ScanName
 from zkbridge.runtime.connection import ConnectionConfig
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.scan_reads import Throttle

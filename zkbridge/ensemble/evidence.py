@@ -1,0 +1,359 @@
+"""Rank the evidence about each server, and derive its role. No other module interprets a failed probe.
+
+From strongest to weakest:
+
+1. The server's own reply. The exception is a leader that has not noticed yet that it was replaced.
+2. The view of the other servers: the leader's count of its followers, and commits, which are impossible without a
+   leader.
+3. A refused connection at an address where the server used to answer, as long as another server still answers.
+4. A timeout, a reset or a TLS error. The server is then unreachable from Zooscope, and its role is unknown.
+
+A single timeout is ignored.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+import msgspec
+
+from zkbridge.model.observations import CommitTest, Member, Probe
+from zkbridge.model.quorum import QuorumRule
+from zkbridge.protocol.base import Ms
+from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, Contact, Role
+
+MAX_PROBE_AGE_MS = 5_000
+
+# A leader's report is ignored once it is this old. This allows for two mntr polling intervals plus the query timeout.
+MAX_LEADER_REPORT_AGE_MS = 12_000
+
+# How long a leader can still count a follower that has crashed, and one that hangs. The latter depends on
+# syncLimit * tickTime, which is 10 s in ZooKeeper's sample configuration.
+CRASH_DETECTION_MS = 1_000
+HANG_DETECTION_MS = 15_000
+
+# Commits are tested once a server has had requests waiting at the same zxid in this many probes, unless another
+# server has applied a commit recently.
+STALLED_PROBE_COUNT = 2
+RECENT_COMMIT_MS = 2_500
+
+# Frequent reads look like stalled writes. If the test passes, the sign is ignored for this long.
+STALL_RETEST_INTERVAL_MS = 30_000
+
+SERVING_MODES = frozenset({"leader", "follower", "observer", "standalone"})
+
+_REPORTED_ROLES: dict[str, Role] = {
+    "leader": "leading",
+    "follower": "following",
+    "observer": "observing",
+    "standalone": "standalone",
+    "read-only": "read-only",
+    "looking": "looking",
+    "mute": "unknown",
+}
+
+
+class ServerProcess(msgspec.Struct, frozen=True):
+    """What the owner of a server's process knows. ``fault`` says why it cannot answer, and is empty while it runs."""
+
+    fault: str = ""
+    exited_at: Ms | None = None
+
+
+@dataclass
+class ServerRecord:
+    """The recent observations of one server.
+
+    Attributes:
+        probe: The latest probe, unless that is a single timeout.
+        latest: The latest probe.
+        reply: The latest probe that the server answered.
+        silent_since: When the first probe of the current series of unanswered ones was sent.
+        mode_since: When the current mode, or the lack of an answer, was first observed.
+        mode_earliest: The server took its current mode and epoch after this time, if that is known.
+        is_deposed: Whether the server claims an epoch that another leader has ended.
+        failed_tests: The start times of the first commit tests that have timed out on this server.
+    """
+
+    probe: Probe
+    latest: Probe
+    mode_since: Ms
+    reply: Probe | None = None
+    silent_since: Ms | None = None
+    mode_earliest: Ms | None = None
+    is_deposed: bool = False
+    stalled_probe_count: int = 0
+    failed_tests: list[Ms] = field(default_factory=list)
+
+    @property
+    def contact(self) -> Contact:
+        member = self.probe.member
+        if self.probe.mode:
+            return "responding"
+        was_reached = self.reply is not None and self.reply.member.address == member.address
+        return "lost" if was_reached and member.address_certainty == "known" else "never"
+
+    @property
+    def is_refusing(self) -> bool:
+        """Whether Zooscope gets through to the server's address, but finds no ZooKeeper server there."""
+        probe = self.probe
+        return not probe.mode and probe.failure in ("refused", "foreign") and probe.member.address_certainty == "known"
+
+    @property
+    def is_serving(self) -> bool:
+        """Whether the server itself says that it is part of a quorum."""
+        return self.probe.mode in SERVING_MODES and not self.is_deposed
+
+    def add_probe(self, probe: Probe, *, is_stopped: bool) -> Ms | None:
+        """Record a probe. If it shows that the server has applied a commit, return a time before that commit."""
+        previous, self.latest = self.latest, probe
+        self.silent_since = None if probe.mode else self.silent_since or probe.sent_at
+        if not probe.mode and probe.failure == "timeout" and previous.mode and not is_stopped:
+            return None
+        if probe.mode != self.probe.mode:
+            self.mode_since = probe.at if probe.mode or previous.mode else previous.at
+            self.failed_tests.clear()
+        self.probe = probe
+        if not probe.mode:
+            self.stalled_probe_count = 0
+            return None
+        reply, self.reply = self.reply, probe
+        if reply is None:
+            return None
+        # A probe that fell back on Zooscope's session has no counters, and its zxid may be older than the server's.
+        is_comparable = probe.mode == reply.mode and None not in (probe.outstanding, reply.outstanding)
+        progress = (probe.zxid or 0) - (reply.zxid or 0) if is_comparable else 0
+        has_new_mode = probe.mode != reply.mode and "mute" not in (probe.mode, reply.mode)
+        has_new_epoch = epoch_of(probe) != epoch_of(reply) or progress < 0
+        if has_new_mode or (probe.mode == reply.mode == "leader" and has_new_epoch):
+            self.mode_earliest = reply.sent_at
+        if has_new_mode or probe.zxid != reply.zxid:
+            self.is_deposed = False
+        is_waiting = is_comparable and not progress and bool(probe.outstanding)
+        self.stalled_probe_count = self.stalled_probe_count + 1 if is_waiting else 0
+        return reply.sent_at if reply is previous and progress > 0 else None
+
+
+class _LeaderReport(msgspec.Struct, frozen=True):
+    """Whether the leader counts each of the voters that do not answer Zooscope. Ambiguous voters are omitted."""
+
+    leader: str
+    at: Ms
+    is_complete: bool
+    counts: dict[str, bool]
+
+
+class Evidence:
+    """Accumulate probes, commit tests and the leader's reports.
+
+    Attributes:
+        processes: What is known about the servers' processes, by server ID. It is empty unless Zooscope runs them.
+        committed_at: The ensemble has committed a transaction at this time or later.
+        working_at: The latest time at which the ensemble either committed, or had a quorum and no waiting requests.
+        leader: The ID of the leader, or '' if it is unknown or there is none.
+        last_leader: The current or most recent leader.
+        epoch: The epoch of ``last_leader``, or 0.
+    """
+
+    def __init__(self) -> None:
+        self.servers: dict[str, ServerRecord] = {}
+        self.processes: Mapping[str, ServerProcess] = {}
+        self.rule = QuorumRule(())
+        self.committed_at: Ms = 0
+        self.working_at: Ms = 0
+        self.leader = ""
+        self.last_leader = ""
+        self.epoch = 0
+        self._report: _LeaderReport | None = None
+        self._modes_changed_at: Ms = 0
+        # Whether the servers have reported the same modes before and after a commit.
+        self._are_modes_confirmed = False
+        self._retest_stall_at: Ms = 0
+        # Whether a server has ever reported that it leads. If so, leaderServes=no is unlikely.
+        self._leaders_serve = False
+
+    def add_round(self, probes: Sequence[Probe], now: Ms) -> None:
+        previous = {server_id: record.latest for server_id, record in self.servers.items()}
+        servers = {}
+        for probe in probes:
+            server_id = probe.member.id
+            record = servers[server_id] = self.servers.get(server_id) or ServerRecord(probe, probe, probe.at)
+            # While some servers are slow, a round repeats their previous probes.
+            if probe != previous.get(server_id):
+                self._note_commit(record.add_probe(probe, is_stopped=self.is_stopped(server_id)) or 0)
+        self.servers = servers
+        self.rule = QuorumRule.from_members(probe.member for probe in probes)
+        self._leaders_serve |= any(probe.mode == "leader" for probe in probes)
+        if [probe.mode for probe in previous.values()] != [probe.mode for probe in probes]:
+            self._modes_changed_at = now
+            self._are_modes_confirmed = False
+        elif self.has_committed and any(probe.sent_at > self.committed_at for probe in probes):
+            self._are_modes_confirmed = True
+        if self.has_reported_quorum and not any(record.stalled_probe_count for record in servers.values()):
+            # Use the previous round, because a client may not have sent a write since the fault.
+            earlier_replies = (probe.sent_at for probe in previous.values() if probe.mode)
+            self.working_at = max(self.working_at, min(earlier_replies, default=0))
+
+    def add_commit_test(self, test: CommitTest) -> None:
+        if any(test.results.values()):
+            if self.has_reported_quorum and not any(record.failed_tests for record in self.servers.values()):
+                self._retest_stall_at = test.started_at + STALL_RETEST_INTERVAL_MS
+            self._note_commit(test.started_at)
+        elif test.started_at > self.committed_at:
+            for server_id in test.results.keys() & self.servers.keys():
+                record = self.servers[server_id]
+                record.failed_tests = [*record.failed_tests, test.started_at][:2]
+
+    def add_leader_report(self, synced_followers: int, roles: Mapping[str, Role], at: Ms) -> None:
+        """Compare the leader's count of its followers with the current ``roles`` of the voters."""
+        silent = [server_id for server_id in roles if not self.servers[server_id].probe.mode]
+        missing = len(roles) - 1 - sum(role in NOT_SERVING_ROLES for role in roles.values()) - synced_followers
+        previous = self._get_report(at)
+        # Followers join one by one after an election, so a single low count proves nothing.
+        are_all_missing = missing >= len(silent) and previous is not None and not previous.is_complete
+        counts = dict.fromkeys(silent, missing <= 0) if missing <= 0 or are_all_missing else {}
+        self._report = _LeaderReport(self.leader, at, missing <= 0, counts)
+
+    @property
+    def has_committed(self) -> bool:
+        """Whether a transaction was committed since a server last changed its mode or stopped answering."""
+        return self.committed_at >= self._modes_changed_at > 0
+
+    @property
+    def has_reported_quorum(self) -> bool:
+        """Whether a leader and enough followers have all answered their latest probes."""
+        modes = {server_id: record.latest.mode for server_id, record in self.servers.items() if record.is_serving}
+        has_leader = not {"leader", "standalone"}.isdisjoint(modes.values())
+        return has_leader and self.rule.has_quorum([server_id for server_id, mode in modes.items() if mode])
+
+    def list_servers_to_test(self, now: Ms) -> list[Member]:
+        """Return the servers on which to test a commit now. The list is empty unless there is a reason for doubt.
+
+        Servers keep reporting their roles for syncLimit ticks after the leader has hung or been cut off.
+        """
+        serving = [record for record in self.servers.values() if record.is_serving and record.latest.mode]
+        is_stalled = any(record.stalled_probe_count >= STALLED_PROBE_COUNT for record in serving)
+        is_in_doubt = (
+            any(record.failed_tests for record in serving)
+            or not (self.has_reported_quorum or self.has_committed)
+            or (is_stalled and now >= self._retest_stall_at and now - self.committed_at > RECENT_COMMIT_MS)
+        )
+        return [record.probe.member for record in serving] if is_in_doubt else []
+
+    def cannot_commit(self, server_id: str) -> bool:
+        """Return whether commit tests keep timing out on a server although it answers probes."""
+        record = self.servers[server_id]
+        leader = self.servers.get(self.last_leader)
+        is_leader_gone = self.is_stopped(self.last_leader) or (leader is not None and leader.is_refusing)
+        failures = record.failed_tests[0 if is_leader_gone else 1 :]
+        return bool(failures) and record.reply is not None and record.reply.sent_at >= failures[0]
+
+    def is_stopped(self, server_id: str) -> bool:
+        """Return whether the server's process is known to be paused or to have exited."""
+        return bool(self.processes.get(server_id, ServerProcess()).fault)
+
+    def leader_counts(self, server_id: str, now: Ms) -> bool | None:
+        """Return whether the leader counts a server that does not answer as a follower, or None if that is unknown."""
+        record = self.servers[server_id]
+        report = self._get_report(now)
+        if report is None or server_id not in report.counts or record.silent_since is None:
+            return None
+        is_counted = report.counts[server_id]
+        detection_ms = 0
+        if is_counted and record.contact == "lost":
+            detection_ms = CRASH_DETECTION_MS if record.is_refusing else HANG_DETECTION_MS
+        return is_counted if report.at - record.silent_since >= detection_ms else None
+
+    def resolve_roles(self, now: Ms) -> dict[str, Role]:
+        """Return the role of each server, and update `leader` and `epoch`."""
+        self._mark_deposed_leaders()
+        roles = {server_id: self._rank(server_id, now) for server_id in self.servers}
+        leader = next((server_id for server_id, role in roles.items() if role in ("leading", "standalone")), "")
+        if leader:
+            self.epoch = epoch_of(self.servers[leader].probe) or self.epoch
+        else:
+            leader = self._infer_leader(roles)
+        self.leader = leader
+        self.last_leader = leader or self.last_leader
+        return roles
+
+    def _rank(self, server_id: str, now: Ms) -> Role:
+        record = self.servers[server_id]
+        probe = record.probe
+        if now - record.latest.at > MAX_PROBE_AGE_MS:
+            return "unknown"
+        if probe.mode == "looking" and len(self.servers) == 1 and probe.member.has_final_id:
+            return "down"  # A single server holds no election, so it must still be starting.
+        if probe.mode:
+            return "looking" if record.is_deposed else _REPORTED_ROLES[probe.mode]
+        if self.is_stopped(server_id):
+            return "down"
+        if (is_counted := self.leader_counts(server_id, now)) is not None:
+            return "following" if is_counted else "down"
+        # If no server answers, the fault may be on Zooscope's side, for example in a tunnel or a firewall.
+        was_path_tested = record.contact == "lost" and any(other.probe.mode for other in self.servers.values())
+        return "down" if record.is_refusing and (was_path_tested or server_id in self.processes) else "unknown"
+
+    def _mark_deposed_leaders(self) -> None:
+        """Distrust the leaders of earlier epochs, until they report something else.
+
+        A leader that resumes from a pause claims its old epoch for up to a tick. An ensemble that was restored from a
+        backup also returns to an earlier epoch, but only after all of its servers have stopped.
+        """
+        newest_epoch = max((epoch_of(record.probe) for record in self.servers.values() if record.is_serving), default=0)
+        for record in self.servers.values():
+            if record.reply is not None and record.reply.mode == "leader" and record.reply.member.has_final_id:
+                record.is_deposed |= 0 < epoch_of(record.reply) < newest_epoch
+
+    def _infer_leader(self, roles: dict[str, Role]) -> str:
+        """Find the leader that the followers have although no server claims to lead, and update ``roles``.
+
+        Such a leader is either unreachable, or it runs with ``leaderServes=no`` and answers every four-letter word
+        like a server that is looking for a leader (Leader.lead does not call setZooKeeperServer).
+        """
+        voters = {server_id: self.servers[server_id] for server_id in self.rule.voters}
+        followers = [record for record in voters.values() if record.probe.mode == "follower"]
+        if not followers or not followers[0].probe.member.has_final_id or any(map(self.cannot_commit, voters)):
+            return ""
+        epoch = max(epoch_of(record.probe) for record in followers)
+        candidates = [
+            server_id
+            for server_id, record in voters.items()
+            if record.probe.mode in ("", "looking", "mute") and not self.is_stopped(server_id)
+        ]
+        looking = [server_id for server_id in candidates if voters[server_id].probe.mode == "looking"]
+        if epoch <= self.epoch:
+            # No election has finished since. A leader with leaderServes=no needs no new proof while it answers.
+            still_answers = self.leader in looking and not self._leaders_serve
+            is_confirmed = still_answers or self._are_modes_confirmed
+            candidates = [self.last_leader] if is_confirmed and self.last_leader in candidates else []
+        elif not self._are_modes_confirmed:
+            return ""
+        elif len(candidates) > 1 and self._leaders_serve:
+            candidates = [server_id for server_id in candidates if server_id not in looking]
+        elif looking:
+            candidates = [server_id for server_id in candidates if roles[server_id] != "down"]
+            roles.update(dict.fromkeys(looking, "unknown"))
+        if len(candidates) != 1:
+            return ""
+        roles[candidates[0]] = "leading"
+        self.epoch = max(self.epoch, epoch)
+        return candidates[0]
+
+    def _note_commit(self, at: Ms) -> None:
+        self.committed_at = max(self.committed_at, at)
+        self.working_at = max(self.working_at, at)
+        for record in self.servers.values():
+            if record.failed_tests and record.failed_tests[0] <= at:
+                record.failed_tests.clear()
+
+    def _get_report(self, now: Ms) -> _LeaderReport | None:
+        report = self._report
+        is_current = report is not None and report.leader == self.leader and now - report.at <= MAX_LEADER_REPORT_AGE_MS
+        return report if is_current else None
+
+
+def epoch_of(probe: Probe) -> int:
+    """Return the epoch of a server's zxid, or 0. Followers report a new epoch only once it contains a transaction."""
+    return (probe.zxid or 0) >> 32
