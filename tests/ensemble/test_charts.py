@@ -9,6 +9,7 @@ import pytest
 
 from tests.ensemble.external_cluster import UP, ExternalCluster
 from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.ensemble.time_series import TimeSeries
 from zkbridge.model.observations import FaultCounters, Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.frames import Delta
@@ -183,3 +184,15 @@ def test_24_hour_chart_is_updated_only_when_a_time_bucket_ends() -> None:
 def test_unknown_span_is_rejected() -> None:
     with pytest.raises(InvalidTopicError, match="'span' of topic 'charts' cannot be '3d'"):
         SimulatedCluster().value("charts?span=3d")
+
+
+@pytest.mark.parametrize(
+    ("age_seconds", "step_ms", "row_count"), [(300, 1_000, 61), (3_600, 10_000, 7), (36_000, 60_000, 2)]
+)
+def test_time_range_is_read_at_the_best_stored_resolution(age_seconds: int, step_ms: int, row_count: int) -> None:
+    series = TimeSeries()
+    since_ms = 6_000_000
+    for second in (*range(-120, 180), age_seconds):
+        series.add({("rate", ""): 1.0}, since_ms + second * 1_000)
+    charts = series.read(since_ms, since_ms + 60_000)
+    assert (charts.step, len(charts.rows), min(map(int, charts.rows)) * step_ms) == (step_ms, row_count, since_ms)

@@ -126,8 +126,6 @@ async def test_cluster_metrics_reflect_topics(operator: SignedInUser) -> None:
     assert get_sample(samples, "zooscope_ephemerals") == 9
     assert get_sample(samples, "zooscope_selfcheck_samples_total") == 640
     assert get_sample(samples, "zooscope_selfcheck_mismatches_total") == 0
-    assert get_sample(samples, "zooscope_alerts_firing", alert="down", severity="warning") == 1
-    assert get_sample(samples, "zooscope_alerts_firing", alert="quorum", severity="critical") == 0
     delivery = [
         get_sample(samples, f"zooscope_receiver_{name}", receiver="webhook") for name in ("up", "queued", "dropped")
     ]

@@ -4,6 +4,6 @@
                 changes.duckdb  values.sqlite  lock  Written by the history process. See `zkbridge.history`.
 
 To keep a small collection across restarts, such as chart rows or leader terms, a feature registers the collection with
-the `records` module. These collections are stored in state.sqlite. The frames of the playback recording and the alert
-state have their own tables in the same database.
+the `records` module. These collections are stored in state.sqlite. The frames of the playback recording and the edited
+rules have their own tables in the same database.
 """
