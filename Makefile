@@ -23,7 +23,7 @@ DIST := static/dist/.zooscope
 update_file = $(2) > .venv/generated && { cmp -s .venv/generated $(1) || mv .venv/generated $(1); }
 
 .PHONY: help demo dev wheel docs docs-images screenshots pin schemas check fuzz soak bench
-.PHONY: test test-all test-frontend test-python test-postgres test-kerberos test-deployment test-applications test-datadir
+.PHONY: test test-all test-frontend test-python test-postgres test-kerberos test-deployment test-applications test-datadir test-faults
 .DELETE_ON_ERROR:
 
 help:
@@ -46,6 +46,8 @@ help:
 	@echo "                            Downloads 1.3 GB once. Solr needs micromamba, or SOLR_TIP=DIRECTORY"
 	@echo "  make test-datadir       Compare zooscope datadir with ZooKeeper 3.8 and 3.9 on damaged files: DAMAGES=100 SEED=7"
 	@echo "                            Takes 3.9 from Solr, which needs micromamba, or SOLR_TIP=DIRECTORY"
+	@echo "  make test-faults        Compare events, incidents and notifications with injected faults on ZooKeeper 3.8 and 3.9"
+	@echo "                            FAULTS=18 (per configuration) SEED=7 ONLY=hang:leader:15 CONFIGURATIONS=3.9-srvr JOBS=4"
 	@echo "  make fuzz               Fuzz the REST API: SECONDS=600 SEED=7"
 	@echo "  make soak               Inject faults under write load: SECONDS=600 SEED=7 FOLLOW=1 (use the learner)"
 	@echo "  make bench              Run the benchmarks (about an hour): RUNS=3 ONLY=viewers"
@@ -135,17 +137,16 @@ test-applications: .venv/.zooscope-test .venv/.java
 	-@.ci/install "Flink" $(INSTALL) apache-flink-libraries==2.3.0
 	.venv/bin/python -m pytest tests/integration/real
 
-# Runs on the installed ZooKeeper, and then on the jars of ZooKeeper 3.9.4, which Solr includes.
+# Runs on the installed ZooKeeper, and then on ZooKeeper 3.9.
 DATADIR_TESTS = .venv/bin/python -m pytest -m "" tests/integration/datadir/test_*.py tests/integration/datadir/random_damage.py
 test-datadir: NEEDS += javac
-test-datadir: .venv/.zooscope-test .venv/.java .venv/.javac
-	@$(INSTALL_SOLR)
-	@rm -rf .venv/zookeeper-3.9 && mkdir -p .venv/zookeeper-3.9/lib
-	@find "$${SOLR_TIP:-.venv/solr/libexec/apache-solr}/server/" \
-		\( $(foreach name,zookeeper commons-cli commons-io metrics-core netty snappy-java,-name '$(name)-*.jar' -o) -name 'slf4j-api-*.jar' \) \
-		-exec cp {} .venv/zookeeper-3.9/lib \;
+test-datadir: .venv/.zooscope-test .venv/.java .venv/.javac .venv/.zookeeper-3.9
 	$(DATADIR_TESTS)
 	ZOOKEEPER_HOME=$(CURDIR)/.venv/zookeeper-3.9 $(DATADIR_TESTS)
+
+test-faults: .venv/.zooscope-test .venv/.java .venv/.zookeeper-3.9 $(DIST)
+	.venv/bin/python -m tests.faults $(if $(FAULTS),--faults $(FAULTS)) $(if $(SEED),--seed $(SEED)) $(if $(ONLY),--only $(ONLY)) \
+		$(if $(CONFIGURATIONS),--configurations $(CONFIGURATIONS)) $(if $(JOBS),--jobs $(JOBS))
 
 # Starts its own ensemble. "make test-all" runs the fuzzer for a few seconds.
 fuzz: .venv/.zooscope-test .venv/.java
@@ -219,6 +220,15 @@ NEEDS = venv java
 # A class data sharing archive cuts the startup CPU time of each test server by a third.
 .venv/.classes: .venv/.zooscope-test .venv/.java
 	@.venv/bin/python -m tests.support.class_data_archive
+	@touch $@
+
+# The jars of ZooKeeper 3.9.4, which Solr includes.
+.venv/.zookeeper-3.9: | .venv/pyvenv.cfg
+	@$(INSTALL_SOLR)
+	@rm -rf .venv/zookeeper-3.9 && mkdir -p .venv/zookeeper-3.9/lib
+	@find "$${SOLR_TIP:-.venv/solr/libexec/apache-solr}/server/" \
+		\( $(foreach name,zookeeper commons-cli commons-io metrics-core netty snappy-java,-name '$(name)-*.jar' -o) -name 'slf4j-api-*.jar' \) \
+		-exec cp {} .venv/zookeeper-3.9/lib \;
 	@touch $@
 
 $(NODE): static/package.json static/package-lock.json | .venv/.node

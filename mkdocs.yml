@@ -86,4 +86,5 @@ nav:
       - development/architecture.md
       - development/testing.md
       - development/soak-test.md
+      - development/fault-test.md
       - development/documentation.md
