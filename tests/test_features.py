@@ -12,12 +12,12 @@ import msgspec
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.lab.narrative.correlator import EventCorrelator
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import SessionStatus, format_hex, parse_hex
 from zkbridge.model.text import format_count, format_duration, format_ordinal, sanitize_name, shorten_name
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.znode import Znode
-from zkbridge.narrative.correlator import EventCorrelator
 from zkbridge.overview import summary as summary_module
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.topics import TOPIC_PARAMETERS, InvalidTopicError, parse_topic

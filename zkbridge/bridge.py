@@ -21,9 +21,9 @@ from zkbridge.events.feature import EventLogFeature
 from zkbridge.health.feature import HealthFeature
 from zkbridge.history.charts import ChartSampler
 from zkbridge.history.feature import HistoryFeature
+from zkbridge.lab.narrative.feature import NarrativeFeature
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.limits import ServerLimits
-from zkbridge.narrative.feature import NarrativeFeature
 from zkbridge.notifications.feature import NotificationsFeature
 from zkbridge.notifications.notifier import NotificationConfig
 from zkbridge.overview.feature import OverviewFeature

@@ -8,9 +8,9 @@ from django.conf import settings
 
 from dashboard.management.start import SiteCommand, SiteFactory
 from zkbridge.datadir.files import locate
+from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.launcher import options
 from zkbridge.launcher.data_directory import DataDirectorySite
-from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.launcher.site import DATABASE_VARIABLE
 from zkbridge.launcher.supervisor import Supervisor
 from zkbridge.protocol.clusters import (

@@ -18,8 +18,8 @@ from tests.browser.page import Page, Response
 from tests.browser.servers import server_roles, servers_in_role
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE, wait_for
-from zkbridge.launcher.process_log import ProcessLogReader
-from zkbridge.model.process_log import ProcessRecord
+from zkbridge.lab.process_log import ProcessLogReader
+from zkbridge.lab.records import ProcessRecord
 
 pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.overview.support import kill, lose_quorum, restore_quorum
+from tests.lab.narrative.support import kill, lose_quorum, restore_quorum
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.protocol.classroom import Classroom, Phone
 

@@ -15,7 +15,7 @@ import pytest
 from tests.support.dispatching import make_dispatcher
 from zkbridge.lab.bridge_commands import ASSUME_DOWN_MS, SIGNALS, LabCommands
 from zkbridge.lab.client import LabError
-from zkbridge.model.process_log import ProcessRecord
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.overview.commands import DismissCommand
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.calls import DEFAULT_TIMEOUT_SECONDS

@@ -18,8 +18,8 @@ from zkbridge.lab import faults
 from zkbridge.lab.faults import ENSEMBLE, FaultInjector
 from zkbridge.lab.links import LinkState
 from zkbridge.lab.network import Network, RelayError
+from zkbridge.lab.records import TIME_LIMIT, ProcessRecord
 from zkbridge.launcher.readiness import poll_until
-from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord
 from zkbridge.protocol.base import CommandError
 
 PARTITIONED = LinkState(cut=True)

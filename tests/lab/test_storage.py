@@ -16,9 +16,9 @@ from zkbridge.lab import node
 from zkbridge.lab.fenced_storage import MAX_ELECTIONS, Storage, build_handler
 from zkbridge.lab.node import StorageWriter, Token
 from zkbridge.lab.node_programs import NodeFactory
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.variants import CHAIN, HERD
 from zkbridge.launcher.supervisor import Program
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.base import CommandError
 
 

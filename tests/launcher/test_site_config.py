@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from dashboard.core import clusters
+from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.launcher import run_dir
-from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.launcher.site import plan_bridges, write_config
 from zkbridge.launcher.supervisor import ExitStatus, Program, Supervisor
 from zkbridge.protocol.alert_rules import Rule

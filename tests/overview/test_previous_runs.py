@@ -9,12 +9,12 @@ from pathlib import Path
 
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from tests.support.stored_state import read_files
+from zkbridge.lab.narrative.summary import MAX_ENTRIES
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.overview.leader_history import RETENTION_MS
-from zkbridge.overview.summary import MAX_ENTRIES
 from zkbridge.protocol.groups import Leadership
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.database import Database

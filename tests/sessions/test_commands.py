@@ -12,10 +12,10 @@ import pytest
 
 from tests.support.dispatching import make_dispatcher
 from zkbridge.history.point_in_time import build_partial_tree
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member, format_hex
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES
 from zkbridge.model.visibility import Visibility
 from zkbridge.model.znode import Znode

@@ -8,8 +8,8 @@ import sys
 from pathlib import Path
 
 from tests.support.ensemble import wait_for
-from zkbridge.launcher.process_log import ProcessLogReader
-from zkbridge.model.process_log import ProcessRecord
+from zkbridge.lab.process_log import ProcessLogReader
+from zkbridge.lab.records import ProcessRecord
 
 
 class Nodes:

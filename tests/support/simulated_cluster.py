@@ -12,13 +12,13 @@ from typing import Any
 from zkbridge.bridge import Features
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.feature import LabFeature
+from zkbridge.lab.narrative.sentence import format_plain
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.scenarios.results import compile_result
 from zkbridge.mirror.change_log import ChangeEntry, ChangeLog
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.znode import Znode, join, parent_of
-from zkbridge.narrative.sentence import format_plain
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.narrative import Summary, SummaryEntry, Timeline

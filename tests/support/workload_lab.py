@@ -19,12 +19,12 @@ from zkbridge.bridge import Features
 from zkbridge.lab.client import LabClient
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.feature import LabFeature
+from zkbridge.lab.narrative.sentence import format_plain
+from zkbridge.lab.process_log import ProcessLogReader
 from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.launcher import run_dir
-from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.launcher.run_dir import ProcessRegistry, signal_processes
-from zkbridge.narrative.sentence import format_plain
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.narrative import Summary
 from zkbridge.protocol.status import Status
@@ -39,7 +39,7 @@ from pathlib import Path
 from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher import run_dir
-from zkbridge.launcher.process_log import ProcessLogWriter
+from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.launcher.supervisor import Program
 
 async def main(home, hosts, *program):

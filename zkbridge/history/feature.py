@@ -24,9 +24,9 @@ from zkbridge.history.session_activity import SessionActivityCommands
 from zkbridge.history.tree_playback import TreePlaybackCommands
 from zkbridge.history.usage import UsageCommands
 from zkbridge.history.visible_history import VisibleHistory
+from zkbridge.lab.narrative.feature import NarrativeFeature, is_event_visible
 from zkbridge.mirror.unlisted import Revocation, RevocationFilter
 from zkbridge.model.observations import SessionStatus, format_hex
-from zkbridge.narrative.feature import NarrativeFeature, is_event_visible
 from zkbridge.protocol.base import CommandError, Ms, Path
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context

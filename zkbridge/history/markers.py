@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.correlator import EventCorrelator, session_end_cause
-from zkbridge.narrative.descriptions import event_sources, format_sentence, is_implied
-from zkbridge.narrative.types import Event
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.correlator import EventCorrelator, session_end_cause
+from zkbridge.lab.narrative.descriptions import event_sources, format_sentence, is_implied
+from zkbridge.lab.narrative.types import Event
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
 from zkbridge.protocol.recording import MarkerKind, RecordedMarker

@@ -11,8 +11,8 @@ from functools import partial
 from typing import Literal
 
 from zkbridge.lab.client import LabClient, LabError
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.server_commands import LabServerCommands
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.quorum import QuorumRule, ServerPair, describe_quorum_loss, directed_links, server_pairs
 from zkbridge.overview.commands import require_node
 from zkbridge.protocol import calls

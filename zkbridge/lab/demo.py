@@ -11,10 +11,10 @@ import sys
 from zkbridge.lab import credentials, description, fenced_storage, network
 from zkbridge.lab.java import Java, supports_hosts_file
 from zkbridge.lab.node_programs import NodeFactory
+from zkbridge.lab.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.lab.servers import EnsemblePlan, LabServers, plan_ensemble
 from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher import readiness
-from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.launcher.run_dir import RunDirectory
 from zkbridge.launcher.site import DATABASE_VARIABLE, DEFAULT_TRACE_PORT, IMPORT_ROOT, Address, Site, StartupError
 from zkbridge.launcher.supervisor import SERVER_GRACE_SECONDS, Program

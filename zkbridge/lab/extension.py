@@ -15,14 +15,14 @@ from zkbridge.lab.classroom.commands import register_classroom_commands
 from zkbridge.lab.client import BridgeLab
 from zkbridge.lab.description import LabDescription, LabInfo
 from zkbridge.lab.feature import LabFeature
+from zkbridge.lab.process_log import watch_process_log
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.scenarios.engine import build_engine
 from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.lab.workload.commands import WorkloadCommands
-from zkbridge.launcher.process_log import watch_process_log
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import Member, format_hex
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import ServerSpec

@@ -17,7 +17,7 @@ import msgspec
 
 from zkbridge.lab.links import SLOW_LINK_LIMITS, LinkState, link_key, parse_process_number
 from zkbridge.lab.network import Network, RelayError
-from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord
+from zkbridge.lab.records import TIME_LIMIT, ProcessRecord
 from zkbridge.protocol.base import CommandError
 
 DEFAULT_FAULT_SECONDS = 60.0

@@ -1,6 +1,6 @@
 """The ``lab`` topic: the active faults, such as network partitions, and the resource usage of the lab's processes.
 
-Faults are read from the process log (`zkbridge.model.process_log`). A *node* is one of the lab's client processes. A
+Faults are read from the process log (`zkbridge.lab.records`). A *node* is one of the lab's client processes. A
 *link* is the network path from one process to another, in one direction.
 """
 
@@ -10,10 +10,10 @@ from collections.abc import Iterable, Mapping
 
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.description import LabInfo
+from zkbridge.lab.narrative import process
+from zkbridge.lab.records import ProcessRecord, format_record_slowdown, server_id_of
 from zkbridge.model.observations import ResourceUsage
-from zkbridge.model.process_log import ProcessRecord, format_record_slowdown, server_id_of
 from zkbridge.model.quorum import ENSEMBLE, describe_quorum_loss, directed_links, server_pairs
-from zkbridge.narrative import process
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import LinkFault
 from zkbridge.protocol.lab import EndedNode, Fault, FaultKind, Lab, Link, Machine, Process

@@ -11,7 +11,7 @@ from zkbridge.lab.ensemble_topic import add_lab_state, list_server_processes
 from zkbridge.lab.faults_topic import LabTopicState
 from zkbridge.lab.workload.topic import WorkloadView
 from zkbridge.model.observations import ResourceUsage
-from zkbridge.model.process_log import ProcessRecord, server_id_of
+from zkbridge.lab.records import ProcessRecord, server_id_of
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.protocol.scenarios import Scenarios

@@ -28,8 +28,8 @@ from typing import Any
 import msgspec
 
 from zkbridge.lab import credentials
-from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
-from zkbridge.model.process_log import ProcessRecord
+from zkbridge.lab.process_log import ProcessLogReader, ProcessLogWriter
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Hex
 

@@ -3,7 +3,7 @@
     python -m zkbridge.lab.node --zookeeper 127.0.0.1:2181 --name node-2 --records FILE
 
 A node takes part in a leader election and a service registry, and writes what it observes to the process log
-(`zkbridge.model.process_log`). That log can lag behind the tree. For example, a node may have the lowest sequence
+(`zkbridge.lab.records`). That log can lag behind the tree. For example, a node may have the lowest sequence
 number but not know yet that it is the leader.
 
 Election: every node creates an ephemeral sequential znode /election/c_N, called its candidate. The node with the lowest
@@ -48,11 +48,11 @@ from kazoo.protocol.states import EventType, WatchedEvent
 from zkbridge.lab import credentials
 from zkbridge.lab.credentials import SIGNATURE_HEADER, sign, verify_signature
 from zkbridge.lab.links import HOST
+from zkbridge.lab.process_log import ProcessLogWriter
+from zkbridge.lab.records import ProcessRecord, RecordKind
 from zkbridge.lab.variants import CHAIN, VARIANTS, Variant
 from zkbridge.lab.workload.worker import FileJournal, NodeTasks
-from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.model.observations import format_hex
-from zkbridge.model.process_log import ProcessRecord, RecordKind
 from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Hex
 from zkbridge.protocol.znodes import get_sequence_number

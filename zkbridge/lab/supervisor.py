@@ -15,9 +15,9 @@ from zkbridge.lab.faults import FaultInjector
 from zkbridge.lab.links import parse_process_number
 from zkbridge.lab.network import Network, RelayError
 from zkbridge.lab.node_programs import NodeFactory
+from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.lab.servers import LabServers
 from zkbridge.lab.variants import CHAIN
-from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.launcher.run_dir import RunDirectory
 from zkbridge.launcher.supervisor import Program, Supervisor
 from zkbridge.protocol.base import CommandError

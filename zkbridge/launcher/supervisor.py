@@ -19,9 +19,9 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.launcher.process_log import ProcessLogWriter
+from zkbridge.lab.process_log import ProcessLogWriter
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.launcher.run_dir import RunDirectory, signal_processes
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.base import CommandError
 
 logger = logging.getLogger(__name__)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from zkbridge.model.process_log import ProcessRecord, is_node
+from zkbridge.lab.records import ProcessRecord, is_node
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.groups import Node

@@ -15,17 +15,17 @@ from typing import Literal
 import msgspec
 
 from zkbridge.applications.detector import ApplicationDetector, is_succession_order
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.correlator import EventCorrelator, session_end_cause
+from zkbridge.lab.narrative.failover import last_failover
+from zkbridge.lab.narrative.log import iter_causes
+from zkbridge.lab.narrative.process import Process
+from zkbridge.lab.narrative.types import Event
+from zkbridge.lab.records import ProcessRecord, is_node
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import ListedWatches, format_hex, parse_hex
-from zkbridge.model.process_log import ProcessRecord, is_node
 from zkbridge.model.znode import name_of, parent_of
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.correlator import EventCorrelator, session_end_cause
-from zkbridge.narrative.log import iter_causes
-from zkbridge.narrative.member_slots import GroupSlots, Slot
-from zkbridge.narrative.process import Process
-from zkbridge.narrative.types import Event
-from zkbridge.overview.failover import last_failover
+from zkbridge.overview.member_slots import GroupSlots, Slot
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Phone
 from zkbridge.protocol.ensemble import LinkFault

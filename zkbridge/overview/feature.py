@@ -13,19 +13,19 @@ from typing import TypeVar
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.applications.zooscope import ZOOSCOPE
 from zkbridge.ensemble.feature import EnsembleFeature
+from zkbridge.lab.narrative.feature import NarrativeFeature, is_event_visible
+from zkbridge.lab.narrative.summary import InitialState, SummaryBuilder
+from zkbridge.lab.narrative.timeline import TimelineBuilder
+from zkbridge.lab.narrative.types import Event, GroupRemoved
 from zkbridge.mirror.unlisted import Revocation, RevocationFilter
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import parent_of
-from zkbridge.narrative.feature import NarrativeFeature, is_event_visible
-from zkbridge.narrative.types import Event, GroupRemoved
 from zkbridge.overview.activity import BurstTracker
 from zkbridge.overview.commands import DismissCommand
 from zkbridge.overview.diagram_topic import DiagramTopic
 from zkbridge.overview.groups_topic import truncate_groups
 from zkbridge.overview.leader_history import AbsenceTracker, LeaderHistory
 from zkbridge.overview.previous_runs import PreviousRuns, Scoped
-from zkbridge.overview.summary import InitialState, SummaryBuilder
-from zkbridge.overview.timeline import TimelineBuilder
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Groups, Leadership, Node
 from zkbridge.protocol.narrative import Activity, Burst, Span, Summary, SummaryEntry, Timeline, TimelineEvent

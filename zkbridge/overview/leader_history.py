@@ -13,11 +13,11 @@ from typing import NamedTuple
 import msgspec
 
 from zkbridge.applications.detector import MAX_MEMBERS
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.correlator import EventCorrelator, stable_name
+from zkbridge.lab.narrative.failover import measure_failover
+from zkbridge.lab.narrative.types import Event
 from zkbridge.model.text import capitalize_name, format_count, format_list
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.correlator import EventCorrelator, stable_name
-from zkbridge.narrative.types import Event
-from zkbridge.overview.failover import measure_failover
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.groups import Group, Leadership, MissingMember
 

@@ -15,11 +15,11 @@ from typing import Generic, TypeVar
 import msgspec
 from msgspec.structs import replace
 
+from zkbridge.lab.narrative.summary import MAX_ENTRIES
+from zkbridge.lab.narrative.timeline import ENSEMBLE_LANE, get_window_start
 from zkbridge.model.text import format_duration
 from zkbridge.overview.activity import MAX_BURSTS
 from zkbridge.overview.leader_history import MAX_TERMS_PER_GROUP, RETENTION_MS
-from zkbridge.overview.summary import MAX_ENTRIES
-from zkbridge.overview.timeline import ENSEMBLE_LANE, get_window_start
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.groups import Leadership
 from zkbridge.protocol.narrative import (

@@ -8,7 +8,7 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.model.process_log import ProcessRecord
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.calls import ParamsT
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path, check_path

@@ -10,13 +10,13 @@ from typing import Literal
 
 import msgspec
 
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.members import with_admin_port
 from zkbridge.model.observations import ListedWatches, Member, Probe, ServerMetricsReport, SessionStatus, format_hex
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.visibility import Visibility
 from zkbridge.protocol.base import ErrorInfo, Ms, Sources

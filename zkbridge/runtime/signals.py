@@ -8,6 +8,7 @@ from enum import IntEnum
 from operator import itemgetter
 from typing import Generic, ParamSpec
 
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import (
     CertificateValidity,
@@ -18,7 +19,6 @@ from zkbridge.model.observations import (
     ServerMetricsReport,
     SessionStatus,
 )
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import ErrorInfo, Ms, Path
 from zkbridge.protocol.znodes import Change

@@ -6,7 +6,7 @@ from django.core.management.base import CommandParser
 
 from dashboard.management import start
 from dashboard.management.start import SiteCommand, SiteFactory
-from zkbridge.launcher.process_log import ProcessLogWriter
+from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.launcher.serve import Serve
 from zkbridge.launcher.supervisor import Supervisor
 

@@ -7,7 +7,7 @@ from django.core.management.base import CommandParser
 from dashboard.management import start
 from dashboard.management.commands import serve
 from dashboard.management.start import SiteFactory
-from zkbridge.launcher.process_log import ProcessLogWriter
+from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.launcher.serve import Trace
 from zkbridge.launcher.supervisor import Supervisor
 from zkbridge.protocol.clusters import ConfigError

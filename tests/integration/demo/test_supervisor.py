@@ -19,10 +19,10 @@ import pytest
 
 from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from zkbridge.lab.client import LabClient, LabError
+from zkbridge.lab.process_log import ProcessLogReader
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.launcher import run_dir
-from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.launcher.run_dir import ProcessRegistry, read_start_time, signal_processes
-from zkbridge.model.process_log import ProcessRecord
 
 SUPERVISOR_SCRIPT = """
 import asyncio, signal, sys
@@ -30,7 +30,7 @@ from pathlib import Path
 from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher import run_dir
-from zkbridge.launcher.process_log import ProcessLogWriter
+from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.launcher.supervisor import Program
 
 async def main():

@@ -21,8 +21,8 @@ from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
+from zkbridge.lab.narrative.sentence import format_plain
 from zkbridge.launcher.readiness import free_ports
-from zkbridge.narrative.sentence import format_plain
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.ensemble import LeaderTerm, Servers
 from zkbridge.protocol.groups import Groups, Leadership

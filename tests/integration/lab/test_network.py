@@ -19,8 +19,8 @@ from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
-from zkbridge.launcher.process_log import ProcessLogReader
-from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord
+from zkbridge.lab.process_log import ProcessLogReader
+from zkbridge.lab.records import TIME_LIMIT, ProcessRecord
 from zkbridge.zookeeper.srvr import query_mode
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]

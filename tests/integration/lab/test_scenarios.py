@@ -28,11 +28,12 @@ from tests.support.stack import LiveClient
 from zkbridge.history.frame_recorder import RECORDED_TOPICS
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
+from zkbridge.lab.narrative.sentence import format_plain
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.scenario_cli import ScenarioClient, ScenarioUnavailableError
 from zkbridge.lab.scenarios.engine import SCENARIOS
 from zkbridge.lab.scenarios.script import STEP_PAUSE_SECONDS
 from zkbridge.launcher import run_dir
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.workload import (
     ASSIGN_PATH,
     STATUS_PATH,
@@ -43,7 +44,6 @@ from zkbridge.model.workload import (
     sort_tasks,
 )
 from zkbridge.model.znode import next_sequence_number
-from zkbridge.narrative.sentence import format_plain
 from zkbridge.protocol.narrative import Summary
 from zkbridge.protocol.scenarios import FinishedRun, ScenarioRun
 

@@ -8,11 +8,11 @@ from collections.abc import Awaitable, Callable
 from io import BytesIO
 from typing import IO, Any
 
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.scenarios.driver import ScenarioContext
 from zkbridge.lab.scenarios.engine import ScenarioEngine
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.variants import HERD
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result

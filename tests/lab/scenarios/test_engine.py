@@ -12,6 +12,7 @@ import pytest
 from tests.lab.scenarios.support import EngineHarness, FakeLab, abandon, break_lab, wait_forever
 from tests.support.dispatching import make_dispatcher
 from zkbridge.lab.faults import EXPIRING_KINDS
+from zkbridge.lab.records import LabState, ProcessRecord
 from zkbridge.lab.scenarios import audience
 from zkbridge.lab.scenarios.driver import CallRefusedError, LabDriver, ScenarioContext, ScenarioError
 from zkbridge.lab.scenarios.engine import (
@@ -21,7 +22,6 @@ from zkbridge.lab.scenarios.engine import (
     SCENARIOS,
 )
 from zkbridge.lab.scenarios.script import Question, Script, shuffle_options
-from zkbridge.model.process_log import LabState, ProcessRecord
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.lab import Fault

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from zkbridge.lab import scenarios
+from zkbridge.lab.narrative.types import EVENT_TAGS
 from zkbridge.lab.scenarios.driver import ScenarioError
 from zkbridge.lab.scenarios.results import compile_result
-from zkbridge.narrative.types import EVENT_TAGS
 
 
 def test_unknown_event_tag_is_rejected() -> None:

@@ -17,9 +17,9 @@ from typing import IO, Any, TypeVar
 import msgspec
 
 from zkbridge.lab.faults import EXPIRING_KINDS, MAX_FAULT_SECONDS
+from zkbridge.lab.records import ProcessRecord, RecordKind
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.observations import Member
-from zkbridge.model.process_log import ProcessRecord, RecordKind
 from zkbridge.protocol.base import Hex, Message, Ms, Path
 from zkbridge.protocol.editing import WriteResult, ZnodeContents
 from zkbridge.protocol.ensemble import Ensemble

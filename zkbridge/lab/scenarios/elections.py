@@ -6,9 +6,9 @@ import contextlib
 
 import msgspec
 
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.lab.variants import CHAIN
-from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Node
 

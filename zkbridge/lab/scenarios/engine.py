@@ -17,6 +17,7 @@ from typing import IO
 
 import msgspec
 
+from zkbridge.lab.records import LabState, ProcessRecord
 from zkbridge.lab.scenarios import (
     herd_effect,
     join_election,
@@ -38,7 +39,6 @@ from zkbridge.lab.scenarios.restore import capture_lab_state, find_blocking_prob
 from zkbridge.lab.scenarios.results import pluralize
 from zkbridge.lab.scenarios.script import Scenario, Script
 from zkbridge.model.observations import Member
-from zkbridge.model.process_log import LabState, ProcessRecord
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Hex, Message, Ms
 from zkbridge.protocol.frames import Call, Result

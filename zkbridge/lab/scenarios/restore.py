@@ -11,9 +11,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+from zkbridge.lab.records import LabState
 from zkbridge.lab.scenarios.driver import POLL_INTERVAL_SECONDS, LabDriver, ScenarioError
 from zkbridge.lab.variants import CHAIN, HERD
-from zkbridge.model.process_log import LabState
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.ensemble import SERVING_ROLES, Server
 from zkbridge.protocol.groups import Node

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 
+from zkbridge.lab.narrative.types import EVENT_TAGS
 from zkbridge.lab.scenarios.driver import ScenarioError
-from zkbridge.narrative.types import EVENT_TAGS
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.scenarios import ResultSpan
 

@@ -11,6 +11,8 @@ from typing import Literal
 
 import msgspec
 
+from zkbridge.lab.narrative.correlator import EventCorrelator
+from zkbridge.lab.narrative.types import WorkloadPhase, WorkloadReport
 from zkbridge.lab.workload.invariant import InvariantChecker, TaskLocations, parse_task_numbers, read_ledger
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.workload import (
@@ -27,8 +29,6 @@ from zkbridge.model.workload import (
     sort_tasks,
 )
 from zkbridge.model.znode import Znode, join, next_sequence_number, parent_of
-from zkbridge.narrative.correlator import EventCorrelator
-from zkbridge.narrative.types import WorkloadPhase, WorkloadReport
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.workload import Worker, Workload
 from zkbridge.protocol.znodes import Change

@@ -24,15 +24,15 @@ import msgspec
 
 from zkbridge.applications.detector import MAX_MEMBERS
 from zkbridge.applications.names import ClientNames, find_changed_members, put_bounded
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.detection import LeadershipLoss, LossTracker
+from zkbridge.lab.narrative.log import EventKey, EventLog, iter_causes, link_cause
+from zkbridge.lab.narrative.process import Process
+from zkbridge.lab.narrative.types import Event
+from zkbridge.lab.records import TIME_LIMIT, ProcessRecord, is_node
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.observations import Probe, format_hex
-from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord, is_node
 from zkbridge.model.znode import name_of, parent_of
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.detection import LeadershipLoss, LossTracker
-from zkbridge.narrative.log import EventKey, EventLog, iter_causes, link_cause
-from zkbridge.narrative.process import Process
-from zkbridge.narrative.types import Event
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.ensemble import SERVING_ROLES, Quorum, Role
 from zkbridge.protocol.groups import Group, Member

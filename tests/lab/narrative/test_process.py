@@ -11,8 +11,8 @@ import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.applications.names import ClientNames
-from zkbridge.narrative.correlator import EventCorrelator
-from zkbridge.narrative.log import EventLog
+from zkbridge.lab.narrative.correlator import EventCorrelator
+from zkbridge.lab.narrative.log import EventLog
 
 
 @pytest.mark.parametrize(

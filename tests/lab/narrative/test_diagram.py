@@ -14,7 +14,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.overview.support import kill, partition, request_action, take_over
+from tests.lab.narrative.support import kill, partition, request_action, take_over
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import ListedWatches, Member, Probe, format_hex

@@ -3,7 +3,7 @@
 The text is a sequence of spans. A span is plain text, a reference, or a mark. A reference points to a server, a znode,
 an application or a node (a client process). A mark is a number that links a clause to an element of the diagram.
 
-`zkbridge.overview.summary` decides the content, and `zkbridge.narrative.descriptions` has the template for each event.
+`zkbridge.lab.narrative.summary` decides the content, and `zkbridge.lab.narrative.descriptions` has the template for each event.
 """
 
 from __future__ import annotations

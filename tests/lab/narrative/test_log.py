@@ -6,10 +6,10 @@ The timeline has one *lane* (row) for each process. A *span* is a period in whic
 from __future__ import annotations
 
 from zkbridge.applications.names import ClientNames
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.correlator import EventCorrelator
-from zkbridge.narrative.log import MAX_EVENTS, EventLog
-from zkbridge.overview.timeline import WINDOW_MS, TimelineBuilder
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.correlator import EventCorrelator
+from zkbridge.lab.narrative.log import MAX_EVENTS, EventLog
+from zkbridge.lab.narrative.timeline import WINDOW_MS, TimelineBuilder
 from zkbridge.protocol.narrative import Lane, Timeline
 
 

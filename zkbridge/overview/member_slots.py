@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import msgspec
 
-from zkbridge.model.process_log import is_node
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.correlator import EventCorrelator
-from zkbridge.narrative.log import iter_causes
-from zkbridge.narrative.types import Event
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.correlator import EventCorrelator
+from zkbridge.lab.narrative.log import iter_causes
+from zkbridge.lab.narrative.types import Event
+from zkbridge.lab.records import is_node
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Group, Member
 from zkbridge.protocol.znodes import get_sequence_number

@@ -10,15 +10,15 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import ClassVar, NamedTuple
 
 from zkbridge.applications.detector import has_role
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.correlator import IMMEDIATE_REJOIN_MS, EventCorrelator, session_end_cause
+from zkbridge.lab.narrative.sentence import Sentence, format_plain
+from zkbridge.lab.narrative.types import Event
+from zkbridge.lab.records import format_slowdown, is_node
 from zkbridge.model.dynamic_config import format_quorum_change
 from zkbridge.model.members import MembershipChange
-from zkbridge.model.process_log import format_slowdown, is_node
 from zkbridge.model.quorum import ENSEMBLE
 from zkbridge.model.text import format_count, format_duration, format_list, format_timeout, sanitize_name
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.correlator import IMMEDIATE_REJOIN_MS, EventCorrelator, session_end_cause
-from zkbridge.narrative.sentence import Sentence, format_plain
-from zkbridge.narrative.types import Event
 from zkbridge.protocol.base import Path, Sources
 from zkbridge.protocol.groups import FailoverTiming, Group
 from zkbridge.protocol.narrative import Part, TimelineEventKind

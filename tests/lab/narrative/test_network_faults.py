@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import pytest
 
-from tests.overview.support import heal, partition, watch_new_predecessor
+from tests.lab.narrative.support import heal, partition, watch_new_predecessor
 from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.lab.records import TIME_LIMIT
 from zkbridge.model.observations import format_hex
-from zkbridge.model.process_log import TIME_LIMIT
 
 
 def reconnect(cluster: SimulatedCluster, process_id: str, server: str = "127.0.0.1:2182") -> None:

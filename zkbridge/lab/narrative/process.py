@@ -7,9 +7,9 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.model.process_log import ProcessRecord, is_node
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.types import Event
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.types import Event
+from zkbridge.lab.records import ProcessRecord, is_node
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.ensemble import ProcessState
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.overview.support import kill, request_action, take_over, watch_new_predecessor
+from tests.lab.narrative.support import kill, request_action, take_over, watch_new_predecessor
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from zkbridge.model.observations import SessionStatus
 

@@ -16,12 +16,9 @@ from collections.abc import Callable
 import msgspec
 
 from zkbridge.applications.detector import has_role
-from zkbridge.model.process_log import is_node
-from zkbridge.model.text import capitalize_name, format_count, format_timeout, sanitize_name
-from zkbridge.model.znode import common_ancestor, parent_of
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
-from zkbridge.narrative.descriptions import (
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
+from zkbridge.lab.narrative.descriptions import (
     MAX_NAMED_MEMBERS,
     ClauseWriter,
     event_sources,
@@ -33,10 +30,13 @@ from zkbridge.narrative.descriptions import (
     is_implied,
     part_sources,
 )
-from zkbridge.narrative.log import chronological_key, iter_causes
-from zkbridge.narrative.sentence import Sentence
-from zkbridge.narrative.types import Event
-from zkbridge.overview.failover import measure_failover
+from zkbridge.lab.narrative.failover import measure_failover
+from zkbridge.lab.narrative.log import chronological_key, iter_causes
+from zkbridge.lab.narrative.sentence import Sentence
+from zkbridge.lab.narrative.types import Event
+from zkbridge.lab.records import is_node
+from zkbridge.model.text import capitalize_name, format_count, format_timeout, sanitize_name
+from zkbridge.model.znode import common_ancestor, parent_of
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.groups import Group

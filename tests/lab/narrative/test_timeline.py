@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import time
 
-from tests.overview.support import kill, kill_leader
+from tests.lab.narrative.support import kill, kill_leader
 from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.timeline import ENSEMBLE_LANE, SpanTracker
 from zkbridge.model.observations import SessionStatus
-from zkbridge.narrative import types as ev
-from zkbridge.overview.timeline import ENSEMBLE_LANE, SpanTracker
 from zkbridge.protocol.narrative import TimelineEvent
 
 

@@ -17,10 +17,10 @@ from tests.support.nodes import Nodes
 from zkbridge.bridge import Features
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.feature import LabFeature
+from zkbridge.lab.narrative.sentence import format_plain
+from zkbridge.lab.process_log import ProcessLogReader, ProcessLogWriter
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.servers import TICK_TIME_MS
-from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
-from zkbridge.model.process_log import ProcessRecord
-from zkbridge.narrative.sentence import format_plain
 from zkbridge.protocol.narrative import Summary, Timeline
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse_topic

@@ -1,6 +1,6 @@
 """The event types, defined as a tagged union of structs.
 
-Events hold only data, which `zkbridge.narrative.descriptions` renders as text. The tag of an event is its class name in
+Events hold only data, which `zkbridge.lab.narrative.descriptions` renders as text. The tag of an event is its class name in
 snake case. In this module, a *node* is a client process of the demo lab.
 """
 
@@ -12,8 +12,8 @@ from typing import Literal
 
 import msgspec
 
+from zkbridge.lab.narrative.detection import LeadershipLoss
 from zkbridge.model.members import MembershipChange
-from zkbridge.narrative.detection import LeadershipLoss
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 
 

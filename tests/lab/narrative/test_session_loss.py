@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.overview.support import heal, partition, request_action, take_over
+from tests.lab.narrative.support import heal, partition, request_action, take_over
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import format_hex
 

@@ -10,10 +10,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.overview.support import kill
+from tests.lab.narrative.support import kill
 from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.lab.narrative.sentence import format_plain
 from zkbridge.model.observations import SessionStatus
-from zkbridge.narrative.sentence import format_plain
 
 
 def summarize_shuffled_failover(order: random.Random) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.overview.support import kill, lose_quorum, request_action
+from tests.lab.narrative.support import kill, lose_quorum, request_action
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
 from zkbridge.model.observations import Member, Probe, SessionStatus, format_hex
 

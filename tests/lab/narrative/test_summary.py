@@ -15,7 +15,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.overview.support import (
+from tests.lab.narrative.support import (
     kill,
     kill_leader,
     kill_leader_before_expiry,

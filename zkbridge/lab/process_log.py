@@ -12,7 +12,7 @@ from typing import BinaryIO
 
 import msgspec
 
-from zkbridge.model.process_log import ProcessRecord, decode_record, encode_record
+from zkbridge.lab.records import ProcessRecord, decode_record, encode_record
 
 logger = logging.getLogger(__name__)
 

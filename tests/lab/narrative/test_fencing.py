@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.overview.support import pause_leader_too_long, take_over
+from tests.lab.narrative.support import pause_leader_too_long, take_over
 from tests.support.simulated_cluster import SimulatedCluster
 
 OLD_ZXID = "0x500000003"

@@ -6,10 +6,10 @@ znode is deleted. The election lasts from that deletion until a new leader takes
 
 from __future__ import annotations
 
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
-from zkbridge.narrative.log import iter_causes
-from zkbridge.narrative.types import Event
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
+from zkbridge.lab.narrative.log import iter_causes
+from zkbridge.lab.narrative.types import Event
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.groups import Failover, FailoverTiming, FailureCause
 

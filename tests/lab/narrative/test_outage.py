@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.overview.support import lose_quorum, restore_quorum
+from tests.lab.narrative.support import lose_quorum, restore_quorum
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import SessionStatus
 

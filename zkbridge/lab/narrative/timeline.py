@@ -11,11 +11,17 @@ from collections.abc import Collection, Sequence
 
 import msgspec
 
-from zkbridge.model.process_log import is_node, server_id_of
-from zkbridge.narrative import types as ev
-from zkbridge.narrative.correlator import EventCorrelator
-from zkbridge.narrative.descriptions import event_sources, format_label, format_short_label, get_template, is_implied
-from zkbridge.narrative.types import Event
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.correlator import EventCorrelator
+from zkbridge.lab.narrative.descriptions import (
+    event_sources,
+    format_label,
+    format_short_label,
+    get_template,
+    is_implied,
+)
+from zkbridge.lab.narrative.types import Event
+from zkbridge.lab.records import is_node, server_id_of
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.narrative import Lane, Span, SpanKind, Timeline, TimelineEvent
 

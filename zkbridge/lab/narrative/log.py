@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
 
-from zkbridge.narrative.types import BULK_EVENTS, Event
+from zkbridge.lab.narrative.types import BULK_EVENTS, Event
 from zkbridge.protocol.base import Ms, Path
 
 # The capacity of each of the log's two partitions.

@@ -9,12 +9,12 @@ import msgspec
 from zkbridge.applications.feature import ApplicationsFeature, GroupChanges
 from zkbridge.applications.names import ManagedClient
 from zkbridge.ensemble.feature import EnsembleFeature
+from zkbridge.lab.narrative.correlator import EventCorrelator, session_end_cause
+from zkbridge.lab.narrative.log import EventLog
+from zkbridge.lab.narrative.types import Event, MemberAbsent
+from zkbridge.lab.records import ProcessRecord, is_node
 from zkbridge.mirror.unlisted import Revocation, RevocationFilter
 from zkbridge.model.observations import Probe, SessionStatus, parse_hex
-from zkbridge.model.process_log import ProcessRecord, is_node
-from zkbridge.narrative.correlator import EventCorrelator, session_end_cause
-from zkbridge.narrative.log import EventLog
-from zkbridge.narrative.types import Event, MemberAbsent
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.ensemble import LinkFault, Role
 from zkbridge.protocol.groups import Group
