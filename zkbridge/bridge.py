@@ -21,7 +21,6 @@ from zkbridge.events.feature import EventLogFeature
 from zkbridge.health.feature import HealthFeature
 from zkbridge.history.charts import ChartSampler
 from zkbridge.history.feature import HistoryFeature
-from zkbridge.lab.narrative.feature import NarrativeFeature
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.limits import ServerLimits
 from zkbridge.notifications.feature import NotificationsFeature
@@ -84,16 +83,11 @@ class Features:
         self.ensemble = EnsembleFeature(context)
         self.tracing = TracingFeature(context, self.applications)
         self.sessions = SessionsFeature(context, self.applications, self.ensemble)
-        self.narrative = NarrativeFeature(context, self.applications, self.ensemble, self.sessions)
         self.health = HealthFeature(context, self.applications, self.ensemble, self.sessions, is_one_shot=is_one_shot)
         self.notifications = NotificationsFeature(context, self.health, notifications or NotificationConfig())
         self.charts = ChartSampler(context, self.ensemble, self.sessions)
-        self.history = HistoryFeature(
-            context, self.applications, self.narrative, self.znodes, self.ensemble, self.sessions
-        )
-        self.overview = OverviewFeature(
-            context, self.applications, self.narrative, self.ensemble, self.sessions, self.tracing
-        )
+        self.history = HistoryFeature(context, self.applications, self.znodes, self.ensemble, self.sessions)
+        self.overview = OverviewFeature(context, self.applications, self.ensemble, self.sessions, self.tracing)
 
     def attach(self, services: Services, config: BridgeConfig) -> None:
         """Register the commands and the background tasks of all features."""
@@ -115,7 +109,6 @@ class Features:
         self.notifications.attach(services, database, records)
         self.charts.attach(services, records)
         self.history.attach(services, database, self.znodes.published.values)
-        self.overview.attach(services, records)
 
 
 class Extension(Protocol):

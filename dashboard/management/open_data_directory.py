@@ -8,7 +8,6 @@ from django.conf import settings
 
 from dashboard.management.start import SiteCommand, SiteFactory
 from zkbridge.datadir.files import locate
-from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.launcher import options
 from zkbridge.launcher.data_directory import DataDirectorySite
 from zkbridge.launcher.site import DATABASE_VARIABLE
@@ -56,7 +55,7 @@ class OpenCommand(SiteCommand):
             ),
         )
         return lambda run, address, terminal: DataDirectorySite(
-            Supervisor(run, ProcessLogWriter(run.path / "records.jsonl")),
+            Supervisor(run),
             address,
             cluster,
             terminal,

@@ -16,7 +16,6 @@ from tests.support.dispatching import make_dispatcher
 from zkbridge.lab.bridge_commands import ASSUME_DOWN_MS, SIGNALS, LabCommands
 from zkbridge.lab.client import LabError
 from zkbridge.lab.records import ProcessRecord
-from zkbridge.overview.commands import DismissCommand
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.calls import DEFAULT_TIMEOUT_SECONDS
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
@@ -152,8 +151,15 @@ class CommandHarness:
     def build_dispatcher(self, lab: FakeLabClient, write: Callable[[ProcessRecord], None]) -> None:
         state = self.cluster_state
         self.dispatcher = make_dispatcher(
-            LabCommands(state, state.find_node, lab, write, lambda: self.now, FakeServerCommands(self.actions_log)),
-            DismissCommand(state.find_node, state.dismissed.append, write, lambda: self.now),
+            LabCommands(
+                state,
+                state.find_node,
+                state.dismissed.append,
+                lab,
+                write,
+                lambda: self.now,
+                FakeServerCommands(self.actions_log),
+            ),
         )
 
     async def call(self, method: str, **params: Any) -> Result:

@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 
 from dashboard.core import clusters
-from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.site import plan_bridges, write_config
 from zkbridge.launcher.supervisor import ExitStatus, Program, Supervisor
@@ -66,7 +65,7 @@ async def test_program_does_not_get_the_secrets_of_other_programs(
     script = "import os; print(sorted(os.environ))"
     program = Program("p", "helper", [sys.executable, "-c", script], tmp_path / "log", {"OWN": "1"}, ("THEIRS",))
     run, _ = run_dir.create(tmp_path, "test")
-    supervisor = Supervisor(run, ProcessLogWriter(run.path / "records.jsonl"))
+    supervisor = Supervisor(run)
     await supervisor.start()
     supervisor.launch(program)
     assert await supervisor.wait_for_exit("p") == ExitStatus("p", code=0)

@@ -11,11 +11,11 @@ from itertools import permutations
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from zkbridge.overview.leader_history import MAX_TERMS_PER_GROUP, RETENTION_MS
 
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
-from zkbridge.overview.leader_history import MAX_TERMS_PER_GROUP, RETENTION_MS
 
 DB = "/service/db"
 MEMBERS = {f"{DB}/members/pg{number}": number for number in (1, 2)}

@@ -123,7 +123,7 @@ class SimulatedCluster:
 
     def report(self, node_id: str, kind: str, at: float | None = None, **fields: Any) -> None:
         """Add a record to the lab's process log."""
-        self.inputs.record.send(ProcessRecord(at or self.now, node_id, kind, **fields), self.now)  # type: ignore[arg-type]
+        self.lab.record_read.send(ProcessRecord(at or self.now, node_id, kind, **fields), self.now)  # type: ignore[arg-type]
 
     def start_node(self, node_id: str) -> None:
         self.report(node_id, "spawned", pid=1000 + len(self.sessions))

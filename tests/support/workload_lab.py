@@ -87,7 +87,7 @@ class WorkloadLab:
         context = Context("demo", clock(), mirrored.tree, mirrored.log, lab_info.to_profile())
         self.inputs = context.inputs
         self.topics = context.topics
-        LabFeature(Features(context), lab_info)
+        self.lab = LabFeature(Features(context), lab_info)
         self.injected_faults: list[tuple[str, str, str]] = []
         self._tail = ProcessLogReader(self.path / "records.jsonl")
         mirrored.mirror.on_session = lambda status: self.inputs.session.send(status, clock())
@@ -103,7 +103,7 @@ class WorkloadLab:
 
     def read_records(self) -> None:
         for record in self._tail.read_new():
-            self.inputs.record.send(record, clock())
+            self.lab.record_read.send(record, clock())
 
     async def run(self) -> None:
         while True:

@@ -6,7 +6,6 @@ users view the dashboard as it was in the past (time travel).
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Collection
 from functools import partial
 
@@ -16,7 +15,6 @@ from zkbridge.history.change_recorder import ChangeRecorder
 from zkbridge.history.frame_recorder import FrameRecorder
 from zkbridge.history.importer import ChangeImporter
 from zkbridge.history.markers import MarkerCollector
-from zkbridge.history.messages import MIN_RECONCILED_NUMBER, ReadChanges
 from zkbridge.history.playback_queries import PlaybackCommands
 from zkbridge.history.point_in_time import PointInTimeCommands
 from zkbridge.history.queries import ACL_CHECK_TIMEOUT_SECONDS, HistoryCommands, ValueAccess
@@ -24,13 +22,12 @@ from zkbridge.history.session_activity import SessionActivityCommands
 from zkbridge.history.tree_playback import TreePlaybackCommands
 from zkbridge.history.usage import UsageCommands
 from zkbridge.history.visible_history import VisibleHistory
-from zkbridge.lab.narrative.feature import NarrativeFeature, is_event_visible
 from zkbridge.mirror.unlisted import Revocation, RevocationFilter
-from zkbridge.model.observations import SessionStatus, format_hex
-from zkbridge.protocol.base import CommandError, Ms, Path
+from zkbridge.model.observations import SessionStatus
+from zkbridge.protocol.base import Ms, Path
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
-from zkbridge.runtime.services import Services, log_exceptions
+from zkbridge.runtime.services import Services
 from zkbridge.runtime.signals import Phase
 from zkbridge.runtime.subscriptions import TopicCache
 from zkbridge.sessions.feature import SessionsFeature
@@ -48,19 +45,17 @@ class HistoryFeature:
         self,
         context: Context,
         applications: ApplicationsFeature,
-        narrative: NarrativeFeature,
         znodes: ZnodesFeature,
         ensemble: EnsembleFeature,
         sessions: SessionsFeature,
     ) -> None:
         self._context = context
         self._applications = applications
-        self._narrative = narrative
         self._znodes = znodes
         self._ensemble = ensemble
         self._sessions = sessions
         self._has_read_tree = False
-        self.markers = MarkerCollector(narrative.correlator)
+        self.markers = MarkerCollector()
         context.inputs.revocation.connect(self._on_revocation)
 
     def attach(self, services: Services, database: Database, values: TopicCache) -> None:
@@ -109,7 +104,7 @@ class HistoryFeature:
         )
         connection.before_streaming.append(partial(self._resume_stream, connection))
         self._znodes.last_known.read_recorded = recorder.read_latest
-        services.tasks += [recorder.run, self._report_end_of_previous_run, self._look_up_deletion_times]
+        services.tasks += [recorder.run, self._report_end_of_previous_run]
 
     def _attach_frame_recorder(
         self, services: Services, database: Database, values: TopicCache, access: ValueAccess
@@ -173,7 +168,7 @@ class HistoryFeature:
 
     def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
         visible = RevocationFilter(self._context.tree, revocation)
-        self.markers.retain(lambda event: is_event_visible(visible, event), visible.allows)
+        self.markers.retain(visible.allows)
 
     def _withhold_unreadable(self, status: SessionStatus, now_ms: Ms) -> None:
         """Withhold the recorded frames that were derived from znodes that are now unreadable.
@@ -198,14 +193,3 @@ class HistoryFeature:
         if previous.resume_state:
             to_absolute = connection.session.hosts.to_absolute
             learner.resume(previous.resume_state, {to_absolute(path): owner for path, owner in previous.owners.items()})
-
-    async def _look_up_deletion_times(self) -> None:
-        """For znodes that were deleted before this bridge started, look up the time of deletion in the history."""
-        await self.change_recorder.reconciled.wait()
-        for path in self._narrative.correlator.undated_deletions:
-            with log_exceptions("Cannot look up an earlier deletion"), contextlib.suppress(CommandError):
-                result = await self.change_recorder.read(ReadChanges(path, kind="deleted", latest=True, limit=1))
-                for row in result.rows:
-                    # Skip deletions that were inferred afterward, because their time is only the time of discovery.
-                    if row.number < MIN_RECONCILED_NUMBER:
-                        self._narrative.date_deletion(path, row.time_ms, format_hex(row.zxid))

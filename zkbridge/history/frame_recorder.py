@@ -37,10 +37,8 @@ from zkbridge.storage.database import Database
 from zkbridge.storage.directory import StorageError
 
 # Every viewer can read the recording, so it must not include the ``security`` topic.
-RECORDED_TOPICS: tuple[str, ...] = (
-    *("status", "ensemble", "servers", "lab", "diagram", "groups", "summary", "timeline", "workload"),
-    *("scenario", "classroom", "health", "activity", "events", SESSIONS_FIRST_PAGE),
-)
+RECORDED_TOPICS = ("status", "ensemble", "servers", "diagram", "groups", "health", "events", SESSIONS_FIRST_PAGE)
+RECORDED_LAB_TOPICS = ("lab", "summary", "timeline", "workload", "scenario", "classroom")
 
 # The topics that display session names. Session names are derived from znodes. When a session gets its name from a
 # different znode, at least one of these topics changes.
@@ -51,7 +49,7 @@ EVENT_FIELDS = {"summary": "entries", "activity": "bursts", "timeline": "events"
 
 # Each group (such as an election or a lock) has its own diagram. If the number of groups other than the main group
 # exceeds this limit, only the main diagram is recorded. The limit must be less than the number of diagrams that
-# `zkbridge.overview.diagram_topic` caches.
+# `zkbridge.overview.slots` caches.
 MAX_EXTRA_GROUPS = 12
 
 SECOND_MS = 1_000
@@ -148,7 +146,8 @@ class FrameRecorder:
         self._poll_interval_ms = FRAME_INTERVAL_MS if is_detailed else SECOND_MS
         self._has_changes = asyncio.Event()
         self._store = FrameStore(database)
-        self._topics = {key: parse_topic(key) for key in RECORDED_TOPICS}
+        self._fixed_keys = RECORDED_TOPICS + (RECORDED_LAB_TOPICS if is_detailed else ())
+        self._topics = {key: parse_topic(key) for key in self._fixed_keys}
         # The last seen revision of each topic. A revision increases whenever the value may have changed.
         self._revisions: dict[str, int] = {}
         # The last recorded value of each topic.
@@ -356,7 +355,7 @@ class FrameRecorder:
         # Topic keys must match what encodeURIComponent produces in the browser.
         names = ("diagram", "timeline") if self._is_detailed else ("diagram",)
         keys = {
-            *RECORDED_TOPICS,
+            *self._fixed_keys,
             *(f"{name}?group=" + quote(path, safe="!*'()") for name in names for path in extra_groups),
         }
         if keys != self._topics.keys():

@@ -11,10 +11,9 @@ from functools import partial
 from typing import Literal
 
 from zkbridge.lab.client import LabClient, LabError
-from zkbridge.lab.records import ProcessRecord
+from zkbridge.lab.records import ProcessRecord, is_node
 from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.model.quorum import QuorumRule, ServerPair, describe_quorum_loss, directed_links, server_pairs
-from zkbridge.overview.commands import require_node
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.ensemble import VOTING_ROLES, Ensemble, Server
@@ -39,7 +38,6 @@ from zkbridge.protocol.lab import (
 )
 from zkbridge.protocol.lab import Lab as LabTopic
 from zkbridge.protocol.topics import parse_topic
-from zkbridge.runtime.command_helpers import record_request
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.runtime.topics import TopicSource
 
@@ -74,6 +72,7 @@ class LabCommands:
         self,
         topics: TopicSource,
         find_node: Callable[[str], Node | None],
+        remove_node: Callable[[str], object],
         lab: LabClient,
         write_record: Callable[[ProcessRecord], None],
         clock: Callable[[], Ms],
@@ -81,6 +80,7 @@ class LabCommands:
     ) -> None:
         self._topics = topics
         self._find_node = find_node
+        self._remove_node = remove_node
         self._lab = lab
         self._server_commands = servers
         self._write_record = write_record
@@ -94,6 +94,7 @@ class LabCommands:
         dispatcher.register(calls.NODE_KILL, partial(self.signal_node, "kill"))
         dispatcher.register(calls.NODE_PAUSE, partial(self.signal_node, "pause"))
         dispatcher.register(calls.NODE_RESUME, partial(self.signal_node, "resume"))
+        dispatcher.register(calls.NODE_DISMISS, self.dismiss_node)
         dispatcher.register(calls.SERVER_ADD, self.add_server)
         dispatcher.register(calls.SERVER_STOP, partial(self.take_down_server, "stop"))
         dispatcher.register(calls.SERVER_KILL, partial(self.take_down_server, "kill"))
@@ -124,6 +125,16 @@ class LabCommands:
         self._record_request(f"node.{action}", request.actor, request.id)
         seconds = request.seconds if isinstance(request, PauseNode) else None
         await self._lab.signal(request.id, SIGNALS[action], seconds, request.actor)
+        return Message()
+
+    async def dismiss_node(self, request: Target) -> Message:
+        node = self._require_node(request.id)
+        if "dismiss" not in node.actions:
+            raise CommandError("invalid-state", f"{node.name} is {node.state}. Only dead nodes can be dismissed.")
+        if is_node(node.id):
+            # Record the dismissal, because replaying the process log after a restart would otherwise restore the node.
+            self._record_request("node.dismiss", request.actor, node.id)
+        self._remove_node(node.id)
         return Message()
 
     async def add_server(self, request: AddServer) -> AddedServer:
@@ -196,9 +207,17 @@ class LabCommands:
         self._downed_at_ms.clear()
         return HealedFaults(**await self._lab.heal_all(request.actor))
 
+    def _require_node(self, node_id: str) -> Node:
+        node = self._find_node(node_id)
+        if node is None:
+            raise CommandError(
+                "no-such-node", f"There is no node {node_id[:80]!r}.", "It may have been removed. Check the diagram."
+            )
+        return node
+
     def _check_node_action(self, node_id: str, action: str) -> None:
         """Raise `CommandError` unless the action applies to the node in its current state."""
-        node = require_node(self._find_node, node_id)
+        node = self._require_node(node_id)
         if not node.lab:
             raise CommandError(
                 "no-lab",
@@ -315,3 +334,17 @@ def _describe_state(node: Node) -> str:
     if node.state == "dead" or node.ended_at is not None:
         return f"its process has exited ({node.cause})" if node.cause else "its process has exited"
     return "it is not paused" if node.state == "alive" else f"it is {node.state}"
+
+
+def record_request(write_record: Callable[[ProcessRecord], None], record: ProcessRecord) -> None:
+    """Record a user's request in the process log before the request is carried out.
+
+    If the record cannot be written, raise `CommandError`, which aborts the request.
+    """
+    try:
+        write_record(record)
+    except OSError as error:
+        raise CommandError(
+            "failed", f"This action cannot be recorded, so nothing was done: {error.strerror}."
+        ) from error
+    logger.info("%s %s by %s", record.action, record.process_id, record.actor)

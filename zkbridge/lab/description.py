@@ -9,7 +9,6 @@ import msgspec
 
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member
-from zkbridge.protocol.classroom import CLASSROOM_PATH
 from zkbridge.runtime.context import ClusterProfile
 
 FILE_NAME = "lab.json"
@@ -56,7 +55,6 @@ class LabInfo(msgspec.Struct, frozen=True):
             tick_ms=self.tick_ms,
             election="" if hidden.hides(self.election) else self.election,
             registry="" if hidden.hides(self.registry) else self.registry,
-            separate_group=CLASSROOM_PATH,
         )
 
 

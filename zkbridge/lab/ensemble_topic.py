@@ -8,8 +8,8 @@ from msgspec.structs import replace
 
 from zkbridge.ensemble.evidence import ServerProcess
 from zkbridge.lab.faults_topic import LabTopicState
-from zkbridge.lab.records import server_id_of
 from zkbridge.lab.narrative.process import Process
+from zkbridge.lab.records import server_id_of
 from zkbridge.protocol.ensemble import Ensemble, Server
 
 _FAULTS = {

@@ -10,7 +10,8 @@ from functools import partial
 from typing import IO
 
 from zkbridge.bridge import Features
-from zkbridge.lab.bridge_commands import LabCommands
+from zkbridge.history.messages import MIN_RECONCILED_NUMBER, ReadChanges
+from zkbridge.lab.bridge_commands import LabCommands, record_request
 from zkbridge.lab.classroom.commands import register_classroom_commands
 from zkbridge.lab.client import BridgeLab
 from zkbridge.lab.description import LabDescription, LabInfo
@@ -24,10 +25,9 @@ from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import Member, format_hex
 from zkbridge.model.seen_clients import ClientTrace
-from zkbridge.protocol.base import Ms
+from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.ensemble import ServerSpec
 from zkbridge.protocol.znodes import Change
-from zkbridge.runtime.command_helpers import record_request
 from zkbridge.runtime.connection import Connection, ConnectionConfig, ReadCheck
 from zkbridge.runtime.context import ClusterProfile, Context
 from zkbridge.runtime.services import Services, log_exceptions
@@ -46,6 +46,7 @@ class LabConnection(Connection):
     """A connection that also reads the lab's process log, and takes server details from the lab.
 
     Attributes:
+        record_read: Sent with each record of the process log.
         log_drained: Sent when a read of the process log has found no more records.
     """
 
@@ -55,6 +56,7 @@ class LabConnection(Connection):
         self, context: Context, config: ConnectionConfig, clock: Callable[[], Ms], description: LabDescription
     ) -> None:
         self.lab = BridgeLab(description, self.set_hosts)
+        self.record_read: Signal[[ProcessRecord, Ms]] = Signal()
         self.log_drained: Signal[[]] = Signal()
         self._log_path = description.process_log
         super().__init__(context, config, clock)
@@ -72,7 +74,7 @@ class LabConnection(Connection):
         records = self.lab.read_new()
         for record in records:
             if not (record.path and self._context.hidden.hides(record.path)):
-                self._inputs.record.send_robust(record, self.clock())
+                self.record_read.send_robust(record, self.clock())
         if not records:
             self.log_drained.send()
         return bool(records)
@@ -142,20 +144,22 @@ class LabExtension:
     def attach(self, features: Features, services: Services) -> None:
         feature = LabFeature(features, self._info)
         connection = self._connection
+        connection.record_read.connect(feature.record_read.send_robust)
         # Replay the process log before the other features restore their state.
         services.on_startup.insert(0, connection.replay_records)
         services.on_cleanup.connect(connection.lab.close)
         services.tasks += [
             connection.follow_records,
             partial(self._measure_usage, feature),
-            partial(self._poll_watches, features),
+            partial(self._poll_watches, feature),
+            partial(self._look_up_deletion_times, features, feature),
             partial(connection.lab.follow_classroom, feature.classroom_reported.send_robust),
-            partial(self._follow_node_traces, features),
+            partial(self._follow_node_traces, features, feature),
         ]
-        self._attach_commands(features, services)
+        self._attach_commands(features, services, feature)
         self._attach_scenarios(features, services, feature)
 
-    def _attach_commands(self, features: Features, services: Services) -> None:
+    def _attach_commands(self, features: Features, services: Services, feature: LabFeature) -> None:
         connection = self._connection
         lab = connection.lab
         servers = LabServerCommands(
@@ -163,7 +167,8 @@ class LabExtension:
         )
         LabCommands(
             features.context.topics,
-            lambda node_id: features.overview.find_node(node_id, services.clock()),
+            lambda node_id: feature.narrative.diagram.find_node(node_id, services.clock()),
+            feature.narrative.dismiss,
             lab.client,
             connection.write_record,
             services.clock,
@@ -193,7 +198,7 @@ class LabExtension:
             hidden=bool(context.hidden),
         )
         engine.register(services.dispatcher)
-        context.inputs.record.connect(lambda record, now_ms: engine.on_record(record), Phase.LATE)
+        feature.record_read.connect(lambda record, now_ms: engine.on_record(record))
         context.inputs.changes.connect(lambda *_: engine.on_activity())
         context.inputs.session.connect(lambda *_: engine.on_activity())
         features.ensemble.roles_changed.connect(lambda *_: engine.on_activity())
@@ -223,7 +228,19 @@ class LabExtension:
                 feature.usage_measured.send(self._connection.lab.usage())
             await asyncio.sleep(aligned_delay(USAGE_INTERVAL_SECONDS))
 
-    async def _poll_watches(self, features: Features) -> None:
+    async def _look_up_deletion_times(self, features: Features, feature: LabFeature) -> None:
+        """For znodes that were deleted before this bridge started, look up the time of deletion in the history."""
+        recorder = features.history.change_recorder
+        await recorder.reconciled.wait()
+        for path in feature.correlator.undated_deletions:
+            with log_exceptions("Cannot look up an earlier deletion"), contextlib.suppress(CommandError):
+                result = await recorder.read(ReadChanges(path, kind="deleted", latest=True, limit=1))
+                for row in result.rows:
+                    # Skip deletions that were inferred afterward, because their time is only the time of discovery.
+                    if row.number < MIN_RECONCILED_NUMBER:
+                        feature.narrative.date_deletion(path, row.time_ms, format_hex(row.zxid))
+
+    async def _poll_watches(self, feature: LabFeature) -> None:
         """Poll the servers for their watches while the diagram shows a client that does not report its own watches.
 
         Listing watches is expensive for a server, so only the lab polls. For other clusters, Zooscope lists the watches
@@ -231,16 +248,16 @@ class LabExtension:
         """
         while True:
             await asyncio.sleep(aligned_delay(WATCH_POLL_INTERVAL_SECONDS))
-            if features.overview.diagram.needs_watch_lists:
+            if feature.narrative.diagram.needs_watch_lists:
                 with log_exceptions("Cannot list the watches of the lab's servers"):
                     await self._connection.watch_reader.get_listing(max_age_ms=0)
 
-    async def _follow_node_traces(self, features: Features) -> None:
+    async def _follow_node_traces(self, features: Features, feature: LabFeature) -> None:
         """Receive request traces of the lab's nodes (its client processes), if the lab has a relay that traces them."""
         socket = self._connection.lab.trace_socket
         if socket is None:
             return
         node_traced: Signal[[ClientTrace]] = Signal()
         node_traced.connect(lambda client: features.tracing.topic.on_lab_node(features.tracing.filter_trace(client)))
-        node_traced.connect(lambda client: features.overview.diagram_changed.send())
+        node_traced.connect(lambda client: feature.narrative.diagram_changed.send())
         await feed.follow_feed(socket, feed.ProxyCommand, node_traced.send_robust)

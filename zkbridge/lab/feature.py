@@ -9,19 +9,24 @@ from zkbridge.bridge import Features
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.ensemble_topic import add_lab_state, list_server_processes
 from zkbridge.lab.faults_topic import LabTopicState
+from zkbridge.lab.narrative.correlator import EventCorrelator
+from zkbridge.lab.narrative.feature import NarrativeFeature
+from zkbridge.lab.narrative.log import EventLog
+from zkbridge.lab.records import ProcessRecord, server_id_of
 from zkbridge.lab.workload.topic import WorkloadView
 from zkbridge.model.observations import ResourceUsage
-from zkbridge.lab.records import ProcessRecord, server_id_of
-from zkbridge.protocol.base import Ms
-from zkbridge.protocol.classroom import Classroom
+from zkbridge.protocol.base import Ms, Sources
+from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
+from zkbridge.protocol.recording import RecordedMarker
 from zkbridge.protocol.scenarios import Scenarios
 from zkbridge.runtime.signals import Phase, Signal
 
 
 class LabFeature:
-    """Register the lab's topics, and pass the lab's state on to the ensemble, events, overview and history features.
+    """Register the lab's topics, and pass the lab's state on to the other features.
 
     Attributes:
+        record_read: Sent with each record of the process log.
         usage_measured: Sent when the resource usage of the lab's processes has been measured.
         scenarios_reported: Sent when the scenario engine publishes a new state.
         classroom_reported: Sent when the classroom process publishes a new state.
@@ -30,10 +35,16 @@ class LabFeature:
     def __init__(self, features: Features, info: LabInfo) -> None:
         self._features = features
         context = features.context
-        narrative = features.narrative
+        applications = features.applications
         ensemble = features.ensemble
-        self._faults = LabTopicState(ensemble.state, narrative.correlator.processes, info)
-        self.workload = WorkloadView(context.tree, narrative.correlator, context.profile.registry)
+        # The classroom has its own page, so the summary leaves it out.
+        self.correlator = EventCorrelator(
+            EventLog(CLASSROOM_PATH), context.started_at, applications.get_ephemerals, applications.names
+        )
+        self._faults = LabTopicState(ensemble.state, self.correlator.processes, info)
+        self.workload = WorkloadView(context.tree, self.correlator, context.profile.registry)
+        self.narrative = NarrativeFeature(features, self.correlator, self._faults, self.workload.owns)
+        self.record_read: Signal[[ProcessRecord, Ms]] = Signal()
         self._scenarios = Scenarios({}, [])
         self._classroom = Classroom()
         self.usage_measured: Signal[[ResourceUsage]] = Signal()
@@ -42,22 +53,22 @@ class LabFeature:
         self._faults_changed: Signal[[]] = Signal()
         self._workload_changed: Signal[[]] = Signal()
 
-        narrative.describe_links = self._faults.describe_links
-        narrative.change_filters.append(self.workload.owns)
-        features.applications.tree_reloaded.connect(self.workload.rescan)
+        applications.tree_reloaded.connect(self.workload.rescan)
         inputs = context.inputs
-        # The workload must process each change early, before the change filter above calls `WorkloadView.owns`.
+        # The workload must process each change early, before the narrative calls `WorkloadView.owns`.
         inputs.changes.connect(lambda changes, now_ms: self.workload.apply_changes(changes), Phase.EARLY)
         inputs.changes.connect(lambda changes, now_ms: self._report_workload())
-        inputs.record.connect(self._on_record)
+        self.record_read.connect(self.narrative.on_record)
+        self.record_read.connect(self._on_record)
         inputs.tick.connect(self._on_tick)
         self.usage_measured.connect(self._faults.set_usage)
         self.scenarios_reported.connect(self._on_scenarios)
         self.classroom_reported.connect(self._on_classroom)
 
         topics = context.topics
-        topics.extend(
-            "ensemble", lambda value, topic, now_ms: add_lab_state(value, narrative.correlator.processes, self._faults)
+        topics.replace(
+            "ensemble",
+            lambda topic, now_ms: add_lab_state(ensemble.state.value(now_ms), self.correlator.processes, self._faults),
         )
         topics.register(
             "lab",
@@ -70,7 +81,7 @@ class LabFeature:
 
     def _on_record(self, record: ProcessRecord, now_ms: Ms) -> None:
         if server_id_of(record.process_id):
-            self._features.ensemble.set_processes(list_server_processes(self._features.narrative.correlator.processes))
+            self._features.ensemble.set_processes(list_server_processes(self.correlator.processes))
         if self._faults.apply_record(record):
             self._faults_changed.send()
             self._features.ensemble.changed.send()
@@ -81,25 +92,29 @@ class LabFeature:
         self._report_workload()
 
     def _report_workload(self) -> None:
-        narrative = self._features.narrative
         for report in self.workload.drain_reports():
-            narrative.correlator.on_workload(report, self._features.overview.diagram.leader, self.workload.worker_count)
-            narrative.events_changed.send()
+            self.correlator.on_workload(report, self.narrative.diagram.main_leader, self.workload.worker_count)
 
     def _on_scenarios(self, scenarios: Scenarios, now_ms: Ms) -> None:
         previous = self._scenarios.current
         run = scenarios.current
         self._scenarios = scenarios
-        overview = self._features.overview
-        overview.summary.on_scenario(run, now_ms)
+        narrative = self.narrative
+        narrative.summary.on_scenario(run, now_ms)
         if run is None:
             return
         if previous is None or (previous.run, previous.state, previous.group) != (run.run, run.state, run.group):
-            overview.diagram.on_scenario(run.group if run.state in ("running", "holding") else "", run.started_at)
-            overview.layout_changed.send()
+            narrative.diagram.on_scenario(run.group if run.state in ("running", "holding") else "", run.started_at)
+            narrative.changed.send()
 
     def _on_classroom(self, classroom: Classroom) -> None:
+        participant = classroom.phones.get(classroom.leader)
+        if participant is not None and classroom.leader != self._classroom.leader:
+            elected_at = participant.since if participant.fired_at is None else participant.fired_at
+            if elected_at >= self._features.context.started_at:
+                text = f"{classroom.leader} leads {CLASSROOM_PATH}"
+                marker = RecordedMarker(elected_at, "leader", text, CLASSROOM_PATH, Sources([CLASSROOM_PATH]))
+                self._features.history.markers.add(marker)
         self._classroom = classroom
-        self._features.history.markers.on_classroom(classroom)
-        if self._features.overview.diagram.on_classroom(classroom):
-            self._features.overview.diagram_changed.send()
+        if self.narrative.diagram.on_classroom(classroom):
+            self.narrative.diagram_changed.send()

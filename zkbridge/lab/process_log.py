@@ -1,4 +1,4 @@
-"""Write and follow the process log, a JSON Lines file to which the processes of a Zooscope instance append records."""
+"""Write and follow the process log, a JSON Lines file to which the processes of a lab append records."""
 
 from __future__ import annotations
 

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
+import time
 
 from zkbridge import ipc
 from zkbridge.lab import rpc
@@ -16,14 +18,17 @@ from zkbridge.lab.links import parse_process_number
 from zkbridge.lab.network import Network, RelayError
 from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.process_log import ProcessLogWriter
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.servers import LabServers
 from zkbridge.lab.variants import CHAIN
 from zkbridge.launcher.run_dir import RunDirectory
-from zkbridge.launcher.supervisor import Program, Supervisor
+from zkbridge.launcher.supervisor import ExitStatus, Program, Supervisor
 from zkbridge.protocol.base import CommandError
 
 # How long to wait for a stopped or killed server to exit before restarting it.
 EXIT_TIMEOUT_SECONDS = 3.0
+
+logger = logging.getLogger(__name__)
 
 
 class LabSupervisor(Supervisor):
@@ -33,7 +38,8 @@ class LabSupervisor(Supervisor):
     """
 
     def __init__(self, run_dir: RunDirectory, records: ProcessLogWriter, network: Network | None = None) -> None:
-        super().__init__(run_dir, records)
+        super().__init__(run_dir)
+        self.records = records
         self.endpoint = str(run_dir.sockets / "supervisor.sock")
         self.network = network
         self.nodes: NodeFactory | None = None
@@ -59,8 +65,20 @@ class LabSupervisor(Supervisor):
         request = await ipc.receive(reader, rpc.request_decoder)
         await rpc.respond(writer, request, self._commands.execute, "supervisor")
 
-    def process_exited(self, name: str) -> None:
-        self.faults.on_exited(name)
+    def write(self, record: ProcessRecord) -> None:
+        """Append a record to the process log. Errors are only logged, so that a full disk does not block actions."""
+        try:
+            self.records.write(record)
+        except OSError as error:
+            logger.warning("%s of %s could not be recorded: %s", record.kind, record.process_id, error)
+
+    def process_started(self, program: Program, pid: int) -> None:
+        self.write(ProcessRecord(time.time() * 1000, program.name, "spawned", pid, group=program.group))
+
+    def process_exited(self, status: ExitStatus, pid: int) -> None:
+        self.write(ProcessRecord(time.time() * 1000, status.name, "exited", pid, status.code, status.signal))
+        if not self._stopping:
+            self.faults.on_exited(status.name)
 
     async def add_nodes(self, count: int, variant: str = CHAIN.name) -> list[str]:
         """Start ``count`` more nodes and return the names of those that started.

@@ -1,4 +1,4 @@
-"""A process supervisor that starts, restarts and stops child processes, and records their exits.
+"""A process supervisor that starts, restarts and stops child processes.
 
 The supervisor runs in its own process, so the bridge and the web process can be restarted without affecting the lab's
 servers and nodes.
@@ -12,15 +12,12 @@ import logging
 import os
 import signal
 import subprocess
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Literal
 
 import msgspec
 
-from zkbridge.lab.process_log import ProcessLogWriter
-from zkbridge.lab.records import ProcessRecord
 from zkbridge.launcher.run_dir import RunDirectory, signal_processes
 from zkbridge.protocol.base import CommandError
 
@@ -75,9 +72,8 @@ class Supervisor:
     Call `start` from the main thread before launching any process. Call `stop` to shut down all processes.
     """
 
-    def __init__(self, run_dir: RunDirectory, records: ProcessLogWriter) -> None:
+    def __init__(self, run_dir: RunDirectory) -> None:
         self.run_dir = run_dir
-        self.records = records
         self.on_exit: Callable[[Program, ExitStatus], None] = lambda program, exit_status: None
         # All programs by name, including those that have exited.
         self._programs: dict[str, Program] = {}
@@ -112,9 +108,7 @@ class Supervisor:
         self._programs[program.name] = program
         self._running[program.name] = process
         self._exit_futures[program.name] = asyncio.get_running_loop().create_future()
-        self.write(
-            ProcessRecord(at=_now_ms(), process_id=program.name, kind="spawned", pid=process.pid, group=program.group)
-        )
+        self.process_started(program, process.pid)
 
     async def wait_for_exit(self, name: str) -> ExitStatus:
         """Wait until the most recent process with this name has exited."""
@@ -127,13 +121,6 @@ class Supervisor:
         """Return the names of the programs of a kind. For nodes, only running ones are included."""
         programs = self._running if kind == "node" else self._programs
         return [name for name in programs if self._programs[name].kind == kind]
-
-    def write(self, record: ProcessRecord) -> None:
-        """Append a record to the process log. Errors are only logged, so that a full disk does not block actions."""
-        try:
-            self.records.write(record)
-        except OSError as error:
-            logger.warning("%s of %s could not be recorded: %s", record.kind, record.process_id, error)
 
     def signal(self, name: str, signal_number: signal.Signals) -> int:
         """Send a signal to a running process and return its pid.
@@ -197,16 +184,10 @@ class Supervisor:
     def _handle_exit(self, program: Program, pid: int, code: int) -> None:
         name = program.name
         exit_status = ExitStatus(name, code=code) if code >= 0 else ExitStatus(name, signal=-code)
-        self.write(
-            ProcessRecord(
-                at=_now_ms(), process_id=name, kind="exited", pid=pid, code=exit_status.code, signal=exit_status.signal
-            )
-        )
         self._exit_futures[name].set_result(exit_status)
-        if not self._stopping:
-            self.process_exited(name)
-            if program.respawn:
-                asyncio.get_running_loop().call_later(RESPAWN_DELAY_SECONDS, self._respawn, program)
+        self.process_exited(exit_status, pid)
+        if program.respawn and not self._stopping:
+            asyncio.get_running_loop().call_later(RESPAWN_DELAY_SECONDS, self._respawn, program)
         self.on_exit(program, exit_status)
 
     def _respawn(self, program: Program) -> None:
@@ -217,9 +198,8 @@ class Supervisor:
         except CommandError:
             asyncio.get_running_loop().call_later(RESPAWN_DELAY_SECONDS, self._respawn, program)
 
-    def process_exited(self, name: str) -> None:
-        """Hook for subclasses that is called when a process exits. It is not called during shutdown."""
+    def process_started(self, program: Program, pid: int) -> None:
+        """Hook for subclasses."""
 
-
-def _now_ms() -> float:
-    return time.time() * 1000
+    def process_exited(self, status: ExitStatus, pid: int) -> None:
+        """Hook for subclasses."""

@@ -1,9 +1,4 @@
-"""The topics that browsers subscribe to in order to show the Overview page.
+"""The topics that show groups, which are sets of clients that coordinate through ZooKeeper.
 
-A group is a set of clients that coordinate through ZooKeeper, such as the candidates in a leader election.
-
-- `summary` describes recent events in sentences, and `timeline` arranges them on a time axis.
-- `groups_topic` lists the groups, and `diagram_topic` shows the members of one group.
-- `leader_history` records who led each group and when, and `failover` measures how long a change of leader took.
-- `previous_runs` adds what the bridge process observed before it was restarted.
+`groups_topic` lists the groups. `diagram` shows the members of one group, at the positions that `slots` assigns.
 """

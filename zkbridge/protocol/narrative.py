@@ -16,9 +16,9 @@ class Part(Message, frozen=True):
     """A piece of a summary sentence: plain text, a reference, or the number of a `Mark` (kind ``numeral``)."""
 
     text: str
-    kind: Literal["text", "node", "server", "system", "znode", "numeral"] = "text"
+    kind: Literal["text", "node", "server", "znode", "numeral"] = "text"
     ref: str = ""
-    """What the part refers to: the ID of a node or server, or the path of an application (``system``) or znode."""
+    """What the part refers to: the ID of a node or server, or the path of a znode."""
 
 
 class Mark(Message, frozen=True):
@@ -57,8 +57,7 @@ class SummaryEntry(Message, frozen=True):
 class Summary(Message, frozen=True):
     """The last 50 entries. ``order`` lists their IDs, oldest first.
 
-    The last ID in ``order`` is the headline, which is not always the newest entry. A lost quorum or an application
-    without a leader takes priority. Otherwise, the headline is the most severe of the latest concurrent entries.
+    The last ID in ``order`` is the headline, which is not always the newest entry. A lost quorum takes priority.
     """
 
     entries: dict[str, SummaryEntry]

@@ -1,19 +1,14 @@
-"""Helpers for command handlers: parse parameters, validate paths, and record requests."""
+"""Helpers for command handlers: parse parameters and validate paths."""
 
 from __future__ import annotations
 
-import logging
-from collections.abc import Callable
 from typing import Any
 
 import msgspec
 
-from zkbridge.lab.records import ProcessRecord
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.calls import ParamsT
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path, check_path
-
-logger = logging.getLogger(__name__)
 
 
 def parse_params(params: dict[str, Any], params_type: type[ParamsT]) -> ParamsT:
@@ -38,17 +33,3 @@ def validate_path(path: Path, *, sequential: bool = False, new: bool = False) ->
         check(path + sequence_suffix)
     except InvalidTopicError as error:
         raise CommandError("bad-path", error.problem.message, error.problem.hint or "Paths look like /a/b.") from None
-
-
-def record_request(write_record: Callable[[ProcessRecord], None], record: ProcessRecord) -> None:
-    """Record a user's request in the process log before the request is carried out.
-
-    If the record cannot be written, raise `CommandError`, which aborts the request.
-    """
-    try:
-        write_record(record)
-    except OSError as error:
-        raise CommandError(
-            "failed", f"This action cannot be recorded, so nothing was done: {error.strerror}."
-        ) from error
-    logger.info("%s %s by %s", record.action, record.process_id, record.actor)

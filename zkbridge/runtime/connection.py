@@ -10,7 +10,6 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.lab.records import ProcessRecord
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.connect_string import ConnectString
@@ -183,10 +182,6 @@ class Connection:
     def read_ensemble(self) -> Ensemble:
         """Return the state of the servers as the UI shows it."""
         return self._context.topics.read("ensemble", Ensemble, self.clock())
-
-    def write_record(self, record: ProcessRecord) -> None:
-        """Report a user's request before it is executed. Subclasses that store the record may raise `OSError`."""
-        self._inputs.record.send_robust(record, self.clock())
 
     def report_probe_session(self) -> None:
         self._inputs.probe_session.send_robust(self.clock())

@@ -24,15 +24,13 @@ class ClusterProfile:
 
     Attributes:
         is_managed: Zooscope started the cluster's processes, and can restart them.
-        is_detailed: Events describe individual znodes instead of applications. In addition, every update of a recorded
-            topic is kept for time travel.
+        is_detailed: Time travel keeps every update of a recorded topic, and records the lab's topics too.
         is_data_directory: The tree and the history are read from the files in a ZooKeeper data directory, so nothing
             is recorded.
         tick_ms: The servers' tickTime, or 0 if it is not known.
         election: The path of the election that the diagram shows as its main group. If this is None, the main group is
             chosen from the detected groups. A group is an election, a lock or a similar set of member znodes.
         registry: The path of the service registry that belongs to ``election``.
-        separate_group: The path of a group that has its own page, and is therefore left out of the summary.
     """
 
     is_managed: bool = False
@@ -41,7 +39,6 @@ class ClusterProfile:
     tick_ms: int = 0
     election: Path | None = None
     registry: Path = ""
-    separate_group: Path = ""
 
 
 @dataclass

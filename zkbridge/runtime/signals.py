@@ -8,7 +8,6 @@ from enum import IntEnum
 from operator import itemgetter
 from typing import Generic, ParamSpec
 
-from zkbridge.lab.records import ProcessRecord
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import (
     CertificateValidity,
@@ -107,7 +106,5 @@ class Inputs:
         self.watches: Signal[[ListedWatches]] = Signal()
         # The cumulative load that Zooscope has put on the ensemble by mirroring the tree.
         self.overhead: Signal[[MirrorOverhead, Ms]] = Signal()
-        # A process log record. It either describes a process or announces an action that a user has requested.
-        self.record: Signal[[ProcessRecord, Ms]] = Signal()
         # Sent a few times per second.
         self.tick: Signal[[Ms]] = Signal()

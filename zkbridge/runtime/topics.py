@@ -9,6 +9,7 @@ from typing import Any, Protocol, TypeVar
 from zkbridge.protocol.base import Message, Ms, Path
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.protocol.lab import Lab
+from zkbridge.protocol.narrative import Summary, Timeline
 from zkbridge.protocol.scenarios import Scenarios
 from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.workload import Workload
@@ -19,6 +20,8 @@ MessageT = TypeVar("MessageT", bound=Message)
 # Only the demo lab registers these topics, but clients can subscribe to them on any cluster. A cluster without a lab
 # serves these empty values.
 PLACEHOLDERS: dict[str, Message] = {
+    "summary": Summary({}, []),
+    "timeline": Timeline([], {}, {}, 0),
     "lab": Lab({}, {}, {}),
     "workload": Workload(""),
     "scenario": Scenarios({}, []),
@@ -84,17 +87,13 @@ class TopicRegistry:
             signal.connect(lambda *args: self.changed.send())
         self._dependencies.update(depends_on)
 
-    def extend(
-        self, name: str, extend: Callable[[Any, Topic, Ms], Message], *, depends_on: Sequence[Signal[Any]] = ()
+    def replace(
+        self, name: str, compute: Callable[[Topic, Ms], Message], *, depends_on: Sequence[Signal[Any]] = ()
     ) -> None:
-        """Pass each value of a registered topic through ``extend``, so that an extension can add what it knows."""
-        base = self._declarations.pop(name)
+        """Let an extension compute a registered topic. ``depends_on`` adds to the topic's dependencies."""
+        old = self._declarations.pop(name)
         self.register(
-            name,
-            lambda topic, now: extend(base.compute(topic, now), topic, now),
-            depends_on=[*base.depends_on, *depends_on],
-            version=base.version,
-            reveals=base.reveals,
+            name, compute, depends_on=[*old.depends_on, *depends_on], version=old.version, reveals=old.reveals
         )
 
     def value(self, topic: Topic, now: Ms) -> Message:

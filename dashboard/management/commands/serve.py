@@ -6,7 +6,6 @@ from django.core.management.base import CommandParser
 
 from dashboard.management import start
 from dashboard.management.start import SiteCommand, SiteFactory
-from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.launcher.serve import Serve
 from zkbridge.launcher.supervisor import Supervisor
 
@@ -32,6 +31,4 @@ class Command(SiteCommand):
 
     def prepare(self, **arguments: Any) -> SiteFactory:
         clusters = start.select_clusters(**arguments)
-        return lambda run, address, terminal: Serve(
-            Supervisor(run, ProcessLogWriter(run.path / "records.jsonl")), address, clusters, terminal
-        )
+        return lambda run, address, terminal: Serve(Supervisor(run), address, clusters, terminal)

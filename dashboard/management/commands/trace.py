@@ -7,7 +7,6 @@ from django.core.management.base import CommandParser
 from dashboard.management import start
 from dashboard.management.commands import serve
 from dashboard.management.start import SiteFactory
-from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.launcher.serve import Trace
 from zkbridge.launcher.supervisor import Supervisor
 from zkbridge.protocol.clusters import ConfigError
@@ -34,7 +33,7 @@ class Command(serve.Command):
         if len(clusters) > 1:
             raise ConfigError("Client tracing supports only one cluster. Select it with --zookeeper.")
         return lambda run, address, terminal: Trace(
-            Supervisor(run, ProcessLogWriter(run.path / "records.jsonl")),
+            Supervisor(run),
             address,
             clusters,
             terminal,

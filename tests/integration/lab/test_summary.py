@@ -40,7 +40,7 @@ class ObservedCluster:
         context = Context("demo", clock(), harness.tree, harness.log, lab_info.to_profile())
         self.inputs = context.inputs
         self.topics = context.topics
-        LabFeature(Features(context), lab_info)
+        self.lab = LabFeature(Features(context), lab_info)
         self._reader = ProcessLogReader(nodes.records)
         self._writer = ProcessLogWriter(nodes.records)
         self._exited: set[str] = set()
@@ -57,7 +57,7 @@ class ObservedCluster:
 
     def read_records(self) -> None:
         for record in self._reader.read_new():
-            self.inputs.record.send(record, clock())
+            self.lab.record_read.send(record, clock())
 
     async def run(self) -> None:
         while True:

@@ -254,6 +254,6 @@ def apply_step(cluster: SimulatedCluster, step: str, node_id: str, number: int) 
         case "stale" | "live":
             cluster.inputs.session.send(SessionStatus(step, cluster.now, number), cluster.now)  # type: ignore[arg-type]
         case "dismiss":
-            cluster.features.overview.dismiss(node_id)
+            cluster.lab.narrative.dismiss(node_id)
         case _:
             cluster.advance(number * 700)

@@ -85,9 +85,9 @@ def test_killed_node_is_unresponsive_then_dead_then_dismissed() -> None:
     dead = cluster.diagram.nodes["node-1"]
     assert (dead.state, dead.znode, dead.detection_ms, dead.slot) == ("dead", "/election/c_0000000000", 4200.0, 0)
     assert dead.actions == ["start", "dismiss"]
-    assert cluster.features.overview.dismiss("node-1")
+    assert cluster.lab.narrative.dismiss("node-1")
     assert "node-1" not in cluster.diagram.nodes
-    assert not cluster.features.overview.dismiss("node-1")
+    assert not cluster.lab.narrative.dismiss("node-1")
     assert cluster.diagram.nodes["node-2"].slot == 1
     cluster.start_node("node-4")
     assert cluster.diagram.nodes["node-4"].slot == 0
@@ -429,7 +429,7 @@ def test_slots_never_move(steps: list[tuple[str, int]]) -> None:
             cluster.expire(name)
             alive.discard(name)
         elif step == "dismiss" and name in slots and name not in alive:
-            cluster.features.overview.dismiss(name)
+            cluster.lab.narrative.dismiss(name)
         elif step == "wait":
             cluster.advance(300)
         diagram = cluster.diagram

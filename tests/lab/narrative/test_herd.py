@@ -46,7 +46,7 @@ def test_herd_is_separate_from_the_main_election() -> None:
     nodes = herd_diagram(cluster).nodes
     assert [node.watches for node in nodes.values()] == [[], ["node-4"], ["node-4"]]
     assert [node.position for node in nodes.values()] == [1, 2, 3] and all(node.lab for node in nodes.values())
-    assert [cluster.features.overview.get_group_of(node_id) for node_id in ("node-1", "node-5", "node-9")] == [
+    assert [cluster.lab.narrative.diagram.get_group_of(node_id) for node_id in ("node-1", "node-5", "node-9")] == [
         "/election",
         HERD,
         "/election",

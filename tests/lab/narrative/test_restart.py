@@ -152,11 +152,11 @@ def test_history_supplies_the_expiry_time_of_a_dead_node() -> None:
     # The expiry time is not known yet.
     assert (unresponsive_span.start, unresponsive_span.end) == (START_MS - 40_000, START_MS - 40_000)
     assert (node.state, node.ended_at, node.detection_ms) == ("dead", START_MS - 40_000, None)
-    [path] = cluster.features.narrative.correlator.undated_deletions
-    cluster.features.narrative.date_deletion(path, START_MS - 36_010, "0x7")
+    [path] = cluster.lab.correlator.undated_deletions
+    cluster.lab.narrative.date_deletion(path, START_MS - 36_010, "0x7")
     unresponsive_span = get_span(cluster, "node-1", "unresponsive")
     node = cluster.diagram.nodes["node-1"]
     assert (unresponsive_span.start, unresponsive_span.end) == (START_MS - 40_000, START_MS - 36_010)
     assert (node.znode, node.number, node.detection_ms) == ("/election/c_0000000001", 1, 3990)
-    assert not cluster.features.narrative.correlator.undated_deletions
+    assert not cluster.lab.correlator.undated_deletions
     assert len(cluster.summary) == 1

@@ -1,8 +1,7 @@
-"""Turn observations of the cluster into an event log, in which events are linked to their causes.
+"""Narrate what happens in the lab, where the cause of most events is known.
 
-- `types` defines the events, `correlator` creates them, and `log` stores them.
-- `descriptions` and `sentence` render events as text.
+- `types` defines the events, `correlator` creates them and links them to their causes, and `log` stores them.
 - `process` tracks the state of each process.
-- `member_slots` assigns positions in the diagram.
-- `detection` determines whether an application's leader crashed or resigned.
+- `descriptions` and `sentence` render events as text.
+- `summary`, `timeline` and `diagram` build the topics, and `feature` connects everything to the bridge.
 """

@@ -22,28 +22,23 @@ from typing import Any, NamedTuple, TypeVar
 
 import msgspec
 
-from zkbridge.applications.detector import MAX_MEMBERS
 from zkbridge.applications.names import ClientNames, find_changed_members, put_bounded
 from zkbridge.lab.narrative import types as ev
-from zkbridge.lab.narrative.detection import LeadershipLoss, LossTracker
 from zkbridge.lab.narrative.log import EventKey, EventLog, iter_causes, link_cause
 from zkbridge.lab.narrative.process import Process
 from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.records import TIME_LIMIT, ProcessRecord, is_node
 from zkbridge.model.members import MembershipChange
-from zkbridge.model.observations import Probe, format_hex
+from zkbridge.model.observations import Probe
 from zkbridge.model.znode import name_of, parent_of
-from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.ensemble import SERVING_ROLES, Quorum, Role
-from zkbridge.protocol.groups import Group, Member
+from zkbridge.protocol.groups import Group
 from zkbridge.protocol.sessions import SessionEndCause
 from zkbridge.protocol.znodes import Change, get_sequence_number
 
 # If a session ends within this time of its process's exit, the process probably closed the session itself.
 CLEAN_CLOSE_WINDOW_MS = 500
-
-# A member that rejoins within this time is not reported as having left.
-IMMEDIATE_REJOIN_MS = 2_000
 
 # If a node acts within this time of receiving a watch event or joining a group, that is taken to be the action's cause.
 _REACTION_WINDOW_MS = 2_000
@@ -56,14 +51,6 @@ _EXPIRY_REQUEST_WINDOW_MS = 30_000
 
 # If a majority of the servers respond but have no leader for longer than this, the quorum is considered lost.
 _MAX_ELECTION_MS = 5_000
-
-# A member that rejoins within this time is treated as having restarted.
-_MAX_RESTART_MS = 60_000
-
-# If a group has no leader for at least this long, the next election is reported separately from the loss of the leader.
-_LONG_VACANCY_MS = 60_000
-
-_MAX_USER_NAME_LENGTH = 40
 
 # The maximum size of each lookup table. Entries for live sessions and znodes are kept even if that exceeds the limit.
 _MAX_CACHE_ENTRIES = 5_000
@@ -107,8 +94,6 @@ class EventCorrelator:
     Args:
         started_at: When the bridge started. Records from before this time are being replayed from a previous run.
         get_ephemerals: Returns the ephemerals that a session owns now.
-        find_application: Returns the path of the application that contains a znode, or ''. If this argument is None,
-            events describe individual znodes instead of applications.
     """
 
     def __init__(
@@ -117,13 +102,10 @@ class EventCorrelator:
         started_at: Ms,
         get_ephemerals: Callable[[Hex], Collection[Path]],
         names: ClientNames,
-        find_application: Callable[[Path], Path] | None = None,
     ) -> None:
         self.log = log
         self.started_at = started_at
         self.get_ephemerals = get_ephemerals
-        self.is_detailed = find_application is None
-        self._find_application = find_application or (lambda path: "")
         # The lab's nodes and servers, by ID.
         self.processes: dict[str, Process] = {}
         self.groups: dict[Path, Group] = {}
@@ -149,9 +131,6 @@ class EventCorrelator:
         self._group_leaders: dict[Path, _LoggedLeader] = {}
         # For each group, the event that started the current leader's term or the current period without a leader.
         self._leadership_events: dict[Path, Event] = {}
-        self.losses = LossTracker(get_ephemerals)
-        # For each group without a leader, how the previous leader's term ended.
-        self._vacancies: dict[Path, LeadershipLoss] = {}
         self._is_restart_logged = False
         self._nodes_by_session: dict[Hex, str] = {}
         # The session that owns or last owned each ephemeral.
@@ -162,8 +141,6 @@ class EventCorrelator:
         self._registry_entries: dict[Path, str] = {}
         # Maps each fencing token to the node that last used it to write to the lab's storage service.
         self._token_holders: dict[Hex, str] = {}
-        # For each session, the zxid of the latest deletion of one of its znodes for which no event was logged.
-        self._unlogged_deletion_zxids: dict[Hex, Hex] = {}
         # Servers that have been observed serving clients.
         self._known_servers: set[str] = set()
         # Servers that were down and have not served clients again yet.
@@ -196,17 +173,10 @@ class EventCorrelator:
         event = self._leadership_events.get(group)
         return event.at if isinstance(event, ev.LeaderElected) and not event.is_inferred else None
 
-    def name_of_subject(self, subject: str) -> str:
-        """Return the name of a node or client, or '' if it is unknown."""
-        return subject if is_node(subject) else self.names.get(subject)
-
-    def name_of_session(self, session: int) -> str:
-        """Return the name of the client that owns a session, or '' if it is unknown."""
-        return self.name_of_subject(self.subject_of(format_hex(session)))
-
     def display_name(self, subject: str) -> str:
         """Return the subject's name, falling back to its session ID."""
-        return self.name_of_subject(subject) or (f"session {subject}" if subject else "an unknown session")
+        name = subject if is_node(subject) else self.names.get(subject)
+        return name or (f"session {subject}" if subject else "an unknown session")
 
     def has_single_leader(self, group: Path) -> bool:
         """Return whether the group should have exactly one leader. Shared locks and memberships have none."""
@@ -214,11 +184,6 @@ class EventCorrelator:
         if group_state is None or any(member.shares for member in group_state.members):
             return False
         return group_state.kind == "election" or (group_state.kind == "lock" and group_state.line)
-
-    def get_application(self, group: Path) -> Group | None:
-        """Return the group if it is a recognized application, otherwise None. In the lab, always return None."""
-        group_state = self.groups.get(group)
-        return None if self.is_detailed or group_state is None or not group_state.kind else group_state
 
     def _is_recognized_member(self, path: Path) -> bool:
         """Return whether the znode is a member of a group that was recognized as a known application or recipe."""
@@ -253,23 +218,17 @@ class EventCorrelator:
                 self._add(ev.GroupRemoved, at, group=path)
             elif new is not None:
                 self._update_leader(new, old, at, is_initial)
-                if old is not None and new.stable_names and max(len(new.members), len(old.members)) < MAX_MEMBERS:
-                    # The arguments are swapped on purpose, to find the old members that have left or changed.
-                    departed = find_changed_members(new, old)
-                    self._log_absent_members(new, departed, at)
 
     def _update_groups(self, groups: Mapping[Path, Group | None], previous_groups: Mapping[Path, Group | None]) -> None:
-        """Store the groups, and index their members and names."""
+        """Store the groups, and index their members."""
         for path, group in groups.items():
             if group is None:
                 self.groups.pop(path, None)
                 self._group_leaders.pop(path, None)
                 self._leadership_events.pop(path, None)
-                self._vacancies.pop(path, None)
                 continue
             self.groups[path] = group
-            changed_members = find_changed_members(previous_groups[path], group)
-            for member in changed_members:
+            for member in find_changed_members(previous_groups[path], group):
                 self._remember(self._groups_by_member, member.path, path)
                 self._remember(self._owners, member.path, member.session)
 
@@ -286,14 +245,11 @@ class EventCorrelator:
         kind = change.kind
         if change.owner and kind in ("created", "deleted"):
             self._remember(self._owners, path, change.owner)
-        is_internal = self._is_application_internal(change, previous_groups)
         if kind == "deleted" and change.owner:
-            self._log_ephemeral_deletion(change, deletion_counts.pop(change.owner, 0), is_internal=is_internal)
-        elif is_internal:
-            return
+            self._log_ephemeral_deletion(change, deletion_counts.pop(change.owner, 0))
         elif kind == "created" and change.owner and self._is_recognized_member(path):
             cause = ("session", change.owner) if is_node(self.subject_of(change.owner)) else None
-            self._detect_restart(self._log_from_change(ev.MemberJoined, change, cause, ("joined", path)))
+            self._log_from_change(ev.MemberJoined, change, cause, ("joined", path))
         elif change.inferred or path in previous_groups:
             return
         elif kind == "created":
@@ -305,29 +261,11 @@ class EventCorrelator:
                 _ZNODE_EVENTS[kind], change, key=(kind, path) if kind == "deleted" else None, count=change.writes
             )
 
-    def _is_application_internal(self, change: Change, previous_groups: Mapping[Path, Group | None]) -> bool:
-        """Return whether a change is an application's internal activity, rather than a member joining or leaving."""
-        path = change.path
-        kind = change.kind
-        group_state = self.get_application(self._groups_by_member.get(path, ""))
-        if group_state is None:
-            parent = parent_of(path)
-            return bool(self._find_application(path)) or (parent != "/" and self.get_application(parent) is not None)
-        if kind not in ("created", "deleted"):
-            return True
-        if group_state.line:
-            return False
-        # Two cases are not a join or a departure. If the session has another znode in the group, its membership does
-        # not change. If the new znode is the leader znode, the change is reported as an election instead.
-        old = previous_groups.get(group_state.path, group_state) if kind == "created" else group_state
-        is_leader = kind == "created" and (path, change.owner) == (group_state.leader, group_state.leader_session)
-        return is_leader or (old is not None and any(member.session == change.owner for member in old.members))
-
-    def _log_ephemeral_deletion(self, change: Change, deletion_count: int, *, is_internal: bool) -> None:
+    def _log_ephemeral_deletion(self, change: Change, deletion_count: int) -> None:
         """Log the deletion of an ephemeral, and the end of its session if the deletion implies that.
 
         ``deletion_count`` is the number of ephemerals that the session lost in this batch, or 0 if they were already
-        counted. If ``is_internal`` is true, the deletion itself is not logged, but the end of the session still is.
+        counted.
         """
         session = change.owner
         subject = self.subject_of(change.owner)
@@ -346,9 +284,7 @@ class EventCorrelator:
             and change.zxid
             and event.zxid == change.zxid
         ]
-        has_unlogged_deletion = bool(change.zxid) and self._unlogged_deletion_zxids.get(session) == change.zxid
-        total_deletion_count = deletion_count + len(earlier_deletions) + int(has_unlogged_deletion)
-        is_bulk_deletion = total_deletion_count > 1 and not change.inferred
+        is_bulk_deletion = deletion_count + len(earlier_deletions) > 1 and not change.inferred
         suggests_session_end = is_bulk_deletion or fault is not None or request is not None
         if deletion_count and not self.get_ephemerals(session) and suggests_session_end:
             session_end = self._log_from_change(
@@ -362,44 +298,15 @@ class EventCorrelator:
             self.log.register(session_end, ("zombie", subject))
             for event in earlier_deletions:
                 link_cause(event, session_end)
-        if is_internal:
-            self._remember(self._unlogged_deletion_zxids, session, change.zxid)
-            return
         cause: EventKey | None = None
         if self.log.get(("session_ended", session)) is not None:
             cause = ("session_ended", session)
         elif path in self._registry_entries:
             cause = ("left", path)
         deletion = self._log_from_change(ev.EphemeralDeleted, change, cause, key=("deleted", path))
-        self.log.register(deletion, ("left", session))
-        self.log.register(deletion, self._member_key(deletion))
         if deletion.cause is None and self.get_ephemerals(session):
             # The next batch may delete the remaining ephemerals, which would reveal that the session has ended.
             deletion.awaits_cause = True
-
-    def _member_key(self, event: Event) -> EventKey:
-        """Return a key that identifies a member across sessions.
-
-        The second item of the key is '' unless the group's members keep their names across restarts.
-        """
-        group = self.groups.get(event.group)
-        if group is None or not group.stable_names:
-            return ("member", "")
-        return ("member", f"{event.group} {stable_name(self.name_of_subject(event.subject))}")
-
-    def _detect_restart(self, joined: ev.MemberJoined) -> None:
-        """If the member that joined had left shortly before, mark the two events as a single restart."""
-        key = self._member_key(joined)
-        deletion = self.log.get(key) if key[1] else None
-        if (
-            not isinstance(deletion, ev.EphemeralDeleted)
-            or deletion.is_inferred
-            or joined.is_inferred
-            or joined.at - deletion.at > _MAX_RESTART_MS
-        ):
-            return
-        joined.absence_ms = joined.at - deletion.at
-        deletion.was_replaced = joined.absence_ms < IMMEDIATE_REJOIN_MS
 
     def _update_leader(self, new: Group, old: Group | None, now: Ms, is_initial: bool) -> None:
         """Log a change of the group's leader.
@@ -422,68 +329,20 @@ class EventCorrelator:
         if subject and subject == logged.subject and not new.line:
             return  # The same client still leads, and has only recreated its member znode, as Patroni does.
         cause: EventKey | None = None
-        vacancy_ms = None
         if is_initial:
             pass
         elif old is not None and old.leader:
             cause = ("deleted", old.leader)
-            end_key = ("session_ended", old.leader_session)
-            has_ended = self.log.get(end_key) is not None
-            if self.get_application(group) and any(member.session == old.leader_session for member in new.members):
-                # The previous leader is still a member. If the group is leaderless, its session may be about to end.
-                cause = None if path or has_ended else end_key
-            elif self.get_application(group) and has_ended:
-                cause = end_key
-        elif path:
-            vacancy = self.log.get(("vacant", group)) if self.get_application(group) else None
-            if vacancy is not None and vacancy.subject and now - vacancy.at < _LONG_VACANCY_MS:
-                cause = ("vacant", group)
-            elif vacancy is not None and vacancy.subject:
-                vacancy_ms = now - vacancy.at
-            elif new.line:
-                cause = ("joined", path)
-        # Give the event the same time as its cause if the cause is recent. A vacancy is an exception, because it began
-        # before the election.
-        cause_event = self.log.get(cause) if cause is not None and cause[0] != "vacant" else None
+        elif path and new.line:
+            cause = ("joined", path)
+        # Give the event the same time as its cause if the cause is recent.
+        cause_event = self.log.get(cause) if cause is not None else None
         at = cause_event.at if cause_event is not None and now - cause_event.at < _REACTION_WINDOW_MS else now
-        previous = self.subject_of(old.leader_session) if old is not None and old.leader else ""
-        if old is not None and old.leader_session and logged.path and self.disconnection is None:
-            if self._find_expiry_request(old.leader_session, at) is not None:
-                self.losses.record_closure(old.leader_session, "released")
-            self._vacancies[group] = self.losses.record_loss(old.leader_session, at)
         if path:
-            elected = ev.LeaderElected(
-                at, subject, path, group, is_inferred=is_initial, previous_leader=previous, vacancy_ms=vacancy_ms
-            )
-            elected.previous_loss = self._vacancies.pop(group, None)
+            elected = ev.LeaderElected(at, subject, path, group, is_inferred=is_initial)
             self._leadership_events[group] = self.log.add(elected, cause, ("elected", path))
         else:
-            loss = ev.LeaderLost(at, previous, group=group, is_inferred=is_initial)
-            self._leadership_events[group] = self.log.add(loss, cause, ("vacant", group))
-
-    def _log_absent_members(self, group: Group, departed: Sequence[Member], now: Ms) -> None:
-        """Log departed members as absent, unless their name or their session is still present in the group."""
-        if not departed:
-            return
-        present_names = {stable_name(member.label) for member in group.members}
-        sessions = {member.session for member in group.members if member.label}
-        for member in departed:
-            if member.label and stable_name(member.label) not in present_names and member.session not in sessions:
-                deletion = self.log.get(("deleted", member.path))
-                was_observed = (
-                    deletion is not None and not deletion.is_inferred and now - deletion.at < _REACTION_WINDOW_MS
-                )
-                at = deletion.at if deletion is not None and was_observed else now
-                sources = Sources.of([member.path]) | self.names.sources(member.session)
-                self._add(
-                    ev.MemberAbsent,
-                    at,
-                    path=member.path,
-                    group=group.path,
-                    name=member.label,
-                    sources=sources,
-                    is_inferred=not was_observed,
-                )
+            self._leadership_events[group] = self.log.add(ev.LeaderLost(at, group=group, is_inferred=is_initial), cause)
 
     # Process records
 
@@ -892,8 +751,6 @@ class EventCorrelator:
             ):
                 recovery.is_unconfirmed = True
                 recovery.cause.is_unconfirmed = True
-            if self._epoch and epoch != self._epoch:
-                self.losses.record_timer_reset(now)
             self._epoch = epoch
 
     def on_reconfiguration(self, change: MembershipChange, at: Ms) -> None:
@@ -914,7 +771,6 @@ class EventCorrelator:
     # The bridge's own connection
 
     def on_disconnected(self, at: Ms) -> None:
-        self._vacancies.clear()
         if self.disconnection is None:
             self.disconnection = self._add(ev.BridgeDisconnected, at, "zooscope", key=("gap", ""))
 
@@ -928,7 +784,6 @@ class EventCorrelator:
         if self.disconnection is not None or (is_initial and self.previous_bridge_exit is not None):
             self._reconnection = self._add(ev.BridgeReconnected, at, "zooscope", cause=("gap", ""), count=0)
             self.disconnection = None
-            self.losses.record_timer_reset(at)  # The ensemble may have restarted during the gap.
 
     def _log_missed_departures(self, present_members: Collection[str], bridge_exited_at: Ms) -> None:
         """Log the nodes whose candidate znodes were deleted while no bridge was running."""
@@ -1038,18 +893,13 @@ def session_end_cause(session_end: Event) -> SessionEndCause:
     """Return why a session ended, or '' if that is unknown."""
     cause = session_end.cause
     if cause is None:
-        return session_end.reported_cause if isinstance(session_end, ev.SessionEnded) else ""
+        return ""
     if isinstance(cause, ev.ExpiryRequested):
         return "ended"
     is_clean_stop = session_end.ms_since_cause < CLEAN_CLOSE_WINDOW_MS and any(
         isinstance(event, ev.ProcessStopping) for event in iter_causes(cause)
     )
     return "closed" if isinstance(cause, ev.ProcessStopping) or is_clean_stop else "expired"
-
-
-def stable_name(name: str) -> str:
-    """Strip the host from a member name such as 'broker 1 (10.0.0.7)', because the host can change on restart."""
-    return name.partition(" (")[0]
 
 
 def _create_mode(change: Change) -> ev.CreateMode:

@@ -11,16 +11,16 @@ from typing import ClassVar, NamedTuple
 
 from zkbridge.applications.detector import has_role
 from zkbridge.lab.narrative import types as ev
-from zkbridge.lab.narrative.correlator import IMMEDIATE_REJOIN_MS, EventCorrelator, session_end_cause
+from zkbridge.lab.narrative.correlator import EventCorrelator, session_end_cause
 from zkbridge.lab.narrative.sentence import Sentence, format_plain
 from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.records import format_slowdown, is_node
 from zkbridge.model.dynamic_config import format_quorum_change
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.quorum import ENSEMBLE
-from zkbridge.model.text import format_count, format_duration, format_list, format_timeout, sanitize_name
-from zkbridge.protocol.base import Path, Sources
-from zkbridge.protocol.groups import FailoverTiming, Group
+from zkbridge.model.text import format_count, format_duration, format_list, sanitize_name
+from zkbridge.protocol.base import Sources
+from zkbridge.protocol.groups import Group
 from zkbridge.protocol.narrative import Part, TimelineEventKind
 
 
@@ -72,8 +72,7 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
     ev.JoinReported: EventTemplate("other", "{who} joined as {znode}"),
     ev.EphemeralDeleted: EventTemplate("deleted", "{znode} of {who} was deleted", "{n} members left {group}"),
     ev.LeaderElected: EventTemplate("leads", "{who} leads {group}", "{group} changed leaders {n} times"),
-    ev.LeaderLost: EventTemplate("other", "{group} has no leader"),
-    ev.MemberAbsent: EventTemplate("other", "{detail} is missing", is_implied=True),
+    ev.LeaderLost: EventTemplate("other", "{group} has no leader", is_implied=True),
     ev.GroupRemoved: EventTemplate("other", "{group} was removed", is_implied=True),
     ev.ZnodeCreated: EventTemplate(
         "created", "{path} was created{detail}", "{n} znodes were created {scope} {path}{detail}"
@@ -105,22 +104,7 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
     ev.WorkloadUpdated: EventTemplate("other", "{detail}"),
 }
 
-# These templates override `TEMPLATES` for recognized applications, such as Kafka, which have their own terminology.
-APPLICATION_TEMPLATES: dict[type[Event], EventTemplate] = {
-    ev.MemberJoined: EventTemplate("created", "{who} joined {group}{detail}", "{members} joined {group}"),
-    ev.EphemeralDeleted: EventTemplate("deleted", "{who} left {group}", "{members} left {group}"),
-    ev.LeaderElected: EventTemplate(
-        "leads", "{who} {became} {group}{detail}{after}{later}", "{group} changed {leaders} {n} times"
-    ),
-    ev.LeaderLost: EventTemplate("other", "{who} {lost} {group}", "{group} lost its leader {n} times"),
-}
-
 _DELETION_DISCOVERED = EventTemplate("deleted", "Zooscope found {znode} of {who} deleted")
-_DEPARTURE_DISCOVERED = EventTemplate(
-    "deleted",
-    "{who} left {group} while Zooscope was disconnected",
-    "{members} left {group} while Zooscope was disconnected",
-)
 _DELETED_WITH_SESSION = EventTemplate("deleted", "ZooKeeper deleted {znode}", "{n} members left {group}")
 _LOCK_ACQUIRED = EventTemplate("leads", "{who} holds {group}", "{group} changed holders {n} times")
 _QUORUM_UNREACHABLE = EventTemplate("other", "no quorum was seen")
@@ -171,9 +155,6 @@ _FAULT_VERBS: dict[type[Event], str] = {
     ev.LinkSlowed: "slowed",
 }
 
-# If a clause is about more members than this, it states how many there are instead of naming them.
-MAX_NAMED_MEMBERS = 3
-
 _MAX_LISTED_NAMES = 4
 _MAX_LABEL_LENGTH = 200
 _MAX_USER_NAME_LENGTH = 40
@@ -184,8 +165,7 @@ _MAX_TOKEN_LENGTH = 18
 
 
 def get_template(event: Event, correlator: EventCorrelator) -> EventTemplate:
-    """Return the template for an event, using the application's own terminology if the application is recognized."""
-    is_application = correlator.get_application(event.group) is not None
+    """Return the template for an event."""
     group = correlator.groups.get(event.group)
     match event:
         case ev.SessionEnded():
@@ -194,10 +174,6 @@ def get_template(event: Event, correlator: EventCorrelator) -> EventTemplate:
             return _SIGNALED
         case ev.ProcessExited():
             return _EXIT_TEMPLATES[event.reason]
-        case ev.EphemeralDeleted(is_inferred=True) if is_application:
-            return _DEPARTURE_DISCOVERED
-        case _ if is_application and type(event) in APPLICATION_TEMPLATES:
-            return APPLICATION_TEMPLATES[type(event)]
         case ev.EphemeralDeleted(cause=Event()):
             return _DELETED_WITH_SESSION
         case ev.EphemeralDeleted(is_inferred=True):
@@ -217,23 +193,12 @@ def get_template(event: Event, correlator: EventCorrelator) -> EventTemplate:
     return TEMPLATES[type(event)]
 
 
-def is_implied(event: Event, correlator: EventCorrelator) -> bool:
+def is_implied(event: Event) -> bool:
     """Return whether the summary omits an event as redundant. The timeline still shows such an event."""
     cause = event.cause
     match event:
         case ev.EphemeralDeleted():
-            # Outside the lab, the summary reports the end of the session and its effects, not each deletion.
-            has_reported_cause = isinstance(cause, ev.MemberUnregistered) or (
-                cause is not None and not correlator.is_detailed
-            )
-            return event.was_replaced or has_reported_cause
-        case ev.LeaderLost():
-            return (
-                correlator.get_application(event.group) is None
-                or cause is not None
-                or event.is_inferred
-                or not event.subject
-            )
+            return isinstance(cause, ev.MemberUnregistered)
         case ev.ServerFollowing():
             return not event.was_down and cause is None
         case ev.WatchSet():
@@ -286,11 +251,6 @@ def part_sources(parts: Iterable[Part], correlator: EventCorrelator) -> Sources:
             sources |= Sources([part.ref])
         elif part.kind == "node":
             sources |= correlator.names.sources(part.ref)
-        elif part.kind == "system":
-            sources |= Sources([part.ref])
-            group = correlator.groups.get(part.ref)
-            if group is not None and group.sources and group.name not in (group.layout, *group.path.split("/")):
-                sources |= group.sources  # The name is not part of the path, so it must come from znode data.
     return sources
 
 
@@ -312,13 +272,6 @@ def format_detail(event: Event) -> str:
             return f"fencing token {token} is lower than {holder}, {event.current_token[:_MAX_TOKEN_LENGTH]}"
         case ev.TasksInherited():
             return format_count(event.task_count, "unfinished task")
-        case ev.MemberJoined() if event.absence_ms is not None:
-            is_immediate = event.absence_ms < IMMEDIATE_REJOIN_MS
-            return " again" if is_immediate else f" again after {format_duration(event.absence_ms)}"
-        case ev.LeaderElected() if event.vacancy_ms is not None:
-            return f", which had none for {format_duration(event.vacancy_ms)}"
-        case ev.MemberAbsent():
-            return event.name
         case ev.ZnodeCreated():
             return "".join(
                 (f", {total:,}" if event.count > 1 else "") + _CREATE_MODES[mode]
@@ -340,18 +293,6 @@ def format_detail(event: Event) -> str:
         case ev.WorkloadUpdated():
             return _format_workload(event)
     return ""
-
-
-def format_failover(timing: FailoverTiming) -> str:
-    """Describe the election and detection times of a failover, or return '' if there is nothing to add."""
-    if timing.reason == "released" or (timing.reason == "unknown" and timing.election_ms < 1):
-        return ""
-    election = f"The election took {format_duration(timing.election_ms)}. " if timing.election_ms >= 1 else ""
-    subject = "Detecting the failure" if timing.reason == "expired" else "If the previous leader crashed, detection"
-    if timing.session_timeout_ms is None:
-        return f"{election}{subject} took additional time, which is unknown and not included."
-    timeout = format_timeout(timing.session_timeout_ms)
-    return f"{election}{subject} took up to about {timeout} before that (the session timeout)."
 
 
 def _format_reconfiguration(change: MembershipChange) -> str:
@@ -501,15 +442,6 @@ class ClauseWriter:
         else:
             self.write_names(subjects)
 
-    def _write_members(self, events: Sequence[Event]) -> None:
-        """Append the members' names, or a count if there are too many. Repeated names are listed only once."""
-        subjects = {self.correlator.display_name(event.subject): event.subject for event in events}
-        if len(subjects) > MAX_NAMED_MEMBERS or events[0].count > 1:
-            self._write_count(events)
-            self.sentence.text(" members")
-        else:
-            self.write_names(list(subjects.values()))
-
     def _write_possessive(self, events: Sequence[Event]) -> None:
         if events[0].subject == self._subject:
             self.sentence.text("its")
@@ -534,38 +466,8 @@ class ClauseWriter:
     def _write_path(self, events: Sequence[Event]) -> None:
         self.sentence.znode(events[0].path, full_path=True)
 
-    def _write_event_group(self, events: Sequence[Event]) -> None:
-        self.write_group(events[0].group)
-
-    def write_group(self, path: Path) -> None:
-        """Append the application's name, or the group's path if it has no name."""
-        application = self.correlator.get_application(path)
-        if application is not None and has_role(application):
-            self.sentence.application(path, application.name)
-        else:
-            self.sentence.znode(path, full_path=True)
-
-    def _write_election_verb(self, events: Sequence[Event]) -> None:
-        group = self.correlator.groups.get(events[0].group)
-        if group is not None and has_role(group):
-            self.sentence.text(f"became the {group.role} of")
-        else:
-            self.sentence.text(format_leading_verb(group))
-
-    def _write_leader_noun(self, events: Sequence[Event]) -> None:
-        group = self.correlator.groups.get(events[0].group)
-        self.sentence.text("holders" if group is not None and group.kind == "lock" else "leaders")
-
-    def _write_previous_leader(self, events: Sequence[Event]) -> None:
-        """Append the previous leader's name, unless another clause already explains that leader's departure."""
-        event = events[0]
-        if isinstance(event, ev.LeaderElected) and event.cause is None and event.previous_leader:
-            self.sentence.text(" after ")
-            self.write_name(event.previous_leader)
-
-    def _write_loss_verb(self, events: Sequence[Event]) -> None:
-        group = self.correlator.groups.get(events[0].group)
-        self.sentence.text(format_leading_verb(group, "no longer"))
+    def _write_group(self, events: Sequence[Event]) -> None:
+        self.sentence.znode(events[0].group, full_path=True)
 
     def _write_peer(self, events: Sequence[Event]) -> None:
         event = events[0]
@@ -627,16 +529,11 @@ class ClauseWriter:
 
     _PLACEHOLDERS: ClassVar[dict[str, Callable[[ClauseWriter, Sequence[Event]], None]]] = {
         "who": _write_subjects,
-        "members": _write_members,
         "whose": _write_possessive,
         "whom": _write_owner,
         "znode": _write_znodes,
         "path": _write_path,
-        "group": _write_event_group,
-        "became": _write_election_verb,
-        "leaders": _write_leader_noun,
-        "after": _write_previous_leader,
-        "lost": _write_loss_verb,
+        "group": _write_group,
         "peer": _write_peer,
         "scope": _write_scope,
         "detail": _write_detail,

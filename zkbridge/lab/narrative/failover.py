@@ -11,7 +11,7 @@ from zkbridge.lab.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrel
 from zkbridge.lab.narrative.log import iter_causes
 from zkbridge.lab.narrative.types import Event
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.groups import Failover, FailoverTiming, FailureCause
+from zkbridge.protocol.groups import Failover, FailureCause
 
 _FAILOVER_CAUSES: dict[type[Event], FailureCause] = {
     ev.ProcessKilled: "killed",
@@ -30,25 +30,10 @@ def last_failover(correlator: EventCorrelator, group: Path) -> Failover | None:
     return _trace_failover(election) if isinstance(election, ev.LeaderElected) else None
 
 
-def measure_failover(election: ev.LeaderElected) -> FailoverTiming | None:
-    """Return the timing of the failover that led to ``election``, or None if the failover's start was not observed."""
-    traced = _trace_failover(election)
-    if traced is not None and traced.detection_ms is not None:
-        election_ms = round(election.at - traced.at, 1)
-        if traced.cause in ("stopped", "ended"):
-            return FailoverTiming(election_ms, "released")
-        return FailoverTiming(election_ms, "expired", detection_ms=traced.detection_ms)
-    loss = election.previous_loss
-    if loss is None:
-        return None
-    timeout_ms = None if loss.reason == "released" else loss.session_timeout_ms
-    return FailoverTiming(round(max(0.0, election.at - loss.at), 1), loss.reason, session_timeout_ms=timeout_ms)
-
-
 def _trace_failover(election: ev.LeaderElected) -> Failover | None:
     """Follow the chain of causes from an election back to the fault that triggered the failover.
 
-    Faults are recorded only in the demo lab. If no fault is known, the result has no cause and no detection time.
+    If no fault is known, the result has no cause and no detection time.
     """
     deletion = next((event for event in iter_causes(election) if isinstance(event, ev.EphemeralDeleted)), None)
     if deletion is None:

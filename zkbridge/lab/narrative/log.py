@@ -85,19 +85,6 @@ class EventLog:
             if event.at - effect.at < _MAX_CAUSE_DELAY_MS:
                 link_cause(effect, event)
 
-    def retain(self, is_visible: Callable[[Event], bool]) -> None:
-        """Drop the events that viewers are no longer allowed to see, and unlink them from their effects."""
-        for partition in self.partitions:
-            for event in list(partition.values()):
-                if not is_visible(event):
-                    del partition[event.id]
-                elif not all(map(is_visible, iter_causes(event))):
-                    event.cause = None
-        self.unsummarized = list(filter(is_visible, self.unsummarized))
-        self._events_by_key = OrderedDict(
-            (key, event) for key, event in self._events_by_key.items() if is_visible(event)
-        )
-
     def get(self, key: EventKey) -> Event | None:
         return self._events_by_key.get(key)
 

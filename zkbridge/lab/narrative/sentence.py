@@ -1,9 +1,9 @@
 """Build the text of summaries.
 
-The text is a sequence of spans. A span is plain text, a reference, or a mark. A reference points to a server, a znode,
-an application or a node (a client process). A mark is a number that links a clause to an element of the diagram.
+The text is a sequence of spans. A span is plain text, a reference, or a mark. A reference points to a server, a znode
+or a node (a client process). A mark is a number that links a clause to an element of the diagram.
 
-`zkbridge.lab.narrative.summary` decides the content, and `zkbridge.lab.narrative.descriptions` has the template for each event.
+`summary` decides the content, and `descriptions` has the template for each event.
 """
 
 from __future__ import annotations
@@ -71,9 +71,6 @@ class Sentence:
         text = sanitize_name(path) if full_path else shorten_name(name_of(path) or path)
         return self._add_reference(text, "znode", path)
 
-    def application(self, path: str, name: str) -> Sentence:
-        return self._add_reference(sanitize_name(name), "system", path)
-
     def extend(self, other: Sentence) -> Sentence:
         """Append the spans of ``other``, which must not have marks."""
         for content, kind, ref in other._parts:
@@ -104,9 +101,7 @@ class Sentence:
             name = capitalize_name(name)
         return self._add_reference(sanitize_name(name), kind, process_id)
 
-    def _add_reference(
-        self, text: str, kind: Literal["node", "server", "system", "znode", "numeral"], ref: str
-    ) -> Sentence:
+    def _add_reference(self, text: str, kind: Literal["node", "server", "znode", "numeral"], ref: str) -> Sentence:
         self._parts.append((text, kind, ref))
         return self
 

@@ -11,26 +11,21 @@ The *initial* entry describes the cluster as Zooscope found it at startup. A *no
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable
 
 import msgspec
 
-from zkbridge.applications.detector import has_role
 from zkbridge.lab.narrative import types as ev
 from zkbridge.lab.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
 from zkbridge.lab.narrative.descriptions import (
-    MAX_NAMED_MEMBERS,
     ClauseWriter,
     event_sources,
     format_detail,
-    format_failover,
     format_label,
     format_leading_verb,
     get_template,
     is_implied,
     part_sources,
 )
-from zkbridge.lab.narrative.failover import measure_failover
 from zkbridge.lab.narrative.log import chronological_key, iter_causes
 from zkbridge.lab.narrative.sentence import Sentence
 from zkbridge.lab.narrative.types import Event
@@ -68,24 +63,8 @@ INCIDENT_WINDOW_MS = 15_000
 # How long to wait for an event's cause to be reported. After that, the event is summarized without a cause.
 CAUSE_TIMEOUT_MS = 1_000
 
-# If an application loses its leader and no successor is elected, that entry remains the headline for up to this long.
-LEADERLESS_HEADLINE_MS = 3_600_000
-
 # After an outage, these events are attributed to the start of a server rather than to the original failure.
 _RECOVERY_EVENTS = (ev.QuorumRestored, ev.ClientReconnected)
-
-# An action on a process or link starts a new chain, unless its cause is in the newest chain.
-_ACTION_EVENTS = (
-    ev.ProcessStarted,
-    ev.ProcessStopping,
-    ev.ProcessKilled,
-    ev.ProcessExited,
-    ev.ProcessPaused,
-    ev.ProcessResumed,
-    ev.LinkPartitioned,
-    ev.LinkSlowed,
-    ev.LinkHealed,
-)
 
 # These events can repeat many times while the servers are overloaded, so they are aggregated.
 _FLAPPING_EVENTS = (
@@ -247,51 +226,9 @@ class SummaryBuilder:
     def value(self, now: Ms) -> Summary:
         self.refresh(now)
         entries = {chain.id: chain.entry for chain in self._chains if chain.entry is not None}
-        latest_at = max((chain.latest_at for chain in self._chains), default=0)
-        order = sorted(self._chains, key=lambda chain: self._headline_priority(chain, latest_at))
+        outage = self._outage_chain()
+        order = sorted(self._chains, key=lambda chain: chain is outage)
         return Summary(entries, [chain.id for chain in order if chain.id in entries])
-
-    def retain(self, is_allowed: Callable[[Sources], bool], is_visible: Callable[[Event], bool]) -> None:
-        """Drop the entries that would reveal inaccessible znodes.
-
-        The initial entry is never dropped. It is rendered again without those znodes instead.
-        """
-
-        def is_shown(chain: EventChain) -> bool:
-            sources = Sources.of([chain.common_ancestor, *chain.shortest_paths.values()]) | chain.ensemble_state.sources
-            if chain.entry is not None and chain.entry.sources is not None:
-                sources |= chain.entry.sources
-            return is_allowed(sources) and all(map(is_visible, chain.events))
-
-        initial = self._initial_chain
-        if not is_shown(initial):
-            initial.events = list(filter(is_visible, initial.events))
-            initial.entry = None
-            initial.is_final = False
-        self._chains = [chain for chain in self._chains if chain is initial or is_shown(chain)]
-        self._chains_by_event = {
-            event_id: chain for event_id, chain in self._chains_by_event.items() if chain in self._chains
-        }
-        self.version += 1
-
-    def _headline_priority(self, chain: EventChain, latest_at: Ms) -> int:
-        """Rank a chain by severity, so that the worst of several concurrent incidents becomes the headline."""
-        if chain is self._outage_chain():
-            return 4
-        if chain is self._initial_chain:
-            return 0
-        age_ms = latest_at - chain.latest_at
-        groups = {event.group for event in chain.events}
-        applications = [
-            application for group in groups if (application := self._correlator.get_application(group)) is not None
-        ]
-        if age_ms <= LEADERLESS_HEADLINE_MS and any(application.state == "critical" for application in applications):
-            return 3
-        if self._correlator.is_detailed or age_ms > SETTLE_MS:
-            return 0
-        if chain.counts[ev.ServerDown] or chain.counts[ev.RollingRestartFinished]:
-            return 2
-        return 1 if chain.counts[ev.LeaderElected] or chain.counts[ev.LeaderLost] else 0
 
     def on_scenario(self, run: ScenarioRun | None, now: Ms) -> None:
         """Add an entry for the latest step result of a running scenario."""
@@ -354,10 +291,7 @@ class SummaryBuilder:
             return
         cause_ids = (ancestor.id for ancestor in iter_causes(event) if ancestor.id in self._chains_by_event)
         cause_chain = next((self._chains_by_event[cause_id] for cause_id in cause_ids), None)
-        if cause_chain is None and is_implied(event, self._correlator):
-            chain = None
-        else:
-            chain = self._choose_chain(event, cause_chain)
+        chain = None if cause_chain is None and is_implied(event) else self._choose_chain(event, cause_chain)
         if chain is None:
             if not isinstance(event, ev.BULK_EVENTS) and self._is_omitted(event):
                 # The event may have changed the state that the newest entry describes, so that entry is reopened.
@@ -384,8 +318,9 @@ class SummaryBuilder:
             self._is_startup_over = True
         if cause_chain is not None and cause_chain is not initial:
             is_recovery = isinstance(event, _RECOVERY_EVENTS) and cause_chain.category.startswith("ensemble")
-            can_start_chain = isinstance(event, _ACTION_EVENTS) or is_recovery
-            if cause_chain is newest or is_implied(event, self._correlator) or not can_start_chain:
+            # An action on a process or link starts a new chain, unless its cause is in the newest chain.
+            can_start_chain = isinstance(event, ev.FAULT_EVENTS) or is_recovery
+            if cause_chain is newest or is_implied(event) or not can_start_chain:
                 return cause_chain
         # Writes during startup are part of the initial state.
         is_startup_write = isinstance(event, ev.ZnodeEvent) and not self._is_startup_over
@@ -403,8 +338,6 @@ class SummaryBuilder:
         return self._chains[index]
 
     def _is_omitted(self, event: Event) -> bool:
-        if isinstance(event, ev.ZnodeEvent) and not self._correlator.is_detailed:
-            return True  # Outside the lab, the `activity` topic reports znode changes.
         state = next((state for since, state in reversed(self._scenario_states) if since <= event.at), "")
         return state == "running" or (state == "resetting" and not isinstance(event, ev.QuorumLost))
 
@@ -425,7 +358,7 @@ class SummaryBuilder:
             changes = (other.change for other in chain.events if isinstance(other, ev.EnsembleReconfigured))
             if any(event.subject.removeprefix("server-") in change.left for change in changes):
                 return True
-        if isinstance(event, _ACTION_EVENTS):
+        if isinstance(event, ev.FAULT_EVENTS):
             # Clients can report a server failure before the supervisor does, so a chain for it may already exist.
             return (
                 category.startswith(chain.category)
@@ -442,7 +375,7 @@ class SummaryBuilder:
             return "znodes"
         if is_node(event.subject) and not isinstance(event, (ev.ClientSuspended, ev.ClientReconnected)):
             return event.subject
-        if isinstance(event, _ACTION_EVENTS):
+        if isinstance(event, ev.FAULT_EVENTS):
             is_recovery = isinstance(event, (ev.ProcessStarted, ev.ProcessResumed, ev.LinkHealed))
             return "ensemble up" if is_recovery else "ensemble down"
         return "ensemble" if event.subject.startswith("server-") or not event.group else event.group
@@ -487,7 +420,6 @@ class SummaryBuilder:
             self._write_events(sentence, chain)
             if self._has_skipped_changes(chain):
                 sentence.text(" These counts are incomplete: too many znodes changed at once.")
-            self._add_failover_timing(sentence, chain)
             if chain is self._outage_chain():
                 self._write_outage(sentence, chain)
             is_pending = self._write_resulting_state(sentence, chain)
@@ -611,15 +543,12 @@ class SummaryBuilder:
         # The end of a session can affect several groups. Event types that also occur in other groups are not merged
         # into one count, because the count would attribute all those events to the chain's group.
         types_in_other_groups = {type(event) for event in events if event.group not in ("", chain.category)}
-        types_listed_by_name = self._find_types_listed_by_name(chain) if is_busy_group else set()
         clauses: dict[object, list[Event]] = {}
         action: ev.Action | None = None
         for event in events:
             if occurrences[type(event)] > _AGGREGATION_THRESHOLD:
                 if not isinstance(event, ev.BridgeReconnected):  # Repeated disconnections imply reconnections.
                     clauses.setdefault(type(event), [msgspec.structs.replace(event, count=occurrences[type(event)])])
-            elif type(event) in types_listed_by_name:
-                clauses.setdefault((type(event), event.group), []).append(event)
             elif (is_busy_group and type(event) not in types_in_other_groups) or (
                 isinstance(event, ev.BULK_EVENTS) and change_count > _AGGREGATION_THRESHOLD
             ):
@@ -629,19 +558,8 @@ class SummaryBuilder:
                     action = event
                 clauses.setdefault(action.id, []).append(event)
             else:
-                clauses.setdefault(self._clause_key(event, chain), []).append(event)
+                clauses.setdefault(self._clause_key(event), []).append(event)
         return list(clauses.values())
-
-    def _find_types_listed_by_name(self, chain: EventChain) -> set[type[Event]]:
-        """Return the types of join and departure events whose members are few enough to be listed by name."""
-        if self._correlator.get_application(chain.category) is None or len(chain.events) >= MAX_EVENTS_PER_CHAIN:
-            return set()
-        return {
-            kind
-            for kind in (ev.MemberJoined, ev.EphemeralDeleted)
-            if len({self._correlator.display_name(event.subject) for event in chain.events if type(event) is kind})
-            <= MAX_NAMED_MEMBERS
-        }
 
     def _significant_events(self, chain: EventChain) -> list[Event]:
         """Return the chain's events in chronological order, omitting any event that is implied by another."""
@@ -653,8 +571,7 @@ class SummaryBuilder:
         events = [
             event
             for event in sorted(chain.events, key=chronological_key)
-            if not is_implied(event, self._correlator)
-            and not (isinstance(event, ev.ServerDown) and event.subject in failed)
+            if not is_implied(event) and not (isinstance(event, ev.ServerDown) and event.subject in failed)
         ]
         last_quorum_events: dict[type[Event], Event] = {
             type(event): event for event in events if isinstance(event, (ev.QuorumLost, ev.QuorumRestored))
@@ -674,16 +591,10 @@ class SummaryBuilder:
             if not isinstance(event, _IMPLIED_BY_QUORUM_LOSS) and last_quorum_events.get(type(event), event) is event
         ]
 
-    def _clause_key(self, event: Event, chain: EventChain) -> object:
+    def _clause_key(self, event: Event) -> object:
         """Return a grouping key. Events with the same key share a clause."""
         if isinstance(event, (ev.ClientSuspended, ev.ClientReconnected)):
             return type(event)
-        if (
-            isinstance(event, ev.MemberJoined)
-            and self._correlator.get_application(event.group)
-            and chain.counts[ev.MemberJoined] > _AGGREGATION_THRESHOLD
-        ):
-            return type(event), event.group
         if isinstance(event, ev.MemberJoined) or (
             isinstance(event, ev.EphemeralDeleted) and (event.cause is not None or event.is_inferred)
         ):
@@ -721,25 +632,9 @@ class SummaryBuilder:
 
     # Describing the resulting state
 
-    def _add_failover_timing(self, sentence: Sentence, chain: EventChain) -> None:
-        """Add the duration of an application's failover. In the lab, the events themselves show the timing."""
-        elections = [
-            event
-            for event in chain.events
-            if isinstance(event, ev.LeaderElected)
-            and (application := self._correlator.get_application(event.group)) is not None
-            and application.kind != "lock"
-        ]
-        # One crash can cause elections in several groups. Report the slowest, because the outage lasts until it ends.
-        timings = [timing for timing in map(measure_failover, elections) if timing is not None]
-        if not timings:
-            return
-        if description := format_failover(max(timings, key=lambda timing: timing.election_ms)):
-            sentence.separate().text(description)
-
     def _write_resulting_state(self, sentence: Sentence, chain: EventChain) -> bool:
         """Describe the state after the chain's events, and return whether an outcome is still pending."""
-        events = [event for event in chain.events if not is_implied(event, self._correlator)]
+        events = [event for event in chain.events if not is_implied(event)]
         is_pending = False
         involves_ensemble = any(
             event.subject.startswith("server-") or isinstance(event, _ENSEMBLE_EVENTS) for event in events
@@ -747,8 +642,7 @@ class SummaryBuilder:
         if not involves_ensemble:
             for subject in dict.fromkeys(event.subject for event in events if is_node(event.subject)):
                 is_pending |= self._write_session_state(sentence, events, subject)
-        deletions = [event for event in chain.events if isinstance(event, ev.EphemeralDeleted)]
-        deletions = [event for event in deletions if event in events or self._correlator.get_application(event.group)]
+        deletions = [event for event in events if isinstance(event, ev.EphemeralDeleted)]
         for group in list(dict.fromkeys(event.group for event in deletions))[:_MAX_DESCRIBED_GROUPS]:
             woken_count = len(
                 {event.subject for event in events if isinstance(event, ev.WatchFired) and event.group == group}
@@ -805,9 +699,9 @@ class SummaryBuilder:
         subject = correlator.leader_of(group)
         writer = ClauseWriter(sentence, correlator)
         if not subject:
-            if not correlator.has_single_leader(group):
-                return False
-            self._add_vacancy(sentence.text(" "), group_state)
+            if correlator.has_single_leader(group):
+                role = "holder" if group_state.kind == "lock" else "leader"
+                sentence.text(" ").znode(group, full_path=True).text(f" has no {role}.")
             return False
         fault = correlator.get_process(subject).fault
         election = correlator.log.get(("elected", group_state.leader))
@@ -816,13 +710,12 @@ class SummaryBuilder:
             writer.write_name(subject)
             sentence.text(f", which {_FAULT_STATES.get(type(fault), 'has exited')}.")
             return True
-        if election is None or election not in chain.events or is_implied(election, correlator):
+        if election is None or election not in chain.events or is_implied(election):
             sentence.text(" ")
             writer.write_name(subject)
             is_unchanged = election is None or election.at < chain.at
             sentence.text(f" {format_leading_verb(group_state, 'still' if is_unchanged else 'now')} ")
-            writer.write_group(group)
-            sentence.text(".")
+            sentence.znode(group, full_path=True).text(".")
         return False
 
     def _write_ensemble_state(self, sentence: Sentence, chain: EventChain) -> bool:
@@ -923,16 +816,9 @@ class SummaryBuilder:
             if initial.problem:
                 sentence.text(f" {initial.problem}")
             return True
-        # Describe applications that lack a leader first, then groups with a leader, then other recognized groups.
+        # Describe the groups with a leader first, then other recognized groups.
         groups = sorted(
-            correlator.groups.values(),
-            key=lambda group: (
-                not self._is_leaderless(group),
-                not group.leader,
-                not group.kind,
-                group.kind,
-                group.path,
-            ),
+            correlator.groups.values(), key=lambda group: (not group.leader, not group.kind, group.kind, group.path)
         )
         for group in groups[:_MAX_DESCRIBED_GROUPS]:
             self._write_group(sentence, group, chain.latest_at)
@@ -940,8 +826,9 @@ class SummaryBuilder:
             znodes = format_count(initial.znode_count, "znode")
             sentence.separate().text(f"The tree has {znodes}; no election, lock or other group was detected.")
         elif omitted_count := sum(bool(group.kind) for group in groups[_MAX_DESCRIBED_GROUPS:]):
-            noun = "more group" if correlator.is_detailed else "more application"
-            sentence.text(f" There {'is' if omitted_count == 1 else 'are'} {format_count(omitted_count, noun)}.")
+            sentence.text(
+                f" There {'is' if omitted_count == 1 else 'are'} {format_count(omitted_count, 'more group')}."
+            )
         if quorum is None or quorum.size < 2:
             if quorum is not None and quorum.size == 1:
                 sentence.text(" The ensemble is a single server.")
@@ -953,25 +840,9 @@ class SummaryBuilder:
         sentence.mark("server", correlator.leader_id, chain.latest_at, label="leads the ensemble").text(".")
         return False
 
-    def _is_leaderless(self, group: Group) -> bool:
-        """Return whether the group is an application that requires a leader and has none."""
-        return (
-            group.state == "critical" and not group.leader and self._correlator.get_application(group.path) is not None
-        )
-
-    def _add_vacancy(self, sentence: Sentence, group: Group) -> None:
-        """State that a group has no leader, using the application's own term for the role."""
-        default_role = "holder" if group.kind == "lock" else "leader"
-        role = group.role if has_role(group) else default_role
-        ClauseWriter(sentence, self._correlator).write_group(group.path)
-        sentence.text(f" has no {role}.")
-
     def _write_group(self, sentence: Sentence, group: Group, at: Ms) -> None:
         member_count = len(group.members)
         sentence.separate()
-        if self._is_leaderless(group):
-            self._add_vacancy(sentence, group)
-            return
         if not group.leader:
             if group.kind:
                 members = format_count(member_count, "member") if member_count else "No members"
@@ -987,7 +858,7 @@ class SummaryBuilder:
         writer = ClauseWriter(sentence, self._correlator)
         writer.write_name(subject)
         sentence.text(f" {format_leading_verb(group)} ")
-        writer.write_group(group.path)
+        sentence.znode(group.path, full_path=True)
         sentence.mark("node", subject, at, path=group.leader, label="leads")
         if member_count > 1:
             verb = "is" if member_count == 2 else "are"

@@ -31,10 +31,10 @@ _WINDOW_STEP_MS = 10_000
 ENSEMBLE_LANE = "ensemble"
 ZNODES_LANE = "znodes"
 
-_HIDDEN_EVENTS = (ev.ExpiryRequested, ev.MemberAbsent, ev.GroupRemoved)
+_HIDDEN_EVENTS = (ev.ExpiryRequested, ev.LeaderLost, ev.GroupRemoved)
 
 # These events appear only in the timeline of the group in which they happened.
-_GROUP_EVENTS = (ev.MemberJoined, ev.LeaderElected, ev.LeaderLost)
+_GROUP_EVENTS = (ev.MemberJoined, ev.LeaderElected)
 
 # If there are more closed spans than this, the oldest ones are dropped and the timeline starts at a later time.
 MAX_CLOSED_SPANS = 2_000
@@ -86,14 +86,10 @@ class SpanTracker:
             if server_id_of(subject) not in servers:
                 self._end(Event(self._reconfigured_at), ENSEMBLE_LANE, "down", scope=subject)
 
-    def list_with_groups(self) -> list[tuple[Path, Span]]:
-        """Return a (group, span) pair for each span. The group is '' if the span appears in every timeline."""
-        all_spans = [*(entry for spans in self._open.values() for entry in spans.items()), *self.closed]
-        return [(scope if scope.startswith("/") else "", span) for scope, span in all_spans]
-
     def for_group(self, group: Path) -> list[Span]:
         """Return all spans except those that belong to other groups."""
-        return [span for span_group, span in self.list_with_groups() if span_group in ("", group)]
+        all_spans = [*(entry for spans in self._open.values() for entry in spans.items()), *self.closed]
+        return [span for scope, span in all_spans if scope == group or not scope.startswith("/")]
 
     def on_event(self, event: Event) -> None:
         subject = event.subject
@@ -209,24 +205,6 @@ class TimelineBuilder:
         }
         return Timeline(all_lanes, timeline_events, visible_spans, start, evicted_count)
 
-    def list_spans(self, servers: Collection[str]) -> list[tuple[Path, Span]]:
-        """Return the spans of all timelines as (group, span) pairs. The group is '' if all timelines share the span."""
-        return self._replay(self._correlator.log.sorted_events(), servers).list_with_groups()
-
-    def list_events(self, now: Ms) -> list[tuple[Path, TimelineEvent]]:
-        """Return the events of all timelines as (group, event) pairs, except for the events in the znodes lane.
-
-        The group is '' if the event is not specific to one group.
-        """
-        events = []
-        for event in self._correlator.log.sorted_events():
-            lane = self._choose_lane(event, {event.subject}, event.group)
-            if lane and lane != ZNODES_LANE and event.at >= get_window_start(now):
-                group = event.group if isinstance(event, (*_GROUP_EVENTS, ev.EphemeralDeleted)) else ""
-                delta_ms = round(event.ms_since_cause, 1) if event.cause is not None else None
-                events.append((group, self._render(event, lane, delta_ms)))
-        return events
-
     def _replay(self, events: Sequence[Event], servers: Collection[str]) -> SpanTracker:
         spans = self._evicted_spans.copy()
         for event in events:
@@ -263,7 +241,7 @@ class TimelineBuilder:
         """
         if isinstance(event, _HIDDEN_EVENTS):
             return ""
-        if isinstance(event, (ev.LeaderElected, ev.LeaderLost)) and is_implied(event, self._correlator):
+        if isinstance(event, ev.LeaderElected) and is_implied(event):
             return ""
         if event.is_inferred and not isinstance(event, ev.ServerLeading):
             return ""

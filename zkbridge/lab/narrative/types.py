@@ -1,6 +1,6 @@
 """The event types, defined as a tagged union of structs.
 
-Events hold only data, which `zkbridge.lab.narrative.descriptions` renders as text. The tag of an event is its class name in
+Events hold only data, which `descriptions` renders as text. The tag of an event is its class name in
 snake case. In this module, a *node* is a client process of the demo lab.
 """
 
@@ -12,9 +12,8 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.lab.narrative.detection import LeadershipLoss
 from zkbridge.model.members import MembershipChange
-from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.protocol.base import Hex, Ms, Path
 
 
 def _tag(class_name: str) -> str:
@@ -153,9 +152,8 @@ class ExpiryRequested(Action):
     pass
 
 
-class SessionEnded(Event, kw_only=True):
-    # The cause according to the servers' session lists. It is used only if `cause` is None.
-    reported_cause: Literal["", "closed", "expired"] = ""
+class SessionEnded(Event):
+    pass
 
 
 class SessionLossNoticed(Event):
@@ -193,14 +191,12 @@ class TasksReassigned(Event):
 # Group membership
 
 
-class MemberJoined(Event, kw_only=True):
-    # Set if a member with the same name left shortly before, which is treated as a restart.
-    absence_ms: float | None = None
+class MemberJoined(Event):
+    pass
 
 
-class EphemeralDeleted(Event, kw_only=True):
-    # True if a member with the same name joined immediately afterwards.
-    was_replaced: bool = False
+class EphemeralDeleted(Event):
+    pass
 
 
 class MemberUnregistered(Event):
@@ -212,24 +208,12 @@ class JoinReported(Event):
 
 
 class LeaderElected(Event, kw_only=True):
-    previous_leader: str = ""
-    # None if the end of the previous term was not observed.
-    previous_loss: LeadershipLoss | None = None
-    # Set if the group was leaderless for so long that this election is reported separately.
-    vacancy_ms: float | None = None
     # True if the leader itself reported its election. Otherwise, the election was inferred from the znodes.
     is_confirmed: bool = False
 
 
 class LeaderLost(Event):
-    """A group has no leader. ``subject`` is the previous leader, if any."""
-
-
-class MemberAbsent(Event, kw_only=True):
-    """A member is missing. This is reported only for members that keep their name across restarts."""
-
-    name: str
-    sources: Sources
+    """A group has no leader."""
 
 
 class GroupRemoved(Event):
@@ -376,3 +360,15 @@ EVENT_TAGS = frozenset(_tag(event_type.__name__) for event_type in _list_event_t
 
 # Events that a client can produce in large numbers. The log stores them separately, so they cannot evict other events.
 BULK_EVENTS = (ZnodeEvent, WorkloadUpdated)
+
+# Actions on a process or a link, which inject or undo a fault.
+FAULT_EVENTS = (
+    ProcessStarted,
+    ProcessStopping,
+    ProcessKilled,
+    ProcessExited,
+    ProcessPaused,
+    ProcessResumed,
+    LinkFault,
+    LinkHealed,
+)

@@ -1,0 +1,299 @@
+"""Extend the ``diagram`` topic with what the lab knows about its nodes (its client processes) and the classroom."""
+
+from __future__ import annotations
+
+import msgspec
+
+from zkbridge.applications.names import put_bounded
+from zkbridge.bridge import Features
+from zkbridge.lab.faults_topic import LabTopicState
+from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.correlator import EventCorrelator, session_end_cause
+from zkbridge.lab.narrative.failover import last_failover
+from zkbridge.lab.narrative.log import iter_causes
+from zkbridge.lab.narrative.process import Process
+from zkbridge.lab.narrative.types import Event
+from zkbridge.lab.records import is_node
+from zkbridge.model.observations import parse_hex
+from zkbridge.model.znode import parent_of
+from zkbridge.overview.diagram import SESSION_END_LABELS, DiagramRenderer
+from zkbridge.overview.slots import GroupSlots, Slot
+from zkbridge.protocol.base import Hex, Ms, Path
+from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Phone
+from zkbridge.protocol.groups import Diagram, Fired, Member, Node, NodeState
+from zkbridge.protocol.narrative import Lane
+from zkbridge.protocol.znodes import get_sequence_number
+from zkbridge.sessions.registry import TrackedSession
+
+FIRED_WATCH_VISIBLE_MS = 10_000
+
+# Keep refreshing the diagram for this long after a fired watch has expired, so that browsers see it disappear.
+_REFRESH_MARGIN_MS = 1_000
+
+_MAX_DELETIONS = 2_000
+
+
+class LabDiagram(DiagramRenderer):
+    """Combine the state of the members' sessions with the state of their processes."""
+
+    def __init__(self, features: Features, correlator: EventCorrelator, faults: LabTopicState) -> None:
+        super().__init__(
+            features.context.tree,
+            features.applications,
+            features.overview.slots,
+            features.sessions.registry,
+            features.tracing.topic,
+        )
+        self._correlator = correlator
+        self._faults = faults
+        # Maps znode paths to classroom participants. Their state comes from the classroom process, not the servers.
+        self._participants: dict[Path, Phone] = {}
+        # The events that ended memberships, by znode. A tombstone can outlast the event log.
+        self._deletions: dict[Path, Event] = {}
+        # The group that the current scenario acts on, or '' for the main group.
+        self._scenario_group: Path = ""
+        # When the latest scenario started. The diagram omits failovers from before that time.
+        self._scenario_started_at: Ms = 0
+        correlator.log.listeners.append(self._on_event)
+
+    # Updates
+
+    def _on_event(self, event: Event) -> None:
+        if not isinstance(event, ev.EphemeralDeleted):
+            return
+        for group_slots in self._slots:
+            slot = group_slots.slots.get(event.subject)
+            if slot is not None and slot.member is None and event.group == group_slots.path:
+                # The member left before the group was first read.
+                slot.member = Member(event.path, number=get_sequence_number(event.path))
+                slot.departed_at = event.at
+            if slot is not None and slot.path == event.path:
+                put_bounded(self._deletions, event.path, event, _MAX_DELETIONS)
+
+    def on_node(self, process: Process) -> None:
+        """Update the slots after the correlator has processed a node's record."""
+        for group_slots in self._slots:
+            # The session can appear in the tree before the node reports it.
+            group_slots.rename(process.session, process.id)
+            if process.is_dismissed:
+                group_slots.dismiss(process.id)
+        if process.election in ("", self._slots.main.path) and not process.is_dismissed:
+            self._slots.main.get_or_create(process.id)
+
+    def on_scenario(self, group: Path, started_at: Ms) -> None:
+        """Record the start of a scenario that acts on ``group``, which is '' for the main group."""
+        self._scenario_group = group
+        self._scenario_started_at = started_at
+
+    def on_classroom(self, value: Classroom) -> bool:
+        """Update the classroom participants.
+
+        Return True if a participant was removed from the diagram, or if the set of unresponsive participants changed.
+        """
+        previous = self._participants
+        participants = {
+            f"{CLASSROOM_PATH}/c_{participant.number:010d}": participant for participant in value.phones.values()
+        }
+        self._participants = {
+            path: participant for path, participant in participants.items() if participant.state != "gone"
+        }
+        removed = [
+            (group_slots, member_id)
+            for group_slots in self._slots
+            for member_id, slot in group_slots.slots.items()
+            if group_slots.path == CLASSROOM_PATH and slot.departed_at is not None and slot.path not in participants
+        ]
+        for group_slots, member_id in removed:
+            group_slots.dismiss(member_id)
+        return bool(removed) or _unresponsive_paths(previous) != _unresponsive_paths(participants)
+
+    def dismiss(self, member_id: str) -> bool:
+        """Remove a dead member from all diagrams, and return whether it was being shown."""
+        self._correlator.get_process(member_id).is_dismissed = True
+        return sum(group_slots.dismiss(member_id) for group_slots in self._slots) > 0
+
+    # Queries
+
+    @property
+    def followed_group(self) -> Path:
+        """The group that the current scenario acts on, if that group exists. Otherwise, the main group."""
+        return self._scenario_group if self._detector.get(self._scenario_group) is not None else self._slots.main.path
+
+    @property
+    def main_leader(self) -> str:
+        """The name of the main group's leader, or '' if there is none."""
+        return self.get_leader_name(self._slots.main.path)
+
+    @property
+    def needs_watch_lists(self) -> bool:
+        """Whether any member's watches can only be obtained from the servers."""
+        return any(
+            slot.is_present
+            and not (slot.is_persistent or is_node(member_id))
+            and self._tracing.watched_among(parse_hex(slot.session), ()) is None
+            for group_slots in self._slots
+            for member_id, slot in group_slots.slots.items()
+        )
+
+    def shows_fired_watch(self, now: Ms) -> bool:
+        processes = self._correlator.processes.values()
+        return any(now - process.fired_at < FIRED_WATCH_VISIBLE_MS + _REFRESH_MARGIN_MS for process in processes)
+
+    def get_group_of(self, node_id: str) -> Path:
+        """Return the path of the election that a node has reported joining, or else that of the main group."""
+        return self._correlator.get_process(node_id).election or self._slots.main.path
+
+    def find_node(self, node_id: str, now: Ms) -> Node | None:
+        return self.value(self.get_group_of(node_id), now).nodes.get(node_id)
+
+    def list_main_members(self) -> set[str]:
+        """Return the IDs of the main group's current members."""
+        return {member_id for member_id, slot in self._slots.main.slots.items() if slot.is_present}
+
+    def list_lanes(self, group: Path, now: Ms) -> list[Lane]:
+        """Return a group's timeline lanes in slot order."""
+        return [
+            Lane(member_id, self._get_name(member_id, slot), self._get_sources(slot))
+            for member_id, slot in self._slots.get(group, now).list_in_order()
+            if not slot.is_persistent
+        ]
+
+    # Rendering
+
+    def value(self, path: Path, now: Ms) -> Diagram:
+        diagram = super().value(path, now)
+        failover = last_failover(self._correlator, diagram.group) if diagram.group == self._slots.main.path else None
+        if failover is None or failover.at < self._scenario_started_at:
+            return diagram
+        return msgspec.structs.replace(diagram, failover=failover)
+
+    def _list_members(self, group_slots: GroupSlots) -> list[tuple[str, Slot]]:
+        """Omit the nodes that left the group by deleting their own znode. They are still running."""
+        return [
+            (member_id, slot)
+            for member_id, slot in group_slots.list_in_order()
+            if not any(isinstance(event, ev.MemberUnregistered) for event in self._list_departure(member_id, slot))
+        ]
+
+    def _list_departure(self, member_id: str, slot: Slot) -> list[Event]:
+        """Return the event that ended the membership, followed by its causes. Return [] if there is none."""
+        deletion = self._deletions.get(slot.path)
+        if slot.departed_at is None or deletion is None or deletion.subject != member_id:
+            return []
+        return [deletion, *iter_causes(deletion)]
+
+    def _get_session(self, member_id: str, slot: Slot) -> Hex:
+        return self._correlator.get_process(member_id).session
+
+    def _get_name(self, member_id: str, slot: Slot) -> str:
+        return member_id if is_node(member_id) else super()._get_name(member_id, slot)
+
+    def _get_reported_watches(self, member_id: str) -> list[Path] | None:
+        return [self._correlator.get_process(member_id).watched_path] if is_node(member_id) else None
+
+    def _get_join_time(self, slot: Slot) -> Ms | None:
+        """Prefer the time of the event to the znode's ctime, which comes from the ensemble's clock."""
+        joined = self._correlator.log.get(("joined", slot.path))
+        return joined.at if joined is not None and not joined.is_inferred else super()._get_join_time(slot)
+
+    def _render_node(
+        self, member_id: str, slot: Slot, path: Path, queue: list[Path], watches: list[str], now: Ms
+    ) -> Node:
+        node = super()._render_node(member_id, slot, path, queue, watches, now)
+        process = self._correlator.get_process(member_id)
+        reported_server = self._sessions.server_ids_by_address.get(process.server, "") if node.state != "dead" else ""
+        return msgspec.structs.replace(
+            node,
+            numeral=process.numeral,
+            requested_timeout=process.requested_timeout_ms,
+            server=node.server or reported_server,
+            leads_since=self._correlator.leader_since(path) if node.leads else None,
+            elected_at=process.elected_at if process.elected_path and process.elected_path == slot.path else None,
+            acknowledges=self._correlator.owner_of(process.acknowledged_path),
+            connection=process.connection,
+            ended_at=process.exited_at,
+            detection_ms=_measure_detection(process, self._list_departure(member_id, slot)),
+            fired=self._find_fired_watch(process, path, now),
+            link=self._faults.describe_links(member_id) if process.is_running else "",
+            pid=process.pid if process.is_running else None,
+            lab=process.is_node,
+            actions=_list_actions(process, node.state),
+        )
+
+    def _get_state(self, member_id: str, slot: Slot, tracked: TrackedSession, timeout_ms: int) -> tuple[NodeState, Ms]:
+        process = self._correlator.get_process(member_id)
+        departure = self._list_departure(member_id, slot)
+        departed_at = departure[0].at if departure else slot.departed_at
+        owns_ephemerals = process.is_node and bool(self._correlator.get_ephemerals(process.session))
+        if not (slot.is_present or owns_ephemerals) and (died_at := dead_since(process, departed_at)) is not None:
+            return "dead", died_at
+        if process.exited_at is not None:
+            return "unresponsive", process.exited_at
+        if process.paused_at is not None:
+            return "paused", process.paused_at
+        started_at = self._get_join_time(slot) or process.joined_at or process.connected_at or process.started_at
+        if not slot.is_present:
+            is_starting = departed_at is None or _has_restarted(process, departed_at)
+            return ("starting", process.started_at or started_at) if is_starting else ("alive", started_at)
+        if participant := self._participants.get(slot.path):
+            return ("unresponsive", participant.since) if participant.state == "unresponsive" else ("alive", started_at)
+        state, since = super()._get_state(member_id, slot, tracked, timeout_ms)
+        return state, since or started_at
+
+    def _format_cause(self, member_id: str, slot: Slot, state: NodeState) -> str:
+        process = self._correlator.get_process(member_id)
+        if process.exited_at is not None:
+            return process.exit_description
+        if state == "unresponsive":
+            if participant := self._participants.get(slot.path):
+                return participant.reason
+            link = self._faults.describe_links(member_id)
+            return link if link in ("partitioned", "one-way partition") else "unresponsive"
+        for event in self._list_departure(member_id, slot):
+            if isinstance(event, ev.SessionEnded):
+                if isinstance(event.cause, ev.ProcessPaused):
+                    return "paused too long"
+                if isinstance(event.cause, ev.LinkPartitioned):
+                    return "partitioned too long"
+                return SESSION_END_LABELS[session_end_cause(event)]
+        return super()._format_cause(member_id, slot, state)
+
+    def _find_fired_watch(self, process: Process, group: Path, now: Ms) -> Fired | None:
+        if now - process.fired_at > FIRED_WATCH_VISIBLE_MS or parent_of(process.fired_path) != group:
+            return None
+        owner = self._correlator.owner_of(process.fired_path)
+        return Fired(owner, process.fired_path, process.fired_at) if owner else None
+
+
+def dead_since(process: Process, departed_at: Ms | None) -> Ms | None:
+    """Return when a member without znodes died, or None if it is not dead. A restarted node is no longer dead."""
+    if process.exited_at is not None:
+        return max(process.exited_at, departed_at or 0.0)
+    if process.paused_at is not None:
+        return departed_at or process.paused_at
+    return None if _has_restarted(process, departed_at) else departed_at
+
+
+def _has_restarted(process: Process, departed_at: Ms | None) -> bool:
+    return process.is_running and departed_at is not None and process.started_at > departed_at
+
+
+def _measure_detection(process: Process, departure: list[Event]) -> float | None:
+    """Return the time from a process's exit to the deletion of its znode, or None if it was not observed."""
+    if process.exited_at is None or not departure or departure[0].is_inferred or departure[0].at < process.exited_at:
+        return None
+    return round(departure[0].at - process.exited_at, 1)
+
+
+def _list_actions(process: Process, state: NodeState) -> list[str]:
+    if not process.is_node:
+        return ["dismiss"] if state == "dead" else []
+    if process.exited_at is not None:
+        return ["start", "dismiss"] if state == "dead" else []
+    if process.paused_at is not None:
+        return ["kill", "resume"]
+    return ["stop", "kill"] if state == "starting" else ["stop", "kill", "pause"]
+
+
+def _unresponsive_paths(participants: dict[Path, Phone]) -> set[Path]:
+    return {path for path, participant in participants.items() if participant.state == "unresponsive"}

@@ -1,0 +1,176 @@
+"""Give each member of a group, such as an election or a lock, a stable position (a *slot*) in the diagram.
+
+A member's ID is its session, or its name if Zooscope started its process. A persistent znode's ID is its path.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Callable, Collection, Iterator
+
+import msgspec
+
+from zkbridge.applications.detector import ApplicationDetector
+from zkbridge.applications.names import ClientNames
+from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.protocol.groups import Group, Member
+
+# Limits on the departed sessions that stay in a diagram. A managed client keeps its slot, because it can be restarted.
+MAX_TOMBSTONES = 24
+TOMBSTONE_RETENTION_MS = 600_000
+
+_MAX_OTHER_GROUPS = 16
+
+
+class Slot(msgspec.Struct):
+    """The position of one current or former member."""
+
+    number: int
+    # The current or last membership, or None for a managed client that has not joined yet.
+    member: Member | None = None
+    departed_at: Ms | None = None
+
+    @property
+    def is_present(self) -> bool:
+        return self.member is not None and self.departed_at is None
+
+    @property
+    def is_persistent(self) -> bool:
+        """Whether the member is a persistent znode, which no session owns."""
+        return self.is_present and not self.session
+
+    @property
+    def path(self) -> Path:
+        """The path of the member's znode."""
+        return self.member.path if self.member is not None else ""
+
+    @property
+    def session(self) -> Hex:
+        return self.member.session if self.member is not None else ""
+
+
+class GroupSlots:
+    """The slots of one group, by member ID.
+
+    Members are ordered by when they joined and keep their slot afterward. Those that have not joined yet come last.
+    The slot of a dismissed member can be reused.
+    """
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self.slots: dict[str, Slot] = {}
+
+    @property
+    def width(self) -> int:
+        return max((slot.number for slot in self.slots.values()), default=-1) + 1
+
+    def list_in_order(self) -> list[tuple[str, Slot]]:
+        return sorted(self.slots.items(), key=lambda item: item[1].number)
+
+    def get_or_create(self, member_id: str) -> Slot:
+        """Return the member's slot, assigning the lowest free one if necessary."""
+        if member_id not in self.slots:
+            used_numbers = {slot.number for slot in self.slots.values()}
+            free_numbers = set(range(len(used_numbers) + 1)) - used_numbers
+            self.slots[member_id] = Slot(min(free_numbers))
+        return self.slots[member_id]
+
+    def dismiss(self, member_id: str) -> bool:
+        """Free the member's slot, and return whether it had one."""
+        return self.slots.pop(member_id, None) is not None
+
+    def rename(self, old: str, new: str) -> None:
+        """Transfer a slot from a session to its managed client. A former member keeps its earlier position."""
+        slot = self.slots.pop(old, None)
+        existing = self.slots.get(new)
+        if slot is not None:
+            if existing is not None and existing.member:
+                slot.number = existing.number
+            self.slots[new] = slot
+
+    def update(self, group: Group | None, get_member_id: Callable[[Hex], str], now: Ms) -> None:
+        """Assign slots to the group's members. Members that have left keep their slots."""
+        present: dict[str, Member] = {}
+        for member in group.members if group is not None else ():
+            if member.session:
+                present.setdefault(get_member_id(member.session), member)
+            elif group is not None and group.line:
+                # A persistent znode gets a slot only in a queue, where it blocks the members behind it.
+                present[member.path] = member
+        for member_id, member in present.items():
+            slot = self.get_or_create(member_id)
+            if slot.member is None:
+                # A member that joins for the first time moves ahead of those that have not joined yet.
+                waiting_slots = (other for other in self.slots.values() if other.member is None)
+                first_waiting = min(waiting_slots, key=lambda other: other.number)
+                first_waiting.number, slot.number = slot.number, first_waiting.number
+            slot.member = member
+            slot.departed_at = None
+        for member_id, slot in list(self.slots.items()):
+            if slot.is_persistent and member_id not in present:
+                self.dismiss(member_id)
+            elif slot.is_present and member_id not in present:
+                slot.departed_at = now
+        self.remove_tombstones(now)
+
+    def remove_tombstones(self, now: Ms) -> bool:
+        """Apply the limits on departed sessions, and return whether any was removed."""
+        tombstones = sorted(
+            (slot.departed_at, member_id)
+            for member_id, slot in self.slots.items()
+            if slot.departed_at is not None and member_id == slot.session
+        )
+        expired_count = sum(now - departed_at > TOMBSTONE_RETENTION_MS for departed_at, _ in tombstones)
+        removed = tombstones[: max(expired_count, len(tombstones) - MAX_TOMBSTONES)]
+        for _, member_id in removed:
+            self.dismiss(member_id)
+        return bool(removed)
+
+
+class SlotTracker:
+    """Keep the slots of the main group and of any other groups that were viewed recently.
+
+    The main group is ``fixed_main_group`` if that is given. Otherwise, `ApplicationDetector.main_group` chooses it.
+    """
+
+    def __init__(self, detector: ApplicationDetector, names: ClientNames, fixed_main_group: Path | None) -> None:
+        self._detector = detector
+        self._names = names
+        self._is_main_fixed = fixed_main_group is not None
+        self.main = GroupSlots(fixed_main_group or "")
+        self._others: OrderedDict[Path, GroupSlots] = OrderedDict()
+
+    def __iter__(self) -> Iterator[GroupSlots]:
+        return iter((self.main, *self._others.values()))
+
+    def get_member_id(self, session: Hex) -> str:
+        return self._names.get_managed(session).name or session
+
+    def get(self, group: Path, now: Ms) -> GroupSlots:
+        if group == self.main.path:
+            return self.main
+        if group not in self._others:
+            self._others[group] = GroupSlots(group)
+            self._others[group].update(self._detector.get(group), self.get_member_id, now)
+            if len(self._others) > _MAX_OTHER_GROUPS:
+                self._others.popitem(last=False)
+        self._others.move_to_end(group)
+        return self._others[group]
+
+    def on_groups(self, changed_groups: Collection[Path], now: Ms) -> None:
+        """Choose the main group, and assign slots to the new members of the changed groups."""
+        changed_paths = set(changed_groups)
+        if not self._is_main_fixed and self._detector.get(self.main.path) is None:
+            self.main = GroupSlots(self._detector.main_group())
+            self._others.pop(self.main.path, None)
+            changed_paths.add(self.main.path)
+        for group_slots in self:
+            if group_slots.path in changed_paths:
+                group_slots.update(self._detector.get(group_slots.path), self.get_member_id, now)
+
+    def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
+        """Remove the members whose znodes ``is_allowed`` rejects."""
+        for group_slots in self:
+            for member_id, slot in list(group_slots.slots.items()):
+                if not is_allowed(Sources.of([slot.path])):
+                    group_slots.dismiss(member_id)
