@@ -3,35 +3,58 @@
 from __future__ import annotations
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.observations import Member, Probe, SessionStatus
-from zkbridge.protocol.alerts import Alerts
-from zkbridge.protocol.ensemble import Ensemble, Servers
+from zkbridge.model.observations import CommitTest, Member, Probe, ProbeFailure, ServerMetricsReport, SessionStatus
+from zkbridge.protocol.events import Event
 
 PORTS = {"1": 23181, "2": 23182, "3": 23183}
 
+UP = {"s1": "follower", "s2": "leader", "s3": "follower"}
+
 
 class ExternalCluster(SimulatedCluster):
-    """A simulated cluster that is not part of the demo lab. ``members`` holds the servers that `poll` probes."""
+    """A simulated cluster that is not part of the demo lab.
 
-    def __init__(self, **options: bool) -> None:
-        super().__init__(lab=False, **options)
+    Attributes:
+        members: The servers that `poll` probes.
+        failure: How the probes of the servers that do not respond fail.
+        can_commit: The result of the commit tests that the bridge asks for.
+        outstanding: The number of requests that wait on each server.
+        synced_followers: What the leader reports through ``mntr``, or None if that is not allowed.
+        sent_events: The events that the features have sent.
+    """
+
+    def __init__(self, *, live: bool = True) -> None:
+        super().__init__(lab=False, live=live)
         self.members = {server_id: Member(server_id, "127.0.0.1", port) for server_id, port in PORTS.items()}
-        self.times_out = False  # Whether unresponsive servers time out instead of refusing connections.
+        self.failure: ProbeFailure = "refused"
+        self.can_commit = True
+        self.outstanding = 0
+        self.synced_followers: int | None = None
+        self.sent_events: list[Event] = []
+        self.context.event_observed.connect(self.sent_events.append)
 
     def poll(self, epoch: int = 10, **modes: str) -> None:
         """Simulate one probe of each server.
 
         ``modes`` gives the mode that each server reports, for example ``s1="leader"``. Omitted servers do not respond.
         """
-        failure_reason = "no response within 1 s" if self.times_out else "connection refused"
         probes = []
         for server_id, member in self.members.items():
             mode = modes.get(f"s{server_id}", "")
-            if mode:
-                probes.append(Probe(member, self.now, mode, zxid=(epoch << 32) + 7))  # type: ignore[arg-type]
+            if not mode:
+                reason = "connection refused" if self.failure == "refused" else self.failure
+                probes.append(Probe(member, self.now, reason=reason, failure=self.failure))
+            elif mode == "looking":
+                probes.append(Probe(member, self.now, "looking"))
             else:
-                probes.append(Probe(member, self.now, "", reason=failure_reason, timed_out=self.times_out))
+                probes.append(Probe(member, self.now, mode, zxid=(epoch << 32) + 7, outstanding=self.outstanding))  # type: ignore[arg-type]
         self.inputs.probes.send(tuple(probes), self.now)
+        state = self.features.ensemble.state
+        if servers := state.evidence.list_servers_to_test(self.now):
+            self.inputs.commit_test.send(CommitTest(self.now, {s.id: self.can_commit for s in servers}), self.now)
+        if self.synced_followers is not None:
+            report = ServerMetricsReport(state.leader, self.now, "mntr", followers=self.synced_followers)
+            self.inputs.server_metrics.send(report, self.now)
 
     def poll_for(self, count: int, epoch: int = 10, **modes: str) -> None:
         for _ in range(count):
@@ -42,32 +65,38 @@ class ExternalCluster(SimulatedCluster):
     def set_session_state(self, state: str) -> None:
         self.inputs.session.send(SessionStatus(state, self.now, 1), self.now)  # type: ignore[arg-type]
 
-    @property
-    def ensemble(self) -> Ensemble:
-        value = self.value("ensemble")
-        assert isinstance(value, Ensemble)
-        return value
+    def use_provisional_ids(self) -> None:
+        self.members = {
+            server_id: Member(f"127.0.0.1:{port}", "127.0.0.1", port, has_final_id=False)
+            for server_id, port in PORTS.items()
+        }
 
     @property
-    def alert_messages(self) -> list[str]:
-        value = self.value("alerts")
-        assert isinstance(value, Alerts)
-        return [alert.message for alert in value.firing.values()]
+    def roles(self) -> list[str]:
+        return [server.role for server in self.ensemble.servers.values()]
 
-    def displayed_text(self) -> str:
-        """Return all text that the UI shows about the quorum."""
-        servers = self.value("servers")
-        assert isinstance(servers, Servers)
-        return " ".join(
-            [
-                self.value("status").state,
-                self.ensemble.quorum.message,
-                f"{servers.quorum.status}: {servers.quorum.verdict}",
-                *servers.quorum.sentences,
-                *self.summary,
-                *self.alert_messages,
-            ]
-        )
+    @property
+    def verdict(self) -> str:
+        return self.features.ensemble.state.verdict
+
+    @property
+    def notified(self) -> list[str]:
+        """The IDs of the active problems that no other problem explains."""
+        return [problem.id for problem in self.value("health").problems if not problem.caused_by]
+
+    @property
+    def facts(self) -> list[tuple[str, str]]:
+        """The kind and the server of each event about the servers and the quorum."""
+        prefixes = ("server-", "leader-", "quorum-", "rolling-", "reconfigured")
+        return [(event.kind, event.server) for event in self.sent_events if event.kind.startswith(prefixes)]
+
+    def list_events(self, kind: str) -> list[Event]:
+        return [event for event in self.sent_events if event.kind == kind]
 
 
-UP = {"s1": "follower", "s2": "leader", "s3": "follower"}
+def start_cluster(failure: ProbeFailure = "refused") -> ExternalCluster:
+    """Return a healthy cluster that server 2 leads in epoch 10."""
+    cluster = ExternalCluster()
+    cluster.failure = failure
+    cluster.poll_for(3, **UP)
+    return cluster

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.ensemble.external_cluster import ExternalCluster
-from tests.support.simulated_cluster import SimulatedCluster
+from tests.support.simulated_cluster import SimulatedCluster, make_session_seen
 from zkbridge.model.observations import Member, Probe
 from zkbridge.model.znode import Znode
 from zkbridge.znodes.stat_descriptions import OVERFLOWED, describe_stat
@@ -15,11 +14,22 @@ def test_session_on_an_unreachable_server_is_not_reported_as_disconnected() -> N
     cluster = SimulatedCluster(lab=False)
     cluster.put("/app/worker", owner=7)
     reachable = Probe(Member("1", "a", 2181), cluster.now, "leader", zxid=1 << 32, sessions=())
-    unreachable = Probe(Member("2", "b", 2181, address_certainty="guess"), cluster.now, timed_out=True)
+    unreachable = Probe(Member("2", "b", 2181, address_certainty="guess"), cluster.now, failure="timeout")
     cluster.inputs.probes.send((reachable, unreachable), cluster.now)
     sessions = cluster.value("sessions")
     assert not sessions.connections
     assert sessions.sessions["0x7"].connected is None
+
+
+def test_session_is_not_connected_to_a_server_that_stopped_responding() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/app/worker", owner=7)
+    member = Member("1", "a", 2181)
+    listed = Probe(member, cluster.now, "standalone", sessions=(make_session_seen(7, cluster.now),))
+    for probe, expected in ((listed, ("1", True)), (Probe(member, cluster.now), ("", None))):
+        cluster.inputs.probes.send((probe,), cluster.now)
+        session = cluster.value("sessions").sessions["0x7"]
+        assert (session.server, session.connected) == expected
 
 
 @pytest.mark.parametrize(
@@ -35,16 +45,3 @@ def test_placeholder_stat_fields_are_not_interpreted(path: str, znode: Znode) ->
     assert "1970" not in text
     assert "days after" not in text
     assert OVERFLOWED not in text
-
-
-@pytest.mark.parametrize(
-    ("mode", "phrase"), [("follower", "followers were seen again"), ("observer", "servers were seen serving again")]
-)
-def test_probe_timeouts_are_not_reported_as_rejoins(mode: str, phrase: str) -> None:
-    cluster = ExternalCluster()
-    cluster.times_out = True
-    cluster.poll_for(20, s1=mode, s2="leader", s3="follower")
-    for _ in range(6):
-        cluster.poll_for(1, s2="leader", s3="follower")
-        cluster.poll_for(1, s1=mode, s2="leader", s3="follower")
-    assert f"Servers stopped responding 6 times (1) and {phrase} 6 times (2)." in cluster.headline

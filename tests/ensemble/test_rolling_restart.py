@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.ensemble.external_cluster import UP, ExternalCluster
+from tests.ensemble.external_cluster import UP, ExternalCluster, start_cluster
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import ServerMetricsReport
 from zkbridge.protocol.base import CommandError
@@ -47,8 +47,6 @@ def test_followers_restart_before_the_leader() -> None:
         "Servers 1, 2 and 3 were restarted.",
         cluster.now,
     )
-    assert cluster.headline == "Servers 1, 2 and 3 were restarted by ann (1)."
-    assert cluster.advance(20_000).headline == "Servers 1, 2 and 3 were restarted by ann (1)."
 
 
 def test_restart_waits_while_another_server_is_not_serving() -> None:
@@ -70,7 +68,7 @@ def test_server_that_timed_out_counts_as_restarted_only_if_its_uptime_was_reset(
     uptime_ms: int | None, state: str
 ) -> None:
     cluster = ExternalCluster()
-    cluster.times_out = True
+    cluster.failure = "timeout"
     cluster.poll_for(1, **UP)
     cluster.features.ensemble.restart_plan.start(cluster.ensemble, "ann", cluster.now, force=False)
     cluster.poll_for(3, s2="leader", s3="follower")
@@ -82,13 +80,29 @@ def test_server_that_timed_out_counts_as_restarted_only_if_its_uptime_was_reset(
     assert (progress(cluster).servers["1"].state, progress(cluster).next) == (state, "1" if state == "pending" else "3")
 
 
-def test_alerts_are_suppressed_unless_the_server_stays_down() -> None:
-    cluster = start_restart(SimulatedCluster(lab=False))
-    cluster.advance(2_000).probe(s1="")
-    cluster.advance(60_000)
-    assert not cluster.value("alerts").firing
-    cluster.advance(80_000)
-    assert [alert.rule for alert in cluster.value("alerts").firing.values()] == ["server-down"]
+def start_external_restart() -> ExternalCluster:
+    cluster = start_cluster()
+    cluster.features.ensemble.restart_plan.start(cluster.ensemble, "ann", cluster.now, force=False)
+    return cluster
+
+
+def test_every_failure_of_a_rolling_restart_has_its_recovery_and_none_is_a_problem() -> None:
+    cluster = start_external_restart()
+    for server in ("s1", "s3"):
+        cluster.poll_for(30, **UP | {server: ""})
+        cluster.poll_for(2, **UP)
+    cluster.poll_for(30, 11, s1="follower", s3="leader")
+    cluster.poll_for(2, 11, s1="follower", s2="follower", s3="leader")
+    restarts = [(kind, server) for server in "132" for kind in ("server-unreachable", "server-serving")]
+    restarts.insert(5, ("leader-elected", "3"))
+    assert cluster.facts == [("rolling-restart-started", ""), *restarts, ("rolling-restart-finished", "")]
+    assert cluster.list_events("problem-started") == []
+
+
+def test_server_that_stays_down_is_a_problem() -> None:
+    cluster = start_external_restart()
+    cluster.poll_for(140, **UP | {"s1": ""})
+    assert cluster.notified == ["server-unavailable:1"]
 
 
 def test_rolling_restart_requires_all_servers_to_be_up_and_force_for_a_single_voter() -> None:

@@ -25,6 +25,8 @@ def get_loss_message(old: Znode | None, new: Znode | None, parent_pzxid: int = 3
         ({"mtime": 2_001}, "a different znode at zxid 0x14"),
         ({"ctime": 999, "mtime": 2_000}, "a different znode"),
         ({"version": 4}, "a different znode"),
+        ({"mzxid": 99, "version": 3}, "a different znode at zxid 0x63"),
+        ({"pzxid": 9}, "a different znode"),
     ],
 )
 def test_older_or_different_znode_is_data_loss(new: dict[str, int], expected: str) -> None:
@@ -38,7 +40,8 @@ def test_older_or_different_znode_is_data_loss(new: dict[str, int], expected: st
         {"czxid": 21, "mzxid": 21, "version": 0},
         {"aversion": 2},
         {"pzxid": 40, "cversion": 9, "num_children": 2},
-        {"is_unreadable": True},
+        {"is_unreadable": True, "pzxid": 0},
+        {"mzxid": 21, "version": -(2**31)},
     ],
 )
 def test_client_changes_are_not_data_loss(new: dict[str, int]) -> None:

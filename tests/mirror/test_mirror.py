@@ -431,9 +431,7 @@ async def test_tree_is_not_replaced_if_server_zxid_moved_backwards() -> None:
     session.connect()
     session.reply()
     assert tree.zxid == 9 and tree.epoch == 1
-    problem = statuses[-1].problem
-    assert problem is not None and problem.code == "moved-backwards"
-    assert "accept the current state" in problem.hint
+    assert statuses[-1].problem is None, "a server that lags is no evidence of data loss"
 
 
 async def test_tree_is_replaced_with_older_state_after_data_loss_is_accepted() -> None:

@@ -21,9 +21,15 @@ from zkbridge.mirror.tree import Tree
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.observations import Member
 from zkbridge.model.znode import Znode
-from zkbridge.zookeeper.discovery import REIDENTIFY_INTERVAL_SECONDS, Discovery, LeaderCheck
+from zkbridge.zookeeper.discovery import REIDENTIFY_INTERVAL_SECONDS, Discovery
 from zkbridge.zookeeper.errors import NO_NODE
-from zkbridge.zookeeper.probe_session import ProbeSessionError, ProbeSessionTimeoutError, connect, sample_session
+from zkbridge.zookeeper.probe_session import (
+    ProbeSessionError,
+    ProbeSessionTimeoutError,
+    connect,
+    sample_session,
+    try_commits,
+)
 from zkbridge.zookeeper.session import Session
 from zkbridge.zookeeper.srvr import SrvrReply
 
@@ -205,26 +211,11 @@ async def test_failed_identification_is_retried_with_backoff() -> None:
         assert attempts == [0, 1, 0, 1]
 
 
-async def test_leader_check_ignores_followers_that_refuse_connections() -> None:
+async def test_commit_test_ignores_servers_that_refuse_connections() -> None:
     installation = Installation()
     async with (
         fake_server(installation.server(1)) as healthy_port,
         fake_server(installation.server(1, answers=False)) as stuck_port,
     ):
-        healthy, stuck, refusing = (Member("1", HOST, port) for port in (healthy_port, stuck_port, 1))
-        leader_check = LeaderCheck(list, lambda has_leader: None)
-        cases = ([refusing, stuck, healthy], [refusing, stuck], [refusing])
-        assert await asyncio.gather(*map(leader_check.step, cases)) == [True, False, None]
-
-
-async def test_leader_check_starts_when_woken() -> None:
-    followers: list[Member] = []
-    results = asyncio.Queue[bool]()
-    leader_check = LeaderCheck(lambda: followers, results.put_nowait)
-    task = asyncio.create_task(leader_check.run())
-    async with fake_server(Installation().server(1)) as port:
-        await asyncio.sleep(0)  # Let the task find no followers and start waiting.
-        followers.append(Member("1", HOST, port))
-        leader_check.wake()
-        assert await results.get()
-        task.cancel()
+        servers = [Member(str(port), HOST, port) for port in (healthy_port, stuck_port, 1)]
+        assert await try_commits(servers, None) == {str(healthy_port): True, str(stuck_port): False}

@@ -138,7 +138,8 @@ async def test_connection_limit_is_suspected_only_if_an_idle_connection_is_reset
 
     async with fake_server(close) as port:
         result, _ = await probe(port, None)
-    assert (result.mode, result.at_connection_limit, "maxClientCnxns" in result.reason) == ("", resets, resets)
+    assert (result.mode, result.failure) == ("", "reset" if resets else "refused")
+    assert "proxy" not in result.reason
 
 
 async def test_connection_count_excludes_the_probe() -> None:

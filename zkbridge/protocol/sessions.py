@@ -44,7 +44,7 @@ class Session(Message, frozen=True):
     client: str = ""
     """The client's address."""
     server: str = ""
-    """The ID of the server to which the session is, or was last, connected."""
+    """The ID of the server to which the session is, or was last, connected. Empty if ``connected`` is absent."""
     connected: bool | None = None
     """Whether the session has a connection. Absent unless all servers list their connections."""
     timeout: int = 0

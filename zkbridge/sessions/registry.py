@@ -649,7 +649,7 @@ class SessionTopics:
             name=row.name,
             node=row.node,
             client=tracked.client,
-            server=tracked.server,
+            server=tracked.server if tracked.connected is not None else "",
             connected=tracked.connected,
             timeout=timeout or (self._own_status.timeout_ms if is_own else 0),
             requested_timeout=process.requested_timeout_ms,

@@ -1,0 +1,154 @@
+"""Test the state, the events and the problem of an ensemble that fails, or that Zooscope cannot reach."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.ensemble.external_cluster import UP, ExternalCluster, start_cluster
+from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.model.observations import Member, Probe, ProbeFailure, SessionStatus
+
+UNAVAILABLE = "ensemble-unavailable:ensemble"
+FOLLOWERS = {"s1": "follower", "s3": "follower"}
+
+
+def test_hung_leader_is_one_incident_with_a_new_leader() -> None:
+    cluster = start_cluster("timeout")
+    hung_at = cluster.now + 1
+    cluster.can_commit = False
+    cluster.poll_for(9, **FOLLOWERS)
+    assert (cluster.value("status").state, cluster.notified) == ("no-quorum", [UNAVAILABLE])
+    assert cluster.value("status").since == cluster.value("servers").leaderless_since == cluster.ensemble.lost_since
+    cluster.set_session_state("stale")
+    cluster.poll_for(1, s1="looking", s3="looking")
+    cluster.can_commit = True
+    cluster.poll_for(4, 11, s1="leader", s3="follower")
+    cluster.set_session_state("live")
+
+    # The old leader resumes and still claims its epoch, while its successor misses a probe.
+    old_claim = Probe(cluster.members["2"], cluster.now, "leader", zxid=(10 << 32) + 7)
+    others = [Probe(cluster.members[server_id], cluster.now, failure="timeout") for server_id in "13"]
+    cluster.inputs.probes.send((others[0], old_claim, others[1]), cluster.now)
+    assert cluster.ensemble.leader == "1"
+
+    cluster.poll_for(15, 11, s1="leader", s2="follower", s3="follower")
+    assert cluster.facts == [
+        ("server-unreachable", "2"),
+        ("quorum-lost", ""),
+        ("leader-elected", "1"),
+        ("quorum-restored", ""),
+        ("server-serving", "2"),
+    ]
+    (lost,), (restored,) = cluster.list_events("quorum-lost"), cluster.list_events("quorum-restored")
+    assert lost.earliest is not None and lost.earliest <= hung_at <= lost.at
+    assert restored.duration_ms == pytest.approx(10_500, abs=1_000)
+    assert len(cluster.list_events("problem-started")) == 1 and cluster.notified == []
+
+
+def test_partitioned_leader_is_noticed_from_the_requests_that_wait() -> None:
+    cluster = start_cluster()
+    cluster.can_commit = False
+    cluster.outstanding = 3
+    cluster.poll_for(9, **UP)
+    assert (cluster.verdict, cluster.notified, cluster.facts) == ("lost", [UNAVAILABLE], [("quorum-lost", "")])
+
+
+def test_waiting_reads_do_not_cause_constant_commit_tests() -> None:
+    cluster = start_cluster()
+    cluster.outstanding = 3
+    cluster.poll_for(50, **UP)
+    assert (cluster.inputs.commit_test.count, cluster.facts) == (2, [])
+
+
+def test_ordinary_election_is_no_problem() -> None:
+    cluster = start_cluster()
+    cluster.set_session_state("stale")
+    cluster.poll_for(2, s1="looking", s3="looking")
+    cluster.set_session_state("live")
+    cluster.poll_for(20, 11, s1="leader", s2="follower", s3="follower")
+    assert cluster.list_events("problem-started") == cluster.list_events("zooscope-disconnected") == []
+    assert len(cluster.facts) == 5 and len(cluster.list_events("leader-elected")) == 1
+
+
+@pytest.mark.parametrize("failure", ["refused", "timeout"])
+def test_losing_contact_with_all_servers_is_not_a_quorum_loss(failure: ProbeFailure) -> None:
+    cluster = start_cluster(failure)
+    cluster.poll_for(3)
+    assert cluster.verdict == "holds", "Zooscope's session still works"
+    cluster.set_session_state("stale")
+    cluster.poll_for(40)
+    assert (cluster.roles, cluster.verdict, cluster.notified) == (["unknown"] * 3, "unknown", [UNAVAILABLE])
+    assert (cluster.value("status").state, cluster.value("status").server) == ("stale", "")
+    cluster.poll_for(1, **UP)
+    cluster.set_session_state("live")
+    assert {kind for kind, _ in cluster.facts} == {"server-unreachable", "server-serving"}
+    assert len(cluster.list_events("zooscope-disconnected")) == len(cluster.list_events("zooscope-connected")) == 1
+
+
+@pytest.mark.parametrize("failure", ["refused", "timeout"])
+@pytest.mark.parametrize("modes", [{"s1": "follower"}, {"s2": "leader"}])
+def test_one_reachable_server_that_commits_confirms_the_quorum(failure: ProbeFailure, modes: dict[str, str]) -> None:
+    cluster = start_cluster(failure)
+    cluster.set_session_state("stale")
+    cluster.poll_for(20, **modes)
+    assert cluster.verdict == "holds" and UNAVAILABLE not in cluster.notified
+    assert {kind for kind, _ in cluster.facts} == {"server-unreachable"}
+
+
+@pytest.mark.parametrize(("failure", "verdict"), [("refused", "lost"), ("timeout", "unknown")])
+def test_server_without_a_leader_proves_a_loss_only_if_the_others_refuse(failure: ProbeFailure, verdict: str) -> None:
+    """After timeouts, Zooscope and this server may both be on the minority side of a partition."""
+    cluster = start_cluster(failure)
+    cluster.set_session_state("stale")
+    cluster.poll_for(10, s1="looking")
+    assert (cluster.verdict, cluster.notified) == (verdict, [UNAVAILABLE])
+
+
+def test_stopping_and_starting_the_ensemble_is_one_incident() -> None:
+    cluster = start_cluster()
+    cluster.poll_for(3, s2="leader", s3="follower")
+    cluster.set_session_state("stale")
+    cluster.poll_for(3, s2="looking")
+    cluster.poll_for(60)
+    assert cluster.notified == [UNAVAILABLE]
+    cluster.poll_for(3, s1="looking")
+    cluster.poll_for(3, 11, s1="follower", s2="leader")
+    cluster.set_session_state("live")
+    cluster.poll_for(30, 11, **UP)
+    assert len(cluster.value("incidents").incidents) == 1 and cluster.notified == []
+
+
+def test_restored_ensemble_is_believed_although_its_epoch_is_earlier() -> None:
+    cluster = start_cluster()
+    cluster.poll_for(3)
+    cluster.poll_for(1, 4, **UP)
+    assert [(event.server, event.epoch) for event in cluster.list_events("leader-elected")] == [("2", 4)]
+
+
+@pytest.mark.parametrize("up", [("s1",), ("s1", "s2", "s3")])
+def test_serving_observer_proves_that_a_leader_exists(up: tuple[str, ...]) -> None:
+    """The connect string lists only observers. Without the configuration, Zooscope assumes that they are voters."""
+    cluster = ExternalCluster(live=False)
+    cluster.use_provisional_ids()
+    cluster.poll_for(20, **dict.fromkeys(up, "observer"))
+    assert cluster.verdict == "holds" and not cluster.ensemble.quorum.membership_known
+
+
+def test_standalone_servers_are_not_counted_as_a_quorum_before_the_configuration_is_read() -> None:
+    cluster = ExternalCluster()
+    cluster.use_provisional_ids()
+    cluster.poll_for(1, s1="standalone", s2="standalone", s3="standalone")
+    assert cluster.ensemble.quorum.uncertain
+
+
+def test_paused_lab_servers_count_as_certainly_down() -> None:
+    cluster = SimulatedCluster().start_nodes(1)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
+    for server in "12":
+        cluster.report(f"server-{server}", "spawned", pid=int(server))
+        cluster.report(f"server-{server}", "requested", action="server.pause", actor="ada")
+    timed_out = [Probe(Member(server_id, "127.0.0.1", 2181), cluster.now, failure="timeout") for server_id in "12"]
+    cluster.inputs.probes.send(
+        (*timed_out, Probe(Member("3", "127.0.0.1", 2183), cluster.now, "follower")), cluster.now
+    )
+    assert cluster.ensemble.quorum.message == "needs 2 of 3, has 1" and not cluster.ensemble.quorum.uncertain

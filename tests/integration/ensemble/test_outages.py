@@ -1,0 +1,148 @@
+"""Compare the events and problems of a bridge with faults that are injected into real servers."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import shutil
+import signal
+import tempfile
+from collections.abc import AsyncIterator, Callable
+from pathlib import Path
+
+import pytest
+
+from tests.integration.conftest import Factory
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
+from zkbridge.bridge import Bridge, BridgeConfig, read_system_clock
+from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.protocol.events import Event, ReadEvents
+from zkbridge.protocol.frames import Call
+from zkbridge.protocol.problems import Problem
+from zkbridge.runtime.connection import ConnectionConfig
+from zkbridge.storage.config import HistoryConfig
+
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(200 * TIMEOUT_SCALE)]
+
+DEFAULT_TIMEOUTS = {"tickTime": "2000", "syncLimit": "5"}
+
+
+class Observer:
+    def __init__(self, bridge: Bridge) -> None:
+        self.bridge = bridge
+        self.state = bridge.features.ensemble.state
+
+    def events(self, kind: str) -> list[Event]:
+        events = self.bridge.features.event_log.log.read(ReadEvents()).events
+        return [event for event in reversed(events) if event.kind == kind]
+
+    @property
+    def problems(self) -> list[Problem]:
+        return self.bridge.features.health.report.problems
+
+    @property
+    def checks(self) -> list[str]:
+        """The checks of the problems that are notified."""
+        return [problem.check for problem in self.problems if not problem.caused_by]
+
+    async def until(self, condition: Callable[[], object]) -> None:
+        async with asyncio.timeout(60 * TIMEOUT_SCALE):
+            while not condition():  # noqa: ASYNC110
+                await asyncio.sleep(0.05)
+
+    async def until_live(self) -> None:
+        context = self.bridge.features.context
+        await self.until(lambda: context.session.state == "live" and self.state.leader.isdigit())
+
+
+@contextlib.asynccontextmanager
+async def observing(ensemble: RunningEnsemble, history: Path | None = None) -> AsyncIterator[Observer]:
+    with tempfile.TemporaryDirectory() as directory:
+        connection = ConnectionConfig(parse_connect_string(ensemble.hosts))
+        storage = HistoryConfig(str(history), 200_000_000) if history else HistoryConfig()
+        bridge = Bridge(BridgeConfig("tested", Path(directory, "socket"), connection, history=storage))
+        task = asyncio.create_task(bridge.run())
+        try:
+            observer = Observer(bridge)
+            await observer.until_live()
+            yield observer
+        finally:
+            task.cancel()
+            with contextlib.suppress(asyncio.CancelledError):
+                await task
+
+
+def contains(event: Event, at: float) -> bool:
+    return event.earliest is not None and event.earliest <= at <= event.at
+
+
+@pytest.mark.parametrize("words", ["srvr", "srvr,mntr,cons"])
+async def test_hung_leader_is_one_incident_and_its_successor_is_reported(make_ensemble: Factory, words: str) -> None:
+    ensemble = await asyncio.to_thread(make_ensemble, 3, **DEFAULT_TIMEOUTS, **{"4lw.commands.whitelist": words})
+    old_leader = ensemble.leader()
+    async with observing(ensemble) as observer:
+        await observer.until(lambda: observer.state.evidence.working_at)
+        ensemble.signal(old_leader, signal.SIGSTOP)
+        hung_at = read_system_clock()
+        await observer.until(lambda: observer.events("quorum-restored"))
+        restored_at = read_system_clock()
+        assert observer.checks == ["ensemble-unavailable"]
+        ensemble.signal(old_leader, signal.SIGCONT)
+        await observer.until(lambda: observer.events("server-serving") and not observer.problems)
+
+        (unreachable,), (lost,) = observer.events("server-unreachable"), observer.events("quorum-lost")
+        assert (unreachable.server, unreachable.role) == (old_leader, "leading")
+        assert contains(unreachable, hung_at) and contains(lost, hung_at)
+        (elected,), (restored,) = observer.events("leader-elected"), observer.events("quorum-restored")
+        assert elected.server == ensemble.leader() != old_leader
+        assert (elected.duration_ms is not None) == ("mntr" in words)
+        assert restored.duration_ms == pytest.approx(restored_at - hung_at, abs=3_000 * TIMEOUT_SCALE)
+        assert [(event.server, event.role) for event in observer.events("server-serving")] == [
+            (old_leader, "following")
+        ]
+        assert len(observer.events("problem-started")) == 1
+
+
+@pytest.mark.parametrize("is_watching", [True, False])
+async def test_restore_from_a_backup_is_critical_until_it_is_accepted(
+    make_ensemble: Factory, tmp_path: Path, is_watching: bool
+) -> None:
+    """The restored ensemble starts a new epoch, so its zxid is higher than all that Zooscope has seen."""
+    ensemble = await asyncio.to_thread(make_ensemble, 3)
+    history = tmp_path / "history"
+    history.mkdir()
+    with ensemble.client() as client:
+        client.create("/orders")
+    for server in ensemble.processes:
+        shutil.copytree(ensemble.home(server) / "data", tmp_path / server)
+
+    def restore() -> None:
+        for server in ensemble.processes:
+            ensemble.kill(server)
+        for server in ensemble.processes:
+            shutil.rmtree(ensemble.home(server) / "data")
+            shutil.copytree(tmp_path / server, ensemble.home(server) / "data")
+            ensemble.launch(server)
+        ensemble.wait_until_serving()
+
+    async with observing(ensemble, history) as observer:
+        with ensemble.client() as client:
+            for number in range(30):
+                client.create(f"/orders/{number}")
+        await observer.until(lambda: "/orders/29" in observer.bridge.features.context.tree)
+        if is_watching:
+            await asyncio.to_thread(restore)
+            await observer.until(lambda: "data-loss" in observer.checks)
+    if not is_watching:
+        await asyncio.to_thread(restore)
+
+    async with observing(ensemble, history) as observer:
+        await observer.until(lambda: observer.checks == ["data-loss"] and not observer.problems[0].unconfirmed_since)
+        assert observer.problems[0].severity == "critical" and len(observer.events("data-lost")) == 1
+        result = await observer.bridge.services.dispatcher.dispatch(Call(1, "ensemble.accept", {}, "ann"))
+        assert result.problem is None
+        await observer.until(lambda: not observer.problems)
+
+    async with observing(ensemble, history) as observer:
+        assert observer.bridge.features.ensemble.data_loss.current is None
+        assert [event.user for event in observer.events("data-loss-accepted")] == ["ann"]
