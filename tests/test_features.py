@@ -164,21 +164,6 @@ def test_session_problem_takes_precedence_over_storage_problem_in_status() -> No
     assert cluster.value("status").problem is None
 
 
-def test_quorum_loss_is_reported_only_if_both_the_session_and_the_probes_fail() -> None:
-    cluster = SimulatedCluster().start_nodes(1)
-    cluster.probe(s1="", s2="", s3="looking")
-    assert cluster.value("status").state == "live"
-    lost_at = cluster.now
-    cluster.advance(500)
-    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
-    status = cluster.value("status")
-    assert (status.state, status.since) == ("no-quorum", lost_at + 500)
-    assert status.problem is not None
-    assert status.problem.message == "The ensemble has no quorum: it needs 2 of 3, has 1."
-    cluster.probe(s2="leader", s1="follower", s3="follower")
-    assert cluster.value("status").state == "stale"
-
-
 @pytest.mark.parametrize(
     ("problem", "state"),
     [

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, START_MS, SimulatedCluster
 from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.applications.names import ClientNames
-from zkbridge.ensemble.state import EnsembleState
+from zkbridge.ensemble.state import EnsembleState, Outage
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
 from zkbridge.protocol.sessions import ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
@@ -74,7 +74,8 @@ class RegistryHarness:
             probe("1", *first, lists_sessions=lists_sessions, now=self.now),
             probe("2", *(second or []), mode="leader", expiries=expiries, now=self.now),
         )
-        self.ensemble.quorum_lost_at = None if has_quorum else self.now
+        self.ensemble.verdict = "holds" if has_quorum else "lost"
+        self.ensemble.outage = None if has_quorum else Outage(self.now, None)
         self.registry.add_probes(probes, owners, self.now)
         return self.registry
 

@@ -76,15 +76,15 @@ async def probe(port: int, admin: int | None) -> tuple[Probe, float]:
         (hostile.drip, "no response within 1 s"),
         (hostile.flood(hostile.WEB_PAGE), "it returned a web page larger than 64 KiB"),
         (respond_with(b"x" * 10_000_000), "it returned an unrecognized response larger than 64 KiB"),
-        (respond_with(b""), "closes connections without a response"),
+        (respond_with(b""), "closed without a response"),
     ],
 )
 async def test_invalid_response_is_explained(handler: Handler, reason: str) -> None:
     async with fake_server(handler) as port:
         result, elapsed_seconds = await probe(port, None)
         assert result.mode == "" and reason in result.reason
-        assert result.timed_out == reason.startswith("no response")
-        assert result.is_foreign_service == ("not ZooKeeper" in result.reason)
+        assert (result.failure == "timeout") == reason.startswith("no response")
+        assert (result.failure == "foreign") == ("not ZooKeeper" in result.reason)
         assert elapsed_seconds < 3
 
 

@@ -93,9 +93,12 @@ class LeaderHistory:
     def add_details(self, details: ServerMetricsReport) -> None:
         """Refine the current term with the uptime and the election metrics that its leader reports."""
         previous_elections, previous_outages = self._election_metrics.get(details.server, (None, None))
-        self._election_metrics[details.server] = (details.elections, details.outages)
         election = self.election
-        if election is None or details.server != self._state.leader or details.at < election.observed_at:
+        is_leader = election is not None and details.server == self._state.leader and details.at >= election.observed_at
+        # A report can show a new term before a probe does. Keep the earlier reading until the term is known.
+        if is_leader or details.leading_since is None:
+            self._election_metrics[details.server] = (details.elections, details.outages)
+        if election is None or not is_leader:
             return
         since = details.leading_since
         is_new = election.earliest is not None or len(self.terms) == 1

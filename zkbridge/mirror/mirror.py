@@ -268,17 +268,14 @@ class Mirror:
                 await finished.wait()
         return self.is_live and epoch == self._session.epoch
 
-    def accept_data_loss(self) -> bool:
-        """Accept the current state of an ensemble that has lost changes. Return False if no loss was detected."""
-        problem = self._session.problem
-        if problem is None or problem.code not in DATA_LOSS_CODES:
-            return False
+    def accept_data_loss(self) -> None:
+        """Accept the current state of an ensemble that has lost changes, even if it is older than the tree."""
         self._data_loss = None
         if not self.is_live:
             self._is_data_loss_accepted = True
             self._session.min_zxid = 0
-        self._session.set_problem(None)
-        return True
+        if self._session.problem is not None and self._session.problem.code in DATA_LOSS_CODES:
+            self._session.set_problem(None)
 
     async def run(self) -> None:
         """Run the periodic lag checks and the self-check until canceled.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import fcntl
 import shutil
 import signal
 import tempfile
@@ -70,6 +71,15 @@ async def observing(ensemble: RunningEnsemble, history: Path | None = None) -> A
             task.cancel()
             with contextlib.suppress(asyncio.CancelledError):
                 await task
+            if history:
+                await asyncio.to_thread(wait_until_unlocked, history)
+
+
+def wait_until_unlocked(directory: Path) -> None:
+    """Wait for the last writes of a bridge, which finish in the background."""
+    for path in directory.glob("*lock"):
+        with path.open() as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
 
 
 def contains(event: Event, at: float) -> bool:
