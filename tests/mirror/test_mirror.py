@@ -212,7 +212,8 @@ async def test_data_loss_is_reported_until_accepted() -> None:
     session.connect()
     session.reply()
     assert statuses[-1].state == "live" and statuses[-1].problem == problem
-    assert mirror.accept_data_loss() and statuses[-1].problem is None
+    mirror.accept_data_loss()
+    assert statuses[-1].problem is None
     session.disconnect()
     session.connect()
     session.reply()

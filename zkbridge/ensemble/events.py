@@ -133,7 +133,8 @@ class EnsembleEvents:
             self._recover(_QUORUM, Event("quorum-restored", now, "probe"))
         elif outage is not None and outage.lost_at is not None:
             self._last_failing_at[_QUORUM] = outage.last_lost_at
-            event = Event("quorum-lost", outage.lost_at, "probe", outage.earliest)
+            detail = "test writes timed out" if self._state.evidence.has_failed_commits else ""
+            event = Event("quorum-lost", outage.lost_at, "probe", outage.earliest, detail=detail)
             if outage.earliest is None:
                 self._failures.setdefault(_QUORUM, event)
             else:

@@ -221,6 +221,10 @@ class Evidence:
         return self.committed_at >= self._modes_changed_at > 0
 
     @property
+    def has_failed_commits(self) -> bool:
+        return any(map(self.cannot_commit, self.servers))
+
+    @property
     def has_reported_quorum(self) -> bool:
         """Whether a leader and enough followers have all answered their latest probes."""
         modes = {server_id: record.latest.mode for server_id, record in self.servers.items() if record.is_serving}
@@ -314,7 +318,7 @@ class Evidence:
         """
         voters = {server_id: self.servers[server_id] for server_id in self.rule.voters}
         followers = [record for record in voters.values() if record.probe.mode == "follower"]
-        if not followers or not followers[0].probe.member.has_final_id or any(map(self.cannot_commit, voters)):
+        if not followers or not followers[0].probe.member.has_final_id or self.has_failed_commits:
             return ""
         epoch = max(epoch_of(record.probe) for record in followers)
         candidates = [

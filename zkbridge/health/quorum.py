@@ -114,7 +114,7 @@ class QuorumMonitor:
         answering = [probe for probe in state.probes if probe.mode]
         if state.verdict == "lost":
             message = f"The ensemble has no quorum: it {state.quorum().message}."
-            if any(map(state.evidence.cannot_commit, state.evidence.servers)):
+            if state.evidence.has_failed_commits:
                 message = "The ensemble cannot commit writes."
             elif len(state.probes) == 1:
                 message = "The only server is not serving requests."

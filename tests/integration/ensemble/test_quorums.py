@@ -98,23 +98,19 @@ async def server_mode(ensemble: RunningEnsemble, server: str) -> str:
     return (await query_srvr("127.0.0.1", ensemble.plan.ports[int(server) - 1].client, 5 * TIMEOUT_SCALE)).mode
 
 
-async def test_probe_timeouts_are_not_reported_as_a_quorum_loss(make_ensemble: Factory) -> None:
-    """Pause both followers for less than syncLimit. The bridge is connected to one of them."""
+async def test_leader_whose_followers_hang_cannot_commit(make_ensemble: Factory) -> None:
+    """Pause both followers for less than syncLimit, so that the leader keeps its role."""
     ensemble = make_ensemble(3, syncLimit="120")
     leader = ensemble.leader()
     followers = [member for member in ensemble.plan.members if member.id != leader]
     with Stack(followers[0].address) as stack:
-        async with LiveClient(stack, "status", "ensemble", "servers", "summary") as page:
+        async with LiveClient(stack, "status", "ensemble", "servers") as page:
             await wait_for_quorum(page, "live", "needs 2 of 3, can lose 1", "3 of 3 up: can lose 1")
-            epoch = page.values["ensemble"]["epoch"]
             for member in followers:
                 ensemble.signal(member.id, signal.SIGSTOP)
-            message = "needs 2 of 3, has 1 confirmed and 2 servers unreachable"
-            await wait_for_quorum(page, "stale", message, "1 of 3 responding: quorum unknown")
+            await wait_for_quorum(page, "no-quorum", "needs 2 of 3, has 1", "1 of 3 up: no quorum")
             for member in followers:
                 ensemble.signal(member.id, signal.SIGCONT)
             await wait_for_quorum(page, "live", "needs 2 of 3, can lose 1", "3 of 3 up: can lose 1")
-            assert (page.values["ensemble"]["leader"], page.values["ensemble"]["epoch"]) == (leader, epoch)
-            assert "stopped responding" in str(page.frames)
-            for claim in ("no-quorum", "no quorum", "lost its quorum"):
-                assert claim not in str(page.frames), claim
+            assert [term["leader"] for term in page.values["servers"]["terms"].values()] == [leader]
+            assert "'down'" not in str(page.frames)

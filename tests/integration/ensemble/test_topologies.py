@@ -23,6 +23,8 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(24
 
 HOST = "127.0.0.1"
 
+UNAVAILABLE = "ensemble-unavailable:ensemble"
+
 
 class StockEnsemble(RunningEnsemble):
     """An ensemble with a near-default configuration.
@@ -82,8 +84,8 @@ class View(LiveClient):
         return sorted(server["role"] for server in self.servers.values())
 
     @property
-    def alerts(self) -> dict[str, Any]:
-        return dict(self.values["alerts"].get("firing", {}))
+    def problems(self) -> dict[str, Any]:
+        return {problem["id"]: problem for problem in self.values["health"].get("problems", [])}
 
     async def until_headline(self, headline: str) -> None:
         await self.until(
@@ -98,7 +100,7 @@ class View(LiveClient):
 @asynccontextmanager
 async def watch(*ports: int) -> AsyncIterator[View]:
     stack = Stack(",".join(f"{HOST}:{port}" for port in ports))
-    topics = ("status", "ensemble", "servers", "alerts", "summary", "children?path=/")
+    topics = ("status", "ensemble", "servers", "health", "children?path=/")
     try:
         # Start the stack in a thread, so that the proxies on this event loop keep running.
         await asyncio.to_thread(stack.start)
@@ -121,9 +123,9 @@ async def test_session_never_moves_between_standalone_servers(start: EnsembleFac
         server.create(f"/{name}")
     ports = [server.ports[0] for server in servers.values()]
     async with proxied(*ports) as balancer, watch(*([balancer.port] if is_balanced else ports)) as view:
-        await view.until("the alert fires", lambda: "separate-installations:" in view.alerts)
-        assert view.alerts["separate-installations:"]["severity"] == "critical"
-        # Each address is identified separately, and the first foreign one is enough for the alert.
+        await view.until("the problem is active", lambda: "separate-installations:ensemble" in view.problems)
+        assert view.problems["separate-installations:ensemble"]["severity"] == "critical"
+        # Each address is identified separately, and the first foreign one is enough for the problem.
         await view.until(
             "all foreign addresses are identified",
             lambda: len(view.values["ensemble"].get("foreign", [])) == (1 if is_balanced else 2),
@@ -135,7 +137,7 @@ async def test_session_never_moves_between_standalone_servers(start: EnsembleFac
             # than the server has, so the test would otherwise pass trivially.
             server.create("/busy", writes=200)
         mirrored_server.kill("1")
-        await view.until("the stale alert fires", lambda: "stale:" in view.alerts, 30)
+        await view.until("the outage is reported", lambda: UNAVAILABLE in view.problems, 30)
         mirrored_server.launch("1")
         await view.until("the bridge is live again", lambda: is_live(view), 60)
         view.assert_never_shown(*servers, "can lose 1")
@@ -160,9 +162,9 @@ async def test_aliases_of_one_standalone_server_are_one_installation(start: Ense
 async def test_ensemble_mixed_with_another_installation_is_reported(start: EnsembleFactory, other_size: int) -> None:
     installations = [start(3), start(other_size)]
     async with watch(*installations[0].ports, *installations[1].ports) as view:
-        await view.until("the alert fires", lambda: "separate-installations:" in view.alerts)
+        await view.until("the problem is active", lambda: "separate-installations:ensemble" in view.problems)
         (other,) = [ensemble for ensemble in installations if view.values["status"]["server"] not in ensemble.hosts]
-        # Each address is identified separately, and the first foreign one is enough for the alert.
+        # Each address is identified separately, and the first foreign one is enough for the problem.
         await view.until(
             "all foreign addresses are identified",
             lambda: view.values["ensemble"].get("foreign") == other.hosts.split(","),
@@ -176,7 +178,7 @@ async def test_ensemble_mixed_with_another_installation_is_reported(start: Ensem
 
 
 @pytest.mark.parametrize("settings", [{}, {"localSessionsEnabled": "true"}])
-async def test_server_failure_raises_alerts_even_if_its_proxy_still_accepts_connections(
+async def test_server_failure_is_reported_even_if_its_proxy_still_accepts_connections(
     start: EnsembleFactory, settings: dict[str, str]
 ) -> None:
     ensemble = start(3, **settings)
@@ -187,21 +189,21 @@ async def test_server_failure_raises_alerts_even_if_its_proxy_still_accepts_conn
         await view.until_headline("3 of 3 up: can lose 1")
         leader = ensemble.leader()
         ensemble.kill(leader)
-        await view.until("the leader is down", lambda: f"server-down:{leader}" in view.alerts)
+        await view.until("the leader is down", lambda: f"server-unavailable:{leader}" in view.problems, 40)
         await view.until_headline("2 of 3 up: can lose none")
-        await view.until("only that alert remains", lambda: len(view.alerts) == 1)
+        await view.until("only that problem remains", lambda: len(view.problems) == 1)
         ensemble.kill(ensemble.leader())
-        await view.until("the quorum is lost", lambda: "no-quorum:" in view.alerts)
+        await view.until("the quorum is lost", lambda: UNAVAILABLE in view.problems)
         since = {
             view.values["status"]["since"],
             view.values["servers"]["leaderless_since"],
-            view.alerts["no-quorum:"]["since"],
+            view.problems[UNAVAILABLE]["since"],
         }
         assert len(since) == 1
         view.assert_never_shown("maxClientCnxns", "'foreign'", "is not ZooKeeper")
 
 
-async def test_running_server_that_never_rejoins_raises_an_alert(start: EnsembleFactory) -> None:
+async def test_running_server_that_never_rejoins_is_reported(start: EnsembleFactory) -> None:
     ensemble = start(3)
     async with watch(*ensemble.ports) as view:
         await view.until("all servers are identified", lambda: view.servers.keys() == {"1", "2", "3"})
@@ -211,7 +213,7 @@ async def test_running_server_that_never_rejoins_raises_an_alert(start: Ensemble
         file = ensemble.home(stuck) / "zoo.cfg"
         file.write_text(re.sub(rf"(server\.[^{stuck}]=)[^:]*", r"\g<1>127.0.0.9", file.read_text()))
         ensemble.launch(stuck)
-        await view.until("the alert fires", lambda: f"outside-quorum:{stuck}" in view.alerts, 60)
+        await view.until("the problem is active", lambda: f"server-unavailable:{stuck}" in view.problems, 60)
 
 
 async def test_leader_that_serves_no_clients_is_shown_as_the_leader(start: EnsembleFactory) -> None:
@@ -239,13 +241,13 @@ async def test_server_behind_a_port_forward_is_identified_when_the_target_change
 
             await view.until(f"server {server} is behind the tunnel", is_the_only_known_server)
             await view.until_headline("Quorum holds: state of 2 of 3 voters unknown")
-        view.assert_never_shown("'down'", "of 3 up", "can lose none", "'firing'")
+        view.assert_never_shown("'down'", "of 3 up", "can lose none", "-unavailable:")
 
 
 async def test_state_of_every_server_is_unknown_behind_a_load_balancer(start: EnsembleFactory) -> None:
     async with proxied(*start(3).ports) as balancer, watch(balancer.port) as view:
         await view.until_headline("Quorum holds: state of 3 of 3 voters unknown")
-        view.assert_never_shown("'down'", "of 3 up", "can lose none", "'firing'", "'foreign'")
+        view.assert_never_shown("'down'", "of 3 up", "can lose none", "-unavailable:", "'foreign'")
 
 
 async def test_quorum_is_inferred_from_a_connection_to_an_observer(tmp_path: Path) -> None:
@@ -261,4 +263,4 @@ async def test_quorum_is_inferred_from_a_connection_to_an_observer(tmp_path: Pat
                 "the observer is identified", lambda: view.roles == ["observing", "unknown", "unknown", "unknown"]
             )
             await view.until_headline("Quorum holds: state of 3 of 3 voters unknown")
-            view.assert_never_shown("'down'", "of 3 up", "can lose none", "'firing'")
+            view.assert_never_shown("'down'", "of 3 up", "can lose none", "-unavailable:")

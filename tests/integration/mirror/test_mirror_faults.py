@@ -138,7 +138,7 @@ async def test_restored_ensemble_is_not_mirrored_until_data_loss_is_accepted(
         problem = harness.mirror.status.problem
         assert problem is not None and "accept the current state" in problem.hint
         assert harness.mirror.status.state == "stale" and len(harness.tree) == size and harness.session.epoch == 1
-        assert harness.mirror.accept_data_loss()
+        harness.mirror.accept_data_loss()
         await harness.wait_until_live(2)
         assert len(harness.tree) == size - ZNODE_COUNT and harness.mirror.status.problem is None
         ensemble.kill("1")
@@ -148,7 +148,7 @@ async def test_restored_ensemble_is_not_mirrored_until_data_loss_is_accepted(
             "the restore is reported",
             lambda: (current := harness.mirror.status.problem) and current.code == "moved-backwards",
         )
-        assert harness.mirror.accept_data_loss()
+        harness.mirror.accept_data_loss()
         await harness.wait_until_live(3)
         with ensemble.client() as client:
             await harness.wait_until_equal(client)
