@@ -17,7 +17,7 @@ from typing import Protocol
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.events.feature import EventLogFeature
+from zkbridge.events.feature import EventsFeature
 from zkbridge.health.feature import HealthFeature
 from zkbridge.history.charts import ChartSampler
 from zkbridge.history.feature import HistoryFeature
@@ -76,17 +76,19 @@ class Features:
     def __init__(
         self, context: Context, notifications: NotificationConfig | None = None, *, is_one_shot: bool = False
     ) -> None:
-        self.event_log = EventLogFeature(context)
         self.context = context
         self.applications = ApplicationsFeature(context)
+        self.events = EventsFeature(context, self.applications)
         self.znodes = ZnodesFeature(context, self.applications)
         self.ensemble = EnsembleFeature(context)
         self.tracing = TracingFeature(context, self.applications)
-        self.sessions = SessionsFeature(context, self.applications, self.ensemble)
+        self.sessions = SessionsFeature(context, self.applications, self.events.log, self.ensemble)
         self.health = HealthFeature(context, self.applications, self.ensemble, self.sessions, is_one_shot=is_one_shot)
         self.notifications = NotificationsFeature(context, self.health, notifications or NotificationConfig())
         self.charts = ChartSampler(context, self.ensemble, self.sessions)
-        self.history = HistoryFeature(context, self.applications, self.znodes, self.ensemble, self.sessions)
+        self.history = HistoryFeature(
+            context, self.applications, self.events.log, self.znodes, self.ensemble, self.sessions
+        )
         self.overview = OverviewFeature(context, self.applications, self.ensemble, self.sessions, self.tracing)
 
     def attach(self, services: Services, config: BridgeConfig) -> None:
@@ -95,16 +97,17 @@ class Features:
         records = RecordStore(database, services.clock)
         records.problem_changed.connect(partial(self.context.inputs.storage_error.send, "records"))
         services.on_startup.append(records.synchronize)
-        self.event_log.attach(services, records)
         services.tasks.append(records.run)
         services.on_cleanup.connect(records.save_in_background)
         services.on_cleanup.connect(database.close, Phase.LATE)
 
         self.applications.attach(services)
+        self.applications.history.persist(records)
+        self.events.attach(services, records)
         self.znodes.attach(services)
         self.ensemble.attach(services, records)
         self.tracing.attach(services, config.tracing_proxy)
-        self.sessions.attach(services)
+        self.sessions.attach(services, records)
         self.health.attach(services, records)
         self.notifications.attach(services, database, records)
         self.charts.attach(services, records)

@@ -16,7 +16,7 @@ from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions, schemas
 from dashboard.api.actions import query_bridge
 from dashboard.api.auth import get_requester
-from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, file_response, protocol_response
+from dashboard.api.schemas import NDJSON, ChangeId, UnixMs, ZnodePath, file_response, protocol_response
 from dashboard.api.sessions import validate_session_id
 from dashboard.api.znodes import validate_path
 from dashboard.audit.models import AuditEntry
@@ -41,8 +41,6 @@ KEEPALIVE_IDLE_POLLS = 15
 open_streams = FairPool[object](size=60, max_per_user=6)
 
 SessionId = Annotated[str, Field(pattern=r"^(0x[0-9a-f]{1,16})?$")]
-
-UnixMs = Annotated[float, Field(ge=0, le=1e15)]
 
 
 class HistoryQuery(Schema):

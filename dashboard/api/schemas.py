@@ -24,6 +24,8 @@ from zkbridge.protocol.editing import AclEntry, ZnodeContents
 # `dashboard.api.znodes.validate_path`, which gives better error messages.
 ZnodePath = Annotated[str, Field(json_schema_extra={"pattern": r"^(/|(/[^/]+)+)$"})]
 
+UnixMs = Annotated[float, Field(ge=0, le=1e15)]
+
 # The `id` of a recorded change, or its `zxid`.
 ChangeId = Annotated[str, Field(pattern=r"^([0-9a-f]{1,16}-[0-9a-f]{1,8}|0x[0-9a-f]{1,16})?$")]
 

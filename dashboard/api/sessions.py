@@ -1,4 +1,4 @@
-"""/api/sessions: expire a session, and preview the impact of doing so."""
+"""/api/sessions: list the sessions that ended, expire a session, and preview the impact of doing so."""
 
 import re
 import time
@@ -6,19 +6,19 @@ from dataclasses import dataclass
 from typing import Annotated, Any
 
 from django.http import HttpResponse, JsonResponse
-from ninja import Body, Router, Schema
+from ninja import Body, Query, Router, Schema
 from pydantic import ConfigDict, Field
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.api.actions import Command, execute_command, query_bridge
-from dashboard.api.schemas import protocol_response
+from dashboard.api.schemas import UnixMs, protocol_response
 from dashboard.audit.models import AuditEntry
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from zkbridge.protocol.base import ErrorInfo
-from zkbridge.protocol.sessions import ExpiredSession, ExpiryPreview
+from zkbridge.protocol.sessions import MAX_ENDED_SESSIONS_PER_PAGE, EndedSessions, ExpiredSession, ExpiryPreview
 
 router = Router(tags=["sessions"])
 
@@ -62,6 +62,18 @@ class SessionExpiry(Command):
             "ephemeral_count": self.parameters.get("ephemeral_count", 0),
         }
         actions.resolve_in_background(hub, entry, parameters, "session.outcome")
+
+
+class EndedSessionsQuery(Schema):
+    # The time range, as Unix time in ms.
+    since: Annotated[UnixMs, Field(alias="from")] = 0
+    until: Annotated[UnixMs, Field(alias="to")] = 1e15
+    limit: Annotated[int, Field(ge=1, le=MAX_ENDED_SESSIONS_PER_PAGE)] = 100
+
+
+@router.get("/ended", summary="List ended sessions, newest first", openapi_extra=protocol_response(EndedSessions))
+async def list_ended(request: ApiRequest, query: Query[EndedSessionsQuery]) -> HttpResponse:
+    return JsonResponse(await query_bridge(request, "sessions.ended", query.model_dump()))
 
 
 @router.get("/{id}", summary="Preview the impact of expiring a session", openapi_extra=protocol_response(ExpiryPreview))

@@ -12,12 +12,13 @@ from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, START_MS, Simula
 from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.applications.names import ClientNames
 from zkbridge.ensemble.state import EnsembleState, Outage
+from zkbridge.events.log import EventLog
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
-from zkbridge.protocol.sessions import ExpiryPreview, Sessions
+from zkbridge.protocol.sessions import EndedSession, ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
+from zkbridge.sessions.ended import RECENT_MS, EndedSessionLog
 from zkbridge.sessions.expiry_impact import roles_by_session
 from zkbridge.sessions.registry import (
-    ENDED_RETENTION_MS,
     MAX_REPORT_AGE_MS,
     RequestRate,
     SessionRegistry,
@@ -52,12 +53,19 @@ def probe(
     )
 
 
+def get_ended(registry: SessionRegistry) -> EndedSession:
+    ended = registry.ended.get(format_hex(A))
+    assert ended is not None
+    return ended
+
+
 class RegistryHarness:
     """A `SessionRegistry` for two servers, of which the second is the leader."""
 
     def __init__(self) -> None:
         self.ensemble = EnsembleState(1_000)
-        self.registry = SessionRegistry(self.ensemble, ClientNames(lambda session: ()))
+        ended = EndedSessionLog(EventLog(START_MS, lambda sources: True), lambda sources: True)
+        self.registry = SessionRegistry(self.ensemble, ClientNames(lambda session: ()), ended)
         self.now = START_MS
 
     def poll(
@@ -122,6 +130,8 @@ def test_disconnected_session_stays_listed() -> None:
         (-1_700.0, True, (), "closed"),
         # The leader lists no expiry times and the session owns no ephemeral znodes, so the session may still exist.
         (900.0, False, (), "disconnected"),
+        # With a cached connection list, a healthy client can appear to have been silent for this long.
+        (-3_500.0, False, (A,), ""),
         # The session's ephemeral znodes were deleted.
         (900.0, False, (A,), "closed"),
     ],
@@ -132,26 +142,25 @@ def test_end_cause_is_inferred(last_seen_offset_ms: float, expiries: bool, owner
         [(A, START_MS + last_seen_offset_ms)], owners=owners, expiries={A: START_MS + 4_000} if expiries else None
     )
     registry = harness.wait(1_000).poll([], expiries={} if expiries else None)
-    assert A not in registry.sessions and registry.ended[A].cause == cause
+    assert A not in registry.sessions and get_ended(registry).cause == cause
 
 
-def test_session_that_reaches_its_expiry_time_is_expired_and_later_pruned() -> None:
+def test_session_that_reaches_its_expiry_time_is_expired_and_listed_briefly() -> None:
     harness = RegistryHarness()
     harness.poll([(A, START_MS)], expiries={A: START_MS + 4_000})
     harness.wait(1_000).poll([], expiries={A: START_MS + 4_000})
     registry = harness.wait(3_000).poll([], expiries={})
-    assert registry.ended[A].cause == "expired"
-    assert not registry.prune(harness.now + ENDED_RETENTION_MS - 1)
-    assert registry.prune(harness.now + ENDED_RETENTION_MS + 1)
-    assert not registry.ended
+    assert get_ended(registry).cause == "expired"
+    assert registry.ended.list_recent(harness.now + RECENT_MS - 1)
+    assert not registry.ended.list_recent(harness.now + RECENT_MS + 1)
 
 
 def test_requested_expiry_is_attributed_to_the_user() -> None:
     harness = RegistryHarness()
     harness.poll([(A, START_MS)], expiries={A: START_MS + 4_000})
     harness.registry.note_expiry_request(A, "ann", harness.now)
-    ended = harness.wait(1_000).poll([], expiries={}).ended[A]
-    assert (ended.cause, ended.actor) == ("ended", "ann")
+    ended = get_ended(harness.wait(1_000).poll([], expiries={}))
+    assert (ended.cause, ended.user) == ("ended", "ann")
 
 
 def test_later_close_is_not_attributed_to_a_failed_expiry_request() -> None:
@@ -159,8 +168,8 @@ def test_later_close_is_not_attributed_to_a_failed_expiry_request() -> None:
     harness.poll([(A, START_MS)], expiries={A: START_MS + 4_000})
     harness.registry.note_expiry_request(A, "ann", harness.now)
     harness.wait(60_000).poll([(A, harness.now)], expiries={A: harness.now + 4_000})
-    ended = harness.wait(1_000).poll([], expiries={}).ended[A]
-    assert (ended.cause, ended.actor) == ("closed", "")
+    ended = get_ended(harness.wait(1_000).poll([], expiries={}))
+    assert (ended.cause, ended.user) == ("closed", "")
 
 
 def test_sessions_do_not_end_when_their_server_can_no_longer_list_sessions() -> None:
@@ -171,7 +180,7 @@ def test_sessions_do_not_end_when_their_server_can_no_longer_list_sessions() -> 
     registry = harness.wait(MAX_REPORT_AGE_MS + 1).poll([], lists_sessions=False)
     assert registry.sessions[A].connected is None and not registry.lists_connections and registry.missing
     registry = harness.wait(SESSION_TIMEOUT_MS + 2 * MAX_REPORT_AGE_MS).poll([], lists_sessions=False)
-    assert A not in registry.sessions and A not in registry.ended, (
+    assert A not in registry.sessions and not registry.ended.list_records(), (
         "a session must not be reported as ended without evidence"
     )
 
@@ -188,7 +197,7 @@ def test_sessions_do_not_end_without_a_quorum() -> None:
     harness.poll([(A, START_MS)], expiries={A: START_MS + 4_000, B: START_MS + 4_000})
     for _ in range(60):
         registry = harness.wait(1_000).poll([], lists_sessions=False, has_quorum=False)
-    assert set(registry.sessions) == {A, B} and not registry.ended
+    assert set(registry.sessions) == {A, B} and not registry.ended.list_records()
 
 
 def test_clock_jitter_does_not_change_timestamps() -> None:
@@ -228,7 +237,7 @@ def test_reported_sessions_are_live_and_never_also_ended(rounds: Any) -> None:
         )
         reported = owners | (connected if lists_sessions else set()) | (set(expiries) if expiries else set())
         assert reported <= registry.sessions.keys()
-        assert not registry.sessions.keys() & registry.ended.keys()
+        assert not set(map(format_hex, registry.sessions)) & registry.ended.list_records().keys()
         for tracked in registry.sessions.values():
             assert not tracked.is_expiry_exact or tracked.expires_at is not None
 

@@ -17,7 +17,7 @@ from __future__ import annotations
 import logging
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence, Set
 from functools import lru_cache
 from typing import Any
 
@@ -454,6 +454,11 @@ class ApplicationDetector:
     def is_settled(self) -> bool:
         """Whether all groups have been evaluated, with all the data that they need."""
         return not (self._dirty or self._uncounted or self._dependencies.is_waiting)
+
+    @property
+    def pending_groups(self) -> Set[str]:
+        """The paths of the groups whose evaluation was postponed."""
+        return self._dirty
 
     def is_pending(self, path: str) -> bool:
         """Return whether a znode may belong to a group that is waiting to be evaluated."""

@@ -5,10 +5,11 @@ The detector finds groups in the tree. A group is an application, an election, a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from zkbridge.applications import course
 from zkbridge.applications.detector import ApplicationDetector, OrderedGroupDetector
+from zkbridge.applications.history import GroupHistory
 from zkbridge.applications.names import ClientNames, find_changed_members
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.mirror.unlisted import Revocation, RevocationFilter
@@ -32,7 +33,6 @@ class ApplicationsFeature:
     """Keep the groups and the names of their members up to date with the tree.
 
     Attributes:
-        add_missing_members: Returns the given group, annotated with its missing members as in the ``groups`` topic.
         is_loaded: Whether the tree has been read. It is still false while the groups of that first read are reported.
         groups_changed: Sent after the names have been updated. A ``failed`` group's members are unknown, not gone.
         tree_reloaded: Sent after the whole tree has been reread. Individual changes may have been missed.
@@ -48,7 +48,7 @@ class ApplicationsFeature:
             context.tree, self._layouts, cpu_clock=context.cpu_clock, hidden=context.hidden
         )
         self.names = ClientNames(self.get_ephemerals)
-        self.add_missing_members: Callable[[Group, Ms], Group] = lambda group, now_ms: group
+        self.history = GroupHistory(context, self.detector, self.names)
         self.is_loaded = False
         self.groups_changed: Signal[[GroupChanges, Ms]] = Signal()
         self.tree_reloaded: Signal[[]] = Signal()
@@ -75,6 +75,9 @@ class ApplicationsFeature:
         fetcher.finished.connect(fetch_more)
         self._context.inputs.changes.connect(fetch_more)
         self._context.inputs.tick.connect(fetch_more)
+
+    def add_missing_members(self, group: Group, now_ms: Ms) -> Group:
+        return self.history.add_missing_members(group, now_ms)
 
     def get_data_sources(self, topic: Topic) -> Collection[Path]:
         """Return the paths of the znodes whose data is used for client names and application details.
@@ -128,5 +131,7 @@ class ApplicationsFeature:
         for old, new in changes.values():
             if new is not None and not new.failed:
                 self.names.update(new, find_changed_members(old, new))
+        for path, (_, new) in changes.items():
+            self.history.update(path, new, now_ms)
         if changes:
             self.groups_changed.send(changes, now_ms)

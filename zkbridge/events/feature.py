@@ -6,11 +6,13 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
+from zkbridge.applications.feature import ApplicationsFeature
+from zkbridge.events.bursts import BurstTracker
 from zkbridge.events.log import EventLog
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import CommandError, Ms, Path
-from zkbridge.protocol.events import MAX_EVENTS_PER_PAGE, Event, Events, ReadEvents
+from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.events import Event, Events, ReadEvents
 from zkbridge.protocol.topics import Topic
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
@@ -18,8 +20,8 @@ from zkbridge.storage.records import Collection, RecordStore
 from zkbridge.storage.visibility import RecordVisibility
 
 
-class EventLogFeature:
-    def __init__(self, context: Context) -> None:
+class EventsFeature:
+    def __init__(self, context: Context, applications: ApplicationsFeature) -> None:
         self._context = context
         self._visibility = RecordVisibility(context)
         self.log = EventLog(context.started_at, self._visibility.allows)
@@ -29,6 +31,11 @@ class EventLogFeature:
 
         context.event_observed.connect(self.log.add)
         self._visibility.restricted.connect(lambda allows: self.log.retain(lambda event: allows(event.sources)))
+        if not context.profile.is_detailed:  # The lab's summary lists each change.
+            bursts = BurstTracker(self.log, applications)
+            context.inputs.changes.connect(lambda changes, now_ms: bursts.add(changes))
+            context.inputs.tick.connect(bursts.update)
+            self._visibility.restricted.connect(bursts.retain)
         context.topics.register(
             "events", self._build_feed, depends_on=[self.log.changed], reveals=self._list_revealed_paths
         )
@@ -56,6 +63,4 @@ class EventLogFeature:
         return {path for path in paths if path in self._context.tree}
 
     async def _read(self, query: ReadEvents) -> Events:
-        if not 1 <= query.limit <= MAX_EVENTS_PER_PAGE:
-            raise CommandError("bad-request", f"The limit must be from 1 to {MAX_EVENTS_PER_PAGE:,}.")
         return self.log.read(query)

@@ -17,7 +17,6 @@ from zkbridge.storage.records import Record
 
 MAX_EVENTS_PER_CATEGORY = 2_000
 MAX_TEXT_LENGTH = 500
-MAX_SOURCES_LENGTH = 4_000
 
 FEED_ROWS = 30
 # Overview shows this many rows of the feed until the user asks for more.
@@ -50,6 +49,8 @@ _CATEGORIES: dict[EventKind, Category] = {
 
 
 def get_category(event: Event) -> Category:
+    if event.role == "holder":  # Applications acquire and release locks routinely.
+        return Category.MEMBERS
     return _CATEGORIES.get(event.kind, Category.ENSEMBLE)
 
 
@@ -81,8 +82,13 @@ class EventLog:
         is_new = event.id not in self._events[get_category(event)]
         self._store(event)
         self.changed.send()
-        if is_new:
+        if is_new and self._is_visible(event.sources):
             self.added.send(event)
+
+    def discard(self, event_id: str) -> None:
+        for events in self._events.values():
+            events.pop(event_id, None)
+        self.changed.send()
 
     def retain(self, is_kept: Callable[[Event], bool]) -> None:
         for category, events in self._events.items():
@@ -100,7 +106,9 @@ class EventLog:
         return {event.id: Record(event.at, event) for event in self._list_all()}
 
     def read(self, query: ReadEvents) -> Events:
-        matching = self._list_visible(event for event in self._list_all() if _matches(event, query))
+        categories = {_CATEGORIES.get(kind, Category.ENSEMBLE) for kind in query.kind}
+        candidates = self._events[Category.ENSEMBLE].values() if categories == {Category.ENSEMBLE} else self._list_all()
+        matching = self._list_visible(event for event in candidates if _matches(event, query))
         events = list(islice(matching, query.limit + 1))
         return Events([_render(event) for event in events[: query.limit]], has_more=len(events) > query.limit)
 
@@ -166,10 +174,14 @@ def _matches(event: Event, query: ReadEvents) -> bool:
 
 
 def _limit_size(event: Event) -> Event:
-    sources = event.sources | Sources.of([event.path, event.application])
-    if sum(map(len, (*sources.paths, *sources.data, *sources.sessions))) > MAX_SOURCES_LENGTH:
-        # Visibility cannot be checked with shortened paths, so keep nothing that is derived from the znodes.
-        return replace(event, path="", application="", name="", detail="", problem="", incident="", sources=Sources())
+    # Visibility cannot be checked with shortened paths. If they are too long, drop what is derived from them instead.
+    subjects = Sources.of([event.path, event.application])
+    if not subjects.is_small:
+        event = replace(event, path="", application="")
+    sources = event.sources | subjects
+    if not sources.is_small:
+        sources = Sources.of([event.path, event.application])
+        event = replace(event, name="", detail="", problem="")
     return replace(
         event,
         server=sanitize_name(event.server),

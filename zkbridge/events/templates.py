@@ -18,10 +18,10 @@ _SERVER_ROLES = {
 TEMPLATES: dict[EventKind, str] = {
     "server-unreachable": "Server {server}{last_role} became unreachable from Zooscope{detail}",
     "server-not-serving": "Server {server}{last_role} reported that it is not serving requests",
-    "server-serving": "Server {server} is serving{as_role}",
-    "leader-elected": "Server {server} became the leader{epoch}",
+    "server-serving": "Server {server} is serving{as_role}{after}",
+    "leader-elected": "Server {server} became the leader{epoch}{election}",
     "quorum-lost": "The ensemble lost its quorum{detail}",
-    "quorum-restored": "The ensemble regained its quorum{after}",
+    "quorum-restored": "The ensemble regained its quorum{outage}",
     "reconfigured": "The ensemble was reconfigured{by_user}{detail}",
     "rolling-restart-started": "A rolling restart was started{by_user}",
     "rolling-restart-finished": "The rolling restart ended{after}{detail}",
@@ -53,14 +53,17 @@ def format_event(event: Event) -> str:
     if event.kind in _BURST_VERBS:
         return _format_burst(event, _BURST_VERBS[event.kind]) + "."
     role = _SERVER_ROLES.get(event.role, event.role)
-    after = f" after about {format_duration(event.duration_ms)}" if event.duration_ms else ""
+    duration = format_duration(event.duration_ms) if event.duration_ms else ""
+    after = duration and f" after about {duration}"
     text = TEMPLATES[event.kind].format(
         server=event.server,
         last_role=role and f", last seen as {role},",
         as_role=role and f" as {role}",
         epoch="" if event.epoch is None else f" (epoch {event.epoch})",
+        election=duration and f". It reports that the election took {duration}",
         detail=event.detail and f": {event.detail}",
         after=after,
+        outage=duration and f". No write could be committed for about {duration}",
         downtime=after and f"{after} of downtime, in which it observed nothing",
         by_user=event.user and f" by {event.user}",
         problem=event.detail or event.name or "the details are too long to record",

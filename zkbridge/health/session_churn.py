@@ -121,10 +121,12 @@ class SessionChurnMonitor:
             yield CheckResult(SESSION_EXPIRIES, skip_reason=skip_reason)
 
     def _sample_hosts(self, now_ms: Ms) -> None:
-        newly_ended = [record for record in self._registry.ended.values() if record.at > self._sampled_until_ms]
+        newly_ended = [
+            record for record in self._registry.ended.list_recent(now_ms) if record.at > self._sampled_until_ms
+        ]
         for record in newly_ended:
             self._sampled_until_ms = max(self._sampled_until_ms, record.at)
-            if host := record.tracked.client.rpartition(":")[0].strip("[]"):
+            if host := record.client.rpartition(":")[0].strip("[]"):
                 self._ended_hosts.append((record.at, host))
         while self._ended_hosts and now_ms - self._ended_hosts[0][0] > WINDOW_MS:
             self._ended_hosts.popleft()

@@ -11,6 +11,7 @@ from functools import partial
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
+from zkbridge.events.log import EventLog
 from zkbridge.history.change_recorder import ChangeRecorder
 from zkbridge.history.frame_recorder import FrameRecorder
 from zkbridge.history.importer import ChangeImporter
@@ -45,6 +46,7 @@ class HistoryFeature:
         self,
         context: Context,
         applications: ApplicationsFeature,
+        events: EventLog,
         znodes: ZnodesFeature,
         ensemble: EnsembleFeature,
         sessions: SessionsFeature,
@@ -56,6 +58,7 @@ class HistoryFeature:
         self._sessions = sessions
         self._has_read_tree = False
         self.markers = MarkerCollector()
+        events.added.connect(self.markers.add_event)
         context.inputs.revocation.connect(self._on_revocation)
 
     def attach(self, services: Services, database: Database, values: TopicCache) -> None:

@@ -45,7 +45,7 @@ RECORDED_LAB_TOPICS = ("lab", "summary", "timeline", "workload", "scenario", "cl
 NAMING_TOPICS = frozenset({"groups", "sessions"})
 
 # Maps each topic that lists events to the field that holds them.
-EVENT_FIELDS = {"summary": "entries", "activity": "bursts", "timeline": "events"}
+EVENT_FIELDS = {"summary": "entries", "timeline": "events"}
 
 # Each group (such as an election or a lock) has its own diagram. If the number of groups other than the main group
 # exceeds this limit, only the main diagram is recorded. The limit must be less than the number of diagrams that

@@ -185,8 +185,10 @@ class DiagramRenderer:
         """Return why a member is dead or unresponsive."""
         if state == "unresponsive":
             return "unresponsive"
-        ended = self._sessions.ended.get(parse_hex(slot.session))
-        return SESSION_END_LABELS[ended.cause] if ended is not None else "znode deleted"
+        ended = self._sessions.ended.get(slot.session)
+        if ended is None or ended.cause in ("", "disconnected"):
+            return "znode deleted"
+        return f"session probably {ended.cause}" if ended.estimated else SESSION_END_LABELS[ended.cause]
 
     def _get_reported_watches(self, member_id: str) -> list[Path] | None:
         """Return the znodes that a member says it watches, or None if it does not report them."""

@@ -6,7 +6,7 @@ from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.mirror.unlisted import Revocation, RevocationFilter
 from zkbridge.overview.diagram import WATCH_LIST_TTL_MS, DiagramRenderer
-from zkbridge.overview.groups_topic import truncate_groups
+from zkbridge.overview.groups_topic import GroupsTopic
 from zkbridge.overview.slots import SlotTracker
 from zkbridge.protocol.base import Ms
 from zkbridge.runtime.context import Context
@@ -44,12 +44,7 @@ class OverviewFeature:
         inputs.watches.connect(self._diagram.on_listed_watches)
         inputs.tick.connect(self._on_tick)
 
-        context.topics.register(
-            "groups",
-            lambda topic, now_ms: truncate_groups(applications.detector.value().groups, {}),
-            depends_on=[inputs.changes, inputs.revocation, applications.groups_changed],
-            reveals=applications.get_data_sources,
-        )
+        GroupsTopic(context, applications, sessions.ended)
         context.topics.register(
             "diagram",
             lambda topic, now_ms: self._diagram.value(topic.parameters.get("group", ""), now_ms),

@@ -46,6 +46,11 @@ class Sources(Message, frozen=True):
         """Build a `Sources`. The values are sorted and deduplicated, and empty strings are dropped."""
         return cls(sorted(set(paths) - {""}), sorted(set(data) - {""}), sorted(set(sessions) - {""}))
 
+    @property
+    def is_small(self) -> bool:
+        """Whether the paths are short enough to store with each of many records. One path can be a megabyte long."""
+        return sum(map(len, (*self.paths, *self.data))) <= 4_000
+
     def __or__(self, other: Sources) -> Sources:
         return Sources.of((*self.paths, *other.paths), (*self.data, *other.data), (*self.sessions, *other.sessions))
 

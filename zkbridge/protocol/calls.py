@@ -123,6 +123,7 @@ SESSION_ACTIVITY_READ = _declare(
 )
 
 # Sessions
+SESSIONS_ENDED = _declare("sessions.ended", sessions.ReadEndedSessions, sessions.EndedSessions)
 SESSION_PREVIEW = _declare("session.preview", sessions.PreviewExpiry, sessions.ExpiryPreview)
 SESSION_EXPIRE = _declare(
     "session.expire", sessions.ExpireSession, sessions.ExpiredSession, "session.expire", mutates=True

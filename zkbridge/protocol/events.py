@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
+
+from msgspec import Meta
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Request, Sources
 
@@ -110,4 +112,4 @@ class ReadEvents(Request, frozen=True):
     server: str = ""
     session: Hex = ""
     path: Path = ""
-    limit: int = 100
+    limit: Annotated[int, Meta(ge=1, le=MAX_EVENTS_PER_PAGE)] = 100

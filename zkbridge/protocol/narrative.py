@@ -1,4 +1,4 @@
-"""The ``summary`` and ``timeline`` topics, which present the event log, and the ``activity`` topic."""
+"""The ``summary`` and ``timeline`` topics, which present the event log."""
 
 from __future__ import annotations
 
@@ -62,37 +62,6 @@ class Summary(Message, frozen=True):
 
     entries: dict[str, SummaryEntry]
     order: list[str]
-
-
-BurstKind = Literal["created", "data", "deleted", "acl"]
-
-
-class Burst(Message, frozen=True):
-    """A series of changes of the same kind to a znode or a subtree. It ends after a minute without such a change."""
-
-    kind: BurstKind
-    path: Path
-    count: int
-    start: Ms
-    end: Ms
-    """The time of the latest change."""
-    recursive: bool = False
-    """Whether several znodes changed. ``path`` is then their deepest common ancestor."""
-    ephemeral: bool = False
-    """Whether all of the changed znodes are ephemeral."""
-    owner_name: str = ""
-    """The name of the client that owns the changed znodes. Empty unless they are all ephemerals of one named client."""
-    ongoing: bool = False
-    """Whether further changes can still be added to this burst."""
-    incomplete: bool = False
-    """Whether ``count`` is a lower bound, because Zooscope reloaded the tree instead of following each change."""
-    sources: Sources | None = None
-
-
-class Activity(Message, frozen=True):
-    """The last 50 bursts of znode changes, by ID. This topic is empty in the lab, where the summary lists changes."""
-
-    bursts: dict[str, Burst]
 
 
 TimelineEventKind = Literal[

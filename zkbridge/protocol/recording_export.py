@@ -44,7 +44,6 @@ TOPICS: dict[str, type[Message]] = {
     "groups": groups.Groups,
     "diagram": groups.Diagram,
     "summary": narrative.Summary,
-    "activity": narrative.Activity,
     "events": events.Events,
     "timeline": narrative.Timeline,
     "lab": lab.Lab,
@@ -103,7 +102,10 @@ FIELDS: dict[type[Message], str] = {
         " watches ephemeral_count ephemerals role_count roles own since"
     ),
     sessions.GroupRole: "group kind path leads znodes",
-    sessions.EndedSession: "id at name client cause user",
+    sessions.EndedSession: (
+        "id at name client cause user estimated evidence earliest last_seen_at timeout server application has_quorum"
+        " leader server_role"
+    ),
     sessions.SessionChurn: "ended complete estimated",
     groups.Groups: "groups leader_history omitted_count",
     groups.Group: (
@@ -129,8 +131,6 @@ FIELDS: dict[type[Message], str] = {
     narrative.SummaryEntry: "id at parts marks open end",
     narrative.Part: "text kind ref",
     narrative.Mark: "n at on ref event path label also",
-    narrative.Activity: "bursts",
-    narrative.Burst: "kind path count start end recursive ephemeral owner_name ongoing incomplete",
     events.Events: "events has_more",
     events.Event: (
         "kind at source earliest id server session path application name role epoch duration_ms count incomplete"
@@ -200,7 +200,6 @@ class TopicExporter:
         self._rules: dict[type, Callable[[Json], bool]] = {
             narrative.Summary: self._export_summary,
             narrative.SummaryEntry: self._has_allowed_sources,
-            narrative.Burst: self._has_allowed_sources,
             events.Event: self._export_observation,
             narrative.Timeline: self._export_timeline,
             narrative.TimelineEvent: self._has_allowed_sources,
@@ -347,7 +346,7 @@ class TopicExporter:
 
     def _export_session(self, session: Json) -> bool:
         if not self._has_allowed_sources(session):
-            _remove(session, "name")
+            _remove(session, "name", "application")
         if "ephemerals" in session:
             session["ephemerals"] = [path for path in session["ephemerals"] if self._is_allowed_path(path)]
         return True

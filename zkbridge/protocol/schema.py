@@ -51,7 +51,6 @@ TOPIC_VALUES: dict[str, type] = {
     "diagram": groups.Diagram,
     "groups": groups.Groups,
     "summary": narrative.Summary,
-    "activity": narrative.Activity,
     "events": events.Events,
     "timeline": narrative.Timeline,
     "children": znodes.Children,

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
+
+from msgspec import Meta
 
 from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path, Request, Sources
+from zkbridge.protocol.ensemble import Role
+from zkbridge.protocol.events import Event
 from zkbridge.protocol.groups import GroupKind
 
 SessionEndCause = Literal["", "closed", "expired", "ended", "disconnected"]
@@ -16,6 +20,8 @@ SessionCoverage = Literal["all", "connected", ""]
 # The topic key of the first page of sessions. The bridge always computes this page, because it records the page for
 # viewing past states. Reading the totals from this page therefore causes no extra work.
 SESSIONS_FIRST_PAGE = "sessions?offset=0&limit=50"
+
+MAX_ENDED_SESSIONS_PER_PAGE = 1_000
 
 
 class GroupRole(Message, frozen=True):
@@ -78,7 +84,7 @@ class Session(Message, frozen=True):
 
 
 class EndedSession(Message, frozen=True):
-    """A session that ended a few seconds ago."""
+    """A session that has ended, and the state of the ensemble at that time. Unknown values are omitted."""
 
     id: Hex
     at: Ms
@@ -96,7 +102,41 @@ class EndedSession(Message, frozen=True):
     """
     user: str = ""
     """The Zooscope user who ended the session."""
+    estimated: bool = False
+    """Whether ``cause`` is an inference from timing, which can be wrong."""
+    evidence: str = ""
+    """How Zooscope knows the cause, or which setting would tell. Backticks enclose code."""
+    earliest: Ms | None = None
+    """The session ended between this time and ``at``."""
+    last_seen_at: Ms | None = None
+    """The last contact that Zooscope knows of. The servers are polled, so there may have been a later one."""
+    timeout: int = 0
+    server: str = ""
+    """The ID of the server to which the session was last connected."""
+    application: Path = ""
+    """The path of the application that the session was a member of."""
+    has_quorum: bool | None = None
+    leader: str = ""
+    server_role: Role = "unknown"
+    """The role of ``server``."""
+    events: list[Event] = []
+    """What happened to the ensemble since the last contact, oldest first. The ``sessions`` topic omits this."""
     sources: Sources | None = None
+
+
+class ReadEndedSessions(Request, frozen=True):
+    """``sessions.ended``: list the sessions that ended in a time range."""
+
+    since: Ms | None = None
+    until: Ms | None = None
+    limit: Annotated[int, Meta(ge=1, le=MAX_ENDED_SESSIONS_PER_PAGE)] = 100
+
+
+class EndedSessions(Message, frozen=True):
+    """Ended sessions, newest first. ``has_more`` is true if older ones match too."""
+
+    sessions: list[EndedSession]
+    has_more: bool = False
 
 
 class SessionChurn(Message, frozen=True):

@@ -21,7 +21,6 @@ TOPIC_PARAMETERS: dict[str, frozenset[str]] = {
     "diagram": frozenset({"group"}),
     "groups": frozenset(),
     "summary": frozenset(),
-    "activity": frozenset(),
     "events": frozenset({"path"}),
     "timeline": frozenset({"group"}),
     "workload": frozenset(),

@@ -4,18 +4,27 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from zkbridge.applications.feature import ApplicationsFeature
+from zkbridge.applications.feature import ApplicationsFeature, GroupChanges
+from zkbridge.applications.names import find_changed_members
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.model.observations import Probe, SessionStatus
-from zkbridge.protocol.base import Ms
+from zkbridge.events.log import EventLog
+from zkbridge.model.observations import Probe, SessionStatus, parse_hex
+from zkbridge.model.transactions import Transaction, TransactionGap
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.ensemble import Ensemble
+from zkbridge.protocol.events import Event
+from zkbridge.protocol.sessions import EndedSession, EndedSessions, ReadEndedSessions
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
 from zkbridge.runtime.signals import Phase, Signal
 from zkbridge.sessions.commands import SessionExpiryCommands
+from zkbridge.sessions.ended import EndedSessionLog
 from zkbridge.sessions.registry import SessionRegistry, SessionTopics
 from zkbridge.sessions.watches_query import WatchCommands
+from zkbridge.storage.records import Collection, RecordStore
+from zkbridge.storage.visibility import RecordVisibility
 
 
 class SessionsFeature:
@@ -26,10 +35,14 @@ class SessionsFeature:
             raise `CommandError` to prevent that.
     """
 
-    def __init__(self, context: Context, applications: ApplicationsFeature, ensemble: EnsembleFeature) -> None:
+    def __init__(
+        self, context: Context, applications: ApplicationsFeature, events: EventLog, ensemble: EnsembleFeature
+    ) -> None:
         self._context = context
         self._applications = applications
-        self.registry = SessionRegistry(ensemble.state, applications.names)
+        visibility = RecordVisibility(context)
+        self.ended = EndedSessionLog(events, visibility.allows)
+        self.registry = SessionRegistry(ensemble.state, applications.names, self.ended)
         self.topics = SessionTopics(
             context.tree,
             self.registry,
@@ -49,14 +62,16 @@ class SessionsFeature:
         inputs.probes.connect(self._on_probes)
         inputs.tick.connect(self.topics.tick)
         inputs.server_metrics.connect(lambda report, now_ms: self.churn.add_counters(report))
-        inputs.transactions.connect(
-            lambda transactions, chroot, now_ms: self.churn.add_transactions(transactions, now_ms)
-        )
+        inputs.transactions.connect(self._on_transactions)
         inputs.probe_session.connect(self.churn.add_probe_session)
         inputs.revocation.connect(self._mark_dirty)
         applications.names.managed_changed.connect(self._mark_dirty)
         applications.tree_reloaded.connect(self._mark_dirty)
+        applications.groups_changed.connect(self._on_groups)
         ensemble.sampled.connect(self._update_churn)
+        ensemble.probed.connect(self.registry.note_ensemble)
+        visibility.restricted.connect(self.registry.restrict)
+        self.registry.expired.connect(self._report_expiry)
 
         for name in ("sessions", "session"):
             context.topics.register(
@@ -66,7 +81,9 @@ class SessionsFeature:
                 reveals=applications.get_data_sources,
             )
 
-    def attach(self, services: Services) -> None:
+    def attach(self, services: Services, records: RecordStore) -> None:
+        self.persist(records)
+        services.dispatcher.register(calls.SESSIONS_ENDED, self._read_ended)
         connection = services.connection
         SessionExpiryCommands(
             connection.client,
@@ -82,12 +99,52 @@ class SessionsFeature:
         watch_commands = WatchCommands(connection.client, connection.watch_reader, self.topics, connection.visibility)
         watch_commands.register(services.dispatcher)
 
+    def persist(self, records: RecordStore) -> None:
+        ended = self.ended
+        records.register(
+            Collection("ended-sessions", EndedSession, ended.list_records, ended.restore, lambda: ended.changed.count)
+        )
+
+    async def _read_ended(self, query: ReadEndedSessions) -> EndedSessions:
+        return self.ended.read(query)
+
+    def _report_expiry(self, ended: EndedSession) -> None:
+        self._context.event_observed.send(
+            Event(
+                "session-expired",
+                ended.at,
+                "transactions",
+                earliest=ended.earliest,
+                session=ended.id,
+                application=ended.application,
+                name=ended.name,
+                sources=ended.sources or Sources(),
+            )
+        )
+
+    def _on_transactions(self, transactions: Sequence[Transaction | TransactionGap], chroot: Path, now_ms: Ms) -> None:
+        self.churn.add_transactions(transactions, now_ms)
+        self.registry.add_transactions(transactions, now_ms)
+
+    def _on_groups(self, changes: GroupChanges, now_ms: Ms) -> None:
+        for old, new in changes.values():
+            if new is not None and new.kind not in ("", "lock"):
+                for member in find_changed_members(old, new):
+                    if member.session:
+                        tracked = self.registry.track(parse_hex(member.session), now_ms)
+                        tracked.has_ephemerals = True
+                        if new.stable_names or not tracked.application:
+                            tracked.application = new.path
+
     def _mark_dirty(self, *_: object) -> None:
         self.topics.on_change()
 
     def _on_changes(self, changes: Sequence[Change], now_ms: Ms) -> None:
         for change in changes:
             self.topics.on_change(change.owner)
+            is_deletion = change.kind == "deleted" and change.owner and not change.inferred
+            if is_deletion and (tracked := self.registry.sessions.get(parse_hex(change.owner))):
+                tracked.deleted_at = change.at
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
         self.topics.on_session(status)

@@ -14,6 +14,7 @@ from itertools import islice
 from typing import Any, Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.applications.names import ClientNames, put_bounded
@@ -22,8 +23,10 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import OWN_SESSION_NAME, ClientConnection, Probe, SessionStatus, format_hex, parse_hex
 from zkbridge.model.text import format_count, sanitize_name
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
+from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol import topics
-from zkbridge.protocol.base import ErrorInfo, Hex, Ms
+from zkbridge.protocol.base import ErrorInfo, Hex, Ms, Path, Sources
+from zkbridge.protocol.ensemble import Ensemble, Role
 from zkbridge.protocol.sessions import (
     EndedSession,
     ExpiryPreview,
@@ -38,6 +41,7 @@ from zkbridge.protocol.topics import InvalidTopicError, Topic
 from zkbridge.runtime.signals import Signal
 from zkbridge.sessions import expiry_impact
 from zkbridge.sessions.churn import ChurnTracker
+from zkbridge.sessions.ended import EndedSessionLog
 
 
 def preview_fingerprint(czxids: Iterable[int], impacts: Iterable[GroupImpact]) -> str:
@@ -63,13 +67,13 @@ def describe_fingerprint_change(previous: str, current: str) -> str:
 
 
 MAX_REPORT_AGE_MS = 5_000.0  # How long a server's list of sessions remains valid.
-ENDED_RETENTION_MS = 8_000.0
 # An expiry request counts as the cause if the session ends within this time.
 _EXPIRY_REQUEST_WINDOW_MS = 30_000
 
 _MAX_USER_NAME_LENGTH = 40
 
-MAX_ENDED_SESSIONS = 100
+_MAX_EXPIRY_REQUESTS = 100
+_MAX_OPENED_SESSIONS = 20_000
 RATE_WINDOW_MS = 5_000.0
 
 # Timestamps converted from a server's clock vary by up to this much between polls.
@@ -78,6 +82,11 @@ CLOCK_JITTER_MS = 50.0
 # If a session disappears shortly before its expiry time, it is assumed to have expired. The margin is 1.5 polling
 # rounds.
 EXPIRY_MARGIN_MS = 1_500.0
+
+# A connection list from ``cons`` can be this old, because it is cached. AdminServer is asked in every polling round.
+_MAX_CONS_AGE_MS = 3_500.0
+
+_NEEDS_STREAM = "The transaction stream (`--learner`) would tell for certain."
 
 
 class RequestRate(msgspec.Struct):
@@ -118,21 +127,15 @@ class TrackedSession(msgspec.Struct):
     expires_at: Ms | None = None
     is_expiry_exact: bool = False
     has_ephemerals: bool = False  # As of the last polling round.
+    deleted_at: Ms | None = None  # When one of its ephemeral znodes was last deleted.
+    confirmed_at: Ms = 0  # The last polling round in which a server or the live tree showed that it exists.
+    application: Path = ""
     rate: RequestRate | None = None
 
     @property
     def requests(self) -> float | None:
         """Requests per second."""
         return None if self.rate is None else self.rate.per_second
-
-
-class EndedRecord(msgspec.Struct, frozen=True):
-    """A session that ended recently."""
-
-    tracked: TrackedSession
-    at: Ms
-    cause: SessionEndCause
-    actor: str = ""
 
 
 class _ReportedConnection(msgspec.Struct, frozen=True):
@@ -144,7 +147,7 @@ class _ReportedConnection(msgspec.Struct, frozen=True):
 
 
 class SessionRegistry:
-    """Track live sessions and sessions that ended recently.
+    """Track live sessions, and add them to ``ended`` when they end.
 
     A session is discovered when a server reports it or when it owns an ephemeral znode. `SessionTopics` combines this
     state with each session's ephemeral znodes and group roles.
@@ -154,11 +157,13 @@ class SessionRegistry:
         lists_expiries: Whether the leader reports when sessions expire.
         missing: Why the connections or the expiry times are unavailable, or '' if both are available.
         has_responded: Whether any server has responded yet.
+        expired: Sent when the leader reports that it has expired a session.
     """
 
-    def __init__(self, ensemble: EnsembleState, names: ClientNames) -> None:
+    def __init__(self, ensemble: EnsembleState, names: ClientNames, ended: EndedSessionLog) -> None:
         self.sessions: dict[int, TrackedSession] = {}
-        self.ended: dict[int, EndedRecord] = {}
+        self.ended = ended
+        self.expired: Signal[[EndedSession]] = Signal()
         self.lists_connections = True
         self.lists_expiries = False
         self.missing = ""
@@ -171,13 +176,20 @@ class SessionRegistry:
         self._expiries: dict[int, Ms] | None = None
         self._expiries_reported_at: Ms = 0
         self._own_session = 0
+        self._is_tree_live = False
         self.has_responded = False
         # Who asked Zooscope to expire each session, and when.
         self._expiry_requests: dict[Hex, tuple[str, Ms]] = {}
+        # The timeouts from the transaction stream, which also has the sessions that no server lists.
+        self._opened_timeouts_ms: dict[Hex, int] = {}
+        self._last_ensemble: Ensemble | None = None
+
+    def note_ensemble(self, ensemble: Ensemble | None, now: Ms) -> None:
+        self._last_ensemble = ensemble
 
     def note_expiry_request(self, session: int, user: str, at: Ms) -> None:
         request = sanitize_name(user, _MAX_USER_NAME_LENGTH), at
-        put_bounded(self._expiry_requests, format_hex(session), request, MAX_ENDED_SESSIONS)
+        put_bounded(self._expiry_requests, format_hex(session), request, _MAX_EXPIRY_REQUESTS)
 
     def get_expiry_requester(self, session: int) -> str:
         """Return the user who asked Zooscope to expire the session, or ''."""
@@ -230,6 +242,7 @@ class SessionRegistry:
         if self._own_session and self._own_session != session:
             self.sessions.pop(self._own_session, None)
         self._own_session = session
+        self._is_tree_live = connected
         if session:
             tracked = self.sessions.setdefault(session, TrackedSession(session))
             tracked.timeout = timeout
@@ -246,30 +259,45 @@ class SessionRegistry:
         if self._own_session:
             alive = alive | {self._own_session}
         for session in alive:
-            tracked = self.sessions.get(session)
-            if tracked is None:
-                self.ended.pop(session, None)
-                tracked = self.sessions[session] = TrackedSession(session, now if self.has_responded else None)
+            tracked = self.track(session, now)
             tracked.has_ephemerals = session in owner_set
+            if self._is_tree_live or session in connected or session in (expiries or ()):
+                tracked.confirmed_at = now
             self._update_session(tracked, connected.get(session))
         for session in self.sessions.keys() - alive:
             self._handle_unlisted(self.sessions[session], expiries, now)
         self.has_responded = self.has_responded or any(probe.mode for probe in probes)
 
-    def add_owners(self, owners: Iterable[int], now: Ms) -> bool:
-        """Add sessions that appeared in the tree since the last polling round. Return whether there were any."""
-        new = [session for session in owners if session not in self.sessions]
-        for session in new:
-            self.ended.pop(session, None)
-            self.sessions[session] = TrackedSession(session, now if self.has_responded else None, has_ephemerals=True)
-        return bool(new)
+    def track(self, session: int, now: Ms) -> TrackedSession:
+        """Return the state of a session that is known to exist."""
+        if session not in self.sessions:
+            self.sessions[session] = TrackedSession(session, now if self.has_responded else None, confirmed_at=now)
+            ended = self.ended.get(format_hex(session))
+            if ended is not None and not _is_final(ended):
+                self.ended.discard(ended.id)
+        return self.sessions[session]
 
-    def prune(self, now: Ms) -> bool:
-        """Drop the sessions that ended more than `ENDED_RETENTION_MS` ago. Return whether any were dropped."""
-        expired = [session for session, ended in self.ended.items() if now - ended.at > ENDED_RETENTION_MS]
-        for session in expired:
-            del self.ended[session]
-        return bool(expired)
+    def restrict(self, allows: Callable[[Sources], bool]) -> None:
+        """Forget the names and applications that may no longer be shown."""
+        self.ended.restrict(allows)
+        for tracked in self.sessions.values():
+            if tracked.application and not allows(Sources([tracked.application])):
+                tracked.application = ""
+
+    def add_owners(self, owners: Iterable[int], now: Ms) -> None:
+        """Add the sessions that appeared in the tree since the last polling round."""
+        for session in owners:
+            if session not in self.sessions:
+                self.track(session, now).has_ephemerals = True
+
+    def add_transactions(self, transactions: Iterable[Transaction | TransactionGap], now: Ms) -> None:
+        for transaction in transactions:
+            if isinstance(transaction, TransactionGap):
+                continue
+            if timeout_ms := transaction.opened_timeout_ms:
+                put_bounded(self._opened_timeouts_ms, format_hex(transaction.session), timeout_ms, _MAX_OPENED_SESSIONS)
+            elif transaction.closes_session:
+                self._handle_closure(transaction, now)
 
     def _store_reports(self, probes: tuple[Probe, ...], now: Ms) -> None:
         self.server_ids_by_address = {probe.member.address: probe.member.id for probe in probes}
@@ -352,15 +380,75 @@ class SessionRegistry:
         del self.sessions[tracked.session]
         if tracked.connected is None and not tracked.has_ephemerals:
             return  # The server stopped listing its connections, so there is no evidence that the session ended.
-        inferred_cause = self._infer_end_cause(tracked, confirmed_by_leader=expiries is not None, now=now)
         hex_id = format_hex(tracked.session)
-        actor, requested_at = self._expiry_requests.get(hex_id, ("", -math.inf))
-        cause: SessionEndCause = "ended"
-        if now - requested_at > _EXPIRY_REQUEST_WINDOW_MS:
-            cause, actor = self._names.get_managed(hex_id).end_cause or inferred_cause, ""
-        self.ended[tracked.session] = EndedRecord(tracked, now, cause, actor)
-        while len(self.ended) > MAX_ENDED_SESSIONS:
-            del self.ended[next(iter(self.ended))]
+        if (known := self.ended.get(hex_id)) is not None and _is_final(known):
+            return  # The transaction stream has already reported it.
+        earliest = max(tracked.last_seen_at or 0, tracked.confirmed_at - MAX_REPORT_AGE_MS)
+        ended = self._build_ended(tracked, min(earliest, now), now, observed_at=tracked.confirmed_at)
+        if ended.user:
+            ended = replace(ended, cause="ended", evidence="It ended right after a user asked Zooscope to expire it.")
+        elif cause := self._names.get_managed(hex_id).end_cause:
+            ended = replace(ended, cause=cause, evidence="Zooscope runs this client.")
+        else:
+            cause, evidence = self._infer_end_cause(tracked, now)
+            is_estimate = cause in ("closed", "expired")
+            ended = replace(ended, cause=cause, estimated=is_estimate, evidence=f"{evidence} {_NEEDS_STREAM}")
+        self.ended.add(ended)
+
+    def _handle_closure(self, transaction: Transaction, now: Ms) -> None:
+        """Record a closeSession transaction. It can arrive before or after polling has shown the session's end."""
+        hex_id = format_hex(transaction.session)
+        timeout_ms = self._opened_timeouts_ms.pop(hex_id, 0)
+        tracked = self.sessions.get(transaction.session)
+        ended = self.ended.get(hex_id)
+        if ended is None and tracked is None and not transaction.is_expiry:
+            return  # Nothing is known about this session, and nothing went wrong.
+        # The leader resends old transactions after a gap.
+        earliest = transaction.at if now - transaction.at > MAX_REPORT_AGE_MS else None
+        current = self._build_ended(tracked or TrackedSession(transaction.session), earliest, now, earliest or now)
+        if ended is not None and tracked is None:
+            details = {name: getattr(ended, name) for name in ("client", "last_seen_at", "timeout", "server")}
+            role = self._get_role(ended.server) if earliest is None else "unknown"
+            current = replace(current, application=ended.application, server_role=role, **details)
+            current = replace(current, name=ended.name, sources=ended.sources)
+        cause: SessionEndCause = "expired" if transaction.is_expiry else "ended" if current.user else "closed"
+        ended = replace(
+            current,
+            cause=cause,
+            user=current.user if cause == "ended" else "",
+            evidence="The leader reported it in the transaction stream.",
+            timeout=current.timeout or timeout_ms,
+        )
+        self.ended.add(ended)
+        if transaction.is_expiry:
+            self.expired.send(ended)
+
+    def _build_ended(self, tracked: TrackedSession, earliest: Ms | None, now: Ms, observed_at: Ms) -> EndedSession:
+        """Describe an ended session, except for its cause. ``observed_at`` is when it was last known to exist."""
+        hex_id = format_hex(tracked.session)
+        user, requested_at = self._expiry_requests.get(hex_id, ("", -math.inf))
+        ended = EndedSession(
+            hex_id,
+            now,
+            name=self._names.get(hex_id),
+            client=tracked.client,
+            user=user if now - requested_at <= _EXPIRY_REQUEST_WINDOW_MS else "",
+            earliest=earliest,
+            last_seen_at=tracked.last_seen_at,
+            timeout=tracked.timeout or self._names.get_managed(hex_id).timeout_ms,
+            server=tracked.server,
+            application=tracked.application,
+            sources=self._names.sources(hex_id) | Sources.of([tracked.application]),
+        )
+        ensemble = self._last_ensemble
+        if ensemble is None or now - observed_at > MAX_REPORT_AGE_MS:
+            return ended  # The current state of the ensemble says nothing about that time.
+        has_quorum = None if ensemble.quorum.uncertain else ensemble.quorum.has_quorum
+        return replace(ended, has_quorum=has_quorum, leader=ensemble.leader, server_role=self._get_role(tracked.server))
+
+    def _get_role(self, server_id: str) -> Role:
+        server = self._last_ensemble.servers.get(server_id) if self._last_ensemble is not None else None
+        return server.role if server is not None else "unknown"
 
     def _may_be_alive(self, tracked: TrackedSession, now: Ms) -> bool:
         """Return whether an unlisted session may still exist, for example while it reconnects."""
@@ -372,17 +460,38 @@ class SessionRegistry:
             return True
         return tracked.expires_at is not None and now <= tracked.expires_at + MAX_REPORT_AGE_MS
 
-    def _infer_end_cause(self, tracked: TrackedSession, confirmed_by_leader: bool, now: Ms) -> SessionEndCause:
-        """Use the last reported state of a session to infer why it ended."""
-        if tracked.connected:
-            if (
-                tracked.last_seen_at is not None
-                and tracked.timeout
-                and now - tracked.last_seen_at >= tracked.timeout - CLOCK_JITTER_MS
-            ):
-                return "expired"
-            return "closed" if confirmed_by_leader or tracked.has_ephemerals else "disconnected"
-        return "expired" if tracked.expires_at is not None and now >= tracked.expires_at - EXPIRY_MARGIN_MS else ""
+    def _infer_end_cause(self, tracked: TrackedSession, now: Ms) -> tuple[SessionEndCause, str]:
+        """Infer from a session's last reported state why it ended. Return the cause and the evidence."""
+        if now - tracked.confirmed_at > MAX_REPORT_AGE_MS:
+            return "", "Zooscope could not observe the session when it ended."
+        # Ephemeral znodes are deleted when their session ends, and Zooscope sees that sooner than a poll.
+        deleted_at = tracked.deleted_at if now - (tracked.deleted_at or 0) <= MAX_REPORT_AGE_MS else None
+        ended_at = deleted_at or now
+        if not tracked.connected and tracked.expires_at is not None:
+            if ended_at >= tracked.expires_at - EXPIRY_MARGIN_MS:
+                return "expired", "It had no connection, and ended when its timeout ran out."
+            return "closed", "It ended before its timeout ran out."
+        if not tracked.connected or tracked.last_seen_at is None or not tracked.timeout:
+            if self.lists_connections:
+                return "", "Zooscope never saw its connection."
+            return "", (
+                "Its last ephemeral znode was deleted, but the session may still exist. For its address, its last "
+                "contact and a probable cause, add `cons` to `4lw.commands.whitelist`."
+            )
+        silence_ms = ended_at - tracked.last_seen_at
+        if silence_ms < tracked.timeout - CLOCK_JITTER_MS:
+            if self.lists_expiries or deleted_at or tracked.has_ephemerals:
+                return "closed", "It ended before its timeout ran out."
+            return "disconnected", "Its connection closed. The session may have been closed, or may still exist."
+        # A healthy client sends a heartbeat after a third of its timeout, and Zooscope may have missed the last one.
+        if silence_ms < tracked.timeout / 3 + (EXPIRY_MARGIN_MS if self.lists_expiries else _MAX_CONS_AGE_MS):
+            return "", "Its timeout is too short to tell by polling."
+        return "expired", "It was still connected, but had been silent for its whole timeout."
+
+
+def _is_final(ended: EndedSession) -> bool:
+    """Return whether the session's end is a fact. Cached connection lists can show such a session a little longer."""
+    return ended.cause in ("closed", "expired", "ended") and not ended.estimated
 
 
 def _update_rate(rate: RequestRate | None, count: int | None, server: str, at: Ms) -> RequestRate | None:
@@ -490,6 +599,7 @@ class SessionTopics:
         self._is_dirty = False  # Whether ephemeral znodes or session names changed since the last tick.
         self._rows: list[SessionRow] = []
         self._rows_version = -1  # The value of `changed.count` for which `_rows` was built.
+        self._recently_ended: list[EndedSession] = []
         self._watches = WatchCounts()
         self.churn = ChurnTracker()
 
@@ -502,6 +612,7 @@ class SessionTopics:
 
     def on_probes(self, probes: tuple[Probe, ...], now: Ms) -> None:
         self._registry.add_probes(probes, self._tree.owners, now)
+        self._recently_ended = self._registry.ended.list_recent(now)
         self.on_session(self._own_status)
         self.changed.send()
 
@@ -523,7 +634,9 @@ class SessionTopics:
             self._is_dirty = False
             self._registry.add_owners(self._tree.owners, now)
             self.changed.send()
-        if self._registry.prune(now):
+        ended = self._registry.ended.list_recent(now)
+        if ended != self._recently_ended:
+            self._recently_ended = ended
             self.changed.send()
 
     def value(self, topic: Topic) -> Sessions | ExpiryPreview:
@@ -564,7 +677,7 @@ class SessionTopics:
             len(rows),
             sum(row.tracked.connected is False for row in rows),
             sum(row.ephemeral_count for row in rows),
-            self._build_ended(),
+            {ended.id: ended for ended in self._recently_ended if parse_hex(ended.id) not in registry.sessions},
             registry.has_quorum,
             registry.lists_connections,
             registry.lists_expiries,
@@ -666,17 +779,6 @@ class SessionTopics:
             since=tracked.since,
             sources=self._names.sources(hex_id),
         )
-
-    def _build_ended(self) -> dict[str, EndedSession]:
-        ended_sessions = {}
-        for session, ended in self._registry.ended.items():
-            hex_id = format_hex(session)
-            name = self._names.get(hex_id)
-            sources = self._names.sources(hex_id)
-            ended_sessions[hex_id] = EndedSession(
-                hex_id, ended.at, name, ended.tracked.client, ended.cause, ended.actor, sources
-            )
-        return ended_sessions
 
     def _matches_text(self, row: SessionRow, text_filter: str) -> bool:
         tracked = row.tracked

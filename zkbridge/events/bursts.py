@@ -1,4 +1,4 @@
-"""The ``activity`` topic, which summarizes znode changes as bursts.
+"""Summarize znode changes as events, one for each burst.
 
 A burst is a series of changes of one kind in one subtree, such as "50 znodes were created under /dubbo".
 """
@@ -7,14 +7,23 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from itertools import count
 
+from zkbridge.applications.feature import ApplicationsFeature
+from zkbridge.applications.zooscope import ZOOSCOPE
+from zkbridge.events.log import EventLog
 from zkbridge.model.znode import common_ancestor, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
-from zkbridge.protocol.narrative import Burst, BurstKind
+from zkbridge.protocol.events import Event, EventKind
 from zkbridge.protocol.znodes import Change
 
-MAX_BURSTS = 50
+_KINDS: dict[str, EventKind] = {
+    "created": "znodes-created",
+    "data": "znodes-changed",
+    "deleted": "znodes-deleted",
+    "acl": "acls-changed",
+}
+
+MAX_ONGOING_BURSTS = 50
 
 # A burst ends after this long without a change. Periodic writes, such as Patroni's every 10 s, thus form one burst.
 IDLE_TIMEOUT_MS = 60_000
@@ -23,7 +32,7 @@ IDLE_TIMEOUT_MS = 60_000
 MAX_SUBTREES = 3
 
 # A burst that affects only ephemeral znodes is not listed until it has this many changes. Smaller bursts are usually
-# caused by members joining or leaving, which the summary already reports.
+# caused by members joining or leaving, which other events report.
 MIN_EPHEMERAL_CHANGES = 20
 
 # A long-running burst is updated less often, because every update takes space in the time travel recording.
@@ -37,7 +46,7 @@ class _Tally:
     """The running totals of an ongoing burst. ``owner`` is set if one session owns all of the burst's znodes."""
 
     id: str
-    kind: BurstKind
+    kind: EventKind
     path: Path
     start: Ms
     end: Ms
@@ -69,41 +78,24 @@ class _Tally:
 
 
 class BurstTracker:
-    """Group changes of one kind by subtree and time.
+    """Group changes of one kind by subtree and time. Each burst is one event, which is updated while it lasts."""
 
-    Args:
-        is_omitted: Returns whether to leave out the burst at a path.
-        get_name: Returns a session's display name, or '' if it has none.
-        get_name_sources: Returns the znodes that a session's display name is derived from.
-
-    Attributes:
-        bursts: The most recently active bursts, by ID.
-    """
-
-    def __init__(
-        self,
-        is_omitted: Callable[[Path], bool],
-        get_name: Callable[[Hex], str],
-        get_name_sources: Callable[[Hex], Sources],
-    ) -> None:
-        self.bursts: dict[str, Burst] = {}
-        self._is_omitted = is_omitted
-        self._get_name = get_name
-        self._get_name_sources = get_name_sources
+    def __init__(self, log: EventLog, applications: ApplicationsFeature) -> None:
+        self._log = log
+        self._applications = applications
         # Maps (kind of change, top-level znode) to the tally of each subtree.
-        self._tallies: dict[tuple[BurstKind, Path], dict[Path, _Tally]] = {}
-        self._ids = count(1)
+        self._tallies: dict[tuple[EventKind, Path], dict[Path, _Tally]] = {}
 
     def add(self, changes: Sequence[Change]) -> None:
-        """Count a batch of changes. They appear in `bursts` after the next `update`."""
+        """Count a batch of changes. They appear in the log after the next `update`."""
         # Inferred changes are normally skipped, because they happened at an unknown time. The exception is an overload,
         # in which a flood of writes makes the mirror reload the tree. The inferred changes are then known to be recent,
         # so they are counted.
         is_overload = any(change.overloaded for change in changes)
         for change in changes:
-            if change.kind == "gap" or change.kind == "children" or (change.inferred and not is_overload):
+            if change.kind not in _KINDS or (change.inferred and not is_overload):
                 continue
-            if (tally := self._find_tally(change, change.kind)) is not None:
+            if (tally := self._find_tally(change, _KINDS[change.kind])) is not None:
                 tally.include(change.path, change.owner, change.at)
                 tally.count += change.writes
                 tally.ephemeral_count += change.writes if change.owner else 0
@@ -114,38 +106,32 @@ class BurstTracker:
                     tally.is_incomplete = True
                     tally.is_dirty = True
 
-    def update(self, now: Ms) -> bool:
-        """Publish new counts and end idle bursts. Return whether `bursts` has changed."""
-        has_changed = False
+    def update(self, now: Ms) -> None:
+        """Publish new counts and end idle bursts."""
         for key, tallies in list(self._tallies.items()):
             for subtree, tally in list(tallies.items()):
-                has_ended = abs(now - tally.end) > IDLE_TIMEOUT_MS
-                if has_ended:
+                if tally.is_dirty and _is_update_due(tally, now):
+                    self._publish(tally, now)
+                if abs(now - tally.end) > IDLE_TIMEOUT_MS:
                     del tallies[subtree]
-                if has_ended or (tally.is_dirty and _is_update_due(tally, now)):
-                    has_changed |= self._publish(tally, now, is_ongoing=not has_ended)
             if not tallies:
                 del self._tallies[key]
-        if len(self.bursts) > MAX_BURSTS:
-            self.bursts = dict(sorted(self.bursts.items(), key=lambda item: item[1].end)[-MAX_BURSTS:])
-        return has_changed
 
     def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
-        """Keep only the bursts whose source znodes pass ``is_allowed``."""
-        self.bursts = {key: burst for key, burst in self.bursts.items() if is_allowed(burst.sources or Sources())}
+        """Keep only the bursts whose znodes pass ``is_allowed``."""
         for key, tallies in self._tallies.items():
             self._tallies[key] = {
                 subtree: tally for subtree, tally in tallies.items() if is_allowed(Sources([tally.path]))
             }
 
-    def _find_tally(self, change: Change, kind: BurstKind) -> _Tally | None:
+    def _find_tally(self, change: Change, kind: EventKind) -> _Tally | None:
         """Find or start the burst for a change. Return None for ZooKeeper's own znodes."""
         top_level = _truncate(change.path, 1)
         tallies = self._tallies.get((kind, top_level))
         if tallies is None:
             if top_level == "/zookeeper":
                 return None
-            if len(self._tallies) >= MAX_BURSTS:
+            if len(self._tallies) >= MAX_ONGOING_BURSTS:
                 top_level = "/"  # Limit memory use when a client writes to very many top-level znodes.
             tallies = self._tallies.setdefault((kind, top_level), {})
         if top_level in tallies:
@@ -154,43 +140,47 @@ class BurstTracker:
         if subtree in tallies:
             return tallies[subtree]
         if len(tallies) < MAX_SUBTREES:
-            tally = _Tally(f"b{next(self._ids)}", kind, change.path, change.at, change.at, change.owner)
+            tally = _Tally(self._log.generate_id(), kind, change.path, change.at, change.at, change.owner)
             tallies[subtree] = tally
             return tally
         merged, *others = tallies.values()
         for other in others:
             merged.merge(other)
-            self.bursts.pop(other.id, None)
+            self._log.discard(other.id)
         self._tallies[kind, top_level] = {top_level: merged}
         return merged
 
-    def _publish(self, tally: _Tally, now: Ms, *, is_ongoing: bool) -> bool:
+    def _publish(self, tally: _Tally, now: Ms) -> None:
         tally.is_dirty = False
         tally.published_at = now
-        if tally.ephemeral_count == tally.count < MIN_EPHEMERAL_CHANGES or self._is_omitted(tally.path):
-            return False
-        name = self._get_name(tally.owner) if tally.owner and tally.kind == "created" else ""
-        sources = Sources([tally.path])
-        self.bursts[tally.id] = Burst(
-            tally.kind,
-            tally.path,
-            tally.count,
-            tally.start,
-            tally.end,
-            recursive=not tally.is_single_znode,
-            ephemeral=tally.ephemeral_count == tally.count,
-            owner_name=name,
-            ongoing=is_ongoing,
-            incomplete=tally.is_incomplete,
-            sources=sources | self._get_name_sources(tally.owner) if name else sources,
+        group = self._applications.detector.get(parent_of(tally.path))
+        is_own_election = group is not None and group.layout == ZOOSCOPE.title
+        if tally.ephemeral_count == tally.count < MIN_EPHEMERAL_CHANGES or is_own_election:
+            return
+        names = self._applications.names
+        name = names.get(tally.owner) if tally.kind == "znodes-created" else ""
+        self._log.add(
+            Event(
+                tally.kind,
+                tally.end,
+                "tree",
+                earliest=tally.start if tally.start < tally.end else None,
+                id=tally.id,
+                path=tally.path,
+                name=name,
+                count=tally.count,
+                incomplete=tally.is_incomplete,
+                recursive=not tally.is_single_znode,
+                sources=names.sources(tally.owner) if name else Sources(),
+            )
         )
-        return True
 
 
 def _is_update_due(tally: _Tally, now: Ms) -> bool:
+    """All bursts are updated at the same moments, so that the feed changes once for all of them."""
     is_long_running = tally.end - tally.start > LONG_RUNNING_MS
     interval_ms = LONG_RUNNING_UPDATE_INTERVAL_MS if is_long_running else UPDATE_INTERVAL_MS
-    return abs(now - tally.published_at) >= interval_ms
+    return now // interval_ms != tally.published_at // interval_ms
 
 
 def _truncate(path: Path, depth: int) -> Path:

@@ -11,9 +11,10 @@ from itertools import permutations
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from zkbridge.overview.leader_history import MAX_TERMS_PER_GROUP, RETENTION_MS
 
+from tests.events.support import read_events
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
+from zkbridge.applications.history import MAX_TERMS_PER_GROUP, RETENTION_MS
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 
@@ -80,7 +81,7 @@ def test_term_after_a_gap_starts_at_the_ctime_of_the_leader_znode(is_same_leader
     cluster = create_patroni(SimulatedCluster(lab=False))
     cluster.put(f"{DB}/leader", b"pg1", owner=1)
     cluster.advance(1_000).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
-    cluster.advance(1_000)
+    cluster.advance(5_000)
     if not is_same_leader:
         cluster.tree.apply({f"{DB}/leader": None})
         cluster.tree.apply({f"{DB}/leader": Znode(owner=2, data=b"pg2", ctime=int(START_MS) + 1_500)})
@@ -102,13 +103,13 @@ def test_initial_term_start_comes_from_a_non_sequential_leader_znode() -> None:
     assert (history[DB][0].since_or_earlier, history["/app/leader"][0].since_or_earlier) == (False, True)
 
 
-def test_sequential_election_starts_a_new_term_after_a_gap() -> None:
+def test_term_of_a_sequential_election_continues_after_a_gap_if_the_same_candidate_is_first() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/app/leader/c_0000000001", b"first", owner=3)
     cluster.advance(1_000).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
-    cluster.advance(1_000).inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
-    assert get_terms(cluster, "/app/leader") == [("first", 0, 1_000), ("first", 2_000, None)]
-    assert [term.since_or_earlier for term in cluster.value("groups").leader_history["/app/leader"]] == [False, True]
+    assert get_terms(cluster.advance(5_000), "/app/leader") == [("first", 0, 1_000)]
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
+    assert get_terms(cluster, "/app/leader") == [("first", 0, None)]
 
 
 def test_history_is_limited_by_count_and_age() -> None:
@@ -120,15 +121,6 @@ def test_history_is_limited_by_count_and_age() -> None:
     assert len(get_terms(cluster)) == MAX_TERMS_PER_GROUP
     cluster.now += RETENTION_MS + 1
     assert [leader_name for leader_name, _, _ in get_terms(cluster)] == [""], "only the ongoing vacancy must remain"
-
-
-def test_dead_node_does_not_become_leader() -> None:
-    cluster = SimulatedCluster().start_nodes(3)
-    for node_id in ("node-2", "node-1"):
-        cluster.report(node_id, "exited", signal=9)
-    cluster.advance(4_000).expire("node-1")
-    cluster.advance(1_000).expire("node-2")
-    assert [leader_name for leader_name, _, _ in get_terms(cluster, "/election")] == ["node-1", "", "node-3"]
 
 
 def test_shared_lock_has_neither_a_term_nor_a_vacancy() -> None:
@@ -169,7 +161,7 @@ def test_member_is_missing_until_a_member_with_the_same_name_joins() -> None:
 def test_departure_during_a_gap_has_no_timestamp() -> None:
     cluster = create_patroni(SimulatedCluster(lab=False))
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
-    cluster.tree.apply({f"{DB}/members/pg1": None})
+    cluster.advance(5_000).tree.apply({f"{DB}/members/pg1": None})
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     assert get_missing(cluster) == [("pg1", None)]
 
@@ -178,7 +170,7 @@ def test_failed_application_analysis_does_not_mark_members_as_missing(monkeypatc
     cluster = create_patroni(SimulatedCluster(lab=False))
     cluster.put(f"{DB}/leader", b"pg1", owner=1)
     cluster.advance(5_000)
-    before = get_terms(cluster), cluster.summary
+    before = get_terms(cluster), read_events(cluster, "member-left", "application-leader-lost")
     with monkeypatch.context() as patch:
         patch.setattr("zkbridge.applications.patroni._HEALTHY_STATES", None)
         cluster.put(f"{DB}/members/pg2", b"{}", owner=2)
@@ -193,7 +185,10 @@ def test_failed_application_analysis_does_not_mark_members_as_missing(monkeypatc
     # The failed analysis had read this znode, so writing to it triggers a retry.
     cluster.put(f"{DB}/members/pg1", b"{}", owner=1)
     cluster.advance(5_000)
-    assert (get_terms(cluster), cluster.summary) == before and get_missing(cluster) == []
+    assert (
+        get_terms(cluster),
+        read_events(cluster, "member-left", "application-leader-lost"),
+    ) == before and get_missing(cluster) == []
 
 
 ALL_PATHS = [f"{DB}/leader", *MEMBERS, f"{DB}/members", f"{DB}/initialize", DB]
@@ -264,7 +259,7 @@ def test_history_matches_the_leader_whenever_the_bridge_was_connected(steps: lis
             cluster.inputs.session.send(SessionStatus(state, cluster.now, 1 + is_connected), cluster.now)  # type: ignore[arg-type]
         if changed and is_connected:
             cluster.notify_changes(changed)
-        cluster.advance(500)
+        cluster.advance(3_000)
         expected_leaders.append((cluster.now - START_MS - 250, leader, is_connected))
     for at, leader_name, was_connected in expected_leaders:
         recorded = [name for name, since, until in get_terms(cluster) if since <= at and (until is None or at < until)]

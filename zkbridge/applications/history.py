@@ -1,0 +1,401 @@
+"""Follow the leader and the members of each group over time, and report their changes as events.
+
+A group's history holds its members as they were last seen, the members that are missing, and its leader terms. Each new
+state of the group is compared with that history. A change that is found after a disconnection or a restart is thus
+handled like any other, and only has a longer interval.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+import msgspec
+from msgspec.structs import replace
+
+from zkbridge.applications.detector import MAX_MEMBERS, ApplicationDetector
+from zkbridge.applications.names import ClientNames
+from zkbridge.applications.zooscope import ZOOSCOPE
+from zkbridge.model.observations import SessionStatus
+from zkbridge.model.text import capitalize_name, format_count, format_list
+from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.protocol.events import Event, EventKind
+from zkbridge.protocol.groups import FailoverTiming, Group, Leadership, Member, MissingMember
+from zkbridge.protocol.znodes import Change
+from zkbridge.runtime.context import Context
+from zkbridge.runtime.signals import Phase, Signal
+from zkbridge.storage.records import Collection, Record, RecordStore
+from zkbridge.storage.visibility import RecordVisibility
+
+RETENTION_MS = 24 * 3_600_000
+MAX_TERMS_PER_GROUP = 50
+MAX_SAVED_GROUPS = 2_000
+
+# A change counts as observed when it happened if its interval is no longer than this.
+MAX_OBSERVED_INTERVAL_MS = 2_000
+
+# Some recipes serve as both locks and elections. Their handovers are events only after a term of at least this length.
+MIN_LOCK_TERM_MS = 60_000
+
+_MAX_CLOCK_SKEW_MS = 5_000
+_MAX_LISTED_NAMES = 3
+
+
+class _KnownMember(msgspec.Struct, frozen=True):
+    member: Member
+    # The znodes that the member's name is derived from.
+    sources: Sources
+
+
+class _Absence(msgspec.Struct, frozen=True):
+    member: MissingMember
+    noticed_at: Ms
+    sources: Sources
+
+
+class _History(msgspec.Struct, frozen=True):
+    # By session, or by path for a persistent znode. None if the group has too many members to list them all.
+    members: dict[str, _KnownMember] | None = None
+    # By `stable_name`.
+    missing: dict[str, _Absence] = {}
+    # Oldest first.
+    terms: list[Leadership] = []
+    is_lock: bool = False
+    role: str = ""
+
+
+class _Interval(msgspec.Struct, frozen=True):
+    """A period in which a change happened."""
+
+    earliest: Ms
+    at: Ms
+
+    @property
+    def is_observed(self) -> bool:
+        return self.at - self.earliest <= MAX_OBSERVED_INTERVAL_MS
+
+
+def stable_name(name: str) -> str:
+    """Strip the host from a member name such as 'broker 1 (10.0.0.7)', because the host can change on restart."""
+    return name.partition(" (")[0]
+
+
+class GroupHistory:
+    """Keep the history of each existing group. It is deleted with the group, because a later group is unrelated.
+
+    Attributes:
+        changed: Sent when a history has changed.
+    """
+
+    def __init__(self, context: Context, detector: ApplicationDetector, names: ClientNames) -> None:
+        self.changed: Signal[[]] = Signal()
+        self._context = context
+        self._detector = detector
+        self._names = names
+        self._histories: dict[Path, _History] = {}
+        # The earliest time of the changes that the detector is processing, and when the last of them was received.
+        self._changed_since: Ms | None = context.started_at
+        self._changed_at: Ms | None = None
+        # The earliest time of the changes of each group that the detector has not evaluated yet.
+        self._pending_since: dict[Path, Ms] = {}
+        # When the last period ended in which changes could be missed.
+        self._observed_since = context.started_at
+        self._has_read_tree = False
+        self._visibility = RecordVisibility(context)
+        self._visibility.restricted.connect(self._retain)
+
+        inputs = context.inputs
+        inputs.changes.connect(self._on_changes, Phase.EARLY)
+        inputs.session.connect(self._on_session, Phase.EARLY)
+        for signal in (inputs.changes, inputs.session, inputs.tick):
+            signal.connect(lambda *arguments: self._finish_batch(arguments[-1]), Phase.LATE)
+
+    def persist(self, records: RecordStore) -> None:
+        records.register(Collection("groups", _History, self._list_records, self._restore, lambda: self.changed.count))
+
+    def list_terms(self, path: Path, now_ms: Ms) -> list[Leadership]:
+        """Return a group's recent terms, oldest first. A term without a leader is a vacancy.
+
+        While Zooscope is disconnected, it is not known whether the last term continues, so that term is shown as ended.
+        """
+        terms = self._histories[path].terms if path in self._histories else []
+        if terms and terms[-1].until is None and not self._context.session.is_serving:
+            terms = [*terms[:-1], replace(terms[-1], until=max(terms[-1].since, self._changed_since or now_ms))]
+        return [term for term in terms if term.until is None or term.until > now_ms - RETENTION_MS]
+
+    def add_missing_members(self, group: Group, now_ms: Ms) -> Group:
+        """Add the members that left and have not returned to those that the application itself lists as missing."""
+        absences = self._histories[group.path].missing if group.path in self._histories else {}
+        if group.failed or not (absences or group.missing):
+            return group
+        missing = {stable_name(member.name): member for member in group.missing}
+        sources = group.sources or Sources()
+        for name, absence in absences.items():
+            if absence.noticed_at > now_ms - RETENTION_MS:
+                missing[name] = absence.member
+                sources |= absence.sources
+        if not missing:
+            return group
+        if len(missing) <= _MAX_LISTED_NAMES:
+            first_name, *other_names = (member.name for member in missing.values())
+            names = format_list([capitalize_name(first_name), *other_names])
+        else:
+            names = format_count(len(missing), "member")
+        message = f"{names} {'is' if len(missing) == 1 else 'are'} missing."
+        return replace(
+            group,
+            missing=list(missing.values()),
+            sources=sources,
+            state="warning" if group.state in ("healthy", "unknown") else group.state,
+            message=f"{group.message} {message}".strip(),
+            problems=[*group.problems, message],
+        )
+
+    def update(self, path: Path, group: Group | None, now_ms: Ms) -> None:
+        """Compare a group's new state with its history. ``group`` is None if the group no longer exists."""
+        if (group is not None and group.failed) or self._context.profile.is_data_directory:
+            return  # The members of a failed group are unknown, not gone. A data directory has only one state.
+        if group is None or not group.kind:
+            if path not in self._histories:
+                return
+            group = Group(path, "", "", [])
+        at = self._changed_at or now_ms
+        interval = _Interval(min(at, self._changed_since or at, self._pending_since.get(path, at)), at)
+        old = self._histories.get(path) or self._build_initial_history(group, interval)
+        new = replace(old, is_lock=group.kind == "lock", role=group.role) if group.kind else old
+
+        members = self._list_members(group, old)
+        left: list[_KnownMember] = []
+        joined: list[_KnownMember] = []
+        if members is not None and old.members is not None:
+            left = [known for key, known in old.members.items() if key not in members]
+            joined = [known for key, known in members.items() if key not in old.members]
+        for known in left:
+            self._report("member-left", group, interval, known.member.display_name, known.member.session, known.sources)
+        for known in joined:
+            member = known.member
+            self._report("member-joined", group, interval, member.display_name, member.session, known.sources)
+        terms = self._update_terms(group, new, interval)
+        new = replace(new, members=members, missing=self._update_missing(group, old, left, interval), terms=terms)
+
+        if not group.kind:
+            del self._histories[path]
+        elif self._histories.get(path) == new:
+            return
+        else:
+            self._histories[path] = new
+        self.changed.send()
+
+    # Intervals
+
+    def _on_changes(self, changes: Sequence[Change], now_ms: Ms) -> None:
+        earliest = min((change.at - (change.gap_ms or 0) for change in changes), default=now_ms)
+        self._changed_since = min(earliest, self._changed_since or earliest)
+        self._changed_at = max((change.at for change in changes), default=None)
+
+    def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
+        self._has_read_tree |= status.is_serving
+        if not status.is_serving:
+            self._changed_since = self._changed_since or status.since
+
+    def _finish_batch(self, now_ms: Ms) -> None:
+        self._changed_at = None
+        if not self._context.session.is_serving:
+            return
+        pending = self._detector.pending_groups
+        for path in self._pending_since.keys() - pending:
+            if self._detector.get(path) is None:  # The detector does not report a group that an earlier run saw.
+                self.update(path, None, now_ms)
+        since = self._changed_since or now_ms
+        if not _Interval(since, now_ms).is_observed:
+            self._observed_since = now_ms
+            self._interrupt_vacancies(since, now_ms)
+        self._pending_since = {path: min(since, self._pending_since.get(path, since)) for path in pending}
+        self._changed_since = None
+
+    # Members
+
+    def _build_initial_history(self, group: Group, interval: _Interval) -> _History:
+        """Return the history of a newly detected group. It has the members that did not just join."""
+
+        def is_established(member: Member) -> bool:
+            znode = self._context.tree.get(member.path)
+            is_first_read = interval.earliest <= self._context.started_at and not self._changed_at
+            return is_first_read or znode is None or znode.ctime < interval.earliest - _MAX_CLOCK_SKEW_MS
+
+        established = replace(group, members=[member for member in group.members if is_established(member)])
+        terms = []
+        if established.leader_name:
+            term = self._build_term(group, min(group.since or interval.at, interval.at))
+            terms.append(replace(term, since_or_earlier=group.since is None))
+        return _History(self._list_members(established, _History()), terms=terms)
+
+    def _list_members(self, group: Group, history: _History) -> dict[str, _KnownMember] | None:
+        if group.kind == "lock" or len(group.members) >= MAX_MEMBERS:
+            return None
+        members: dict[str, _KnownMember] = {}
+        get_sources = _prepare_name_sources(group)
+        for member in group.members:
+            key = member.session or member.path
+            known = history.members.get(key) if history.members else None
+            if known is None or (known.member.path, known.member.label) != (member.path, member.label):
+                known = _KnownMember(Member(member.path, member.session, label=member.label), get_sources(member))
+            members.setdefault(key, known)
+        return members
+
+    def _update_missing(
+        self, group: Group, old: _History, left: Sequence[_KnownMember], interval: _Interval
+    ) -> dict[str, _Absence]:
+        """Members are matched by name, because they return with a new session."""
+        if not group.stable_names or not (left or old.missing):
+            return {}
+        missing = dict(old.missing)
+        for known in left:
+            if known.member.label and self._visibility.allows(known.sources):
+                member = MissingMember(known.member.label, interval.at if interval.is_observed else None)
+                missing[stable_name(member.name)] = _Absence(member, interval.at, known.sources)
+        for present in group.members:
+            missing.pop(stable_name(present.label), None)
+        return dict(list(missing.items())[-MAX_MEMBERS:])
+
+    # Terms
+
+    def _update_terms(self, group: Group, history: _History, interval: _Interval) -> list[Leadership]:
+        terms = list(history.terms)
+        current = terms.pop() if terms and terms[-1].until is None else None
+        new = self._build_term(group, interval.at)
+        has_term = bool(group.leader) or _expects_leader(group)
+        if current and has_term and _identify(current) == _identify(new):
+            # The same session may have lost and regained the role while Zooscope was not looking.
+            is_new_znode = not interval.is_observed and (group.since or 0) > max(interval.earliest, current.since)
+            if not is_new_znode:
+                return [*terms, replace(current, leader=new.leader, sources=new.sources)]
+
+        ended_at = interval.at if interval.is_observed else interval.earliest
+        if current and (current.leader or ended_at > current.since):
+            terms.append(replace(current, until=max(ended_at, current.since)))
+        previous = next((term for term in reversed(terms) if term.leader), None)
+        previous_length_ms = (previous.until or 0) - previous.since if previous else 0
+        if (group.certain and not history.is_lock) or previous_length_ms >= MIN_LOCK_TERM_MS:
+            if current and current.leader:
+                name, session, sources = current.leader, current.session, current.sources
+                self._report("application-leader-lost", group, interval, name, session, sources, history.role)
+            if new.leader:
+                name, session, sources = new.leader, new.session, new.sources
+                self._report("application-leader-elected", group, interval, name, session, sources, history.role)
+
+        if not interval.is_observed:
+            # The ctime of a dedicated leader znode tells when the term began, but on the server's clock.
+            since = min(max(group.since or interval.at, interval.earliest), interval.at)
+            new = replace(new, since=since, since_or_earlier=group.since is None)
+        elif new.leader and previous and previous.until and previous.until >= self._observed_since:
+            new = replace(new, failover=FailoverTiming(round(max(0.0, new.since - previous.until), 1), "unknown"))
+        return [*terms, new][-MAX_TERMS_PER_GROUP:] if has_term else terms
+
+    def _interrupt_vacancies(self, since: Ms, until: Ms) -> None:
+        """Leave an unobserved period out of the ongoing vacancies, because a leader may have come and gone in it."""
+        for path, history in self._histories.items():
+            last = history.terms[-1] if history.terms else None
+            if last is not None and not last.leader and last.until is None and last.since <= since:
+                terms = [*history.terms[:-1], replace(last, until=since), Leadership("", until, since_or_earlier=True)]
+                self._histories[path] = replace(history, terms=terms[-MAX_TERMS_PER_GROUP:])
+                self.changed.send()
+
+    def _build_term(self, group: Group, since: Ms) -> Leadership:
+        leader = next((member for member in group.members if member.path == group.leader), None)
+        if leader is None:
+            return Leadership("", since)
+        if name := self._names.get(leader.session):
+            sources = Sources([leader.path]) | self._names.sources(leader.session)
+            return Leadership(name, since, session=leader.session, sources=sources)
+        sources = _prepare_name_sources(group)(leader)
+        return Leadership(leader.display_name, since, session=leader.session, sources=sources)
+
+    def _report(
+        self,
+        kind: EventKind,
+        group: Group,
+        interval: _Interval,
+        name: str,
+        session: Hex,
+        sources: Sources | None,
+        role: str = "",
+    ) -> None:
+        # A member that Zooscope can no longer see has not left.
+        if group.layout == ZOOSCOPE.title or not self._visibility.allows(sources or Sources()):
+            return
+        self._context.event_observed.send(
+            Event(
+                kind,
+                interval.at,
+                "tree",
+                earliest=interval.earliest if interval.earliest < interval.at else None,
+                session=session,
+                application=group.path,
+                name=self._names.get_managed(session).name or name,
+                role=role,
+                sources=sources or Sources(),
+            )
+        )
+
+    # Storage
+
+    def _list_records(self) -> dict[str, Record[_History]]:
+        paths = sorted(self._histories, key=lambda path: (self._histories[path].is_lock, len(path)))
+        return {path: Record(None, self._histories[path]) for path in paths[:MAX_SAVED_GROUPS]}
+
+    def _restore(self, histories: Mapping[Path, _History], stopped_at: Ms) -> None:
+        if not self._has_read_tree:  # If the database was unusable until now, this run has its own histories.
+            self._histories = dict(histories)
+            self._pending_since = dict.fromkeys(histories, stopped_at)
+
+    def _retain(self, allows: Callable[[Sources], bool]) -> None:
+        """Forget everything that is derived from znodes that may no longer be shown."""
+
+        def filter_term(term: Leadership) -> Leadership:
+            is_allowed = term.sources is None or allows(term.sources)
+            return term if is_allowed else replace(term, leader=f"session {term.session}", sources=Sources())
+
+        def filter_member(known: _KnownMember) -> _KnownMember:
+            is_allowed = allows(known.sources)
+            return known if is_allowed else _KnownMember(replace(known.member, label=""), Sources(known.sources.paths))
+
+        self._histories = {
+            path: replace(
+                history,
+                members=history.members
+                and {
+                    key: filter_member(known)
+                    for key, known in history.members.items()
+                    if allows(Sources([known.member.path]))
+                },
+                missing={name: absence for name, absence in history.missing.items() if allows(absence.sources)},
+                terms=[filter_term(term) for term in history.terms],
+            )
+            for path, history in self._histories.items()
+            if allows(Sources([path]))
+        }
+        self.changed.send()
+
+
+def _prepare_name_sources(group: Group) -> Callable[[Member], Sources]:
+    """A member's label can come from its own znode or from a shared one, but never from another member's znode."""
+    data = set(group.sources.data if group.sources else ())
+    shared = data.difference(member.path for member in group.members)
+
+    def get_sources(member: Member) -> Sources:
+        if not member.label:
+            return Sources([member.path])
+        own = data & {member.path}
+        return Sources.of([member.path], shared | own, [member.session] if own else [])
+
+    return get_sources
+
+
+def _expects_leader(group: Group) -> bool:
+    """Return whether the group should have exactly one leader. Shared locks and memberships have none."""
+    is_exclusive = group.kind == "election" or (group.kind == "lock" and group.line)
+    return is_exclusive and not any(member.shares for member in group.members)
+
+
+def _identify(term: Leadership) -> str:
+    return term.session or term.leader
