@@ -78,8 +78,9 @@ class Outbox:
         self.announced = {key: item for key, item in self.announced.items() if key in known_problems or key in resolved}
         queue = [item for item in queue if item.problem in known_problems or item.problem in resolved]
         if is_standby:
+            owed = resolved & self.announced.keys()
             cutoff_ms = now_ms - STANDBY_RETENTION_MS
-            queue = [item for item in queue if item.at > cutoff_ms or item.problem in self.announced]
+            queue = [item for item in queue if item.at > cutoff_ms or item.problem in owed]
         self._queue = self._drop_excess(queue)
         if self._list_sendable() and (was_idle or any(item.severity == "critical" for item in notifications)):
             self._wake.set()
@@ -141,7 +142,10 @@ class Outbox:
         return True
 
     def _list_sendable(self) -> list[Notification]:
-        return [item for item in self._queue if not self._is_standby or item.problem in self.announced]
+        if not self._is_standby:
+            return self._queue
+        resolved = {item.problem for item in self._queue if item.state == "resolved"}
+        return [item for item in self._queue if item.problem in resolved and item.problem in self.announced]
 
     def _select_batch(self) -> list[Notification]:
         """Return the next notification, followed by those that it stands for."""

@@ -26,9 +26,9 @@ DEFAULT_CLEAR_RATIO = 0.8
 # The configuration is validated without a bridge, so the IDs are repeated here. A test compares them with the checks.
 BUILT_IN_CHECKS = frozenset(
     """
-    application certificate-expiry child-list-size client-certificate-expiry data-directory-growth data-loss
-    digest-mismatches disconnected end-of-life ensemble-unavailable even-voters fault-tolerance file-descriptors
-    internal-error jvm-pauses known-vulnerabilities quota rejected-connections replica-divergence
+    application certificate-expiry child-list-size client-certificate-expiry damaged-files data-directory-growth
+    data-loss digest-mismatches disconnected end-of-life ensemble-unavailable even-voters fault-tolerance
+    file-descriptors internal-error jvm-pauses known-vulnerabilities quota rejected-connections replica-divergence
     replica-lag separate-installations sequence-counter server-unavailable session-churn session-close-size
     session-expiries settings-mismatch slow-fsync storage subtree-growth tree-depth unrecoverable-errors
     version-mismatch world-readable-credentials world-writable znode-data-size zxid-rollover

@@ -118,7 +118,11 @@ def test_outage_is_sent_although_no_election_is_possible(make_ensemble: Factory)
         for server in servers:
             ensemble.launch(server)
         wait_for("it sends the resolution", lambda: second.receiver.find("ensemble-unavailable", "resolved"), 90)
-        assert list_states(second, "ensemble-unavailable") == ["firing", "resolved"]
+        # The bridge repeats the outage, with the same ID, if it is elected before the recovery period has passed.
+        states = {
+            body["id"]: body["state"] for _, body in second.receiver.received if body["alert"] == "ensemble-unavailable"
+        }
+        assert list(states.values()) == ["firing", "resolved"]
 
 
 @pytest.mark.thorough
